@@ -22,12 +22,12 @@ pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
 holdfast_module(base     LINK PkgConfig::xxhash PkgConfig::mpfr)
 holdfast_module(raft     DEPENDS base)
 holdfast_module(collection DEPENDS base)
-holdfast_module(storage  ALONE DEPENDS base raft LINK PkgConfig::zstd)
-holdfast_module(resp     ALONE DEPENDS base)
+holdfast_module(storage  DEPENDS base raft LINK PkgConfig::zstd)
+holdfast_module(resp     DEPENDS base)
 holdfast_lua_library(lua   liblua5.1.a)
 holdfast_lua_library(bitop liblua5.1-bitop.a)
 holdfast_lua_library(cjson liblua5.1-cjson.a)
-holdfast_module(script   ALONE DEPENDS base resp
+holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost)
 holdfast_module(kv       DEPENDS base script collection LINK Boost::boost absl::btree absl::int128)
 holdfast_module(wire     DEPENDS base raft)
@@ -37,15 +37,15 @@ holdfast_module(tls      DEPENDS base LINK OpenSSL::SSL)
 holdfast_module(client   DEPENDS base resp tls LINK Boost::boost Threads::Threads)
 holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
-                         LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads
-                         HEAVY src/server/asio.hpp <spdlog/spdlog.h> <functional> <map>
-                               <optional> <string> <variant> <vector>)
+                         LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
                                  tls
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
-                              PkgConfig::tomlplusplus Threads::Threads
-                         HEAVY <CLI/CLI.hpp> <fmt/format.h> <boost/json.hpp> <iostream> <optional>
-                               <string> <variant> <vector>)
+                              PkgConfig::tomlplusplus Threads::Threads)
+# See script/traversal.cpp.
+target_link_options(holdfast_script INTERFACE LINKER:--wrap=luaH_next)
+# With -O2, GCC uses vector instructions only in loops whose length it knows.
+target_compile_options(holdfast_collection PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fvect-cost-model=dynamic>)
 # Asio's own code is compiled once, in server/asio.cpp.
 target_compile_definitions(holdfast_server PUBLIC BOOST_ASIO_SEPARATE_COMPILATION
                                                   BOOST_ASIO_NO_DEPRECATED)
@@ -58,18 +58,13 @@ add_executable(holdfast src/main.cpp)
 target_link_libraries(holdfast PRIVATE holdfast::cli)
 
 # The lab, in lab/: tools that try to break the database, in a program of their own.
-holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json
-                         HEAVY <algorithm> <functional> <map> <optional> <string> <variant>
-                               <vector>)
+holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json)
 holdfast_page(lincheck page/page.html kPage)
-holdfast_module(explore  LAB ALONE DEPENDS base raft LINK Boost::boost)
+holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
 holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck
-                         LINK Boost::boost Boost::json fmt::fmt
-                         HEAVY <algorithm> <chrono> <expected> <functional> <map> <memory>
-                               <optional> <set> <string> <variant> <vector>)
+                         LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
-holdfast_module(commands LAB ALONE DEPENDS base lincheck explore sim LINK fmt::fmt CLI11::CLI11
-                         HEAVY <CLI/CLI.hpp> <fmt/format.h> <iostream> <optional> <string> <vector>)
+holdfast_module(commands LAB DEPENDS base lincheck explore sim LINK fmt::fmt CLI11::CLI11)
 target_compile_definitions(holdfast_commands PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
 add_executable(holdfast-lab lab/main.cpp)

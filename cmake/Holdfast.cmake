@@ -4,7 +4,12 @@
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+
+# Most of the compiler's time goes into headers, so the files of a folder are compiled together. No
+# two of them may define the same private name.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 24 CACHE STRING "Files that are compiled together; 0: a whole folder")
 
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
@@ -45,16 +50,12 @@ if(HOLDFAST_SANITIZE)
   endif()
 endif()
 
-# holdfast_module(NAME [LAB] [ALONE] DEPENDS folders… LINK libraries… HEAVY headers…)
+# holdfast_module(NAME [LAB] DEPENDS folders… LINK libraries…)
 #
 # Defines the library holdfast::NAME with the files src/NAME/*.cpp, or lab/NAME/*.cpp with LAB. A
 # folder with headers only becomes an interface library.
-#
-#   ALONE   compiles each file by itself. By default eight files are compiled together, which takes
-#           a third of the time but fails if two of them define the same private name.
-#   HEAVY   headers that take long to compile; they are precompiled
 function(holdfast_module name)
-  cmake_parse_arguments(ARG "ALONE;LAB" "" "DEPENDS;LINK;HEAVY" ${ARGN})
+  cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
   set(root ${CMAKE_SOURCE_DIR}/src)
   if(ARG_LAB)
@@ -63,6 +64,7 @@ function(holdfast_module name)
   file(GLOB sources CONFIGURE_DEPENDS ${root}/${name}/*.cpp)
   if(sources)
     add_library(holdfast_${name} STATIC ${sources})
+    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD ON)
     set(scope PUBLIC)
     target_link_libraries(holdfast_${name} PRIVATE holdfast_flags)
   else()
@@ -72,12 +74,6 @@ function(holdfast_module name)
   add_library(holdfast::${name} ALIAS holdfast_${name})
   target_include_directories(holdfast_${name} ${scope} ${root})
   target_link_libraries(holdfast_${name} ${scope} ${ARG_DEPENDS} ${ARG_LINK})
-  if(sources AND ARG_HEAVY)
-    target_precompile_headers(holdfast_${name} PRIVATE ${ARG_HEAVY})
-  endif()
-  if(sources AND NOT ARG_ALONE)
-    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD ON)
-  endif()
 endfunction()
 
 # holdfast_lua_library(NAME FILE)
@@ -117,7 +113,7 @@ endfunction()
 # holdfast_test(FOLDER [ALONE] modules…)
 #
 # Defines the program test_FOLDER with the files tests/FOLDER/*.cpp, and registers each of its tests
-# with CTest. ALONE means the same as for holdfast_module().
+# with CTest. ALONE compiles each file by itself.
 function(holdfast_test name)
   cmake_parse_arguments(ARG "ALONE" "" "" ${ARGN})
   set(modules ${ARG_UNPARSED_ARGUMENTS})
@@ -148,7 +144,7 @@ function(holdfast_test name)
       <map> <optional> <set> <string> <variant> <vector>)
   endif()
   if(NOT ARG_ALONE)
-    set_target_properties(test_${name} PROPERTIES UNITY_BUILD ON)
+    set_target_properties(test_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
   endif()
   gtest_discover_tests(test_${name} TEST_PREFIX "${name}/" DISCOVERY_TIMEOUT 60
     PROPERTIES TIMEOUT 300 LABELS ${name})

@@ -32,10 +32,6 @@ struct CheckSettings {
   std::string html;
 };
 
-double seconds_since(Clock::time_point begin) {
-  return std::chrono::duration<double>(Clock::now() - begin).count();
-}
-
 // Ends a check at its deadline. Until then it shows the progress if stderr is a terminal.
 class Watchdog {
  public:

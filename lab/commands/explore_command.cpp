@@ -44,9 +44,9 @@ double resident_bytes() {
 }
 
 // Stops the exploration at its limits. Until then it shows the progress if stderr is a terminal.
-class Watchdog {
+class ExploreWatchdog {
  public:
-  explicit Watchdog(const ExploreSettings& settings) : settings_(settings) {}
+  explicit ExploreWatchdog(const ExploreSettings& settings) : settings_(settings) {}
 
   bool should_continue(const Stats& stats) {
     const double bytes = resident_bytes();
@@ -124,7 +124,7 @@ int print_counterexample(const explore::Counterexample& found, const explore::Mo
 
 int explore_all(const ExploreSettings& settings) {
   explore::Explorer explorer(settings.bounds);
-  Watchdog watchdog(settings);
+  ExploreWatchdog watchdog(settings);
   const Report report =
       explorer.run([&](const Stats& stats) { return watchdog.should_continue(stats); });
   const double seconds = watchdog.seconds();

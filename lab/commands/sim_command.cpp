@@ -22,10 +22,6 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-double seconds_since(Clock::time_point start) {
-  return std::chrono::duration<double>(Clock::now() - start).count();
-}
-
 int usage(const std::string& text) {
   std::cerr << "holdfast-lab sim: " << text << "\n";
   return kError;

@@ -30,30 +30,29 @@ class NodeDriver {
       : outcome_(outcome), node_(outcome.node), bounds_(bounds) {}
 
   void apply(Input input, Operand operand) {
-    using Kind = Input::Kind;
     switch (input.kind) {
-      case Kind::kDeliver:
+      case Input::Kind::kDeliver:
         return node_.core.receive(kNow, *operand.message);
-      case Kind::kFinishWrite:
+      case Input::Kind::kFinishWrite:
         return finish_write(true);
-      case Kind::kTimeout:
+      case Input::Kind::kTimeout:
         return time_out();
-      case Kind::kPropose:
+      case Input::Kind::kPropose:
         return static_cast<void>(node_.core.propose(Payload()));
-      case Kind::kRead:
+      case Input::Kind::kRead:
         return read(Index(input.argument));
-      case Kind::kCrash:
+      case Input::Kind::kCrash:
         return crash(Crash::of(input.argument));
-      case Kind::kTransfer:
+      case Input::Kind::kTransfer:
         return static_cast<void>(node_.core.transfer(kNow, NodeId(input.argument)));
-      case Kind::kChange:
+      case Input::Kind::kChange:
         return change(members_of(input.argument));
-      case Kind::kSnapshot:
+      case Input::Kind::kSnapshot:
         return make_snapshot(Index(input.argument));
-      case Kind::kReceive:
+      case Input::Kind::kReceive:
         node_.received = *operand.snapshot;
         return;
-      case Kind::kInstall:
+      case Input::Kind::kInstall:
         return install();
     }
   }

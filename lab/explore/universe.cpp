@@ -46,7 +46,7 @@ std::uint8_t with(std::uint8_t nodes, NodeId node) {
   return static_cast<std::uint8_t>(nodes | 1u << (node.value() - 1));
 }
 
-std::array<std::uint8_t, kEntriesMax> terms(const raft::Log& log) {
+std::array<std::uint8_t, kEntriesMax> terms_in(const raft::Log& log) {
   CHECK(log.last_index().value() <= kEntriesMax);
   std::array<std::uint8_t, kEntriesMax> terms{};
   for (std::uint64_t i = 1; i <= log.last_index().value(); ++i) {
@@ -78,8 +78,8 @@ NodeSummary summarize(const Node& node) {
                       .disk_size = small(written.last_index()),
                       .writing = static_cast<std::uint8_t>(node.writing.size()),
                       .leads = core.is_leader(),
-                      .log = terms(core.log()),
-                      .disk = terms(written),
+                      .log = terms_in(core.log()),
+                      .disk = terms_in(written),
                       .leader = small(core.leader()),
                       .snapshot = small(node.disk.snapshot.last.index),
                       .has_received = node.received.has_value(),

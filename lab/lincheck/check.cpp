@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "lincheck/collection_model.hpp"
 #include "lincheck/counter_model.hpp"
 #include "lincheck/expiring_model.hpp"
 #include "lincheck/explain.hpp"
@@ -32,6 +33,11 @@ bool is_of_expiring_key(const Operation& operation) {
   return fits && operation.keys.size() == 1;
 }
 
+bool is_of_type(const Operation& operation, CollectionType type) {
+  return operation.kind == Kind::kDel ||
+         (operation.kind == Kind::kCollection && operation.command->type == type);
+}
+
 // Returns null if no model supports all operations of the partition.
 MakeSearch search_maker(ModelKind model, const History& history, const Partition& partition) {
   switch (model) {
@@ -46,6 +52,16 @@ MakeSearch search_maker(ModelKind model, const History& history, const Partition
   const auto operation_of = [&](std::size_t position) -> const Operation& {
     return history[position];
   };
+  const auto collection =
+      std::ranges::find(partition.operations, Kind::kCollection,
+                        [&](std::size_t position) { return history[position].kind; });
+  if (collection != partition.operations.end()) {
+    const CollectionType type = history[*collection].command->type;
+    const bool fits = std::ranges::all_of(
+        partition.operations,
+        [&](const Operation& operation) { return is_of_type(operation, type); }, operation_of);
+    return fits ? ModelSearch<CollectionModel>::make : nullptr;
+  }
   const bool expires = std::ranges::any_of(
       partition.operations,
       [](const Operation& operation) {
@@ -73,8 +89,7 @@ class Task {
       : partition_(partition), make_search_(search_maker(model, history, partition)) {
     for (const std::size_t position : partition.operations) {
       const Operation& operation = history[position];
-      const bool reads = operation.kind == Kind::kGet || operation.kind == Kind::kMget;
-      if (reads && !operation.return_ns) continue;  // it has no output and no effect
+      if (is_read(operation) && !operation.return_ns) continue;  // it has no output and no effect
       entries_.push_back({&operation, operation.return_ns.has_value()});
       source_.push_back(position);
     }

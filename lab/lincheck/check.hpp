@@ -16,7 +16,8 @@ enum class Verdict : std::uint8_t { kLinearizable, kNotLinearizable, kUnknown };
 std::string_view name(Verdict verdict);
 
 // The object that a history is checked against. With kKv and kMulti, a key whose values may expire
-// can only be checked if all its operations are put, get, del and persist with this one key.
+// can only be checked if all its operations are put, get, del and persist with this one key. Keys
+// with lists, sets or sorted sets can only be checked if they never have values of another type.
 enum class ModelKind : std::uint8_t {
   kKv,        // the store; keys are checked one by one, unless an operation has several keys
   kRegister,  // put and get; each key is a register

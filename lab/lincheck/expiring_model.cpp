@@ -63,6 +63,7 @@ std::optional<ExpiringModel::State> ExpiringModel::step(State state, OpId op) co
     case Kind::kIncr:
     case Kind::kMset:
     case Kind::kMget:
+    case Kind::kCollection:
       break;
   }
   check_failed("the model supports the operation", name(step.kind));

@@ -6,11 +6,13 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "lincheck/collections.hpp"
 
 namespace holdfast::lincheck {
 
 namespace {
 
+// A kCollection has the name of its command.
 constexpr std::array<std::pair<Kind, std::string_view>, 8> kNames{{{Kind::kPut, "put"},
                                                                    {Kind::kAppend, "append"},
                                                                    {Kind::kGet, "get"},
@@ -59,6 +61,8 @@ std::size_t values_expected(const Operation& operation) {
       return 1;
     case Kind::kMset:
       return operation.keys.size();
+    case Kind::kCollection:
+      return operation.command->arguments;
     case Kind::kGet:
     case Kind::kIncr:
     case Kind::kDel:
@@ -71,20 +75,24 @@ std::size_t values_expected(const Operation& operation) {
 
 bool output_fits(const Operation& operation) {
   if (std::holds_alternative<std::monostate>(operation.output)) return true;
+  const auto* found = std::get_if<std::vector<OptionalValue>>(&operation.output);
   switch (operation.kind) {
     case Kind::kPut:
     case Kind::kMset:
       return false;
     case Kind::kGet:
-    case Kind::kMget: {
-      const auto* found = std::get_if<std::vector<OptionalValue>>(&operation.output);
+    case Kind::kMget:
       return found != nullptr && found->size() == operation.keys.size();
-    }
     case Kind::kAppend:
     case Kind::kIncr:
     case Kind::kDel:
     case Kind::kPersist:
-      return std::holds_alternative<std::int64_t>(operation.output);
+      return found == nullptr;
+    case Kind::kCollection: {
+      const Answer answer = operation.command->answer;
+      if (answer == Answer::kNumber) return found == nullptr;
+      return found != nullptr && (answer == Answer::kElements || found->size() == 1);
+    }
   }
   return false;
 }
@@ -138,6 +146,24 @@ Operation persist(std::uint64_t client, std::string key, std::int64_t call_ns) {
   return make(client, Kind::kPersist, {std::move(key)}, {}, call_ns);
 }
 
+Operation collection(std::uint64_t client, std::string_view command, std::vector<std::string> keys,
+                     std::vector<std::string> arguments, std::int64_t call_ns) {
+  Operation operation =
+      make(client, Kind::kCollection, std::move(keys), std::move(arguments), call_ns);
+  operation.command = find_collection_command(command);
+  CHECK(operation.command != nullptr);
+  return operation;
+}
+
+bool is_read(const Operation& operation) {
+  if (operation.kind == Kind::kCollection) return operation.command->is_read;
+  return operation.kind == Kind::kGet || operation.kind == Kind::kMget;
+}
+
+std::string_view name(const Operation& operation) {
+  return operation.kind == Kind::kCollection ? operation.command->name : name(operation.kind);
+}
+
 std::string_view name(Kind kind) {
   for (const auto& [known, text] : kNames) {
     if (known == kind) return text;
@@ -153,9 +179,12 @@ std::optional<Kind> find_kind(std::string_view text) {
 }
 
 std::optional<std::string> defect(const Operation& operation) {
-  const std::string kind(name(operation.kind));
+  const std::string kind(name(operation));
   if (operation.keys.empty()) return kind + " needs a key";
-  if (operation.keys.size() > 1 && !takes_many_keys(operation.kind)) return kind + " takes one key";
+  const std::size_t keys = operation.kind == Kind::kCollection ? operation.command->keys : 1;
+  if (operation.keys.size() != keys && !takes_many_keys(operation.kind)) {
+    return kind + (keys == 1 ? " takes one key" : " takes two keys");
+  }
   if (const std::size_t expected = values_expected(operation);
       operation.values.size() != expected) {
     return kind + " needs " + std::to_string(expected) + " values here, not " +
@@ -180,12 +209,14 @@ std::string describe(const OptionalValue& found) {
 }
 
 std::string describe(const Operation& operation) {
-  std::string text(name(operation.kind));
+  std::string text(name(operation));
+  const bool has_pairs = operation.kind == Kind::kMset;
   for (std::size_t i = 0; i < operation.keys.size(); ++i) {
     text += " " + quoted(operation.keys[i]);
-    if (i < operation.values.size()) {
-      text += (operation.kind == Kind::kMset ? "=" : " ") + quoted(operation.values[i]);
-    }
+    if (has_pairs) text += "=" + quoted(operation.values[i]);
+  }
+  for (const std::string& value : operation.values) {
+    if (!has_pairs) text += " " + quoted(value);
   }
   if (operation.kind == Kind::kIncr && operation.delta != 1) {
     text += " by " + std::to_string(operation.delta);

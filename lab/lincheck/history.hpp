@@ -14,18 +14,21 @@ enum class Kind : std::uint8_t {
   kPut,     // sets a key to a value
   kAppend,  // appends to the value of a key; a missing key counts as empty
   kGet,
-  kIncr,     // adds `delta` to the decimal number in a key; a missing key counts as 0
-  kDel,      // removes one key or several
-  kMset,     // sets several keys at once
-  kMget,     // reads several keys at once
-  kPersist,  // removes the expiry time of a key, so that its value stays
+  kIncr,        // adds `delta` to the decimal number in a key; a missing key counts as 0
+  kDel,         // removes one key or several
+  kMset,        // sets several keys at once
+  kMget,        // reads several keys at once
+  kPersist,     // removes the expiry time of a key, so that its value stays
+  kCollection,  // a command on lists, sets or sorted sets: see Operation::command
 };
+struct CollectionCommand;
 
 // The value of a key, or `nullopt` if the key is missing. An empty value is not a missing key.
 using OptionalValue = std::optional<std::string>;
 
 // The output that the client received. `monostate` means that the output is unknown or was not
-// recorded, so that any state of the store fits it.
+// recorded, so that any state of the store fits it. For a kCollection, it is the reply of Redis: a
+// number, or a vector, also if the reply is a single element or nothing.
 using Output = std::variant<std::monostate,
                             std::vector<OptionalValue>,  // get: one value; mget: one for each key
                             std::int64_t>;  // append: the new length; incr: the new number; del:
@@ -37,7 +40,8 @@ struct Operation {
   std::uint64_t client = 0;
   Kind kind = Kind::kGet;
   std::vector<std::string> keys;    // one, or several for del, mset and mget
-  std::vector<std::string> values;  // put, append: one; mset: as many as keys
+  std::vector<std::string> values;  // put, append: one; mset: as many as keys; kCollection: the
+                                    // arguments after the keys
   std::int64_t delta = 1;           // incr
   Output output;
   // The time of the call, on any clock that all clients share. The checker only uses which
@@ -49,6 +53,7 @@ struct Operation {
   std::optional<std::int64_t> return_ns;
   // put: the value may expire from this time on. `nullopt` if it never expires.
   std::optional<std::int64_t> expires_ns = {};
+  const CollectionCommand* command = nullptr;  // kCollection: which one
 
   bool operator==(const Operation&) const = default;
 };
@@ -67,7 +72,13 @@ Operation mset(std::uint64_t client, std::vector<std::string> keys, std::vector<
                std::int64_t call_ns);
 Operation mget(std::uint64_t client, std::vector<std::string> keys, std::int64_t call_ns);
 Operation persist(std::uint64_t client, std::string key, std::int64_t call_ns);
+// REQUIRES: `command` is the name of one of collection_commands().
+Operation collection(std::uint64_t client, std::string_view command, std::vector<std::string> keys,
+                     std::vector<std::string> arguments, std::int64_t call_ns);
 
+// Returns true if this kind of operation never changes anything.
+bool is_read(const Operation& operation);
+std::string_view name(const Operation& operation);
 std::string_view name(Kind kind);
 std::optional<Kind> find_kind(std::string_view name);
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
+#include "lincheck/collections.hpp"
 
 namespace holdfast::lincheck {
 
@@ -161,27 +162,41 @@ class Fields {
   std::string error_;
 };
 
-Output read_output(Fields& fields, Kind kind, bool returned) {
-  const json::value* value = fields.find("output");
-  if (value == nullptr || (!returned && value->is_null())) return std::monostate{};
-  switch (kind) {
+// Nullopt if the operation has no output.
+std::optional<Answer> answer_of(const Operation& operation) {
+  switch (operation.kind) {
     case Kind::kGet:
-      return std::vector<OptionalValue>{fields.found_of(*value, "output")};
+      return Answer::kElement;
     case Kind::kMget:
-      return fields.array_of(*value, "output", [&](const json::value& item) {
-        return fields.found_of(item, "output");
-      });
+      return Answer::kElements;
     case Kind::kAppend:
     case Kind::kIncr:
     case Kind::kDel:
     case Kind::kPersist:
-      if (value->is_null()) return std::monostate{};
-      return fields.number_of(*value, "output");
+      return Answer::kNumber;
     case Kind::kPut:
     case Kind::kMset:
-      if (!value->is_null()) fields.fail("put and mset can't have an output");
-      return std::monostate{};
+      return std::nullopt;
+    case Kind::kCollection:
+      return operation.command->answer;
   }
+  return std::nullopt;
+}
+
+Output read_output(Fields& fields, const Operation& operation) {
+  const json::value* value = fields.find("output");
+  if (value == nullptr || (!operation.return_ns && value->is_null())) return std::monostate{};
+  const auto answer = answer_of(operation);
+  if (answer == Answer::kElement) {
+    return std::vector<OptionalValue>{fields.found_of(*value, "output")};
+  }
+  if (answer == Answer::kElements) {
+    return fields.array_of(
+        *value, "output", [&](const json::value& item) { return fields.found_of(item, "output"); });
+  }
+  if (value->is_null()) return std::monostate{};
+  if (answer == Answer::kNumber) return fields.number_of(*value, "output");
+  fields.fail("put and mset can't have an output");
   return std::monostate{};
 }
 
@@ -191,10 +206,17 @@ std::expected<Operation, std::string> read_operation(const json::object& object)
   operation.client = fields.client();
   const json::value* op = fields.find("op");
   const json::string* kind_name = op != nullptr ? op->if_string() : nullptr;
-  const auto kind = kind_name != nullptr ? find_kind({kind_name->data(), kind_name->size()})
-                                         : std::optional<Kind>();
-  if (!kind) fields.fail("'op' must be put, append, get, incr, del, mset, mget or persist");
-  operation.kind = kind.value_or(Kind::kGet);
+  const std::string_view kind =
+      kind_name != nullptr ? std::string_view(kind_name->data(), kind_name->size()) : "";
+  operation.command = find_collection_command(kind);
+  const bool is_collection = operation.command != nullptr;
+  const auto found = is_collection ? std::optional(Kind::kCollection) : find_kind(kind);
+  if (!found) {
+    fields.fail(
+        "'op' must be put, append, get, incr, del, mset, mget, persist, or a command for lists, "
+        "sets or sorted sets");
+  }
+  operation.kind = found.value_or(Kind::kGet);
   operation.keys = fields.strings("key", "keys");
   operation.values = fields.strings("value", "values");
   if (const json::value* by = fields.find("by")) {
@@ -210,7 +232,7 @@ std::expected<Operation, std::string> read_operation(const json::object& object)
   if (const json::value* expires = fields.find("expires")) {
     operation.expires_ns = fields.number_of(*expires, "expires");
   }
-  operation.output = read_output(fields, operation.kind, operation.return_ns.has_value());
+  operation.output = read_output(fields, operation);
   if (!fields.error().empty()) return std::unexpected(fields.error());
   if (auto wrong = defect(operation)) return std::unexpected(std::move(*wrong));
   return operation;
@@ -219,13 +241,13 @@ std::expected<Operation, std::string> read_operation(const json::object& object)
 }  // namespace
 
 std::string to_json_line(const Operation& operation) {
-  json::object object{{"client", operation.client}, {"op", json::string(name(operation.kind))}};
+  json::object object{{"client", operation.client}, {"op", json::string(name(operation))}};
   if (operation.keys.size() == 1) {
     object["key"] = to_json(operation.keys[0]);
   } else {
     object["keys"] = to_json(operation.keys);
   }
-  if (operation.kind == Kind::kMset) {
+  if (operation.kind == Kind::kMset || operation.values.size() > 1) {
     object["values"] = to_json(operation.values);
   } else if (!operation.values.empty()) {
     object["value"] = to_json(operation.values[0]);
@@ -234,7 +256,7 @@ std::string to_json_line(const Operation& operation) {
   if (operation.expires_ns) object["expires"] = *operation.expires_ns;
   std::visit(Overload{[](std::monostate) {},
                       [&](const std::vector<OptionalValue>& found) {
-                        if (operation.kind == Kind::kMget) {
+                        if (answer_of(operation) == Answer::kElements) {
                           object["output"] = to_json(found);
                         } else {
                           object["output"] = to_json(found.at(0));

@@ -110,6 +110,7 @@ std::optional<Key::State> Key::apply(State state, ActionId id) {
     case Kind::kMset:
     case Kind::kMget:
     case Kind::kPersist:
+    case Kind::kCollection:
       break;
   }
   check_failed("the operation has a single key", name(action.kind));
@@ -162,6 +163,7 @@ bool Key::reaches(State state, ActionId id) const {
     case Kind::kMset:
     case Kind::kMget:
     case Kind::kPersist:
+    case Kind::kCollection:
       break;
   }
   return true;
@@ -183,6 +185,7 @@ bool Key::overwrites(ActionId id) const {
     case Kind::kMset:
     case Kind::kMget:
     case Kind::kPersist:
+    case Kind::kCollection:
       return false;
   }
   return false;

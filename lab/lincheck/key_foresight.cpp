@@ -55,6 +55,7 @@ void KeyForesight::find_starts() {
       case Kind::kMset:
       case Kind::kMget:
       case Kind::kPersist:
+      case Kind::kCollection:
         break;
     }
     start_of_.push_back(start);

@@ -53,7 +53,8 @@ void KeyModel::find_equal_writes() {
 
 std::vector<std::uint64_t> effect_ids_of(std::span<const Entry> entries) {
   const auto effect = [](const Operation& operation) {
-    return std::tie(operation.kind, operation.delta, operation.keys, operation.values);
+    return std::tie(operation.kind, operation.command, operation.delta, operation.keys,
+                    operation.values);
   };
   const auto less = [&](const Operation* a, const Operation* b) { return effect(*a) < effect(*b); };
   std::map<const Operation*, std::uint64_t, decltype(less)> known(less);

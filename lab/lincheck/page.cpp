@@ -22,12 +22,12 @@ constexpr std::size_t kKeysShown = 4;  // more keys of a state are not shown
 // Returns the values of the operation's keys.
 std::string state_text(const Store& store, const Operation& operation) {
   const std::set<std::string> keys(operation.keys.begin(), operation.keys.end());
-  if (keys.size() == 1) return describe(store.find(*keys.begin()));
+  if (keys.size() == 1) return store.describe(*keys.begin());
   std::string text;
   std::size_t shown = 0;
   for (const std::string& key : keys) {
     if (shown++ == kKeysShown) return text + ", …";
-    text += (shown > 1 ? ", " : "") + key + " = " + describe(store.find(key));
+    text += (shown > 1 ? ", " : "") + key + " = " + store.describe(key);
   }
   return text;
 }
@@ -90,7 +90,7 @@ void add_operations(const History& history, json::object& data) {
                                              static_cast<double>(operation.call_ns)
                                        : -1);
     text.emplace_back(describe(operation));
-    read.push_back(operation.kind == Kind::kGet || operation.kind == Kind::kMget ? 1 : 0);
+    read.push_back(is_read(operation) ? 1 : 0);
   }
   // Client numbers are text, because a JavaScript number can't hold every 64-bit integer.
   json::array names;

@@ -46,8 +46,7 @@ void add_order(const Partition& partition, const History& history, std::string& 
   }
   for (std::size_t i = 0; i < partition.keys.size() && i < kOperationsShown; ++i) {
     const std::string& key = partition.keys[i];
-    text +=
-        "  after it, " + describe(OptionalValue(key)) + " = " + describe(store.find(key)) + "\n";
+    text += "  after it, " + describe(OptionalValue(key)) + " = " + store.describe(key) + "\n";
   }
 }
 
@@ -84,7 +83,7 @@ std::optional<std::string> defect(const Operation& operation, ModelKind model) {
   const bool fits = model == ModelKind::kRegister  ? kind == Kind::kPut || kind == Kind::kGet
                     : model == ModelKind::kCounter ? kind == Kind::kIncr || kind == Kind::kGet
                                                    : true;
-  if (!fits) return "a " + std::string(name(model)) + " has no " + std::string(name(kind));
+  if (!fits) return "a " + std::string(name(model)) + " has no " + std::string(name(operation));
   if (operation.expires_ns && model == ModelKind::kRegister)
     return "the values of a register can't expire";
   return defect(operation);

@@ -9,6 +9,23 @@ OptionalValue Store::find(const std::string& key) const {
   return value == values_.end() ? OptionalValue() : OptionalValue(value->second);
 }
 
+std::string Store::describe(const std::string& key) const {
+  constexpr std::size_t kShown = 10;
+  const auto elements = collections_.find(key);
+  if (elements == collections_.end()) return lincheck::describe(find(key));
+  std::string text;
+  for (std::size_t shown = 0; const auto& [score, name] : elements->second) {
+    text += shown == 0 ? "[" : ", ";
+    if (shown++ == kShown) {
+      text += "…";
+      break;
+    }
+    text += lincheck::describe(OptionalValue(name));
+    if (score != 0) text += " " + std::to_string(score);
+  }
+  return text + "]";
+}
+
 std::optional<Output> Store::apply(const Operation& operation) {
   const std::string& key = operation.keys.front();
   expire(operation);
@@ -34,13 +51,19 @@ std::optional<Output> Store::apply(const Operation& operation) {
     case Kind::kDel: {
       std::int64_t deleted = 0;
       for (const std::string& each : operation.keys) {
-        deleted += static_cast<std::int64_t>(values_.erase(each));
+        deleted += static_cast<std::int64_t>(values_.erase(each) + collections_.erase(each));
         expiries_.erase(each);
       }
       return deleted;
     }
     case Kind::kPersist:
       return static_cast<std::int64_t>(expiries_.erase(key));
+    case Kind::kCollection: {
+      auto answer = operation.command->execute(
+          collections_[key], collections_[operation.keys.back()], operation.values);
+      std::erase_if(collections_, [](const auto& each) { return each.second.empty(); });
+      return answer;
+    }
   }
   return std::nullopt;
 }

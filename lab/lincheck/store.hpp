@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lincheck/history.hpp"
+#include "lincheck/collections.hpp"
 
 namespace holdfast::lincheck {
 
@@ -19,13 +19,16 @@ class Store {
   // expires first. Returns `nullopt` and changes nothing if the store refuses the operation: an
   // incr of a value that is not a number, or one that would overflow.
   std::optional<Output> apply(const Operation& operation);
-  OptionalValue find(const std::string& key) const;
+  // Describes the value of the key for people: `"v"`, or `["a", "b"]` for a collection.
+  std::string describe(const std::string& key) const;
 
  private:
+  OptionalValue find(const std::string& key) const;
   std::optional<Output> incr(const Operation& operation);
   void expire(const Operation& operation);
 
   std::map<std::string, std::string> values_;
+  std::map<std::string, Elements> collections_;  // lists, sets and sorted sets; none is empty
   std::map<std::string, std::int64_t> expiries_;
 };
 

@@ -144,7 +144,11 @@ void ClerkClient::done(Recorder::OperationId id, const client::ClerkResult& resu
         break;
       case ClerkError::Kind::kRefused:
       case ClerkError::Kind::kProtocol:
-        throw Monitor::Violation("a node refused a valid command: " + result.error().text);
+        if (!is_version_error(result.error().text)) {
+          throw Monitor::Violation("a node refused a valid command: " + result.error().text);
+        }
+        recorder_.refused(id, result.error().text);
+        break;
     }
   }
   const Duration think = rng_.mostly_low(pace_.think_min, pace_.think_max);

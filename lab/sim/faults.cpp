@@ -120,7 +120,10 @@ void Faults::begin(const Fault& fault) {
       return crash_loop(fault, node, until);
     case FaultKind::kPause:
     case FaultKind::kLeaderPause:
-      return cluster_.pause(node);
+      cluster_.pause(node);
+      if (!rng.chance(0.4)) return;
+      counters_.add("pauses that are long commands");
+      return cluster_.process(node).work_during_pause();
     case FaultKind::kClockJump:
       return cluster_.jump_clock(node, fault.lasts);
     case FaultKind::kWallClock:

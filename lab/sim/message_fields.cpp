@@ -91,6 +91,9 @@ Fields fields_of(const wire::PeerMessage& message) {
                              [](const wire::StateDigest& m) -> Fields {
                                return {{"index", m.index.value()}};
                              },
+                             [](const wire::Alive& m) -> Fields {
+                               return {{"term", m.term.value()}};
+                             },
                              [](const wire::DiskFull&) { return Fields(); },
                              [](const wire::WallClock& m) -> Fields {
                                return {{"unix_ms", m.unix_ms}};

@@ -94,6 +94,7 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::StateDigest>(message)) return "StateDigest";
   if (std::holds_alternative<wire::DiskFull>(message)) return "DiskFull";
   if (std::holds_alternative<wire::WallClock>(message)) return "WallClock";
+  if (std::holds_alternative<wire::Alive>(message)) return "Alive";
   using View = std::string_view;
   return std::visit(
       Overload{[](const raft::VoteRequest& m) -> View { return m.pre ? "PreVote" : "RequestVote"; },

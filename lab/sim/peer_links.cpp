@@ -8,8 +8,8 @@ namespace holdfast::sim {
 namespace {
 
 constexpr std::uint64_t kDial = std::uint64_t{22} << 56;  // an event, for Events::at()
-constexpr Duration kPauseMin = std::chrono::milliseconds(1);
-constexpr Duration kPauseMax = std::chrono::seconds(1);
+constexpr Duration kRedialPauseMin = std::chrono::milliseconds(1);
+constexpr Duration kRedialPauseMax = std::chrono::seconds(1);
 
 node::Node* node_of(Process& process) {
   const bool answers = process.is_running() && process.health() == Health::kUp;
@@ -57,11 +57,11 @@ void PeerLinks::dial_later(Key key) {
   Link& link = links_.at(key);
   const std::uint64_t attempt = ++link.attempt;
   const std::uint64_t what = kDial | (key.first.value() << 8) | key.second.value();
-  events_.after(link.pause + kPauseMin, what, [this, key, attempt] {
+  events_.after(link.pause + kRedialPauseMin, what, [this, key, attempt] {
     const auto found = links_.find(key);
     if (found != links_.end() && found->second.attempt == attempt) dial(key);
   });
-  link.pause = std::clamp(2 * link.pause, kPauseMin, kPauseMax);
+  link.pause = std::clamp(2 * link.pause, kRedialPauseMin, kRedialPauseMax);
 }
 
 void PeerLinks::dial(Key key) {

@@ -255,7 +255,7 @@ void PipelineClient::take_error(Request request, const std::string& error) {
   }
   // Until all nodes run the new version, there are no scripts, and there is only database 0. That
   // may last longer than the run, so the command is not sent again.
-  if (error.find("as soon as all nodes run") != error.npos) {
+  if (is_version_error(error)) {
     const bool is_sent_again = options_.exactly_once && request.purpose == Purpose::kOperation;
     if (!is_sent_again) return settle(std::move(request), true, error);
     return request.may_be_executed ? recorder_.lost(request.id)

@@ -8,7 +8,7 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr Duration kShortLifeMax = std::chrono::milliseconds(1500);
+constexpr Duration kOwnKeyLifeMax = std::chrono::milliseconds(1500);
 
 }  // namespace
 
@@ -65,7 +65,7 @@ void PipelineClient::add_expiring_operation() {
     return;
   }
   const Duration life =
-      rng_.chance(0.2) ? kLongLife : rng_.between(std::chrono::milliseconds(20), kShortLifeMax);
+      rng_.chance(0.2) ? kLongLife : rng_.between(std::chrono::milliseconds(20), kOwnKeyLifeMax);
   const std::string number = std::to_string(++expiring_number_);
   const std::string key = "e" + std::to_string(client_) + "." + number;
   expiring_ = std::make_shared<Expiring>(Expiring{key, number, life});

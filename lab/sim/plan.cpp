@@ -283,6 +283,7 @@ Plan Plan::draw(std::uint64_t seed) {
   draw_birth(plan, birth);
   Rng queues = rng.fork();
   if (queues.chance(0.5)) plan.queue_clients = queues.between(2, 8);
+  if (queues.chance(0.4)) plan.message_clients = queues.between(2, 5);
   return plan;
 }
 

@@ -21,7 +21,7 @@ enum class FaultKind : std::uint8_t {
   kCrashLoop,   // a node crashes again and again while it starts
   kStop,        // SIGTERM to a node
   kLeaderStop,
-  kPause,  // SIGSTOP, later SIGCONT
+  kPause,  // SIGSTOP, later SIGCONT; or a command that takes long
   kLeaderPause,
   kClockJump,  // a node's monotonic clock jumps forward
   kWallClock,  // a node's wall clock becomes wrong, and perhaps all nodes restart
@@ -87,7 +87,8 @@ struct Plan {
   bool begins_old = false;  // all nodes begin with an older version of Holdfast
   std::size_t clerks = 3;
   std::size_t pipeliners = 2;
-  std::size_t queue_clients = 0;  // see QueueClient
+  std::size_t queue_clients = 0;    // see QueueClient
+  std::size_t message_clients = 0;  // see MessageClient
   Mix mix;
   Pace pace;
 

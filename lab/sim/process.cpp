@@ -114,6 +114,7 @@ void Process::end(Health health) {
   folder_.reset();
   readers_.clear();
   backlog_.clear();
+  alive_.reset();
   busy_until_ = Instant();
 }
 
@@ -134,6 +135,22 @@ void Process::pause() {
   if (health_ != Health::kUp) return;
   health_ = Health::kPaused;
   ++pauses_;
+}
+
+void Process::work_during_pause() {
+  if (health_ == Health::kPaused && alive_) send_alive_until(events_.now() + node::kWorkTimeMax);
+}
+
+void Process::send_alive_until(Instant until) {
+  events_.after(raft::Config().heartbeat_interval, kWake | id_.value(),
+                [this, until, pause = pauses_] {
+                  if (health_ != Health::kPaused || pause != pauses_ || events_.now() > until)
+                    return;
+                  for (const raft::Member& member : program_->core().membership().members) {
+                    if (member.id != id_) send({{member.id, *alive_}});
+                  }
+                  send_alive_until(until);
+                });
 }
 
 void Process::resume() {

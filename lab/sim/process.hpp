@@ -66,6 +66,8 @@ class Process final : private node::Environment,
   // Like SIGSTOP and SIGCONT. Events that arrive during the pause are handled after it.
   void pause();
   void resume();
+  // Makes the current pause a command that takes long: the peers hear that the node is alive.
+  void work_during_pause();
   void jump_clock(Duration ahead);  // the monotonic one
   // The machine's wall clock is ahead of the right time by this much from now on, also after a
   // restart. Negative if it is behind.
@@ -107,6 +109,7 @@ class Process final : private node::Environment,
 
  private:
   void run(std::move_only_function<void(Program&)>& input);
+  void send_alive_until(Instant until);
   void schedule_turn();
   void turn();
   void schedule_wake();
@@ -126,6 +129,8 @@ class Process final : private node::Environment,
   bool is_connected(NodeId peer) const override;
   void send(std::vector<replica::Outgoing> messages) override;
   void read_peers() override {}  // each message is an event of its own
+  void begin_work(wire::Alive alive) override { alive_ = alive; }
+  void end_work() override {}  // long work is simulated by work_during_pause()
   void stop_accepting_clients() override { accepts_ = false; }
   std::size_t allocated_bytes() const override { return 1; }
   std::vector<std::pair<std::string, std::string>> process_info() const override { return {}; }
@@ -159,7 +164,8 @@ class Process final : private node::Environment,
   std::map<StreamId, std::unique_ptr<NodeStream>> clients_;
   std::map<NodeId, wire::FrameReader> readers_;
   std::vector<std::move_only_function<void(Program&)>> backlog_;  // waits for resume()
-  std::string last_error_;  // the newest error that the program has logged
+  std::string last_error_;            // the newest error that the program has logged
+  std::optional<wire::Alive> alive_;  // of the last begin_work()
   bool accepts_ = true;
   bool is_writing_now_ = false;
   bool turn_is_due_ = false;

@@ -41,9 +41,9 @@ class NodeProgram final : public Program {
   node::Node* node() override { return &node_; }
 
   const raft::Core& core() const override { return node_.replica().core(); }
-  Index applied_index() const override { return node_.replica().status().applied_index; }
+  Index applied_index() const override { return node_.replica().applied_index(); }
   std::uint64_t digest() override { return node_.replica().digest(); }
-  std::size_t pending_bytes() const override { return node_.replica().status().pending_bytes; }
+  std::size_t pending_bytes() const override { return node_.replica().pending_bytes(); }
 
  private:
   const node::Options options_;

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "sim/recorder.hpp"
-
 namespace holdfast::sim {
 
 namespace {
@@ -43,9 +41,10 @@ void Jobs::check(const std::vector<std::string>& left) const {
   if (missing > maybe_taken_) throw Monitor::Violation("the job " + last + " is lost");
 }
 
-QueueClient::QueueClient(Cluster& cluster, Jobs& jobs, std::uint64_t client, Role role,
-                         bool exactly_once, Rng rng)
+QueueClient::QueueClient(Cluster& cluster, Recorder& recorder, Jobs& jobs, std::uint64_t client,
+                         Role role, bool exactly_once, Rng rng)
     : cluster_(cluster),
+      recorder_(recorder),
       jobs_(jobs),
       client_(client),
       role_(role),
@@ -68,6 +67,12 @@ void QueueClient::begin() {
   } else {
     const std::string job = std::to_string(client_) + "." + std::to_string(++jobs_made_);
     command_ = {"RPUSH", key(exactly_once_), job};
+  }
+  if (exactly_once_) {
+    operation_ = recorder_.began(
+        role_ == Role::kWorker
+            ? lincheck::collection(client_, "lpop", {command_[1]}, {}, 0)
+            : lincheck::collection(client_, "rpush", {command_[1]}, {command_[2]}, 0));
   }
   send();
 }
@@ -106,6 +111,8 @@ void QueueClient::answered(std::optional<resp::Value> reply) {
     settle(*reply);
   } else if (may_be_executed_) {
     settle_unknown();
+  } else if (exactly_once_) {
+    recorder_.refused(operation_, error == nullptr ? "there was no job" : *error);
   }
   if (error != nullptr) session_.reset();  // it may have been dropped
   command_.clear();
@@ -113,13 +120,15 @@ void QueueClient::answered(std::optional<resp::Value> reply) {
 }
 
 void QueueClient::settle(const resp::Value& reply) {
-  if (role_ == Role::kProducer) return jobs_.put(command_.back());
-  const auto& items = std::get<resp::Value::Array>(reply.value).items;
-  jobs_.took(std::get<resp::Value::Bulk>(items.at(1).value).bytes);
+  const bool puts = role_ == Role::kProducer;
+  const resp::Value& result = puts ? reply : std::get<resp::Value::Array>(reply.value).items.at(1);
+  puts ? jobs_.put(command_.back()) : jobs_.took(std::get<resp::Value::Bulk>(result.value).bytes);
+  if (exactly_once_) recorder_.answered(operation_, result);
 }
 
 void QueueClient::settle_unknown() {
   role_ == Role::kProducer ? jobs_.maybe_put(command_.back()) : jobs_.maybe_took();
+  if (exactly_once_) recorder_.lost(operation_);
 }
 
 }  // namespace holdfast::sim

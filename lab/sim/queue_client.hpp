@@ -9,6 +9,7 @@
 
 #include "sim/client.hpp"
 #include "sim/command_call.hpp"
+#include "sim/recorder.hpp"
 
 namespace holdfast::sim {
 
@@ -42,12 +43,13 @@ class Jobs {
 //
 // With `exactly_once`, it repeats each command with ONCE until it knows the outcome, so no job may
 // get lost with a worker. A worker that got nothing uses the same request number again, because an
-// earlier attempt may still be executed.
+// earlier attempt may still be executed. These commands are also recorded, so that the checker
+// judges the order of the jobs.
 class QueueClient final : public Client {
  public:
   enum class Role : std::uint8_t { kProducer, kWorker };
-  QueueClient(Cluster& cluster, Jobs& jobs, std::uint64_t client, Role role, bool exactly_once,
-              Rng rng);
+  QueueClient(Cluster& cluster, Recorder& recorder, Jobs& jobs, std::uint64_t client, Role role,
+              bool exactly_once, Rng rng);
   ~QueueClient() override { *alive_ = false; }
 
   void start() override { begin(); }
@@ -66,13 +68,15 @@ class QueueClient final : public Client {
   void time_out() { answered(std::nullopt); }
 
   Cluster& cluster_;
+  Recorder& recorder_;
   Jobs& jobs_;
   std::uint64_t client_;
   Role role_;
   bool exactly_once_;
   Rng rng_;
 
-  std::vector<std::string> command_;  // the one in progress; empty: none
+  std::vector<std::string> command_;     // the one in progress; empty: none
+  Recorder::OperationId operation_ = 0;  // the same; only if exactly_once_
   std::uint64_t jobs_made_ = 0;
   std::optional<std::int64_t> session_;
   std::uint64_t request_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "lincheck/collections.hpp"
+
 namespace holdfast::sim {
 
 namespace {
@@ -19,9 +21,27 @@ lincheck::OptionalValue found_in(const resp::Value& value) {
   return bulk == nullptr ? std::nullopt : lincheck::OptionalValue(bulk->bytes);
 }
 
+std::optional<lincheck::Output> number_in(const resp::Value& value) {
+  const auto* number = std::get_if<std::int64_t>(&value.value);
+  return number == nullptr ? std::nullopt : std::optional(lincheck::Output(*number));
+}
+
+std::optional<lincheck::Output> element_in(const resp::Value& value) {
+  if (value.is_error()) return std::nullopt;
+  return lincheck::Output(std::vector{found_in(value)});
+}
+
+std::optional<lincheck::Output> elements_in(const resp::Value& value) {
+  const auto* array = std::get_if<resp::Value::Array>(&value.value);
+  if (array == nullptr) return std::nullopt;
+  std::vector<lincheck::OptionalValue> values;
+  for (const resp::Value& item : array->items) values.push_back(found_in(item));
+  return lincheck::Output(std::move(values));
+}
+
 // Returns `nullopt` if the reply does not fit the operation.
-std::optional<lincheck::Output> output_of(Kind kind, const resp::Value& reply) {
-  switch (kind) {
+std::optional<lincheck::Output> output_of(const Operation& operation, const resp::Value& reply) {
+  switch (operation.kind) {
     case Kind::kPut:
     case Kind::kMset:
       if (!std::holds_alternative<resp::Value::Status>(reply.value)) return std::nullopt;
@@ -29,20 +49,21 @@ std::optional<lincheck::Output> output_of(Kind kind, const resp::Value& reply) {
     case Kind::kAppend:
     case Kind::kIncr:
     case Kind::kDel:
-    case Kind::kPersist: {
-      const auto* number = std::get_if<std::int64_t>(&reply.value);
-      return number == nullptr ? std::nullopt : std::optional(lincheck::Output(*number));
-    }
+    case Kind::kPersist:
+      return number_in(reply);
     case Kind::kGet:
-      if (reply.is_error()) return std::nullopt;
-      return lincheck::Output(std::vector{found_in(reply)});
-    case Kind::kMget: {
-      const auto* array = std::get_if<resp::Value::Array>(&reply.value);
-      if (array == nullptr) return std::nullopt;
-      std::vector<lincheck::OptionalValue> values;
-      for (const resp::Value& item : array->items) values.push_back(found_in(item));
-      return lincheck::Output(std::move(values));
-    }
+      return element_in(reply);
+    case Kind::kMget:
+      return elements_in(reply);
+    case Kind::kCollection:
+      switch (operation.command->answer) {
+        case lincheck::Answer::kNumber:
+          return number_in(reply);
+        case lincheck::Answer::kElement:
+          return element_in(reply);
+        case lincheck::Answer::kElements:
+          return elements_in(reply);
+      }
   }
   return std::nullopt;
 }
@@ -68,7 +89,7 @@ Recorder::OperationId Recorder::began(Operation operation) {
 
 void Recorder::answered(OperationId id, const resp::Value& reply) {
   Record& record = records_[id];
-  auto output = output_of(record.operation.kind, reply);
+  auto output = output_of(record.operation, reply);
   if (!output) {
     const std::string* error = error_text(reply);
     throw Monitor::Violation("a reply of the wrong type to " + describe(record.operation) + ": " +
@@ -164,12 +185,14 @@ std::vector<std::string> command_of(const Operation& operation) {
       }
       return args;
     }
+    case Kind::kCollection: {
+      std::vector<std::string> args{std::string(operation.command->name)};
+      args.insert(args.end(), operation.keys.begin(), operation.keys.end());
+      args.insert(args.end(), operation.values.begin(), operation.values.end());
+      return args;
+    }
   }
   return {};
-}
-
-bool is_read(const Operation& operation) {
-  return operation.kind == Kind::kGet || operation.kind == Kind::kMget;
 }
 
 const std::string* error_text(const resp::Value& reply) {
@@ -181,6 +204,10 @@ bool is_temporary_error(const std::string& error) {
   constexpr std::array<std::string_view, 5> kPrefixes{"CLUSTERDOWN", "TRYAGAIN", "LOADING",
                                                       "MASTERDOWN", "MISCONF"};
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return has_prefix(error, prefix); });
+}
+
+bool is_version_error(const std::string& error) {
+  return error.find("as soon as all nodes run") != std::string::npos;
 }
 
 bool is_unknown_error(const std::string& error) {

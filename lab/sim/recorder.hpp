@@ -71,11 +71,13 @@ inline constexpr Duration kLongLife = std::chrono::hours(1);
 // Returns the command that a client sends for the operation. REQUIRES: the operation has not been
 // passed to Recorder::began().
 std::vector<std::string> command_of(const lincheck::Operation& operation);
-bool is_read(const lincheck::Operation& operation);
 // Returns the text of an error reply, or null if the reply is not an error.
 const std::string* error_text(const resp::Value& reply);
 // Does the error mean that the command was certainly not executed, for a reason that may go away?
 bool is_temporary_error(const std::string& error);
+// Does the error mean that the command was not executed, because some node still runs an older
+// version of Holdfast?
+bool is_version_error(const std::string& error);
 // Does the error mean that the command may have been executed?
 bool is_unknown_error(const std::string& error);
 

@@ -8,6 +8,7 @@
 
 #include "base/check.hpp"
 #include "lincheck/check.hpp"
+#include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
 #include "sim/queue_client.hpp"
 #include "sim/stale_reader.hpp"
@@ -106,9 +107,14 @@ class Run {
 
 void Run::make_clients() {
   Rng rng(plan_.seed + 77);
+  // If a connection breaks, the outcomes of a whole pipeline may be unknown. With so many possible
+  // pushes and pops, a list would take too long to check.
+  Mix pipelined = plan_.mix;
+  pipelined.list = pipelined.set = pipelined.sorted_set = 0;
   for (std::uint64_t number = 1; number <= plan_.clerks + plan_.pipeliners; ++number) {
-    Workload workload(plan_.mix, number, rng.fork());
-    if (number <= plan_.clerks) {
+    const bool is_clerk = number <= plan_.clerks;
+    Workload workload(is_clerk ? plan_.mix : pipelined, number, rng.fork());
+    if (is_clerk) {
       // This is drawn before the call, because compilers evaluate arguments in different orders.
       const auto options = clerk_options(rng.seed() | 1);
       clients_.push_back(std::make_unique<ClerkClient>(cluster_, recorder_, std::move(workload),
@@ -127,8 +133,12 @@ void Run::make_clients() {
   for (std::size_t i = 0; i < plan_.queue_clients; ++i) {
     const bool exactly_once = i % 4 < 2;
     const auto role = i % 2 == 0 ? QueueClient::Role::kProducer : QueueClient::Role::kWorker;
-    clients_.push_back(std::make_unique<QueueClient>(cluster_, jobs_[exactly_once], others + i + 1,
-                                                     role, exactly_once, rng.fork()));
+    clients_.push_back(std::make_unique<QueueClient>(
+        cluster_, recorder_, jobs_[exactly_once], others + i + 1, role, exactly_once, rng.fork()));
+  }
+  for (std::size_t i = 1; i <= plan_.message_clients; ++i) {
+    clients_.push_back(std::make_unique<MessageClient>(
+        cluster_, result_.counters, others + plan_.queue_clients + i, rng.fork()));
   }
 }
 
@@ -236,7 +246,7 @@ bool Run::swap_with(std::uint32_t database) {
                         kProgressTime);
   const std::string* error = error_text(done);
   if (error == nullptr) return true;
-  if (error->find("as soon as all nodes run") != error->npos) return false;
+  if (is_version_error(*error)) return false;
   throw Violation("can't swap databases after healing: " + *error);
 }
 
@@ -273,7 +283,7 @@ void Run::check_appends() {
 void Run::check_history() {
   lincheck::Options options;
   options.steps_max = kCheckStepsMax;
-  options.memory_bytes_max = std::size_t{1} << 30;
+  options.memory_bytes_max = 128 << 20;
   const lincheck::History history = recorder_.history();
   const lincheck::Result checked = lincheck::check_kv(history, options);
   if (checked.verdict == lincheck::Verdict::kNotLinearizable) {

@@ -24,7 +24,10 @@ enum class Choice : std::uint8_t {
   kPutStaying,
   kPersist,
   kGetExpiring,
-  kDelExpiring
+  kDelExpiring,
+  kList,
+  kSet,
+  kSortedSet
 };
 
 constexpr Duration kShortLifeMax = std::chrono::milliseconds(1500);
@@ -38,10 +41,11 @@ std::uint32_t database_of(const std::string& key) {
 }
 
 lincheck::Operation Workload::next() {
-  const std::array<unsigned, 15> weights{
+  const std::array<unsigned, 18> weights{
       mix_.append,       mix_.get_appended, mix_.put,         mix_.append_any,   mix_.get_any,
       mix_.del,          mix_.incr,         mix_.get_counter, mix_.mset,         mix_.mget,
-      mix_.put_expiring, mix_.put_staying,  mix_.persist,     mix_.get_expiring, mix_.del_expiring};
+      mix_.put_expiring, mix_.put_staying,  mix_.persist,     mix_.get_expiring, mix_.del_expiring,
+      mix_.list,         mix_.set,          mix_.sorted_set};
   unsigned sum = 0;
   for (const unsigned weight : weights) sum += weight;
   auto drawn = static_cast<unsigned>(rng_.below(sum));
@@ -86,8 +90,71 @@ lincheck::Operation Workload::next() {
       return lincheck::get(client_, key('x'), 0);
     case Choice::kDelExpiring:
       return lincheck::del(client_, {key('x')}, 0);
+    case Choice::kList:
+      return list_operation();
+    case Choice::kSet:
+      return set_operation();
+    case Choice::kSortedSet:
+      return sorted_set_operation();
   }
   return {};
+}
+
+// Pops are more frequent than pushes, so that lists stay short. The longer an element stays in a
+// list, the longer the checker has to search for its place.
+lincheck::Operation Workload::list_operation() {
+  const std::string list = key('l');
+  switch (rng_.below(9)) {
+    case 0:
+      return lincheck::collection(client_, "lpush", {list}, {fresh_name()}, 0);
+    case 1:
+    case 2:
+      return lincheck::collection(client_, "rpush", {list}, {fresh_name()}, 0);
+    case 3:
+      return lincheck::collection(client_, "rpop", {list}, {}, 0);
+    case 4:
+      // Always the same two lists: the checker must check lists together if elements move between
+      // them.
+      return lincheck::collection(client_, "lmove", {"l0", mix_.keys > 1 ? "l1" : "l0"},
+                                  {"left", "right"}, 0);
+    case 5:
+      return lincheck::collection(client_, "lrange", {list}, {"0", "-1"}, 0);
+    default:
+      return lincheck::collection(client_, "lpop", {list}, {}, 0);
+  }
+}
+
+// There are so few members that clients often meet the same one.
+lincheck::Operation Workload::set_operation() {
+  const std::string set = key('s');
+  const std::string member = std::to_string(rng_.below(3));
+  switch (rng_.below(5)) {
+    case 0:
+      return lincheck::collection(client_, "scard", {set}, {}, 0);
+    case 1:
+      return lincheck::collection(client_, "sismember", {set}, {member}, 0);
+    case 2:
+      return lincheck::collection(client_, "srem", {set}, {member}, 0);
+    default:
+      return lincheck::collection(client_, "sadd", {set}, {member}, 0);
+  }
+}
+
+lincheck::Operation Workload::sorted_set_operation() {
+  const std::string set = key('z');
+  const std::string member = std::to_string(rng_.below(3));
+  const std::string score = std::to_string(rng_.below(3));
+  switch (rng_.below(6)) {
+    case 0:
+      return lincheck::collection(client_, "zscore", {set}, {member}, 0);
+    case 1:
+      return lincheck::collection(client_, "zrem", {set}, {member}, 0);
+    case 2:
+    case 3:
+      return lincheck::collection(client_, "zpopmin", {set}, {}, 0);
+    default:
+      return lincheck::collection(client_, "zadd", {set}, {score, member}, 0);
+  }
 }
 
 lincheck::Operation Workload::put_expiring() {
@@ -98,10 +165,13 @@ lincheck::Operation Workload::put_expiring() {
   return operation;
 }
 
+std::string Workload::fresh_name() {
+  return std::to_string(client_) + "." + std::to_string(++values_);
+}
+
 // The brackets make sure that no value is a part of another value.
 std::string Workload::fresh_value() {
-  return "[" + std::to_string(client_) + "." + std::to_string(++values_) +
-         std::string(mix_.padding, '.') + "]";
+  return "[" + fresh_name() + std::string(mix_.padding, '.') + "]";
 }
 
 std::string Workload::key(char family) {

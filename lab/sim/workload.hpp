@@ -11,13 +11,15 @@ namespace holdfast::sim {
 // How often clients execute each kind of operation, as weights. The first letter of a key says
 // which operations are used on it, because the checks depend on that: `a` keys are only appended to
 // and read, `k` keys are used in any way, `c` keys are counters, `m` keys are written and read
-// several at once, and the values of `x` keys may expire.
+// several at once, the values of `x` keys may expire, and `l`, `s` and `z` keys have lists, sets
+// and sorted sets.
 struct Mix {
   unsigned append = 4, get_appended = 3;
   unsigned put = 2, append_any = 2, get_any = 3, del = 1;
   unsigned incr = 2, get_counter = 1;
   unsigned mset = 1, mget = 1;
   unsigned put_expiring = 2, put_staying = 1, persist = 1, get_expiring = 4, del_expiring = 1;
+  unsigned list = 8, set = 3, sorted_set = 3;
   unsigned keys = 4;        // with each first letter
   std::size_t padding = 0;  // bytes added to each value
 };
@@ -37,9 +39,13 @@ class Workload {
   std::string counter() { return key('c'); }
 
  private:
+  std::string fresh_name();
   std::string key(char family);
   std::vector<std::string> several_keys();
   lincheck::Operation put_expiring();
+  lincheck::Operation list_operation();
+  lincheck::Operation set_operation();
+  lincheck::Operation sorted_set_operation();
 
   Mix mix_;
   std::uint64_t client_;

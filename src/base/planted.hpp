@@ -53,6 +53,7 @@ enum class Bug : std::uint8_t {
   kFrameChecksumSkipped,
   // kv
   kRetryAppliedTwice,
+  kPopNotRecorded,
   kResendAppliedTwice,
   kSessionLostAtRestart,
   kSessionLimitsDiffer,
@@ -74,6 +75,8 @@ enum class Bug : std::uint8_t {
   kLostDataIgnored,
   kOldDiskKept,
   kEmptyFolderCounts,
+  kMissedMessagesIgnored,
+  kCachesOutliveSnapshot,
   // client
   kRetryUnderNewNumber,
 };

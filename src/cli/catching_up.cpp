@@ -10,7 +10,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr auto kPause = std::chrono::seconds(1);
-constexpr double kMega = 1 << 20;
+constexpr double kBytesPerMegabyte = 1 << 20;
 
 }  // namespace
 
@@ -45,8 +45,8 @@ std::string CatchingUp::describe_snapshot(const client::NodeStatus& member) cons
   const auto status = client::ask_status(*address, access_);
   if (!status || status->number("snapshot_total") == 0) return {};
   return fmt::format("{}, has received {:.1f} of {:.1f} MiB of a snapshot", member.text("standing"),
-                     static_cast<double>(status->number("snapshot_received")) / kMega,
-                     static_cast<double>(status->number("snapshot_total")) / kMega);
+                     static_cast<double>(status->number("snapshot_received")) / kBytesPerMegabyte,
+                     static_cast<double>(status->number("snapshot_total")) / kBytesPerMegabyte);
 }
 
 }  // namespace holdfast::cli

@@ -57,6 +57,11 @@ tls::Authority open_authority(const CertsSettings& settings) {
   const auto certificate = settings.folder / "ca.crt";
   const auto key = settings.folder / "ca.key";
   if (!std::filesystem::exists(key)) {
+    if (std::filesystem::exists(certificate)) {
+      throw std::runtime_error(key.string() +
+                               " is missing. Put it back to make certificates of the same "
+                               "authority, or name another folder for a new one");
+    }
     const std::string& name = settings.server.cluster_name;
     auto authority = tls::Authority::create("Holdfast" + (name.empty() ? "" : " " + name));
     write_credential(settings.folder, "ca", authority.credential());

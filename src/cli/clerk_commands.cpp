@@ -44,7 +44,7 @@ struct Call {
   }
 };
 
-int failed(const ClerkError& error) {
+int report_clerk_error(const ClerkError& error) {
   switch (error.kind) {
     case ClerkError::Kind::kUnknown:
     case ClerkError::Kind::kSessionExpired:
@@ -64,14 +64,14 @@ int failed(const ClerkError& error) {
 
 int put(const Call& call) {
   const auto done = call.clerk().put(call.key, call.value);
-  if (!done) return failed(done.error());
+  if (!done) return report_clerk_error(done.error());
   std::cout << "OK\n";
   return 0;
 }
 
 int append(const Call& call) {
   const auto length = call.clerk().append(call.key, call.value);
-  if (!length) return failed(length.error());
+  if (!length) return report_clerk_error(length.error());
   std::cout << *length << "\n";
   return 0;
 }
@@ -79,7 +79,7 @@ int append(const Call& call) {
 // Prints the value unchanged. A newline follows only on a terminal.
 int get(const Call& call) {
   const auto value = call.clerk().get(call.key);
-  if (!value) return failed(value.error());
+  if (!value) return report_clerk_error(value.error());
   if (!*value) {
     std::cerr << "holdfast: there is no key '" << call.key << "'\n";
     return 3;

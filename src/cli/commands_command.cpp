@@ -54,23 +54,42 @@ std::string page_row(const kv::CommandSpec& spec) {
          std::string(spec.summary) + " |\n";
 }
 
-// Lists the names in lines of at most 100 columns. `JSON.*` stands for all names that begin so, and
-// a missing container such as ACL for its subcommands.
+std::string_view why_missing(std::string_view name) {
+  const auto is_one_of = [&](std::initializer_list<std::string_view> beginnings) {
+    return std::ranges::any_of(beginnings, [&](auto start) { return name.starts_with(start); });
+  };
+  if (name.contains('.') || is_one_of({"module", "v"})) {
+    return "Modules can't be loaded, because nothing makes sure that they do the same on all "
+           "nodes.";
+  }
+  if (is_one_of({"cluster", "migrate", "restore-asking"})) {
+    return "Each node has all keys, so no slots move. `holdfast member` changes the cluster, and "
+           "`DUMP` with `RESTORE` copies a key.";
+  }
+  if (is_one_of({"client|import", "failover", "psync", "repl", "slaveof", "sync"})) {
+    return "Raft replicates the data. `holdfast transfer` changes the leader, and `holdfast "
+           "import` brings data from Redis.";
+  }
+  return "These are tools for examining Redis or Valkey themselves. Holdfast has `SLOWLOG`, "
+         "`LATENCY`, `MONITOR` and `INFO`.";
+}
+
+// `JSON.*` stands for all names that begin so, and a missing container for its subcommands.
 std::string missing_commands() {
-  constexpr std::size_t kColumns = 100;
-  std::string text, line, last;
+  std::map<std::string_view, std::string> by_reason;
   for (const std::string_view name : frontend::missing_redis_commands()) {
     const std::string_view container = name.substr(0, name.find('|'));
     if (container != name && frontend::find_spec(container) == nullptr) continue;
     const auto dot = name.find('.');
-    std::string shown = frontend::shown_name(name.substr(0, dot));
-    if (dot != std::string_view::npos) shown += ".*";
-    if (shown == last) continue;
-    if (line.size() + shown.size() + 3 > kColumns) text += std::exchange(line, {}) + "\n";
-    line += (line.empty() ? "`" : " `") + shown + "`";
-    last = std::move(shown);
+    const std::string shown = " `" + frontend::shown_name(name.substr(0, dot)) +
+                              (dot == std::string_view::npos ? "`" : ".*`");
+    std::string& names = by_reason[why_missing(name)];
+    if (!names.ends_with(shown)) names += shown;
   }
-  return text + line + "\n";
+  std::string table = "| commands | why they are missing |\n|---|---|\n";
+  for (const auto& [reason, names] : by_reason)
+    table += "|" + names + " | " + std::string(reason) + " |\n";
+  return table;
 }
 
 }  // namespace

@@ -140,6 +140,20 @@ void add_security(CLI::App& command, Options& options) {
           "other that they belong together. The same on all\n"
           "nodes; it is never sent. The default is the password")
       ->type_name("FILE");
+  command
+      .add_option("--join-user", options.join_user,
+                  "User as whom this node asks a member to add it, also\n"
+                  "after its disk was replaced. The default is `default`")
+      ->type_name("NAME");
+  command
+      .add_option_function<std::string>(
+          "--join-password-file",
+          [&options](const std::string& path) {
+            options.join_password = read_secret("--join-password-file", path);
+          },
+          "File with the password of that user. The default is\n"
+          "this node's own password")
+      ->type_name("FILE");
   const auto add_file = [&](const std::string& name, std::string& path, const std::string& help) {
     command.add_option(name, path, help)->type_name("FILE");
   };
@@ -202,6 +216,11 @@ void add_limits(CLI::App& command, Options& options) {
            "only its own memory, so set the same value on all.\n"
            "0: no limit",
            options.maxmemory);
+  add_size(command, "--maxmemory-clients",
+           "Memory for what clients send, and for replies that\n"
+           "they have not read. Beyond it, the client that takes\n"
+           "the most is disconnected. 0: no limit",
+           options.maxmemory_clients);
   add_size(command, "--max-pending-bytes",
            "Memory for requests that wait for a leader or to\n"
            "be executed. Beyond it, the node answers TRYAGAIN",

@@ -98,14 +98,14 @@ std::vector<Row> ask_all(const Endpoints& endpoints, bool digest) {
 // for one, up to kPatience.
 int show(const Endpoints& endpoints, bool json, bool digest) {
   constexpr auto kPatience = std::chrono::seconds(5);
-  constexpr auto kPause = std::chrono::milliseconds(100);
+  constexpr auto kStatusPause = std::chrono::milliseconds(100);
   const auto knows_leader = [](const Row& row) {
     return row.status && row.status->number("leader") != 0;
   };
   const auto end = std::chrono::steady_clock::now() + kPatience;
   std::vector<Row> rows = ask_all(endpoints, digest);
   while (std::ranges::none_of(rows, knows_leader) && std::chrono::steady_clock::now() < end) {
-    std::this_thread::sleep_for(kPause);
+    std::this_thread::sleep_for(kStatusPause);
     rows = ask_all(endpoints, digest);
   }
   json ? print_json(rows) : print_table(rows, digest);

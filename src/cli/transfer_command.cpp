@@ -14,7 +14,7 @@ namespace {
 using client::NodeStatus;
 
 constexpr double kTransferTimeoutSeconds = 30;
-constexpr auto kPoll = std::chrono::milliseconds(10);
+constexpr auto kLeaderPoll = std::chrono::milliseconds(10);
 // The old leader gives up a failed transfer after an election timeout, and then goes on leading or
 // is replaced soon after.
 constexpr auto kPatience = std::chrono::seconds(3);
@@ -33,7 +33,7 @@ std::uint64_t wait_for_another(const LeaderRequest& request, const Address& addr
   while (client::Clock::now() < deadline) {
     const std::uint64_t leader = leader_known_at(request, address);
     if (leader != 0 && leader != old_leader) return leader;
-    std::this_thread::sleep_for(kPoll);
+    std::this_thread::sleep_for(kLeaderPoll);
   }
   return 0;
 }

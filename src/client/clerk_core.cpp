@@ -28,11 +28,12 @@ bool is_temporary(const std::string& error) {
          error == "ERR max number of clients reached";
 }
 
-// Whether the node refused the command because of its own memory or settings. This does not tell
-// whether an earlier attempt was executed by another node.
-bool is_about_limit(const std::string& error) {
+// Whether the node refused the command because of its own memory, settings or version. This does
+// not tell whether an earlier attempt was executed by another node.
+bool is_about_node(const std::string& error) {
   return has_prefix(error, "OOM") ||
-         error.find(" is longer than the limit of ") != std::string::npos;
+         error.find(" is longer than the limit of ") != std::string::npos ||
+         error.find(" as soon as all nodes run a version ") != std::string::npos;
 }
 
 // "MOVED slot host:port"
@@ -174,7 +175,7 @@ ClerkCore::Action ClerkCore::request_error(Instant now, const std::string& text)
     return fail(ClerkError::Kind::kProtocol, text);
   }
   // Another node, or this one a little later, may return the recorded reply to an earlier attempt.
-  if (may_be_executed() && is_about_limit(text)) return try_next_node(now, text);
+  if (may_be_executed() && is_about_node(text)) return try_next_node(now, text);
   return fail(ClerkError::Kind::kRefused, text);
 }
 

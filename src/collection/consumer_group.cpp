@@ -2,6 +2,7 @@
 
 #include <array>
 #include <string>
+#include <vector>
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
@@ -49,7 +50,7 @@ Cursor find_owned(const SortedCells& owned, std::string_view name, StreamId id) 
 }  // namespace
 
 std::uint64_t ConsumerGroup::bytes() const {
-  return sizeof(*this) + consumers_.sum().bytes + pending_.sum().bytes + owned_.sum().bytes;
+  return sizeof(*this) + consumers_.bytes() + pending_.bytes() + owned_.bytes();
 }
 
 std::uint64_t ConsumerGroup::digest() const {
@@ -100,18 +101,41 @@ bool ConsumerGroup::set_consumer(const Consumer& consumer) {
   return !exists;
 }
 
-std::optional<std::uint64_t> ConsumerGroup::erase_consumer(std::string_view name) {
+std::optional<std::uint64_t> ConsumerGroup::erase_consumer(std::string_view name,
+                                                           Garbage& garbage) {
   const Cursor at = find_name(consumers_, name);
   if (at.at_end() || name_in(*at) != name) return std::nullopt;
   const std::string same_name(name);  // the argument may be a view of the group
   consumers_.erase(at);
   const std::uint64_t first = first_owned(same_name);
   const std::uint64_t count = pending_of(same_name);
-  owned_.visit(first, count, Direction::kForward, [&](const Cell& cell) {
-    pending_.erase(find(read_id(cell.text().substr(kNumberBytes + same_name.size()))));
-  });
-  owned_.cut(first, first + count);
+  erase_from_pending(first, count, garbage);
+  for (Cells& removed : owned_.cut(first, first + count)) removed.discard(garbage);
   return count;
+}
+
+// Erases `count` entries of one consumer from pending_, beginning with this index in owned_.
+// Consumers often get many entries in a row. Such entries are next to each other in pending_ as
+// well, and are cut off together.
+void ConsumerGroup::erase_from_pending(std::uint64_t first, std::uint64_t count, Garbage& garbage) {
+  constexpr std::uint64_t kFew = 32;
+  if (count == 0) return;
+  const auto index_of = [&](const Cell& cell) {
+    return find(read_id(cell.text().substr(cell.text().size() - kIdBytes))).index();
+  };
+  const std::uint64_t begin = index_of(*owned_.at(first));
+  const std::uint64_t end = index_of(*owned_.at(first + count - 1)) + 1;
+  if (end - begin == count) {
+    for (Cells& removed : pending_.cut(begin, end)) removed.discard(garbage);
+  } else if (count > kFew) {
+    erase_from_pending(first, count / 2, garbage);
+    erase_from_pending(first + count / 2, count - count / 2, garbage);
+  } else {
+    std::vector<std::uint64_t> indexes;
+    owned_.visit(first, count, Direction::kForward,
+                 [&](const Cell& cell) { indexes.push_back(index_of(cell)); });
+    pending_.erase(indexes);
+  }
 }
 
 Cursor ConsumerGroup::find(StreamId id) const {

@@ -11,7 +11,8 @@
 namespace holdfast::collection {
 
 // A consumer group of a stream: its consumers, and the entries that were delivered to them and not
-// acknowledged yet. Every function takes O(log n), besides its output, except erase_consumer().
+// acknowledged yet. Every function takes O(log n), besides its output, but erase_consumer() takes
+// longer if the entries of several consumers alternate.
 class ConsumerGroup {
  public:
   // Names are valid until the group changes.
@@ -30,6 +31,9 @@ class ConsumerGroup {
   StreamId last_delivered;
   std::optional<std::uint64_t> entries_read;  // nullopt: unknown, as Redis defines it
 
+  std::uint64_t weight() const {
+    return consumers_.weight() + 2 * pending_.weight();
+  }                             // see Tree::weight()
   std::uint64_t bytes() const;  // of memory
   std::uint64_t digest() const;
   ConsumerGroup clone() const;
@@ -39,9 +43,9 @@ class ConsumerGroup {
   std::optional<Consumer> find_consumer(std::string_view name) const;
   // Adds a consumer, or replaces its times. Returns true if it is new.
   bool set_consumer(const Consumer& consumer);
-  // Also erases the entries that are pending for the consumer, one by one. Returns their number, or
-  // nullopt if there is no such consumer.
-  std::optional<std::uint64_t> erase_consumer(std::string_view name);
+  // Also erases the entries that are pending for the consumer. Returns their number, or nullopt if
+  // there is no such consumer.
+  std::optional<std::uint64_t> erase_consumer(std::string_view name, Garbage& garbage);
   // Calls visit(consumer) for `count` consumers. They are sorted by the length of their names
   // first.
   template <class Visit>
@@ -84,6 +88,7 @@ class ConsumerGroup {
   static Pending pending_of(const Cell& cell);
   Cursor find(StreamId id) const;
   std::uint64_t first_owned(std::string_view consumer) const;
+  void erase_from_pending(std::uint64_t first, std::uint64_t count, Garbage& garbage);
 
   // All numbers have 8 bytes, the highest first.
   Cells consumers_;  // length of the name, name, and the two times

@@ -120,15 +120,15 @@ std::uint64_t Dictionary::digest() const {
 Dictionary::Place Dictionary::find(std::string_view key) const {
   if (!is_sorted()) {
     const std::size_t length = std::min<std::size_t>(key.size(), kLongKey);
-    Cursor at = cells_.at(0);
-    for (; !at.at_end(); at.next()) {
-      const Cell cell = *at;
-      if (static_cast<unsigned char>(cell.bytes[0]) >> 2 != length) continue;
+    const bool is_short = length > 0 && length < kLongKey;
+    const Cursor at = cells_.find_in_leaf([&](const Cell& cell) {
+      const auto flags = static_cast<unsigned char>(cell.bytes[0]);
+      if (flags >> 2 != length) return false;
+      if (!is_short || (flags & kExpires) != 0) return key_of(cell, false) == key;
       // Similar keys are often equal except for the end.
-      const std::string_view other = key_of(cell, false);
-      if (other.empty() || (other.back() == key.back() && other == key)) return {at, true};
-    }
-    return {at, false};
+      return cell.bytes[length] == key.back() && cell.bytes.substr(1, length) == key;
+    });
+    return {at, !at.at_end()};
   }
   const std::uint64_t position = HashPosition(key).number();
   const Cursor at = cells_.find(position, [&](const Cell& cell) {

@@ -40,7 +40,8 @@ class Dictionary {
 
   bool is_sorted() const { return cells_.tag() == kSorted; }
   std::uint64_t count() const { return cells_.count(); }
-  std::uint64_t bytes() const { return cells_.sum().bytes; }
+  std::uint64_t weight() const { return cells_.weight(); }  // see Tree::weight()
+  std::uint64_t bytes() const { return cells_.bytes(); }
   std::uint64_t digest() const;
 
   Place find(std::string_view key) const;

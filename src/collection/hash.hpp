@@ -26,8 +26,9 @@ class Hash {
 
   Hash() = default;
   std::uint64_t count() const { return fields_.count(); }
-  std::uint64_t bytes() const {  // of memory
-    return sizeof(Hash) + fields_.bytes() + expiries_.sum().bytes;
+  std::uint64_t weight() const { return fields_.weight(); }  // see Tree::weight()
+  std::uint64_t bytes() const {                              // of memory
+    return sizeof(Hash) + fields_.bytes() + expiries_.bytes();
   }
   std::uint64_t digest() const { return fields_.digest(); }
   Hash clone() const { return Hash(fields_.clone(), expiries_.clone()); }

@@ -70,7 +70,25 @@ void Leaf::disown_blobs(std::size_t begin, std::size_t end) const {
 
 void Leaf::shift(std::size_t begin, std::size_t end, std::size_t change) {
   // The flags are above the offset, which stays in its bounds, so the sum does not change them.
-  for (std::size_t i = begin; i < end; ++i) set_slot(i, slot_at(i) + change);
+  if (change == 0) return;
+  char* const slots = slot_address(end) + 2;
+  for (std::size_t i = 0; i < end - begin; ++i) {
+    std::uint16_t slot;
+    std::memcpy(&slot, slots + 2 * i, sizeof(slot));
+    slot = static_cast<std::uint16_t>(slot + change);
+    std::memcpy(slots + 2 * i, &slot, sizeof(slot));
+  }
+}
+
+// Most leaves have no blob. The first loop finds that out with vector instructions.
+std::size_t Leaf::blob_bytes() const {
+  std::uint16_t flags = 0;
+  for (std::size_t i = size; i > 0; --i) flags |= slot_at(i - 1);
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; (flags & kHasBlob) != 0 && i < size; ++i) {
+    if (const Blob* blob = (*this)[i].blob) bytes += blob->memory_bytes();
+  }
+  return bytes;
 }
 
 void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, const NewCell* added) {

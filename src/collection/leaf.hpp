@@ -103,7 +103,7 @@ class Leaf : public Node {
   static Ref<Node> make(std::uint8_t tag);
   static void destroy(Leaf* leaf);
 
-  Cell operator[](std::size_t index) const {
+  [[gnu::always_inline]] Cell operator[](std::size_t index) const {
     const std::uint16_t slot = slot_at(index);
     const std::size_t begin = begin_of(index);
     const std::size_t bytes = (slot & kOffset) - begin;
@@ -111,9 +111,17 @@ class Leaf : public Node {
     const std::size_t head = bytes - sizeof(Blob*);
     return {{data() + begin, head}, blob_at(begin + head), (slot & kMark) != 0};
   }
+  // The index of the first cell for which matches(cell) is true, or `size`.
+  template <class Matches>
+  std::size_t find_if(const Matches& matches) const {
+    std::size_t index = 0;
+    while (index < size && !matches((*this)[index])) ++index;
+    return index;
+  }
   // The memory that the first `count` cells need, without their blobs.
   std::size_t bytes_of(std::size_t count) const { return begin_of(count) + 2 * count; }
   std::size_t memory_bytes() const { return sizeof(Leaf) + capacity_; }
+  std::size_t blob_bytes() const;  // the memory of the blobs of all cells
 
   // Replaces `removed` cells, from `index` on, by `added`, which may be null. `leaf` is replaced by
   // a copy if it has other owners or not enough memory.

@@ -16,7 +16,8 @@ class List {
  public:
   List() = default;
   std::uint64_t count() const { return elements_.count(); }
-  std::uint64_t bytes() const { return sizeof(List) + elements_.sum().bytes; }  // of memory
+  std::uint64_t weight() const { return elements_.weight(); }               // see Tree::weight()
+  std::uint64_t bytes() const { return sizeof(List) + elements_.bytes(); }  // of memory
   std::uint64_t digest() const { return elements_.sum().digest; }
   List clone() const { return List(elements_.clone()); }
   // Empties the list. The garbage may be destroyed later.

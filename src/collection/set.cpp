@@ -82,7 +82,7 @@ std::uint64_t Set::count() const {
 }
 
 std::uint64_t Set::bytes() const {
-  return sizeof(Set) + members_.bytes() + integers_.sum().bytes;
+  return sizeof(Set) + members_.bytes() + integers_.bytes();
 }
 
 std::uint64_t Set::digest() const {

@@ -20,6 +20,9 @@ class Set {
 
   Set() = default;
   std::uint64_t count() const;
+  std::uint64_t weight() const {
+    return has_integers() ? 8 * count() : members_.weight();
+  }                             // see Tree::weight()
   std::uint64_t bytes() const;  // of memory
   std::uint64_t digest() const;
   Set clone() const { return Set(members_.clone(), integers_.clone()); }

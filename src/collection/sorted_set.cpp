@@ -85,7 +85,10 @@ std::optional<double> SortedSet::score(std::string_view name) const {
     return exists ? std::optional(member.score) : std::nullopt;
   }
   for (Cursor at = members_.at(0); !at.at_end(); at.next()) {
-    if (const Cell cell = *at; cell.text(kScoreBytes) == name) return member_of(cell).score;
+    const std::string_view other = (*at).text(kScoreBytes);
+    // Similar names are often equal except for the end.
+    const bool may_be_equal = name.empty() || other.ends_with(name.back());
+    if (may_be_equal && other == name) return member_of(*at).score;
   }
   return std::nullopt;
 }

@@ -30,8 +30,9 @@ class SortedSet {
 
   SortedSet() = default;
   std::uint64_t count() const { return members_.count(); }
-  std::uint64_t bytes() const {  // of memory
-    return sizeof(SortedSet) + members_.sum().bytes + index_.sum().bytes;
+  std::uint64_t weight() const { return members_.weight(); }  // see Tree::weight()
+  std::uint64_t bytes() const {                               // of memory
+    return sizeof(SortedSet) + members_.bytes() + index_.bytes();
   }
   std::uint64_t digest() const { return members_.sum().digest; }
   SortedSet clone() const { return SortedSet(members_.clone(), index_.clone(), swept_); }
@@ -114,13 +115,16 @@ std::uint64_t SortedSet::scan(std::uint64_t position, std::uint64_t count,
   const bool check = needs_sweep();
   Cursor at =
       index_.find(position, [&](const Cell& cell) { return Index::key_of(cell) <=> position; });
-  for (std::uint64_t visited = 0; !at.at_end(); at.next(), ++visited) {
+  for (std::uint64_t visited = 0; !at.at_end(); at.next()) {
+    // Erased members must not influence the reply: a set from a snapshot does not have them.
+    const Member member = indexed_member_of(*at);
+    if (check && !is_current(member)) continue;
     const std::uint64_t next = Index::key_of(*at);
     // The scan can't continue between members with the same position.
     if (visited >= count && next != position) return next;
     position = next;
-    const Member member = indexed_member_of(*at);
-    if (!check || is_current(member)) visit(member);
+    ++visited;
+    visit(member);
   }
   return 0;
 }

@@ -110,10 +110,18 @@ std::size_t Stream::Fields::count() const {
 }
 
 std::uint64_t Stream::bytes() const {
-  std::uint64_t bytes = sizeof(Stream) + entries_.sum().bytes;
+  std::uint64_t bytes = sizeof(Stream) + entries_.bytes();
   for (const std::string& names : name_lists_) bytes += sizeof(names) + names.size();
   for (const auto& [name, group] : groups) bytes += name.size() + group.bytes();
   return bytes;
+}
+
+std::uint64_t Stream::weight() const {
+  constexpr std::uint64_t kGroupWeight = 128;
+  std::uint64_t weight = entries_.weight();
+  for (const std::string& names : name_lists_) weight += names.size();
+  for (const auto& [name, group] : groups) weight += kGroupWeight + name.size() + group.weight();
+  return weight;
 }
 
 std::uint64_t Stream::digest() const {

@@ -57,7 +57,8 @@ class Stream {
   std::map<std::string, ConsumerGroup, std::less<>> groups;
 
   std::uint64_t count() const { return entries_.count(); }
-  std::uint64_t bytes() const;  // of memory
+  std::uint64_t weight() const;  // see Tree::weight()
+  std::uint64_t bytes() const;   // of memory
   std::uint64_t digest() const;
   Stream clone() const;
   // Empties the stream. The garbage may be destroyed later.

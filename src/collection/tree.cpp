@@ -148,13 +148,14 @@ std::uint64_t Tree<kOrder>::key_of(const Cell& cell) {
 template <Order kOrder>
 Summary Tree<kOrder>::join(const Summary& left, const Summary& right) {
   const std::uint64_t factor = kOrder == Order::kSequence ? power(left.count) : 1;
-  return {left.count + right.count, left.bytes + right.bytes, left.digest + factor * right.digest};
+  return {left.count + right.count, left.bytes + right.bytes, left.digest + factor * right.digest,
+          left.weight + right.weight};
 }
 
 // Does not include the memory of the leaf itself.
 template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
-  Summary sum{.count = end - begin};
+  Summary sum{.count = end - begin, .weight = leaf.bytes_of(end) - leaf.bytes_of(begin)};
   std::uint64_t factor = 1;
   for (std::size_t i = begin; i < end; ++i) {
     const Cell cell = leaf[i];
@@ -162,6 +163,7 @@ Summary Tree<kOrder>::sum_of(const Leaf& leaf, std::size_t begin, std::size_t en
     sum.digest += factor * cell.digest();
     if (kOrder == Order::kSequence) factor *= kOrderFactor;
   }
+  sum.weight += sum.bytes;
   return sum;
 }
 
@@ -224,6 +226,27 @@ std::uint64_t Tree<kOrder>::count() const {
   std::uint64_t count = 0;
   for (std::size_t i = 0; i < root_->size; ++i) count += as_inner(*root_).children[i].sum.count;
   return count;
+}
+
+template <Order kOrder>
+std::uint64_t Tree<kOrder>::bytes() const {
+  if (!root_) return 0;
+  if (root_->level == 0) {
+    const Leaf& leaf = as_leaf(*root_);
+    return leaf.memory_bytes() + (kOrder == Order::kIndex ? 0 : leaf.blob_bytes());
+  }
+  std::uint64_t bytes = sizeof(Inner);
+  for (std::size_t i = 0; i < root_->size; ++i) bytes += as_inner(*root_).children[i].sum.bytes;
+  return bytes;
+}
+
+template <Order kOrder>
+std::uint64_t Tree<kOrder>::weight() const {
+  if (!root_) return 0;
+  if (root_->level == 0) return leaf_bytes() + bytes() - as_leaf(*root_).memory_bytes();
+  std::uint64_t weight = 0;
+  for (std::size_t i = 0; i < root_->size; ++i) weight += as_inner(*root_).children[i].sum.weight;
+  return weight;
 }
 
 template <Order kOrder>
@@ -316,6 +339,7 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
   }
   sum.count += now.count - old.count;
   sum.bytes += now.bytes - old.bytes;
+  sum.weight += now.weight - old.weight;
 }
 
 template <Order kOrder>

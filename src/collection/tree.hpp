@@ -42,6 +42,7 @@ struct Summary {
   std::uint64_t count = 0;   // of cells
   std::uint64_t bytes = 0;   // of memory
   std::uint64_t digest = 0;  // of the contents, whatever the shape of the tree
+  std::uint64_t weight = 0;  // see Tree::weight()
 };
 
 struct Inner : Node {
@@ -156,7 +157,10 @@ class Tree {
   std::uint8_t tag() const { return root_ ? root_->tag : 0; }
   bool empty() const { return !root_ || root_->size == 0; }
   std::uint64_t count() const;
-  Summary sum() const;
+  std::uint64_t bytes() const;  // of memory
+  // The bytes of the cells and their blobs. Unlike bytes(), it does not depend on the tree's shape.
+  std::uint64_t weight() const;
+  Summary sum() const;  // takes longer: the digest of a single leaf is not stored
   // The memory for the cells, without blobs. REQUIRES: the tree is a single leaf or empty.
   std::size_t leaf_bytes() const { return root_ ? as_leaf(*root_).bytes_of(root_->size) : 0; }
 
@@ -166,6 +170,16 @@ class Tree {
   // one, and `key` is key_of() the wanted one. REQUIRES: the cells are sorted.
   template <class Compare>
   Cursor find(std::uint64_t key, const Compare& order) const;
+  // The first cell for which matches(cell) is true, or the end.
+  // REQUIRES: the tree is a single leaf or empty.
+  template <class Matches>
+  Cursor find_in_leaf(const Matches& matches) const {
+    Cursor at;
+    if (!root_) return at;
+    at.leaf_ = &as_leaf(*root_);
+    at.slot_ = at.leaf_->find_if(matches);
+    return at;
+  }
 
   // Calls visit(cell) for `count` cells, beginning with `index`; see continues().
   // REQUIRES: there are so many cells in this direction, or `count` is zero.

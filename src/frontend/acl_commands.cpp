@@ -52,14 +52,12 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
   const std::size_t bar = name.rfind('|');
   if (find_spec(name) != nullptr) return std::nullopt;
   if (bar == std::string_view::npos) return RuleError::kUnknownCommand;
-  const std::string_view last = name.substr(bar + 1);
   const kv::CommandSpec* command = find_spec(name.substr(0, bar));
   if (command == nullptr) return RuleError::kUnknownCommand;
   const bool is_container = !subcommands(*command).empty();
-  if (is_container && last == "help") return std::nullopt;
   if (!allows) return RuleError::kUnknownCommand;
   if (command->is_subcommand()) return RuleError::kArgumentOfSubcommand;
-  if (last.empty()) return RuleError::kSyntax;
+  if (name.ends_with('|')) return RuleError::kSyntax;
   return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
 }
 

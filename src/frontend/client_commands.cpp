@@ -30,8 +30,9 @@ bool is_client_type(std::string_view name) {
   return std::ranges::any_of(kTypes, [&](std::string_view type) { return same_word(name, type); });
 }
 
-std::optional<Reply> parse_kill(kv::Args pairs, const NodeServices& services,
-                                KillRequest& request) {
+std::optional<Reply> parse_kill(const LocalCall& call, KillRequest& request) {
+  constexpr std::int64_t kCenturySeconds = std::int64_t{100} * 365 * 24 * 60 * 60;
+  const kv::Args pairs = call.args.subspan(2);
   if (pairs.size() % 2 != 0) return syntax_error();
   for (std::size_t at = 0; at < pairs.size(); at += 2) {
     const std::string_view name = pairs[at], value = pairs[at + 1];
@@ -46,10 +47,16 @@ std::optional<Reply> parse_kill(kv::Args pairs, const NodeServices& services,
     } else if (same_word(name, "type")) {
       return Reply::error("ERR Unknown client type " + quoted(value));
     } else if (same_word(name, "user")) {
-      if (value != kv::kDefaultUser && services.users().find(value) == nullptr) {
+      if (value != kv::kDefaultUser && call.services.users().find(value) == nullptr) {
         return Reply::error("ERR No such user " + quoted(value));
       }
       request.filter.user = std::string(value);
+    } else if (same_word(name, "maxage")) {
+      const auto seconds = parse_integer(value);
+      if (!seconds) return not_an_integer();
+      if (*seconds <= 0) return Reply::error("ERR maxage should be greater than 0");
+      request.filter.connected_until =
+          call.now - std::chrono::seconds(std::min(*seconds, kCenturySeconds));
     } else if (same_word(name, "skipme") && (same_word(value, "yes") || same_word(value, "no"))) {
       request.skip_me = same_word(value, "yes");
     } else {
@@ -63,8 +70,7 @@ std::optional<Reply> parse_kill(kv::Args pairs, const NodeServices& services,
 // its reply. It must not be destroyed while it runs a command.
 std::size_t kill(LocalCall& call, KillRequest request) {
   if (request.is_for_nobody) return 0;
-  const bool is_me = request.filter.matches(call.client.id, call.client.address, call.client.user,
-                                            call.services.subscriptions());
+  const bool is_me = request.filter.matches(call.client, call.services.subscriptions());
   request.filter.except = call.client.id;
   std::size_t killed = call.services.kill_clients(request.filter);
   if (is_me && !request.skip_me) {
@@ -102,10 +108,18 @@ Reply do_client_getname(LocalCall& call) {
   return call.client.name.empty() ? Reply::null() : Reply::bulk(call.client.name);
 }
 
-Reply do_client_setname(LocalCall& call) {
-  if (!is_plain_name(call.args[2])) {
-    return Reply::error("ERR Client names cannot contain spaces, newlines or special characters.");
+std::optional<Reply> refuse_client_name(std::string_view what, std::string_view name) {
+  constexpr std::size_t kBytesMax = 1024;  // CLIENT LIST has the names of all clients
+  const std::string start = "ERR " + std::string(what);
+  if (!is_plain_name(name)) {
+    return Reply::error(start + " cannot contain spaces, newlines or special characters.");
   }
+  if (name.size() <= kBytesMax) return std::nullopt;
+  return Reply::error(start + " can have at most " + std::to_string(kBytesMax) + " bytes");
+}
+
+Reply do_client_setname(LocalCall& call) {
+  if (auto error = refuse_client_name("Client names", call.args[2])) return std::move(*error);
   call.client.name = call.args[2];
   return Reply::ok();
 }
@@ -116,10 +130,7 @@ Reply do_client_setinfo(LocalCall& call) {
   if (!is_name && !same_word(option, "lib-ver")) {
     return Reply::error("ERR Unrecognized option " + quoted(option));
   }
-  if (!is_plain_name(value)) {
-    return Reply::error("ERR " + lower(option) +
-                        " cannot contain spaces, newlines or special characters.");
-  }
+  if (auto error = refuse_client_name(lower(option), value)) return std::move(*error);
   (is_name ? call.client.lib_name : call.client.lib_version) = value;
   return Reply::ok();
 }
@@ -152,7 +163,8 @@ Reply do_client_list(LocalCall& call) {
   }));
 }
 
-// CLIENT KILL addr, or CLIENT KILL [ID id] [ADDR addr] [TYPE type] [USER user] [SKIPME yes|no]
+// CLIENT KILL addr, or CLIENT KILL [ID id] [ADDR addr] [TYPE type] [USER user] [MAXAGE seconds]
+// [SKIPME yes|no]
 Reply do_client_kill(LocalCall& call) {
   KillRequest request;
   if (call.args.size() == 3) {
@@ -160,8 +172,7 @@ Reply do_client_kill(LocalCall& call) {
     request.skip_me = false;
     return kill(call, std::move(request)) > 0 ? Reply::ok() : Reply::error("ERR No such client");
   }
-  if (auto error = parse_kill(call.args.subspan(2), call.services, request))
-    return std::move(*error);
+  if (auto error = parse_kill(call, request)) return std::move(*error);
   return Reply::integer(static_cast<std::int64_t>(kill(call, std::move(request))));
 }
 
@@ -188,6 +199,12 @@ Reply do_client_maint_notifications(LocalCall& call) {
 Reply do_client_on_off(LocalCall& call) {
   const bool known = same_word(call.args[2], "on") || same_word(call.args[2], "off");
   return known ? Reply::ok() : syntax_error();
+}
+
+Reply do_client_no_evict(LocalCall& call) {
+  Reply reply = do_client_on_off(call);
+  if (!reply.is_error()) call.client.is_kept = same_word(call.args[2], "on");
+  return reply;
 }
 
 // Sets flags only. The connection then decides whether to send the reply to this command.
@@ -231,12 +248,12 @@ Reply do_client_pause(LocalCall& call) {
   }
   if (!ms) return Reply::error("ERR timeout is not an integer or out of range");
   if (*ms < 0) return Reply::error("ERR timeout is negative");
-  NodeServices::Pause pause{call.now + std::chrono::milliseconds(std::min(*ms, kMsMax)),
-                            only_writes};
-  if (const auto& earlier = call.services.pause; earlier && earlier->until > call.now) {
-    pause = {std::max(pause.until, earlier->until), only_writes && earlier->only_writes};
-  }
-  call.services.pause = pause;
+  const Instant until = call.now + std::chrono::milliseconds(std::min(*ms, kMsMax));
+  auto& pause = call.services.pause;
+  const bool has_begun = pause && pause->until > call.now;
+  if (!pause) pause = NodeServices::Pause{.until = until};
+  pause->until = has_begun ? std::max(until, pause->until) : until;
+  pause->only_writes = only_writes && (!has_begun || pause->only_writes);
   return Reply::ok();
 }
 

@@ -29,6 +29,7 @@ std::string describe(const ClientState& client, const ConnectionLoad& load, Inst
   if (tracking.is_on) flags += 't';
   if (tracking.has_broken_redirect) flags += 'R';
   if (tracking.broadcasts) flags += 'B';
+  if (client.is_kept) flags += 'e';
   add("addr", client.address);
   add("name", client.name);
   add("age", seconds(client.connected_at, now));

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/ids.hpp"
@@ -18,6 +19,7 @@ namespace holdfast::frontend {
 struct ClientState {
   std::uint64_t id = 0;
   std::string address;
+  std::optional<std::string> certificate_user;  // whose certificate the client has shown
   std::string name, lib_name, lib_version;
   std::string last_command;  // as in the command tables, for example "client|info"
   Instant connected_at, last_received_at;
@@ -26,7 +28,11 @@ struct ClientState {
   std::uint32_t database = 0;  // the selected one
   bool authenticated = false;
   std::string user{kv::kDefaultUser};
-  Index user_created_at;       // see kv::User::created_at
+  // The client logged in while its node may not have known the newest users: after a start, or
+  // without a leader. See Connection::confirm_login().
+  bool is_unconfirmed = false;
+  std::optional<std::string> password_hash;  // nullopt: a certificate has proved the user
+  Index user_created_at;                     // see kv::User::created_at
   bool is_restricted = false;  // the user does not have all rights, so each command is checked
   int wrong_passwords = 0;
   bool cluster_aware = false;  // has asked for the cluster's nodes, so it understands -MOVED
@@ -52,6 +58,7 @@ struct ClientState {
   Transaction transaction;
   TrackingMode tracking;
   bool is_monitor = false;  // MONITOR: gets a line for every command of every client
+  bool is_kept = false;     // CLIENT NO-EVICT; see Connection::is_kept()
 
   bool closing = false;  // ignores further input, and closes when all replies are sent
 };
@@ -62,7 +69,7 @@ struct ConnectionLoad {
   std::size_t query_bytes = 0;
   std::size_t output_bytes = 0;
   Subscriptions::Counts subscriptions = {};
-  bool is_waiting = false;  // in a command such as BLPOP
+  bool is_waiting = false;  // in a command such as BLPOP, or because of CLIENT PAUSE
 };
 
 // Returns the client's line for CLIENT LIST, without a line break. It has only fields that Redis

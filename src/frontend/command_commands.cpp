@@ -76,11 +76,12 @@ Reply key_range(std::string_view use, int first, int last, int step) {
 }
 
 Reply key_ranges(const CommandSpec& spec) {
-  const auto& [first, last, step, use, count_at, after, after_from, may_store] = spec.keys;
+  const auto& [first, last, step, use, count_at, after, after_from, may_store, counted_step] =
+      spec.keys;
   const auto use_at = [&](int at) { return kv::key_use(spec, static_cast<std::size_t>(at)); };
   if (count_at != 0) {
     const Reply counted =
-        search_step("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+        search_step("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", counted_step}});
     if (first == 0) return Reply::set({key_spec(use, count_at, counted)});
     return Reply::set({key_range(use_at(first), first, 0, step),
                        key_spec(use_at(count_at + 1), count_at, counted)});
@@ -183,8 +184,7 @@ Reply do_command_info(LocalCall& call) {
   return Reply::array(std::move(entries));
 }
 
-// COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]. Only a filtered list
-// includes subcommands, as in Redis.
+// COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
 Reply do_command_list(LocalCall& call) {
   const kv::Args args = call.args;
   const bool filtered = args.size() == 5 && same_word(args[2], "filterby");
@@ -195,7 +195,7 @@ Reply do_command_list(LocalCall& call) {
   }
   const auto pattern = kv::Glob::parse(filtered ? args[4] : "", kv::Case::kIgnored);
   Reply::Array names;
-  for (const CommandSpec* spec : filtered ? all_specs() : top_specs()) {
+  for (const CommandSpec* spec : all_specs()) {
     if (filtered && !in_filter(*spec, args[3], args[4], pattern)) continue;
     names.push_back(Reply::bulk(std::string(spec->name)));
   }
@@ -215,8 +215,8 @@ Reply do_command_getkeysandflags(LocalCall& call) {
   Reply::Array keys;
   auto refusal =
       for_each_asked_key(call, [&](const CommandSpec& spec, kv::Args args, std::size_t at) {
-        keys.push_back(
-            Reply::array({Reply::bulk(std::string(args[at])), status_set(kv::key_use(spec, at))}));
+        keys.push_back(Reply::array(
+            {Reply::bulk(std::string(args[at])), status_set(kv::key_use(spec, args, at))}));
       });
   return refusal ? std::move(*refusal) : Reply::array(std::move(keys));
 }

@@ -43,7 +43,7 @@ Connection::Connection(std::uint64_t id, std::string address, const Settings& se
   client_.id = id;
   client_.address = std::move(address);
   client_.connected_at = client_.last_received_at = now;
-  log_in_as_default(client_, settings, services);
+  log_in_at_first(client_, settings, services);
   apply_limits();
   ++services_.statistics().clients;
 }
@@ -54,12 +54,17 @@ Connection::~Connection() {
   services_.waiters().remove(client_.id);
   services_.subscriptions().remove_client(client_.id);
   services_.tracking().stop(client_.id, client_.tracking);
+  if (services_.pause) services_.pause->clients.erase(client_.id);
 }
 
 void Connection::log_in(std::string_view user) {
-  const auto found = find_user(user, settings_, services_);
-  if (found && found->is_on()) frontend::log_in(client_, user, services_);
+  client_.certificate_user = user;
+  log_in_at_first(client_, settings_, services_);
   apply_limits();
+}
+
+bool Connection::is_denied() const {
+  return !client_.authenticated && is_kept_out(client_, settings_, services_);
 }
 
 Instant Connection::idle_until() const {
@@ -73,16 +78,20 @@ void Connection::receive(Instant now, std::string_view bytes) {
   services_.statistics().received(now, bytes.size());
   now_ = client_.last_received_at = now;
   if (client_.closing || overflowed_) return;
+  // One failed confirmation refuses a whole pipeline. The next commands get another attempt.
+  if (confirmation_ && confirmation_->reply.is_error()) confirmation_.reset();
   parser_.feed(bytes);
   process_input();
 }
 
 void Connection::complete(Instant now, std::uint64_t request, kv::Reply reply,
-                          const replica::Timings& timings) {
+                          const replica::Timings& timings, kv::KeyNames keys_read) {
   now_ = now;
   if (overflowed_) return;
   if (wait_ && wait_->request == request && keeps_waiting(reply)) return;
-  if (request == users_asked_) {
+  const bool confirms = confirmation_ && confirmation_->request == request;
+  if (confirms) confirmation_->reply = reply;
+  if (confirms || request == users_asked_) {
     replies_.complete(request, kv::Reply::null());  // is not sent
     return process_input();
   }
@@ -105,15 +114,18 @@ void Connection::complete(Instant now, std::uint64_t request, kv::Reply reply,
     replies_.complete(request, kv::Reply::null());  // is not sent
     finish_subscribe(name, reply);
   }
-  if (const auto keys = caching_.extract(request)) remember_keys(keys.mapped());
+  if (const auto keys = caching_.extract(request)) {
+    remember_keys(keys.mapped());
+    remember_keys(keys_read);
+  }
   process_input();
 }
 
 // The limit applies to the lines that wait already, so one long line does not close the connection.
 bool Connection::send_monitor_line(std::string_view line) {
   if (!client_.is_monitor || client_.closing || overflowed_) return false;
-  close_if_output_exceeds(settings_.monitor_bytes_max);
-  if (!overflowed_) resp::ReplyWriter(output_, client_.protocol).status(line);
+  if (output_.size() > settings_.monitor_bytes_max) return close_as_slow(output_.size()), true;
+  resp::ReplyWriter(output_, client_.protocol).status(line);
   return true;
 }
 
@@ -164,7 +176,7 @@ std::string Connection::describe(Instant now) const {
 void Connection::process_input() {
   for (;;) {
     replies_.write_to(output_, settings_.output_bytes_pause);
-    close_if_output_exceeds(settings_.output_bytes_max);
+    close_if_slow();
     if (!may_parse() || wait_) return;
     if (hold_ == Hold::kNone) {
       const Event event = parser_.next();
@@ -194,7 +206,7 @@ bool Connection::may_parse() const {
          output_.size() < settings_.output_bytes_pause;
 }
 
-bool Connection::is_released() const {
+bool Connection::is_released() {
   switch (hold_) {
     case Hold::kNone:
       return true;
@@ -203,9 +215,17 @@ bool Connection::is_released() const {
     case Hold::kUntilAllAnswered:
       return replies_.empty();
     case Hold::kUntilPauseEnds:
-      return !services_.pause || services_.pause->until <= now_;
+      return !is_paused(parser_.args());
+    case Hold::kUntilLoginMayBeTried:
+      return login_at_ <= now_;
   }
   return true;
+}
+
+bool Connection::wants_data(kv::Args args) const {
+  const LocalCommand* local = find_local(args[0]);
+  const bool subscribes = local != nullptr && local->kind == LocalKind::kSubscribe;
+  return subscribes || kv::find_command(args) != nullptr;
 }
 
 bool Connection::run_command() {
@@ -213,12 +233,26 @@ bool Connection::run_command() {
   // database for it, and the second one may forbid it.
   if (selecting_ || !subscribing_.empty()) return hold(Hold::kUntilAllAnswered);
   const kv::Args args = parser_.args();
-  if (is_paused(args)) return hold(Hold::kUntilPauseEnds);
+  if (is_for_operator_ && wants_data(args)) return fail(kTooManyClients), false;
+  if (is_paused(args)) {
+    services_.pause->clients.insert(client_.id);
+    return hold(Hold::kUntilPauseEnds);
+  }
+  if (client_.authenticated && client_.is_unconfirmed && !credentials_in(args)) {
+    const Login login = confirm_login(args);
+    if (login != Login::kSuffices) return login == Login::kRefused || hold(Hold::kUntilAllAnswered);
+  }
   if (must_queue(args)) return queue(args), true;
   const kv::CommandSpec* spec = kv::find_command(args);
   if (spec == nullptr) return run_local(args);
   const kv::Args once = kv::command_in_once(args);
-  if (once.size() == 1 && same_word(once[0], "exec")) return run_exec(args.first(args.size() - 1));
+  if (once.size() == 1 && same_word(once[0], "exec")) {
+    auto refusal = client_.is_restricted ? refuse_access(*spec, args) : std::nullopt;
+    if (client_.is_restricted && !refusal) refusal = refuse_access(find_local("exec")->spec, once);
+    if (!refusal) return run_exec(args.first(args.size() - 1));
+    client_.transaction.mark_failed();
+    return reject(spec->name, std::move(*refusal)), true;
+  }
   return run_data(*spec, args).has_value();
 }
 
@@ -228,10 +262,7 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
   const bool is_script = (spec.flags & kv::flag::kRunsScript) != 0;
   const bool may_write = is_script ? !services_.is_read(args) : spec.is_write();
   const Path path = may_write || behind_write ? Path::kLog : Path::kRead;
-  if (path == Path::kLog && replies_.waiting(Path::kRead) > 0) {
-    hold(Hold::kUntilReadsAnswered);
-    return std::nullopt;
-  }
+  if (path == Path::kLog && !may_use_log()) return std::nullopt;
   client_.last_command = spec.name;
   auto refusal = refuse_data(spec, args);
   if (!refusal) refusal = refuse_for_memory(spec, args, services_);
@@ -245,6 +276,7 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
   if (begins_to_wait(request, spec, args, placed.words())) {
     // The command is sent later.
   } else if (path == Path::kLog) {
+    note_work(spec, args);
     services_.submit({client_.id, request}, Write{placed.words()});
   } else {
     services_.submit({client_.id, request},
@@ -252,6 +284,21 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
   }
   if (client_.tracking.remembers_keys()) note_read_keys(request, args);
   return request;
+}
+
+// Holds the command and returns false if it can't go through the log yet. A write must not overtake
+// earlier reads. And all writers wait for the commands that are in the log before theirs, so one
+// client may not put many long ones there at once.
+bool Connection::may_use_log() {
+  if (replies_.waiting(Path::kRead) > 0) return hold(Hold::kUntilReadsAnswered);
+  if (replies_.waiting(Path::kLog) == 0) work_in_log_ = 0;
+  return work_in_log_ <= kv::kWorkAtOnce || hold(Hold::kUntilAllAnswered);
+}
+
+void Connection::note_work(const kv::CommandSpec& spec, kv::Args args) {
+  const kv::KeyedCommand inside = kv::keyed_command(spec, args);
+  if (inside.spec == nullptr || (inside.spec->flags & kv::flag::kMayTakeLong) == 0) return;
+  work_in_log_ += services_.estimate_work(client_.database, inside.args);
 }
 
 std::optional<kv::Reply> Connection::refuse_data(const kv::CommandSpec& spec, kv::Args args) const {
@@ -281,16 +328,12 @@ std::expected<const LocalCommand*, kv::Reply> Connection::resolve_local(kv::Args
     report_missing(find_redis_command(args[0]));
     return std::unexpected(kv::unknown_command(args));
   }
-  const LocalCommand* container = command->kind == LocalKind::kContainer ? command : nullptr;
-  if (container != nullptr && args.size() > 1) {
+  if (command->kind == LocalKind::kContainer && args.size() > 1) {
+    const LocalCommand& container = *command;
     command = find_local(args[0], args[1]);
-    const bool asks_help = same_word(args[1], "help") && args.size() == 2;
-    if (command == nullptr && asks_help) {
-      return std::unexpected(client_.authenticated ? show_help(*container) : not_authenticated());
-    }
     if (command == nullptr) {
       report_missing(find_redis_command(args[0], args[1]));
-      return std::unexpected(unknown_subcommand(*container, args[1]));
+      return std::unexpected(unknown_subcommand(container, args[1]));
     }
   }
   if (!kv::arity_matches(command->spec, args.size())) {
@@ -332,8 +375,10 @@ bool Connection::run_local(kv::Args args) {
   if (((*command)->needs_earlier_replies() || is_subscribe) && !replies_.empty()) {
     return hold(Hold::kUntilAllAnswered);
   }
-  if (kind == LocalKind::kBeforeAuth && must_ask_for_user(args)) {
-    return hold(Hold::kUntilAllAnswered);
+  if (kind == LocalKind::kBeforeAuth) {
+    if (must_delay_login(args)) return hold(Hold::kUntilLoginMayBeTried);
+    if (must_ask_for_user(args)) return hold(Hold::kUntilAllAnswered);
+    login_at_.reset();
   }
   if (kind == LocalKind::kExec) return run_exec({});
   if (kind == LocalKind::kWatch) return run_watch(args);
@@ -353,9 +398,17 @@ kv::Reply Connection::run_now(const LocalCommand& command, kv::Args args) {
 kv::Reply Connection::execute_local(const LocalCommand& command, kv::Args args) {
   client_.last_command = command.spec.name;
   report_change(command.spec, args);
+  // Fast commands are not measured: reading the clock would take as long as they do.
+  const bool is_fast = (command.spec.flags & kv::flag::kFast) != 0;
+  const auto unix_time = [&] {
+    return Duration(is_fast ? 0 : static_cast<Duration::rep>(services_.unix_time_us()));
+  };
+  const Duration began = unix_time();
   kv::Reply reply = run_now(command, args);
+  const TimeSpent spent{.total = std::max(unix_time() - began, Duration())};
   apply_limits();
-  services_.statistics().answered(now_, command.spec.name, Duration(), reply);
+  services_.statistics().answered(now_, command.spec.name, spent.total, reply);
+  note_time(args, spent);
   return reply;
 }
 
@@ -395,14 +448,9 @@ void Connection::fail(const std::string& protocol_error) {
   replies_.write_to(output_, settings_.output_bytes_pause);
 }
 
-// Limits the memory of replies to a client that sends requests but does not read the replies.
-void Connection::close_if_output_exceeds(std::size_t bytes_max) {
-  const std::size_t unread = output_.size() + replies_.reply_bytes();
-  if (unread > bytes_max) close_as_slow(unread);
-}
-
 void Connection::close_as_slow(std::size_t unread) {
-  services_.report_slow_client(client_.address, unread);
+  services_.report_closed_client(
+      client_.address, "it did not read " + std::to_string(unread) + " bytes that were sent to it");
   end_of_input();
   overflowed_ = true;
   replies_ = {};
@@ -425,9 +473,15 @@ ReplyQueue::Form Connection::next_form() {
   return {client_.protocol, silent};
 }
 
+std::size_t Connection::memory() const {
+  return parser_.buffered_bytes() + sending_bytes_ + output_.size() + replies_.reply_bytes() +
+         client_.transaction.bytes() + services_.subscriptions().bytes_of(client_.id);
+}
+
 ConnectionLoad Connection::load() const {
   return {parser_.buffered_bytes(), sending_bytes_ + output_.size() + replies_.reply_bytes(),
-          services_.subscriptions().counts_of(client_.id), wait_.has_value()};
+          services_.subscriptions().counts_of(client_.id),
+          wait_.has_value() || hold_ == Hold::kUntilPauseEnds};
 }
 
 }  // namespace holdfast::frontend

@@ -17,6 +17,8 @@
 
 namespace holdfast::frontend {
 
+inline constexpr const char* kTooManyClients = "ERR max number of clients reached";
+
 // The protocol logic of one client connection. It parses the client's bytes, submits requests to
 // NodeServices, and produces the bytes of the replies. It does no I/O and has no clock and no
 // thread.
@@ -43,16 +45,22 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // The client has proved by its certificate that it is this user. If there is no such user, the
-  // client must authenticate in another way.
+  // The client has proved by its certificate that it is this user. If there is no such user, or if
+  // the user is off, the certificate has no effect.
   void log_in(std::string_view user);
+  // The client got a place that is kept free for operators. They need no data, so the client is
+  // refused with kTooManyClients when it wants any.
+  void serve_operator_only() { is_for_operator_ = true; }
+  // Whether protected mode refuses the client; see Settings::protected_mode.
+  bool is_denied() const;
   void receive(Instant now, std::string_view bytes);
   // The client sends no more input. Its requests are still answered; then should_close() is true.
   // But a client that waits in a command such as BLPOP is probably gone, so it gets nothing more.
   void end_of_input();
   // Sets the reply to the request that was submitted to NodeServices with this number.
+  // `keys_read` are the keys that its scripts have read.
   void complete(Instant now, std::uint64_t request, kv::Reply reply,
-                const replica::Timings& timings = {});
+                const replica::Timings& timings = {}, kv::KeyNames keys_read = {});
   // Sends a line of MONITOR's output to the client. Returns false if the client did not send
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
@@ -62,11 +70,11 @@ class Connection {
   // Sends a message that no request has asked for, for example {"message", channel, text}. It is a
   // push in RESP3, and an array in RESP2.
   void push(Instant now, kv::Args parts);
-  // Tells the client that the key may have changed; nullopt: that any key may have. The message is
+  // Tells the client that these keys may have changed; none: that any key may have. The message is
   // meant for the cache of this client, or of one that has chosen it by CLIENT TRACKING REDIRECT.
-  void invalidate(Instant now, std::optional<std::string_view> key, bool is_redirected);
+  void invalidate(Instant now, kv::Args keys, bool is_redirected);
   // Users were created, changed or deleted. Closes the connection if its own user was deleted, or
-  // has lost the right to a channel to which the client has subscribed.
+  // has lost the right to MONITOR or to a channel from which the client gets messages.
   void users_changed(Instant now);
   // The client to which this one's invalidations are redirected has disconnected.
   void redirect_broke(Instant now);
@@ -79,13 +87,15 @@ class Connection {
   bool end_wait(Instant now, kv::Reply reply);
   // CLIENT PAUSE is over.
   void end_pause(Instant now);
+  // The client's login has waited as long as LoginDelays demands.
+  void end_login_delay(Instant now);
   // Must be called when the output of take_output() was sent. Continues with the remaining input.
   void resume(Instant now);
 
   std::string take_output();
   bool wants_read() const;
   bool should_close() const;
-  // The client left more replies unread than Settings allows. The owner closes the socket at once,
+  // The client left more unread than OutputLimit allows. The owner closes the socket at once,
   // without waiting until the last chunk is sent.
   bool overflowed() const { return overflowed_; }
 
@@ -95,14 +105,27 @@ class Connection {
   // When the connection must be closed if nothing arrives; Instant::max() if never. See
   // Settings::idle_time_max.
   Instant idle_until() const;
-  const std::string& user() const { return client_.user; }
+  bool matches(const ClientFilter& filter) const {
+    return filter.matches(client_, services_.subscriptions());
+  }
+  // The memory that the client takes, in bytes: for what it has sent and not read yet, and for the
+  // names that it watches or has subscribed to.
+  std::size_t memory() const;
+  // CLIENT NO-EVICT: the client is not disconnected because all clients take too much memory.
+  bool is_kept() const { return client_.is_kept; }
   // Returns the client's line for CLIENT LIST, without a line break.
   std::string describe(Instant now) const;
 
  private:
   using LocalKind = LocalCommand::Kind;
   // The event that a parsed command must wait for before it may run.
-  enum class Hold : std::uint8_t { kNone, kUntilReadsAnswered, kUntilAllAnswered, kUntilPauseEnds };
+  enum class Hold : std::uint8_t {
+    kNone,
+    kUntilReadsAnswered,
+    kUntilAllAnswered,
+    kUntilPauseEnds,
+    kUntilLoginMayBeTried,
+  };
   // A request that is not answered before there is something to answer, such as BLPOP. It is always
   // the last one, because no further command is parsed until then.
   struct Wait {
@@ -124,9 +147,12 @@ class Connection {
   // is reached or a command is held.
   void process_input();
   bool may_parse() const;
-  bool is_released() const;
+  bool wants_data(kv::Args args) const;
+  bool is_released();
   // Returns false if the command is held.
   bool run_command();
+  bool may_use_log();
+  void note_work(const kv::CommandSpec& spec, kv::Args args);
   // Returns the pending request's number, zero if the command was refused, or nullopt if it is
   // held.
   std::optional<std::uint64_t> run_data(const kv::CommandSpec& spec, kv::Args args);
@@ -141,6 +167,9 @@ class Connection {
   void tell_monitors(kv::Args args);
   void note_outcome(ReplyQueue::Path path, const kv::Reply& reply, const replica::Timings& timings);
   void count(std::string_view name, const kv::Reply& reply, const replica::Timings& timings);
+  void count_transaction(kv::Args words, const kv::Reply& reply, Duration took);
+  // Tells the slow log and LATENCY how long a request took. They only keep those that took long.
+  void note_time(kv::Args args, const TimeSpent& spent);
   void submit(const LocalCommand& command, kv::Args args);
   // connection_transaction.cpp
   bool must_queue(kv::Args args) const;
@@ -160,6 +189,7 @@ class Connection {
   bool run_wait(const LocalCommand& command, kv::Args args);
   void leave_unanswered();
   bool is_paused(kv::Args args) const;
+  bool may_write(kv::Args args) const;
 
   // connection_messages.cpp
   bool run_subscribe(const LocalCommand& command, kv::Args args);
@@ -171,16 +201,19 @@ class Connection {
   void close_if_slow();
   void close_as_slow(std::size_t unread);
   void note_read_keys(std::uint64_t request, kv::Args args);
-  void remember_keys(const std::vector<std::string>& keys);
+  void remember_keys(const kv::KeyNames& keys);
   // Replaces each kv::Reply::Receivers by their number.
   void count_receivers(kv::Reply& reply) const;
 
   // connection_access.cpp
   // Returns an error reply if the user may not execute the command.
   std::optional<kv::Reply> refuse_access(const kv::CommandSpec& spec, kv::Args args) const;
-  kv::Reply show_help(const LocalCommand& container) const;
+  enum class Login : std::uint8_t { kSuffices, kIsBeingConfirmed, kRefused };
+  Login confirm_login(kv::Args args);
+  std::uint64_t read_anything();
+  bool must_delay_login(kv::Args args);
   bool must_ask_for_user(kv::Args args);
-  bool has_forbidden_channel(const kv::User& user) const;
+  bool hears_forbidden(const kv::User& user) const;
   kv::Reply check_again(std::uint64_t request, kv::Reply reply,
                         const replica::Timings& timings) const;
   void report_change(const kv::CommandSpec& spec, kv::Args args) const;
@@ -191,7 +224,6 @@ class Connection {
   // Counts the command as rejected and appends the reply.
   void reject(std::string_view name, kv::Reply reply);
   void fail(const std::string& protocol_error);
-  void close_if_output_exceeds(std::size_t bytes_max);
   void apply_limits();
   ReplyQueue::Form next_form();
   ConnectionLoad load() const;
@@ -204,7 +236,7 @@ class Connection {
   // The keys of pending WATCHes, by the number of the request.
   std::map<std::uint64_t, std::vector<Transaction::WatchedKey>> watching_;
   // Keys of pending reads that the client wants to have in its own cache; see CLIENT TRACKING.
-  std::map<std::uint64_t, std::vector<std::string>> caching_;
+  std::map<std::uint64_t, kv::KeyNames> caching_;
   std::optional<Wait> wait_;
   std::vector<std::string> subscribing_;  // names of a pending SUBSCRIBE; empty: there is none
   // A pending transaction that contains SELECT. The client only gets the new database if the
@@ -214,14 +246,22 @@ class Connection {
     std::uint32_t database;
   };
   std::optional<PendingSelect> selecting_;
+  std::optional<Instant> login_at_;           // when the login that has arrived may be tried
   std::optional<std::uint64_t> users_asked_;  // the read of must_ask_for_user()
+  struct Confirmation {
+    std::uint64_t request = 0;
+    kv::Reply reply = {};
+  };
+  std::optional<Confirmation> confirmation_;  // the read of confirm_login()
   std::uint64_t rights_changed_at_ = 0;       // requests with lower numbers are checked again
+  std::uint64_t work_in_log_ = 0;             // see may_use_log()
   std::string output_;
   std::size_t sending_bytes_ = 0;      // taken by take_output(), but not sent yet
-  std::optional<Instant> slow_since_;  // see Settings::subscriber_bytes_slow
+  std::optional<Instant> slow_since_;  // see OutputLimit::bytes_slow
   Hold hold_ = Hold::kNone;
   bool overflowed_ = false;
   bool input_ended_ = false;
+  bool is_for_operator_ = false;  // see serve_operator_only()
   Instant now_;
 };
 

@@ -56,12 +56,21 @@ std::optional<Reply> Connection::refuse_access(const kv::CommandSpec& spec, kv::
   return refusal_of(*denial);
 }
 
-Reply Connection::show_help(const LocalCommand& container) const {
-  const std::string name = std::string(container.spec.name) + "|help";
-  kv::CommandSpec spec = container.spec;
-  spec.name = name;
-  auto refusal = client_.is_restricted ? refuse_access(spec, {}) : std::nullopt;
-  return refusal ? std::move(*refusal) : help(container);
+// The right password must wait as well. Otherwise, somebody could tell from a missing answer that a
+// password is wrong, and try the next one on another connection at once.
+bool Connection::must_delay_login(kv::Args args) {
+  if (!credentials_in(args)) return false;
+  if (!login_at_) {
+    LoginDelays& delays = services_.login_delays();
+    login_at_ = now_ + delays.delay(now_, client_.address);
+    if (*login_at_ > now_) delays.wait(client_.id, *login_at_);
+  }
+  return *login_at_ > now_;
+}
+
+void Connection::end_login_delay(Instant now) {
+  now_ = now;
+  if (hold_ == Hold::kUntilLoginMayBeTried) process_input();
 }
 
 // Another node may have created the user, or changed its password, a moment ago. So before this
@@ -71,18 +80,64 @@ bool Connection::must_ask_for_user(kv::Args args) {
   if (std::exchange(users_asked_, std::nullopt)) return false;
   const auto credentials = credentials_in(args);
   if (!credentials || !services_.leader()) return false;
-  const auto& [user, password] = *credentials;
-  if (is_right_password(user, password, settings_, services_)) return false;
-  users_asked_ = replies_.expect(ReplyQueue::Path::kRead, {client_.protocol, true}, 0, "auth");
-  constexpr std::array<std::string_view, 1> kAnyRead{"dbsize"};
-  services_.submit({client_.id, *users_asked_}, Read{kAnyRead});
+  if (is_right_password(client_, *credentials, settings_, services_)) return false;
+  users_asked_ = read_anything();
   return true;
+}
+
+// When this read is answered, the node knows all changes of users that were acknowledged before.
+// The client does not get the reply.
+std::uint64_t Connection::read_anything() {
+  const auto request =
+      replies_.expect(ReplyQueue::Path::kRead, {client_.protocol, true}, 0, "auth");
+  constexpr std::array<std::string_view, 1> kAnyRead{"dbsize"};
+  services_.submit({client_.id, request}, Read{kAnyRead});
+  return request;
+}
+
+// The client may have logged in with a password that was revoked while this node was down or cut
+// off. So before its first command that needs the cluster, the node reads from the cluster and
+// checks the login again. Other commands, such as INFO, must work without a majority.
+Connection::Login Connection::confirm_login(kv::Args args) {
+  if (!would_log_in_again(client_, services_)) {
+    fail("NOAUTH the password or the user of this connection is no longer valid");
+    return Login::kRefused;
+  }
+  const bool is_open_to_all =
+      settings_.password.empty() && !client_.certificate_user && !services_.has_users();
+  if (confirmation_ ? !confirmation_->reply.is_error() : is_open_to_all) {
+    client_.is_unconfirmed = !confirmation_ && !services_.is_current();
+    confirmation_.reset();
+    return Login::kSuffices;
+  }
+  const kv::CommandSpec* data = kv::find_command(args);
+  const LocalCommand* local = args.size() > 1 ? find_local(args[0], args[1]) : nullptr;
+  if (local == nullptr) local = find_local(args[0]);
+  // A transaction that needs the cluster has waited, or failed, before its EXEC.
+  if (local != nullptr && local->kind == LocalKind::kExec) return Login::kSuffices;
+  const bool accepts_stale = !client_.transaction.is_open() && data != nullptr &&
+                             !data->is_write() && client_.max_stale > Duration();
+  const bool needs_cluster =
+      data != nullptr ? !accepts_stale
+                      : local != nullptr && (local->run == nullptr || local->submit != nullptr ||
+                                             local->spec.name == "monitor");
+  if (!needs_cluster) return Login::kSuffices;
+  if (!confirmation_) {
+    confirmation_ = Confirmation{.request = read_anything()};
+    return Login::kIsBeingConfirmed;
+  }
+  client_.transaction.mark_failed();
+  if (local != nullptr && local->kind == LocalKind::kWatch) client_.transaction.fail_watch();
+  const kv::Args once = kv::command_in_once(args);
+  if (once.size() == 1 && same_word(once[0], "exec")) client_.transaction = {};
+  reject({}, confirmation_->reply);
+  return Login::kRefused;
 }
 
 void Connection::users_changed(Instant now) {
   now_ = now;
   if (!client_.authenticated) {
-    log_in_as_default(client_, settings_, services_);
+    log_in_at_first(client_, settings_, services_);
     return apply_limits();
   }
   const kv::User* user = services_.users().find(client_.user);
@@ -93,12 +148,14 @@ void Connection::users_changed(Instant now) {
   rights_changed_at_ = replies_.next_number();
   const bool is_same =
       user != nullptr && (is_first_default || user->created_at == client_.user_created_at);
-  if (is_same && !has_forbidden_channel(*user)) return;
+  if (is_same && !hears_forbidden(*user)) return;
   client_.closing = true;
   end_of_input();  // ends its waiting, too
 }
 
-bool Connection::has_forbidden_channel(const kv::User& user) const {
+// Whether the client gets messages to which its user has lost the right.
+bool Connection::hears_forbidden(const kv::User& user) const {
+  if (client_.is_monitor && user.check(find_local("monitor")->spec, {})) return true;
   using Kind = Subscriptions::Kind;
   for (const Kind kind : {Kind::kChannel, Kind::kPattern, Kind::kShardChannel}) {
     for (const std::string& name : services_.subscriptions().names_of(client_.id, kind)) {

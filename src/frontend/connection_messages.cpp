@@ -13,7 +13,7 @@ namespace holdfast::frontend {
 namespace {
 
 using kv::Reply;
-using Kind = Subscriptions::Kind;
+using TopicKind = Subscriptions::Kind;
 
 // The channel from which a client with RESP2 gets the messages for its cache.
 constexpr std::string_view kInvalidations = "__redis__:invalidate";
@@ -22,10 +22,10 @@ constexpr bool begins(std::string_view command) {
   return command.find("unsub") == std::string_view::npos;
 }
 
-constexpr Kind kind_of(std::string_view command) {
-  if (command.starts_with('p')) return Kind::kPattern;
+constexpr TopicKind kind_of(std::string_view command) {
+  if (command.starts_with('p')) return TopicKind::kPattern;
   const bool is_sharded = command == "ssubscribe" || command == "sunsubscribe";
-  return is_sharded ? Kind::kShardChannel : Kind::kChannel;
+  return is_sharded ? TopicKind::kShardChannel : TopicKind::kChannel;
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ bool Connection::run_subscribe(const LocalCommand& command, kv::Args args) {
   client_.last_command = name;
   if (!begins(name)) return unsubscribe(name, args.subspan(1)), true;
   for (const std::string_view pattern : args.subspan(1)) {
-    if (kind_of(name) != Kind::kPattern || pattern.size() <= kv::Glob::kBytesMax) continue;
+    if (kind_of(name) != TopicKind::kPattern || pattern.size() <= kv::Glob::kBytesMax) continue;
     reject(name, Reply::error("ERR pattern is longer than the limit of " +
                               std::to_string(kv::Glob::kBytesMax) + " bytes"));
     return true;
@@ -83,7 +83,7 @@ void Connection::unsubscribe(std::string_view command, kv::Args names) {
 // counted together.
 void Connection::confirm(std::string_view command, std::optional<std::string_view> name) {
   const auto [channels, patterns, shard_channels] = services_.subscriptions().counts_of(client_.id);
-  const bool is_sharded = kind_of(command) == Kind::kShardChannel;
+  const bool is_sharded = kind_of(command) == TopicKind::kShardChannel;
   std::string message;
   resp::ReplyWriter writer(message, client_.protocol);
   writer.push(3);
@@ -111,7 +111,7 @@ void Connection::push(Instant now, kv::Args parts) {
   send(now, message);
 }
 
-void Connection::invalidate(Instant now, std::optional<std::string_view> key, bool is_redirected) {
+void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
   const bool has_pushes = client_.protocol == resp::Protocol::kResp3;
   const bool gets_message = is_redirected && services_.subscriptions().has_client(client_.id);
   if (!has_pushes && !gets_message) return;
@@ -125,8 +125,8 @@ void Connection::invalidate(Instant now, std::optional<std::string_view> key, bo
     writer.bulk("message");
     writer.bulk(kInvalidations);
   }
-  if (key) writer.array(1);
-  key ? writer.bulk(*key) : writer.null();
+  keys.empty() ? writer.null() : writer.array(keys.size());
+  for (const std::string_view key : keys) writer.bulk(key);
   send(now, message);
 }
 
@@ -148,17 +148,16 @@ void Connection::send(Instant now, const std::string& message) {
   close_if_slow();
 }
 
-// A subscriber gets messages however fast it reads them. So its limits are lower than those of
-// other clients, which get replies to their requests only.
 void Connection::close_if_slow() {
-  if (!services_.subscriptions().has_client(client_.id)) {
-    return close_if_output_exceeds(settings_.output_bytes_max);
-  }
+  const Tunables& tunables = services_.statistics().tunables;
+  const bool subscribes = services_.subscriptions().has_client(client_.id);
+  const OutputLimit& limit = subscribes ? tunables.subscriber_output : tunables.normal_output;
   const std::size_t unread = sending_bytes_ + output_.size() + replies_.reply_bytes();
-  if (unread <= settings_.subscriber_bytes_slow) return slow_since_.reset();
+  if (limit.bytes_max != 0 && unread > limit.bytes_max) return close_as_slow(unread);
+  if (limit.bytes_slow == 0 || unread <= limit.bytes_slow) return slow_since_.reset();
   if (!slow_since_) slow_since_ = now_;
-  const bool is_slow_for_long = now_ - *slow_since_ >= settings_.subscriber_slow_time;
-  if (unread > settings_.subscriber_bytes_max || is_slow_for_long) close_as_slow(unread);
+  const auto slow_time = std::chrono::duration_cast<std::chrono::seconds>(now_ - *slow_since_);
+  if (static_cast<std::uint64_t>(slow_time.count()) >= limit.slow_seconds) close_as_slow(unread);
 }
 
 void Connection::note_read_keys(std::uint64_t request, kv::Args args) {
@@ -166,20 +165,19 @@ void Connection::note_read_keys(std::uint64_t request, kv::Args args) {
   if (spec == nullptr) return;
   const kv::KeyedCommand keyed = kv::keyed_command(*spec, args);
   if (keyed.spec == nullptr) return;
-  // A script may read its keys, even if it may write as well.
-  if (keyed.spec->is_write() && (keyed.spec->flags & kv::flag::kRunsScript) == 0) return;
-  kv::for_each_key(*keyed.spec, keyed.args,
-                   [&](std::size_t at) { caching_[request].emplace_back(keyed.args[at]); });
+  // What a script reads is known when it has run.
+  const bool is_script = (keyed.spec->flags & kv::flag::kRunsScript) != 0;
+  if (!is_script && keyed.spec->is_write()) return;
+  kv::KeyNames& keys = caching_[request];
+  if (is_script) return;
+  kv::for_each_key(*keyed.spec, keyed.args, [&](std::size_t at) { keys.emplace(keyed.args[at]); });
 }
 
 // Called when the reply has its place among the messages. So the client is told about each change
 // that the reply does not contain, and is told after the reply.
-void Connection::remember_keys(const std::vector<std::string>& keys) {
+void Connection::remember_keys(const kv::KeyNames& keys) {
   if (!client_.tracking.is_on || client_.tracking.broadcasts) return;
-  Tracking& tracking = services_.tracking();
-  for (const std::string& key : keys) tracking.remember(client_.id, key);
-  const std::uint64_t keys_max = services_.statistics().tunables.tracking_keys_max;
-  while (keys_max != 0 && tracking.keys() > keys_max) services_.invalidate(tracking.next_victim());
+  for (const std::string& key : keys) services_.tracking().remember(client_.id, key);
 }
 
 void Connection::count_receivers(Reply& reply) const {

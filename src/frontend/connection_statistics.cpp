@@ -4,7 +4,7 @@
 
 #include "frontend/connection.hpp"
 #include "frontend/text.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/transaction.hpp"
 
 namespace holdfast::frontend {
 
@@ -30,22 +30,19 @@ TimeSpent spent_on(const replica::Timings& timings, Instant now) {
   return spent;
 }
 
-// Quotes an argument as Redis does in the output of MONITOR.
-std::string escaped(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char byte : text) {
-    const auto code = static_cast<unsigned char>(byte);
-    const auto at = std::string_view("\n\r\t\a\b\"\\").find(byte);
-    if (at != std::string_view::npos) {
-      out += {'\\', std::string_view("nrtab\"\\")[at]};
-    } else if (code >= 0x20 && code < 0x7f) {
-      out += byte;
-    } else {
-      out += {'\\', 'x', kHex[code >> 4], kHex[code & 15]};
-    }
-  }
-  return out + '"';
+bool is_slow(const Tunables& bounds, Duration took) {
+  return bounds.slower_than_us >= 0 && took.count() >= bounds.slower_than_us;
+}
+
+// Whether the slow log or LATENCY shows a request that took this long.
+bool is_notable(const Tunables& bounds, Duration took) {
+  const auto ms = static_cast<std::uint64_t>(took.count()) / 1000;
+  return is_slow(bounds, took) ||
+         (bounds.latency_threshold_ms != 0 && ms >= bounds.latency_threshold_ms);
+}
+
+bool may_have_password(kv::Args args) {
+  return same_word(args[0], "auth") || same_word(args[0], "hello");
 }
 
 }  // namespace
@@ -56,36 +53,52 @@ void Connection::count(std::string_view name, const kv::Reply& reply,
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, now_) : TimeSpent();
   statistics.answered(now_, name, spent.total, reply);
-  const Tunables& bounds = statistics.tunables;
-  const bool is_slow = bounds.slower_than_us >= 0 && spent.total.count() >= bounds.slower_than_us;
-  const bool is_spike =
-      bounds.latency_threshold_ms != 0 &&
-      static_cast<std::uint64_t>(spent.total.count()) >= bounds.latency_threshold_ms * 1000;
-  if (!is_measured || !(is_slow || is_spike)) return;
-  const std::uint64_t unix_seconds = services_.unix_time_us() / kMicros;
-  if (is_spike) statistics.record_latency(unix_seconds, spent);
-  if (!is_slow) return;
+  const bool is_exec = name == "exec";
+  if (!is_measured || !(is_exec || is_notable(statistics.tunables, spent.total))) return;
   Reader in(timings.command);
   std::vector<std::string_view> args;
   kv::get_command(in, args);
-  statistics.slowlog.add(
-      {.unix_seconds = unix_seconds,
-       .spent = spent,
-       .args = SlowLog::shorten(kv::without_passwords(kv::PlacedCommand(args).words)),
-       .address = client_.address,
-       .client_name = client_.name},
-      bounds.slowlog_length_max);
+  const kv::Args words = kv::PlacedCommand(args).words;
+  if (is_exec) count_transaction(words, reply, spent.total);
+  note_time(words, spent);
 }
 
-// AUTH and HELLO are left out, because they may contain a password.
+// Counts the commands inside a transaction. Each of them was answered together with the whole. The
+// commands that this node has answered by itself were counted when they ran.
+void Connection::count_transaction(kv::Args words, const kv::Reply& reply, Duration took) {
+  const kv::Args inside = kv::command_in_once(words);
+  const auto transaction = kv::parse_transaction(inside.empty() ? words : inside);
+  const auto* replies = std::get_if<kv::Reply::Array>(&reply.value);
+  if (!transaction || replies == nullptr) return;
+  for (std::size_t i = 0; i < std::min(replies->size(), transaction->commands.size()); ++i) {
+    const kv::Args command = kv::PlacedCommand(transaction->commands[i]).words;
+    const kv::CommandSpec* spec = kv::find_command(command);
+    if (spec != nullptr) services_.statistics().answered(now_, spec->name, took, (*replies)[i]);
+  }
+}
+
+void Connection::note_time(kv::Args args, const TimeSpent& spent) {
+  Statistics& statistics = services_.statistics();
+  const Tunables& bounds = statistics.tunables;
+  if (!is_notable(bounds, spent.total) || may_have_password(args)) return;
+  const std::uint64_t unix_seconds = services_.unix_time_us() / kMicros;
+  statistics.record_latency(unix_seconds, spent);
+  if (!is_slow(bounds, spent.total)) return;
+  statistics.slowlog.add({.unix_seconds = unix_seconds,
+                          .spent = spent,
+                          .args = SlowLog::shorten(kv::without_passwords(args)),
+                          .address = client_.address,
+                          .client_name = client_.name},
+                         bounds.slowlog_length_max);
+}
+
+// As in Redis, commands that are refused are not shown.
 void Connection::tell_monitors(kv::Args args) {
-  if (same_word(args[0], "auth") || same_word(args[0], "hello")) return;
-  const std::uint64_t time = services_.unix_time_us();
-  const std::string micros = std::to_string(time % kMicros);
-  std::string line = std::to_string(time / kMicros) + '.' + std::string(6 - micros.size(), '0') +
-                     micros + " [" + std::to_string(client_.database) + " " + client_.address + "]";
-  for (const std::string_view arg : kv::without_passwords(args)) line += ' ' + escaped(arg);
-  services_.notify_monitors(line);
+  const kv::CommandSpec* spec = find_spec(args);
+  const bool is_refused = spec == nullptr || !kv::arity_matches(*spec, args.size());
+  if (is_refused || may_have_password(args)) return;
+  services_.notify_monitors(monitor_line(services_.unix_time_us(), client_.database,
+                                         client_.address, kv::without_passwords(args)));
 }
 
 }  // namespace holdfast::frontend

@@ -10,6 +10,7 @@
 #include "frontend/connection.hpp"
 #include "frontend/data_checks.hpp"
 #include "frontend/handlers.hpp"
+#include "frontend/login.hpp"
 #include "frontend/text.hpp"
 #include "kv/key_positions.hpp"
 #include "kv/transaction.hpp"
@@ -47,7 +48,10 @@ void Connection::queue(kv::Args args) {
     return add_reply(std::move(*refusal));
   }
   client_.transaction.add(args);
-  add_reply(Reply::status("QUEUED"));
+  const kv::CommandSpec* spec = kv::find_command(args);
+  auto refusal = spec == nullptr ? std::nullopt : refuse_for_memory(*spec, args, services_);
+  if (refusal) client_.transaction.mark_out_of_memory();
+  add_reply(refusal ? std::move(*refusal) : Reply::status("QUEUED"));
 }
 
 std::optional<Reply> Connection::refuse_queued(kv::Args args) const {
@@ -58,8 +62,8 @@ std::optional<Reply> Connection::refuse_queued(kv::Args args) const {
     const auto local = resolve_local(args);
     if (!local) return local.error();
     const std::string_view name = (*local)->spec.name;
-    const bool is_refused = (*local)->submit != nullptr || name == "shutdown" ||
-                            name == "monitor" || (*local)->kind == LocalKind::kSubscribe;
+    const bool is_refused = (*local)->run == nullptr || name == "shutdown" || name == "monitor" ||
+                            credentials_in(args);  // a login may have to wait
     if (is_refused) return not_in_a_transaction();
   }
   const std::size_t bytes = client_.transaction.bytes() + Transaction::bytes_of(args);
@@ -68,10 +72,16 @@ std::optional<Reply> Connection::refuse_queued(kv::Args args) const {
 }
 
 // A command that was allowed when it was queued may be refused now, for example because another
-// node leads. The memory limit is checked only here: if the client repeats `ONCE … EXEC`, it must
-// get the recorded reply, and the number of the request is not known earlier.
+// node leads. If the client repeats `ONCE … EXEC`, it must get the recorded reply, however much
+// memory is used.
 std::optional<Reply> Connection::refuse_exec(const Transaction& transaction, kv::Args once) const {
   const bool is_answered = has_recorded_reply(once, services_);
+  if (transaction.has_failed() || (transaction.was_out_of_memory() && !is_answered)) {
+    return Reply::error("EXECABORT Transaction discarded because of previous errors.");
+  }
+  if (transaction.has_failed_watch()) {
+    return Reply::error("EXECABORT Transaction discarded because WATCH failed.");
+  }
   for (const auto& command : transaction.commands()) {
     const auto args = views(command);
     const kv::CommandSpec* spec = kv::find_command(args);
@@ -103,17 +113,9 @@ bool Connection::run_exec(kv::Args once) {
     return add_reply(Reply::error("ERR EXEC without MULTI")), true;
   const bool waits = !watching_.empty() || transaction_needs_earlier_replies();
   if (waits && !replies_.empty()) return hold(Hold::kUntilAllAnswered);
-  if (replies_.waiting(Path::kRead) > 0) return hold(Hold::kUntilReadsAnswered);
+  if (!may_use_log()) return false;
   const Transaction transaction = std::exchange(client_.transaction, {});
   client_.last_command = "exec";
-  if (transaction.has_failed()) {
-    add_reply(Reply::error("EXECABORT Transaction discarded because of previous errors."));
-    return true;
-  }
-  if (transaction.has_failed_watch()) {
-    add_reply(Reply::error("EXECABORT Transaction discarded because WATCH failed."));
-    return true;
-  }
   if (auto refusal = refuse_exec(transaction, once)) return add_reply(std::move(*refusal)), true;
   kv::TransactionWords words(transaction.watches().size());
   for (const auto& [watched, version] : transaction.watches()) {
@@ -126,6 +128,7 @@ bool Connection::run_exec(kv::Args once) {
     const kv::CommandSpec* spec = kv::find_command(args);
     if (spec != nullptr) {
       has_script |= kv::runs_script(*spec, args);
+      note_work(*spec, args);
       words.command(args, client_.database);
     } else {
       // AUTH in the same transaction may have changed the user, and so the rights.

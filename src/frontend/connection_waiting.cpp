@@ -166,17 +166,24 @@ void Connection::end_pause(Instant now) {
   if (hold_ == Hold::kUntilPauseEnds) process_input();
 }
 
-// CLIENT always runs. Otherwise, nobody could end a pause by CLIENT UNPAUSE.
+// CLIENT UNPAUSE always runs. In Redis, nobody can end a pause of all commands.
 bool Connection::is_paused(kv::Args args) const {
   if (!services_.pause || services_.pause->until <= now_) return false;
-  if (!services_.pause->only_writes) return !same_word(args[0], "client");
-  const auto writes = [](kv::Args words) {
-    const kv::CommandSpec* spec = kv::find_command(words);
-    return spec != nullptr && spec->is_write();
-  };
-  if (!same_word(args[0], "exec")) return writes(args);
+  if (!services_.pause->only_writes) {
+    return args.size() != 2 || !same_word(args[0], "client") || !same_word(args[1], "unpause");
+  }
+  if (!same_word(args[0], "exec")) return may_write(args);
   return std::ranges::any_of(client_.transaction.commands(),
-                             [&](const auto& words) { return writes(views(words)); });
+                             [this](const auto& words) { return may_write(views(words)); });
+}
+
+// Whether the command must wait for the end of CLIENT PAUSE WRITE. As in Redis, PFCOUNT counts as a
+// write because of the "RW" in its table row, and the commands that load or remove scripts don't.
+bool Connection::may_write(kv::Args args) const {
+  const kv::CommandSpec* spec = kv::find_command(args);
+  if (spec == nullptr || !kv::arity_matches(*spec, args.size())) return false;
+  if (spec->name.starts_with("script|")) return false;
+  return spec->is_write() ? !services_.has_no_writes_flag(args) : spec->keys.use.starts_with("RW");
 }
 
 }  // namespace holdfast::frontend

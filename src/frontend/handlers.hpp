@@ -7,6 +7,9 @@ namespace holdfast::frontend {
 // The functions that execute local commands, by the file that defines them. The table in
 // local_commands.cpp refers to them.
 
+// local_command.cpp
+kv::Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
+
 // hello_commands.cpp
 kv::Reply do_auth(LocalCall& call);
 kv::Reply do_echo(LocalCall& call);
@@ -38,7 +41,8 @@ kv::Reply do_client_info(LocalCall& call);
 kv::Reply do_client_kill(LocalCall& call);
 kv::Reply do_client_list(LocalCall& call);
 kv::Reply do_client_maint_notifications(LocalCall& call);
-kv::Reply do_client_on_off(LocalCall& call);  // NO-EVICT, NO-TOUCH: have no effect
+kv::Reply do_client_no_evict(LocalCall& call);
+kv::Reply do_client_on_off(LocalCall& call);  // NO-TOUCH: has no effect
 kv::Reply do_client_pause(LocalCall& call);
 kv::Reply do_client_reply(LocalCall& call);
 kv::Reply do_client_setinfo(LocalCall& call);
@@ -102,6 +106,7 @@ kv::Reply do_monitor(LocalCall& call);
 kv::Reply do_config_get(LocalCall& call);
 kv::Reply do_config_resetstat(LocalCall& call);
 kv::Reply do_config_rewrite(LocalCall& call);
+kv::Reply do_config_set(LocalCall& call);  // in a transaction
 std::optional<kv::Reply> submit_config_set(LocalCall& call, std::uint64_t request);
 
 // info_commands.cpp
@@ -131,7 +136,11 @@ kv::Reply do_waitaof(LocalCall& call);
 // server_commands.cpp
 kv::Reply do_debug_accept(LocalCall& call);
 kv::Reply do_debug_sleep(LocalCall& call);
+kv::Reply do_bgrewriteaof(LocalCall& call);
+kv::Reply do_bgsave(LocalCall& call);
+kv::Reply do_lastsave(LocalCall& call);
 kv::Reply do_lolwut(LocalCall& call);
+kv::Reply do_module_list(LocalCall& call);
 kv::Reply do_script_kill(LocalCall& call);
 kv::Reply do_shutdown(LocalCall& call);
 kv::Reply do_time(LocalCall& call);
@@ -140,6 +149,8 @@ kv::Reply do_time(LocalCall& call);
 
 // Returns nothing unless the text is a number from 1 to kNodeIdMax.
 std::optional<NodeId> parse_node(std::string_view text);
+// Returns an error reply unless a client may have this name. `what` begins the text of the error.
+std::optional<kv::Reply> refuse_client_name(std::string_view what, std::string_view name);
 inline kv::Reply number_reply(std::uint64_t n) {
   return kv::Reply::integer(static_cast<std::int64_t>(n));
 }

@@ -11,9 +11,12 @@ namespace {
 
 using kv::Reply;
 
-// Somebody who guesses passwords must connect again after a few attempts, and the log shows them.
+// Somebody who guesses passwords must wait longer each time, and connect again after a few
+// attempts. The log does not name an unknown user, because that may be a password.
 Reply wrong_password(LocalCall& call, std::string_view user) {
-  call.services.report_wrong_password(call.client.address);
+  const bool is_known = find_user(user, call.settings, call.services).has_value();
+  call.services.report_wrong_password(call.client.address, is_known ? user : "");
+  call.services.login_delays().add_wrong_password(call.now, call.client.address);
   Statistics& statistics = call.services.statistics();
   statistics.acl_log.add({.reason = "auth",
                           .context = "toplevel",
@@ -30,11 +33,11 @@ Reply wrong_password(LocalCall& call, std::string_view user) {
 
 // Returns an error reply if the credentials are wrong.
 std::optional<Reply> log_in(LocalCall& call, const Credentials& credentials) {
-  const auto& [user, password] = credentials;
-  if (!is_right_password(user, password, call.settings, call.services)) {
-    return wrong_password(call, user);
+  if (!is_right_password(call.client, credentials, call.settings, call.services)) {
+    return wrong_password(call, credentials.user);
   }
-  frontend::log_in(call.client, user, call.services);
+  frontend::log_in(call.client, credentials.user, password_hash(credentials.password),
+                   call.services);
   return std::nullopt;
 }
 
@@ -52,10 +55,7 @@ std::optional<Reply> parse_hello(kv::Args args, HelloOptions& options) {
       at += 3;
     } else if (same_word(args[at], "setname") && more >= 1) {
       options.name = args[at + 1];
-      if (!is_plain_name(*options.name)) {
-        return Reply::error(
-            "ERR Client names cannot contain spaces, newlines or special characters.");
-      }
+      if (auto error = refuse_client_name("Client names", *options.name)) return error;
       at += 2;
     } else {
       return Reply::error("ERR Syntax error in HELLO option " + quoted(args[at]));
@@ -157,12 +157,13 @@ Reply do_reset(LocalCall& call) {
   ClientState fresh;
   fresh.id = call.client.id;
   fresh.address = call.client.address;
+  fresh.certificate_user = call.client.certificate_user;
   fresh.lib_name = call.client.lib_name;
   fresh.lib_version = call.client.lib_version;
   fresh.last_command = call.client.last_command;
   fresh.connected_at = call.client.connected_at;
   fresh.last_received_at = call.client.last_received_at;
-  log_in_as_default(fresh, call.settings, call.services);
+  log_in_at_first(fresh, call.settings, call.services);
   fresh.wrong_passwords = call.client.wrong_passwords;
   fresh.has_unknown_write = call.client.has_unknown_write;
   if (call.client.is_monitor) --call.services.statistics().monitors;

@@ -81,6 +81,7 @@ void add_process_lines(const Facts& facts, bool (*belongs)(std::string_view), Se
 
 void server(const Facts& facts, Section& section) {
   section.add("redis_version", kRedisVersion);
+  section.add("redis_git_sha1", "00000000");  // Redis shows this if it is unknown
   section.add("redis_mode", "cluster");
   section.add("holdfast_version", facts.call.settings.version);
   section.add("arch_bits", sizeof(void*) * 8);
@@ -91,9 +92,14 @@ void server(const Facts& facts, Section& section) {
 void clients(const Facts& facts, Section& section) {
   section.add("connected_clients", facts.call.services.statistics().clients);
   add_process_lines(facts, is_of_clients, section);
-  section.add("blocked_clients", facts.call.services.waiters().size());
+  const auto& pause = facts.call.services.pause;
+  section.add("blocked_clients",
+              facts.call.services.waiters().size() + (pause ? pause->clients.size() : 0));
   section.add("tracking_clients", facts.call.services.tracking().clients().size());
   section.add("monitors", facts.call.services.statistics().monitors);
+  const Waiters::KeyCounts awaited = facts.call.services.waiters().count_keys();
+  section.add("total_blocking_keys", awaited.all);
+  section.add("total_blocking_keys_on_nokey", awaited.of_groups);
 }
 
 void memory(const Facts& facts, Section& section) {
@@ -117,14 +123,14 @@ void memory(const Facts& facts, Section& section) {
   section.add("maxmemory", bound);
   section.add("maxmemory_human", human(bound));
   section.add("maxmemory_policy", "noeviction");
+  section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
 }
 
 void persistence(const Facts& facts, Section& section) {
   section.add("loading", 0);
   section.add("async_loading", 0);
   const replica::Status& status = facts.cluster.status;
-  section.add("rdb_changes_since_last_save",
-              status.last_index.value() - status.snapshot_index.value());
+  section.add("rdb_changes_since_last_save", status.unsaved_changes);
   section.add("rdb_bgsave_in_progress", status.making_snapshot ? 1 : 0);
   section.add("rdb_last_bgsave_status", status.snapshot_trouble.empty() ? "ok" : "err");
   section.add("aof_enabled", 1);
@@ -148,6 +154,7 @@ void stats(const Facts& facts, Section& section) {
   section.add("total_error_replies", statistics.errors_total());
   section.add("expired_keys", facts.cluster.status.keys_expired - statistics.keys_expired_before());
   section.add("evicted_keys", 0);
+  section.add("lazyfreed_objects", 0);
   section.add("keyspace_hits", statistics.keyspace_hits());
   section.add("keyspace_misses", statistics.keyspace_misses());
   using enum Subscriptions::Kind;
@@ -155,10 +162,11 @@ void stats(const Facts& facts, Section& section) {
   section.add("pubsub_channels", subscriptions.topics(kChannel).size());
   section.add("pubsub_patterns", subscriptions.topics(kPattern).size());
   section.add("pubsubshard_channels", subscriptions.topics(kShardChannel).size());
+  section.add("migrate_cached_sockets", 0);
   const Tracking& tracking = facts.call.services.tracking();
   section.add("tracking_total_keys", tracking.keys());
   section.add("tracking_total_items", tracking.items());
-  section.add("tracking_total_prefixes", tracking.prefixes());
+  section.add("tracking_total_prefixes", tracking.prefixes().size());
 }
 
 void command_statistics(const Facts& facts, Section& section) {
@@ -167,7 +175,7 @@ void command_statistics(const Facts& facts, Section& section) {
                                            : static_cast<double>(command.microseconds) /
                                                  static_cast<double>(command.calls);
     section.add("cmdstat_" + std::string(name),
-                "calls=" + std::to_string(command.calls) + ",usec=" +
+                "calls=" + std::to_string(command.calls + command.calls_by_scripts) + ",usec=" +
                     std::to_string(command.microseconds) + ",usec_per_call=" + two_decimals(mean) +
                     ",rejected_calls=" + std::to_string(command.rejected) +
                     ",failed_calls=" + std::to_string(command.failed));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "frontend/handlers.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
@@ -67,19 +68,17 @@ const kv::CommandSpec* find_spec(kv::Args args) {
   return row == nullptr ? nullptr : &row->spec;
 }
 
-kv::Reply help(const LocalCommand& container) {
+kv::Reply do_help(LocalCall& call) {
+  const kv::CommandSpec& container = find_local(call.args[0])->spec;
   kv::Reply::Array lines;
-  lines.push_back(kv::Reply::status(shown_name(container.spec.name) +
+  lines.push_back(kv::Reply::status(shown_name(container.name) +
                                     " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-  for (const kv::CommandSpec* spec : subcommands(container.spec)) {
+  for (const kv::CommandSpec* spec : subcommands(container)) {
     const std::string syntax(spec->syntax);
-    lines.push_back(
-        kv::Reply::status(shown_name(spec->name.substr(container.spec.name.size() + 1)) +
-                          (syntax.empty() ? "" : " " + syntax)));
+    lines.push_back(kv::Reply::status(shown_name(spec->name.substr(container.name.size() + 1)) +
+                                      (syntax.empty() ? "" : " " + syntax)));
     lines.push_back(kv::Reply::status("    " + std::string(spec->summary)));
   }
-  lines.push_back(kv::Reply::status("HELP"));
-  lines.push_back(kv::Reply::status("    Print this help."));
   return kv::Reply::array(std::move(lines));
 }
 

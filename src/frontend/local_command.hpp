@@ -44,7 +44,8 @@ struct LocalCommand {
   kv::CommandSpec spec;
   LocalHandler run = nullptr;
   Kind kind = Kind::kPlain;
-  SubmitHandler submit = nullptr;  // used instead of `run`
+  // Used instead of `run`, except in a transaction. Without `run`, the command is refused there.
+  SubmitHandler submit = nullptr;
 
   bool needs_earlier_replies() const { return kind == Kind::kAfterPrevious || kind == Kind::kWait; }
 };
@@ -63,8 +64,6 @@ Specs subcommands(const kv::CommandSpec& container);
 const kv::CommandSpec* find_spec(std::string_view name);
 // Finds the command, or subcommand, that a client's arguments name. Returns null if there is none.
 const kv::CommandSpec* find_spec(kv::Args args);
-// Returns the reply to `<container> HELP`.
-kv::Reply help(const LocalCommand& container);
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand);
 
 }  // namespace holdfast::frontend

@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "base/address.hpp"
 #include "base/check.hpp"
 #include "frontend/text.hpp"
 
@@ -33,26 +34,50 @@ std::optional<kv::User> find_user(std::string_view name, const Settings& setting
 
 // The hash is computed even if there is no such user. Otherwise the time would tell which users
 // exist.
-bool is_right_password(std::string_view user, std::string_view password, const Settings& settings,
-                       const NodeServices& services) {
-  const std::string hash = password_hash(password);
-  const auto found = find_user(user, settings, services);
-  return found && found->accepts(hash);
+bool is_right_password(const ClientState& client, const Credentials& credentials,
+                       const Settings& settings, const NodeServices& services) {
+  const std::string hash = password_hash(credentials.password);
+  const auto found = find_user(credentials.user, settings, services);
+  const bool is_denied =
+      credentials.user == kv::kDefaultUser && is_kept_out(client, settings, services);
+  return found && found->accepts(hash) && !is_denied;
 }
 
-void log_in(ClientState& client, std::string_view user, const NodeServices& services) {
+void log_in(ClientState& client, std::string_view user, std::optional<std::string> hash,
+            const NodeServices& services) {
   const kv::User* found = services.users().find(user);
   client.user = user;
   client.user_created_at = found == nullptr ? Index() : found->created_at;
   client.is_restricted = found != nullptr && !found->has_all_rights();
   client.authenticated = true;
+  client.is_unconfirmed = !services.is_current();
+  client.password_hash = std::move(hash);
 }
 
-void log_in_as_default(ClientState& client, const Settings& settings,
-                       const NodeServices& services) {
+bool would_log_in_again(const ClientState& client, const NodeServices& services) {
+  // Without a record, the user is `default`, whose password in the settings can't have changed.
+  const kv::User* user = services.users().find(client.user);
+  if (user == nullptr) return client.user == kv::kDefaultUser;
+  return client.password_hash ? user->accepts(*client.password_hash) : user->is_on();
+}
+
+void log_in_at_first(ClientState& client, const Settings& settings, const NodeServices& services) {
+  if (const auto& name = client.certificate_user) {
+    const auto certified = find_user(*name, settings, services);
+    if (certified && certified->is_on()) return log_in(client, *name, std::nullopt, services);
+  }
   const auto user = find_user(kv::kDefaultUser, settings, services);
-  log_in(client, kv::kDefaultUser, services);
-  client.authenticated = user->is_on() && user->needs_no_password();
+  log_in(client, kv::kDefaultUser, "", services);
+  client.authenticated =
+      user->is_on() && user->needs_no_password() && !is_kept_out(client, settings, services);
+}
+
+bool is_kept_out(const ClientState& client, const Settings& settings,
+                 const NodeServices& services) {
+  if (!settings.protected_mode) return false;
+  if (Address::parse(client.address).value_or(Address{}).is_loopback()) return false;
+  const auto user = find_user(kv::kDefaultUser, settings, services);
+  return user->is_on() && user->needs_no_password();
 }
 
 }  // namespace holdfast::frontend

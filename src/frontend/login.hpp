@@ -32,14 +32,23 @@ struct Credentials {
 // Returns those in AUTH or HELLO, or nullopt if there are none or the command is malformed.
 std::optional<Credentials> credentials_in(kv::Args args);
 
-// Whether the password is that of the user. Another node may have changed the user a moment ago.
-bool is_right_password(std::string_view user, std::string_view password, const Settings& settings,
-                       const NodeServices& services);
+// Whether the client may be this user with this password. Another node may have changed the user a
+// moment ago.
+bool is_right_password(const ClientState& client, const Credentials& credentials,
+                       const Settings& settings, const NodeServices& services);
 
-// Makes the client this user. REQUIRES: the user exists.
-void log_in(ClientState& client, std::string_view user, const NodeServices& services);
-// Makes the client the user `default`, as each new connection is. It must authenticate first if
-// that user needs a password or is off.
-void log_in_as_default(ClientState& client, const Settings& settings, const NodeServices& services);
+// Makes the client this user. `hash` is that of the password that it has sent, empty if it has sent
+// none, and nullopt if it has shown a certificate. REQUIRES: the user exists.
+void log_in(ClientState& client, std::string_view user, std::optional<std::string> hash,
+            const NodeServices& services);
+// Whether the client's login would succeed with the users that the node knows now.
+bool would_log_in_again(const ClientState& client, const NodeServices& services);
+// Makes the client the user that each new connection is: that of its certificate, or else
+// `default`. It must authenticate first if `default` needs a password or is off, or if protected
+// mode is on.
+void log_in_at_first(ClientState& client, const Settings& settings, const NodeServices& services);
+// Whether protected mode keeps the client from being `default`: it is on another machine, and that
+// user needs no password.
+bool is_kept_out(const ClientState& client, const Settings& settings, const NodeServices& services);
 
 }  // namespace holdfast::frontend

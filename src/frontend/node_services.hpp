@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,8 @@
 
 #include "base/address.hpp"
 #include "base/time.hpp"
+#include "frontend/client_state.hpp"
+#include "frontend/login_delays.hpp"
 #include "frontend/statistics.hpp"
 #include "frontend/subscriptions.hpp"
 #include "frontend/tracking.hpp"
@@ -38,14 +41,15 @@ struct ClientFilter {
   std::optional<std::uint64_t> id = {};
   std::optional<std::string> address = {};
   std::optional<std::string> user = {};
-  std::optional<bool> subscribes = {};  // whether it has subscribed to a channel
-  std::uint64_t except = 0;             // the id of a client that is not closed
+  std::optional<bool> subscribes = {};          // whether it has subscribed to a channel
+  std::optional<Instant> connected_until = {};  // has connected at this time or earlier
+  std::uint64_t except = 0;                     // the id of a client that is not closed
 
-  bool matches(std::uint64_t client, const std::string& client_address,
-               const std::string& client_user, const Subscriptions& subscriptions) const {
-    return client != except && (!id || *id == client) && (!address || *address == client_address) &&
-           (!user || *user == client_user) &&
-           (!subscribes || *subscribes == subscriptions.has_client(client));
+  bool matches(const ClientState& client, const Subscriptions& subscriptions) const {
+    return client.id != except && (!id || *id == client.id) &&
+           (!address || *address == client.address) && (!user || *user == client.user) &&
+           (!subscribes || *subscribes == subscriptions.has_client(client.id)) &&
+           (!connected_until || client.connected_at <= *connected_until);
   }
 };
 
@@ -73,6 +77,14 @@ class NodeServices {
   // Whether a command that runs a script can be executed as a read; see
   // kv::StateMachine::is_read().
   virtual bool is_read(kv::Args args) const = 0;
+  // See kv::StateMachine::has_no_writes_flag().
+  virtual bool has_no_writes_flag(kv::Args args) const = 0;
+  // See kv::StateMachine::estimate_work().
+  virtual std::uint64_t estimate_work(std::uint32_t database, kv::Args args) const = 0;
+  // Whether this node knows a leader, and has applied all entries from before its start.
+  virtual bool is_current() const = 0;
+  // Whether any user was changed, also by entries that are not applied yet since the start.
+  virtual bool has_users() const = 0;
   // See kv::waiting_of().
   virtual std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const = 0;
   virtual std::uint64_t unix_time_us() const = 0;
@@ -87,8 +99,8 @@ class NodeServices {
   // Lines "name:value" for INFO about the process: uptime, memory, process id, port.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
 
-  // A client at this address sent a wrong password.
-  virtual void report_wrong_password(const std::string& address) = 0;
+  // A client at this address sent a wrong password. `user` is empty if there is no such user.
+  virtual void report_wrong_password(const std::string& address, std::string_view user) = 0;
   // A client has sent a command that changes users, members or settings. `client` names its user
   // and address. `command` has no passwords.
   virtual void report_change(const std::string& client, const std::string& command) = 0;
@@ -98,15 +110,14 @@ class NodeServices {
   virtual void notify_monitors(const std::string& line) = 0;
   // The text of CLIENT LIST, with a line for each connection.
   virtual std::string client_list() const = 0;
-  // A client was closed because it had not read this many bytes.
-  virtual void report_slow_client(const std::string& address, std::size_t unread_bytes) = 0;
+  // The connection of the client at this address was closed because it took too much memory.
+  // `reason` continues the sentence "The connection was closed, because …".
+  virtual void report_closed_client(const std::string& address, const std::string& reason) = 0;
   // Whether a client with this id is connected.
   virtual bool has_client(std::uint64_t id) const = 0;
   // Ends the command in which a client waits, with this reply unless it gets something just now.
   // Returns false if the client does not wait.
   virtual bool unblock_client(std::uint64_t id, const kv::Reply& reply) = 0;
-  // Tells the clients that may have this key in their caches to drop it.
-  virtual void invalidate(const std::string& key) = 0;
   // Closes the connections that match, and returns their number.
   virtual std::size_t kill_clients(const ClientFilter& filter) = 0;
 
@@ -128,11 +139,14 @@ class NodeServices {
   const Tracking& tracking() const { return tracking_; }
   Waiters& waiters() { return waiters_; }
   const Waiters& waiters() const { return waiters_; }
+  LoginDelays& login_delays() { return login_delays_; }
+  const LoginDelays& login_delays() const { return login_delays_; }
 
   // Set by CLIENT PAUSE. Until then, commands of clients wait, or only those that may write.
   struct Pause {
     Instant until;
     bool only_writes = false;
+    std::set<std::uint64_t> clients = {};  // that wait
   };
   std::optional<Pause> pause;
 
@@ -141,6 +155,7 @@ class NodeServices {
   Subscriptions subscriptions_;
   Tracking tracking_;
   Waiters waiters_;
+  LoginDelays login_delays_;
 };
 
 }  // namespace holdfast::frontend

@@ -41,8 +41,29 @@ Reply do_script_kill(LocalCall&) {
   return Reply::error("NOTBUSY No scripts in execution right now.");
 }
 
+// No client waits for these snapshots, so the requests have no key.
+Reply do_bgsave(LocalCall& call) {
+  const bool is_scheduled = call.args.size() == 2 && same_word(call.args[1], "schedule");
+  if (call.args.size() > 1 && !is_scheduled) return syntax_error();
+  call.services.submit({}, MakeSnapshot());
+  return Reply::status("Background saving started");
+}
+
+Reply do_bgrewriteaof(LocalCall& call) {
+  call.services.submit({}, MakeSnapshot());
+  return Reply::status("Background append only file rewriting started");
+}
+
+Reply do_lastsave(LocalCall& call) {
+  return number_reply(call.services.unix_time_us() / 1'000'000);
+}
+
 Reply do_lolwut(LocalCall& call) {
   return Reply::verbatim("Holdfast ver. " + call.settings.version + "\n");
+}
+
+Reply do_module_list(LocalCall&) {
+  return Reply::array({});
 }
 
 // SHUTDOWN [NOSAVE | SAVE | NOW | FORCE] …: all data is always saved, so the options do nothing.

@@ -36,18 +36,12 @@ struct Settings {
   std::size_t pending_requests_max = 1024;
   std::size_t pending_bytes_max = 64 << 20;
 
-  // Limits for replies that the client has not received yet. At the first, the connection reads no
-  // further requests. Above the second, it is closed.
+  // When a client has not received so many bytes of replies yet, the connection reads no further
+  // requests. See also OutputLimit.
   std::size_t output_bytes_pause = 1 << 20;
-  std::size_t output_bytes_max = 1 << 30;
-  // The second limit for a client that sent MONITOR. The first one has no effect on its output,
-  // because it gets lines without further requests.
+  // A client that sent MONITOR gets lines without further requests. Above this limit, it is
+  // disconnected.
   std::size_t monitor_bytes_max = 8 << 20;
-  // The limits for a client that has subscribed to a channel, as in Redis. It is closed above the
-  // first, or if it has been above the second for this time.
-  std::size_t subscriber_bytes_max = 32 << 20;
-  std::size_t subscriber_bytes_slow = 8 << 20;
-  Duration subscriber_slow_time = std::chrono::seconds(60);
 };
 
 // The version of Redis that Holdfast is compatible with. Clients choose their features by it.

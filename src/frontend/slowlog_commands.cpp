@@ -12,12 +12,13 @@ namespace {
 
 using kv::Reply;
 
-// Clients expect exactly the six fields that Redis sends. The times of the phases are therefore
-// sent as an additional last argument, where Redis puts remarks such as "... (10 more arguments)".
-Reply describe(const SlowLog::Entry& entry) {
+// Clients expect exactly the six fields that Redis sends. If the times of the phases are wanted,
+// they are therefore an additional last argument, where Redis puts remarks such as "... (10 more
+// arguments)".
+Reply describe(const SlowLog::Entry& entry, bool with_phases) {
   Reply::Array args;
   for (const std::string& arg : entry.args) args.push_back(Reply::bulk(arg));
-  args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
+  if (with_phases) args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
   return Reply::array({number_reply(entry.id), number_reply(entry.unix_seconds),
                        Reply::integer(entry.spent.total.count()), Reply::array(std::move(args)),
                        Reply::bulk(entry.address), Reply::bulk(entry.client_name)});
@@ -44,11 +45,12 @@ Reply histogram_of(const Statistics::CommandCounters& command) {
 
 }  // namespace
 
-// SLOWLOG GET [count]: returns 10 entries by default, and all entries if `count` is -1.
+// SLOWLOG GET [count [PHASES]]: returns 10 entries by default, and all entries if `count` is -1.
 Reply do_slowlog_get(LocalCall& call) {
-  if (call.args.size() > 3) return kv::wrong_arity("slowlog|get");
+  const bool with_phases = call.args.size() == 4 && same_word(call.args[3], "phases");
+  if (call.args.size() > 3 && !with_phases) return kv::wrong_arity("slowlog|get");
   std::int64_t count = 10;
-  if (call.args.size() == 3) {
+  if (call.args.size() > 2) {
     const auto asked = parse_integer(call.args[2]);
     if (!asked || *asked < -1) {
       return Reply::error("ERR count should be greater than or equal to -1");
@@ -59,7 +61,7 @@ Reply do_slowlog_get(LocalCall& call) {
   const std::size_t end =
       count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
   Reply::Array shown;
-  for (std::size_t i = 0; i < end; ++i) shown.push_back(describe(entries[i]));
+  for (std::size_t i = 0; i < end; ++i) shown.push_back(describe(entries[i], with_phases));
   return Reply::array(std::move(shown));
 }
 
@@ -110,13 +112,14 @@ Reply do_latency_reset(LocalCall& call) {
 }
 
 // LATENCY HISTOGRAM [command …]: returns pairs of a time in microseconds, and the number of calls
-// that took at most this time.
+// that took at most this time. A container such as CLIENT stands for all its subcommands.
 Reply do_latency_histogram(LocalCall& call) {
   const kv::Args wanted = call.args.subspan(2);
   std::vector<Reply> items;
   for (const auto& [name, command] : call.services.statistics().commands()) {
+    const std::string_view container = name.substr(0, name.find('|'));
     const bool is_wanted = wanted.empty() || std::ranges::any_of(wanted, [&](std::string_view w) {
-                             return same_word(w, name);
+                             return same_word(w, name) || same_word(w, container);
                            });
     if (!is_wanted || command.calls == 0) continue;
     items.push_back(Reply::bulk(std::string(name)));

@@ -14,6 +14,13 @@
 
 namespace holdfast::frontend {
 
+// Limits for what a client has not read yet, as in Redis's client-output-buffer-limit. Zero: none.
+struct OutputLimit {
+  std::uint64_t bytes_max = 0;   // above this, the client is disconnected
+  std::uint64_t bytes_slow = 0;  // also above this, if it lasts for `slow_seconds`
+  std::uint64_t slow_seconds = 0;
+};
+
 // Settings that CONFIG SET may change while the node runs.
 struct Tunables {
   std::uint64_t maxmemory = 0;           // bytes; zero: no limit
@@ -23,20 +30,22 @@ struct Tunables {
   std::uint64_t latency_threshold_ms = 0;       // LATENCY records phases this slow; zero: none
   std::uint64_t tracking_keys_max = 1'000'000;  // see Tracking; zero: no limit
 
-  // Up to which sizes Redis stores collections in a compact way. Clients and tests set these, but
-  // Holdfast always does so, and they have no effect.
-  std::int64_t hash_entries = 128;
-  std::int64_t hash_value = 64;
-  std::int64_t list_size = -2;
-  std::int64_t list_depth = 0;
-  std::int64_t set_integers = 512;
-  std::int64_t set_entries = 128;
-  std::int64_t set_value = 64;
-  std::int64_t sorted_set_entries = 128;
-  std::int64_t sorted_set_value = 64;
-  std::uint64_t stream_bytes = 4096;
-  std::int64_t stream_entries = 100;
-  std::uint64_t hyperloglog_bytes = 3000;
+  // The memory that all clients together may take, in bytes; zero: no limit. -5 is 5 % of
+  // `maxmemory`.
+  std::int64_t maxmemory_clients = 1 << 30;
+  std::uint64_t client_bytes_max() const {
+    if (maxmemory_clients >= 0) return static_cast<std::uint64_t>(maxmemory_clients);
+    return maxmemory / 100 * static_cast<std::uint64_t>(-maxmemory_clients);
+  }
+  // A subscriber gets messages however fast it reads them. Others get replies to their requests
+  // only.
+  OutputLimit normal_output;
+  OutputLimit subscriber_output{32 << 20, 8 << 20, 60};
+  OutputLimit replica_output{256 << 20, 64 << 20, 60};  // has no effect: replicas are no clients
+
+  // The values that CONFIG SET gave to options without an effect, by their names. See
+  // IgnoredOption in config_commands.cpp.
+  std::map<std::string_view, std::string> ignored;
 };
 
 // Counts events per second.
@@ -58,6 +67,7 @@ class Statistics {
  public:
   struct CommandCounters {
     std::uint64_t calls = 0;
+    std::uint64_t calls_by_scripts = 0;  // are not measured, and not counted in `calls`
     std::uint64_t microseconds = 0;
     std::uint64_t rejected = 0;               // refused before they were executed
     std::uint64_t failed = 0;                 // executed, with an error as the reply
@@ -79,6 +89,13 @@ class Statistics {
   // REQUIRES: `name` outlives this object, as names in the command tables do.
   void answered(Instant now, std::string_view name, Duration took, const kv::Reply& reply);
   void rejected(std::string_view name, const kv::Reply& reply);
+  void called_by_scripts(std::string_view name, std::uint64_t count) {
+    commands_[name].calls_by_scripts += count;
+  }
+  void failed_in_script(std::string_view name, const kv::Reply& error, bool was_executed) {
+    ++(was_executed ? commands_[name].failed : commands_[name].rejected);
+    count_error(error);
+  }
   void received(Instant now, std::size_t bytes);
   void sent(Instant now, std::size_t bytes);
   // Records the phases of a request that took at least `tunables.latency_threshold_ms`.

@@ -4,9 +4,21 @@
 
 namespace holdfast::frontend {
 
+namespace {
+
+// The name is stored with the client and with the topic.
+std::size_t bytes_for(std::string_view name) {
+  constexpr std::size_t kOverhead = 256;
+  return kOverhead + 2 * name.size();
+}
+
+}  // namespace
+
 void Subscriptions::add(std::uint64_t client, Kind kind, std::string_view name) {
   const auto at = static_cast<std::size_t>(kind);
-  if (!clients_[client][at].emplace(name).second) return;
+  Client& subscriber = clients_[client];
+  if (!subscriber.names[at].emplace(name).second) return;
+  subscriber.bytes += bytes_for(name);
   const auto [topic, is_new] = topics_[at].try_emplace(std::string(name));
   if (is_new && kind == Kind::kPattern) {
     topic->second.pattern = kv::Glob::parse(name, kv::Case::kExact);
@@ -20,9 +32,10 @@ void Subscriptions::remove(std::uint64_t client, Kind kind, std::string_view nam
   if (topic == topics_[at].end() || topic->second.clients.erase(client) == 0) return;
   if (topic->second.clients.empty()) topics_[at].erase(topic);
   const auto found = clients_.find(client);
-  Names& names = found->second[at];
-  names.erase(names.find(name));
-  if (std::ranges::all_of(found->second, &Names::empty)) clients_.erase(found);
+  auto& [names, bytes] = found->second;
+  bytes -= bytes_for(name);
+  names[at].erase(names[at].find(name));
+  if (std::ranges::all_of(names, &Names::empty)) clients_.erase(found);
 }
 
 void Subscriptions::remove_client(std::uint64_t client) {
@@ -34,14 +47,19 @@ void Subscriptions::remove_client(std::uint64_t client) {
 Subscriptions::Counts Subscriptions::counts_of(std::uint64_t client) const {
   Counts counts{};
   if (const auto found = clients_.find(client); found != clients_.end()) {
-    std::ranges::transform(found->second, counts.begin(), &Names::size);
+    std::ranges::transform(found->second.names, counts.begin(), &Names::size);
   }
   return counts;
 }
 
 Subscriptions::Names Subscriptions::names_of(std::uint64_t client, Kind kind) const {
   const auto found = clients_.find(client);
-  return found == clients_.end() ? Names() : found->second[static_cast<std::size_t>(kind)];
+  return found == clients_.end() ? Names() : found->second.names[static_cast<std::size_t>(kind)];
+}
+
+std::size_t Subscriptions::bytes_of(std::uint64_t client) const {
+  const auto found = clients_.find(client);
+  return found == clients_.end() ? 0 : found->second.bytes;
 }
 
 }  // namespace holdfast::frontend

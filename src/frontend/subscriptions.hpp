@@ -31,6 +31,8 @@ class Subscriptions {
   bool has_client(std::uint64_t client) const { return clients_.contains(client); }
   Counts counts_of(std::uint64_t client) const;
   Names names_of(std::uint64_t client, Kind kind) const;
+  // The memory that the client's subscriptions take.
+  std::size_t bytes_of(std::uint64_t client) const;
 
   // All names with at least one subscriber.
   struct Topic {
@@ -56,8 +58,13 @@ class Subscriptions {
   }
 
  private:
-  std::array<Topics, 3> topics_;                                     // by kind
-  std::unordered_map<std::uint64_t, std::array<Names, 3>> clients_;  // those with a subscription
+  struct Client {
+    std::array<Names, 3> names;  // by kind
+    std::size_t bytes = 0;
+  };
+
+  std::array<Topics, 3> topics_;                       // by kind
+  std::unordered_map<std::uint64_t, Client> clients_;  // those with a subscription
 };
 
 }  // namespace holdfast::frontend

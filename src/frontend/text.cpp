@@ -7,6 +7,28 @@
 
 namespace holdfast::frontend {
 
+namespace {
+
+// Quotes an argument as Redis does in the output of MONITOR.
+std::string escaped(std::string_view text) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  std::string out = "\"";
+  for (const char byte : text) {
+    const auto code = static_cast<unsigned char>(byte);
+    const auto at = std::string_view("\n\r\t\a\b\"\\").find(byte);
+    if (at != std::string_view::npos) {
+      out += {'\\', std::string_view("nrtab\"\\")[at]};
+    } else if (code >= 0x20 && code < 0x7f) {
+      out += byte;
+    } else {
+      out += {'\\', 'x', kHex[code >> 4], kHex[code & 15]};
+    }
+  }
+  return out + '"';
+}
+
+}  // namespace
+
 std::string lower(std::string_view text) {
   std::string result(text);
   std::ranges::transform(result, result.begin(), kv::lower);
@@ -47,6 +69,17 @@ std::string hex(std::span<const unsigned char> bytes) {
   std::string digits;
   for (const unsigned char byte : bytes) digits += {kDigits[byte >> 4], kDigits[byte & 15]};
   return digits;
+}
+
+std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
+                         std::string_view sender, std::span<const std::string_view> words) {
+  constexpr std::uint64_t kMicros = 1'000'000;
+  const std::string micros = std::to_string(unix_time_us % kMicros);
+  std::string line = std::to_string(unix_time_us / kMicros) + '.' +
+                     std::string(6 - micros.size(), '0') + micros + " [" +
+                     std::to_string(database) + " " + std::string(sender) + "]";
+  for (const std::string_view word : words) line += ' ' + escaped(word);
+  return line;
 }
 
 std::optional<double> parse_seconds(std::string_view text) {

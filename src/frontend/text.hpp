@@ -22,6 +22,9 @@ bool is_plain_name(std::string_view name);
 std::string hex16(std::uint64_t value);
 // Returns two hexadecimal digits for each byte.
 std::string hex(std::span<const unsigned char> bytes);
+// Returns a line of MONITOR's output. `sender` is the client's address, or "lua".
+std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
+                         std::string_view sender, std::span<const std::string_view> words);
 // Parses seconds with an optional fraction. Returns nothing unless they are from 0 to 3600.
 std::optional<double> parse_seconds(std::string_view text);
 

@@ -33,17 +33,13 @@ void Tracking::forget_keys() {
   items_ = 0;
 }
 
-std::set<std::uint64_t> Tracking::take_readers(std::string_view key) {
-  Clients told;
-  if (const auto at = readers_.find(key); at != readers_.end()) {
-    told = std::move(at->second);
-    items_ -= told.size();
-    readers_.erase(at);
-  }
-  for (const auto& [prefix, clients] : prefixes_) {
-    if (key.starts_with(prefix)) told.insert(clients.begin(), clients.end());
-  }
-  return told;
+Tracking::Clients Tracking::take_readers(std::string_view key) {
+  const auto at = readers_.find(key);
+  if (at == readers_.end()) return {};
+  Clients readers = std::move(at->second);
+  items_ -= readers.size();
+  readers_.erase(at);
+  return readers;
 }
 
 std::string Tracking::next_victim() {

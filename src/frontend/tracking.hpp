@@ -35,26 +35,27 @@ struct TrackingMode {
 // read it again before they are told about the next change.
 class Tracking {
  public:
+  using Clients = std::set<std::uint64_t>;
+
   // Turns tracking on or off for a client. With BCAST, `mode` has the prefixes.
   void start(std::uint64_t client, const TrackingMode& mode);
   void stop(std::uint64_t client, const TrackingMode& mode);
   // The client has read the key.
   void remember(std::uint64_t client, std::string_view key);
-  // Returns the clients that may have the key in their caches, and forgets who has read it. Some of
-  // them may have disconnected or stopped tracking.
-  std::set<std::uint64_t> take_readers(std::string_view key);
+  // Returns the clients that have read the key, and forgets them. Some of them may have
+  // disconnected since then, or have changed their mode.
+  Clients take_readers(std::string_view key);
   void forget_keys();
   // A remembered key, to be forgotten because there are too many. Not the same one each time.
   std::string next_victim();
 
-  const std::set<std::uint64_t>& clients() const { return clients_; }  // with tracking on
+  const Clients& clients() const { return clients_; }  // with tracking on
   std::size_t keys() const { return readers_.size(); }
   std::size_t items() const { return items_; }  // pairs of a key and a client that has read it
-  std::size_t prefixes() const { return prefixes_.size(); }
+  // The clients with BCAST, by prefix.
+  const std::map<std::string, Clients, std::less<>>& prefixes() const { return prefixes_; }
 
  private:
-  using Clients = std::set<std::uint64_t>;
-
   Clients clients_;
   std::map<std::string, Clients, std::less<>> readers_;  // by key
   std::map<std::string, Clients, std::less<>> prefixes_;

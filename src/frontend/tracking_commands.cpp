@@ -75,6 +75,18 @@ Reply overlap(const std::string& prefix, const char* which, const std::string& o
                       "'. Prefixes for a single client must not overlap.");
 }
 
+// Each change of a key is compared with all prefixes, and each new prefix with all others.
+std::optional<Reply> refuse_many(const std::set<std::string>& old,
+                                 const std::vector<std::string>& prefixes) {
+  constexpr std::size_t kBytesMax = 64 << 10;
+  constexpr std::size_t kOverhead = 64;  // of each prefix
+  std::size_t bytes = 0;
+  for (const std::string& prefix : old) bytes += kOverhead + prefix.size();
+  for (const std::string& prefix : prefixes) bytes += kOverhead + prefix.size();
+  if (bytes <= kBytesMax) return std::nullopt;
+  return Reply::error("ERR the prefixes of a client can take at most 64 KiB, and 64 bytes each");
+}
+
 // If two prefixes overlapped, the client would be told twice about some keys.
 std::optional<Reply> refuse_overlap(const std::set<std::string>& old,
                                     const std::vector<std::string>& prefixes) {
@@ -112,6 +124,7 @@ Reply do_client_tracking(LocalCall& call) {
   if (auto error = refuse(old, mode, !prefixes.empty())) return std::move(*error);
   if (mode.broadcasts) {
     if (prefixes.empty()) prefixes.emplace_back();
+    if (auto error = refuse_many(old.prefixes, prefixes)) return std::move(*error);
     if (auto error = refuse_overlap(old.prefixes, prefixes)) return std::move(*error);
     mode.prefixes = old.prefixes;
     mode.prefixes.insert(prefixes.begin(), prefixes.end());

@@ -21,6 +21,10 @@ class Transaction {
   // Called when a command was refused. If a transaction is open, its EXEC must fail.
   void mark_failed() { has_failed_ = is_open_; }
   bool has_failed() const { return has_failed_; }
+  // Called when a queued command was answered with OOM. It is kept, because EXEC may be repeated in
+  // a session, and then returns the recorded reply.
+  void mark_out_of_memory() { was_out_of_memory_ = true; }
+  bool was_out_of_memory() const { return was_out_of_memory_; }
 
   void add(kv::Args args) {
     commands_.emplace_back(args.begin(), args.end());
@@ -60,6 +64,7 @@ class Transaction {
  private:
   bool is_open_ = false;
   bool has_failed_ = false;
+  bool was_out_of_memory_ = false;
   std::vector<Words> commands_;
   std::size_t bytes_ = 0;
   std::map<WatchedKey, std::uint64_t> watches_;  // watched keys and their versions

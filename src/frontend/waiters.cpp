@@ -73,6 +73,23 @@ std::vector<std::uint64_t> Waiters::clients() const {
   return clients;
 }
 
+// All queues of a key are next to each other.
+Waiters::KeyCounts Waiters::count_keys() const {
+  KeyCounts counts;
+  const auto count = [](const kv::Awaited& key, const kv::Awaited*& last, std::size_t& keys) {
+    if (last == nullptr || last->key != key.key || last->database != key.database) ++keys;
+    last = &key;
+  };
+  const kv::Awaited* last = nullptr;
+  const kv::Awaited* last_of_group = nullptr;
+  for (const auto& [awaited, queue] : queues_) {
+    if (queue.idle.empty() && queue.trying == 0) continue;
+    count(awaited, last, counts.all);
+    if (awaited.group) count(awaited, last_of_group, counts.of_groups);
+  }
+  return counts;
+}
+
 void Waiters::note_change(Queues::iterator queue) {
   if (!std::exchange(queue->second.is_changed, true)) changed_.push_back(queue);
 }

@@ -52,6 +52,11 @@ class Waiters {
   bool contains(std::uint64_t client) const { return waiters_.contains(client); }
   std::vector<std::uint64_t> clients() const;  // in their order
   std::size_t size() const { return waiters_.size(); }
+  struct KeyCounts {
+    std::size_t all = 0;        // different keys for which clients wait
+    std::size_t of_groups = 0;  // those for which XREADGROUP waits, also for the end of its group
+  };
+  KeyCounts count_keys() const;
 
  private:
   // The clients that wait for the same thing. A client can be in several queues.

@@ -34,8 +34,12 @@ using Args = std::span<const std::string_view>;
 //      PlacedCommand), MOVE and SWAPDB; PUBLISH, SPUBLISH and the setting notify-keyspace-events;
 //      followers tell the leader their wall clocks; scripts and functions. What a script does
 //      depends on its interpreter (src/script) as well, so changes there need new rules, too
-//   4  users
+//   4  users; limits for the work of each request and entry; busy nodes send wire::Alive; DELEX,
+//      DIGEST, MSETEX, further conditions of SET, and NOSCORES of ZSCAN. As in Redis: SETBIT and
+//      BITFIELD of bits that are already so, XTRIM with "~", ranges of names in sorted sets with
+//      different scores, BLPOP in scripts, and RESTORE of a stream of Redis 6
 inline constexpr std::uint32_t kRules = 4;
+inline constexpr std::uint32_t kRulesCloserToRedis = 4;  // the changes of commands listed above
 
 // A log entry consists of a header (see EntryHeader) and batches. A batch holds commands that the
 // clients of one node sent; that node is the batch's source. Its commands have consecutive sequence

@@ -196,9 +196,12 @@ Reply do_setbit(Execution& execution, Args args) {
   }
   const auto entry = find_string(execution.keyspace(), args[1]);
   if (!entry) return entry.error();
-  const auto value = execution.keyspace().edit(args[1], *offset / 8 + 1);
-  const bool old = get_bit({value.data(), value.size()}, *offset);
-  set_bit(value, *offset, *bit == 1);
+  const std::string_view old_value = view_or_empty(*entry);
+  const bool exists = *offset / 8 < old_value.size();
+  const bool old = exists && get_bit(old_value, *offset);
+  const bool is_same = exists && old == (*bit == 1);
+  if (is_same && execution.rules >= kRulesCloserToRedis) return flag_reply(old);
+  set_bit(execution.keyspace().edit(args[1], *offset / 8 + 1), *offset, *bit == 1);
   execution.keyspace().report(EventClass::kString, "setbit", args[1]);
   return flag_reply(old);
 }

@@ -15,7 +15,7 @@ namespace {
 
 using Wide = __int128;
 
-struct Field {
+struct BitField {
   bool is_signed = false;
   unsigned bits = 0;
   std::uint64_t offset = 0;
@@ -30,14 +30,14 @@ enum class Overflow { kWrap, kSaturate, kFail };
 struct FieldOperation {
   enum class Kind { kGet, kSet, kIncrease };
   Kind kind;
-  Field field;
+  BitField field;
   std::int64_t number = 0;  // to set, or to add
   Overflow overflow = Overflow::kWrap;
 };
 
 using FieldOperations = std::vector<FieldOperation>;
 
-Wide read_field(std::string_view value, const Field& field) {
+Wide read_field(std::string_view value, const BitField& field) {
   std::uint64_t number = 0;
   for (std::uint64_t at = field.offset; at < field.end(); ++at) {
     number = number << 1 | (at / 8 < value.size() && get_bit(value, at) ? 1 : 0);
@@ -46,7 +46,7 @@ Wide read_field(std::string_view value, const Field& field) {
   return Wide(number) - (is_negative ? Wide(1) << field.bits : Wide(0));
 }
 
-void write_field(std::span<char> value, const Field& field, Wide number) {
+void write_field(std::span<char> value, const BitField& field, Wide number) {
   for (unsigned i = 0; i < field.bits; ++i) {
     set_bit(value, field.offset + i, (number >> (field.bits - 1 - i) & 1) != 0);
   }
@@ -54,7 +54,7 @@ void write_field(std::span<char> value, const Field& field, Wide number) {
 
 // Applies the overflow rule to `number`. Returns nullopt if the field must not change.
 std::optional<Wide> fitted(const FieldOperation& operation, Wide number) {
-  const Field& field = operation.field;
+  const BitField& field = operation.field;
   if (number >= field.min() && number <= field.max()) return number;
   switch (operation.overflow) {
     case Overflow::kFail:
@@ -70,7 +70,7 @@ std::optional<Wide> fitted(const FieldOperation& operation, Wide number) {
 }
 
 // Accepts i1 to i64 and u1 to u63. Replies have no room for u64.
-bool parse_type(std::string_view text, Field& field) {
+bool parse_type(std::string_view text, BitField& field) {
   if (text.empty() || (text[0] != 'i' && text[0] != 'u')) return false;
   field.is_signed = text[0] == 'i';
   const auto bits = parse_integer(text.substr(1));
@@ -80,7 +80,7 @@ bool parse_type(std::string_view text, Field& field) {
 }
 
 // An offset with a '#' counts fields of this size: "#3" is the fourth field of the value.
-bool parse_field_offset(std::string_view text, Field& field, std::uint64_t bytes_max) {
+bool parse_field_offset(std::string_view text, BitField& field, std::uint64_t bytes_max) {
   const bool counts_fields = text.starts_with('#');
   const auto number = parse_integer(text.substr(counts_fields ? 1 : 0));
   std::int64_t offset = 0;
@@ -155,19 +155,22 @@ Reply wide_reply(Wide number) {
   return Reply::integer(static_cast<std::int64_t>(number));
 }
 
-Reply change(const FieldOperation& operation, std::span<char> value) {
-  const Wide old = read_field({value.data(), value.size()}, operation.field);
-  const bool adds = operation.kind == FieldOperation::Kind::kIncrease;
+// Returns the number that the field has after the operation. nullopt if an overflow prevents the
+// change.
+std::optional<Wide> number_after(const FieldOperation& operation, Wide before) {
+  switch (operation.kind) {
+    case FieldOperation::Kind::kGet:
+      return before;
+    case FieldOperation::Kind::kIncrease:
+      return fitted(operation, before + operation.number);
+    case FieldOperation::Kind::kSet:
+      break;
+  }
   // A negative number for an unsigned field counts as an unsigned one of 64 bits, which is too
   // large.
-  const Wide wanted = adds ? old + operation.number
-                      : operation.field.is_signed
-                          ? Wide(operation.number)
-                          : Wide(static_cast<std::uint64_t>(operation.number));
-  const auto fits = fitted(operation, wanted);
-  if (!fits) return Reply::null();
-  write_field(value, operation.field, *fits);
-  return wide_reply(adds ? *fits : old);
+  return fitted(operation, operation.field.is_signed
+                               ? Wide(operation.number)
+                               : Wide(static_cast<std::uint64_t>(operation.number)));
 }
 
 bool is_change(const FieldOperation& operation) {
@@ -208,14 +211,22 @@ Reply do_bitfield(Execution& execution, Args args) {
   if (bits == 0) return read_all(old, *operations);
   const std::size_t size = std::max<std::size_t>((bits + 7) / 8, old.size());
   if (size > execution.value_bytes_max) return too_long(execution);
-  const auto value = execution.keyspace().edit(args[1], size);
-  execution.keyspace().report(EventClass::kString, "setbit", args[1]);
+  std::optional<std::span<char>> value;  // set as soon as something changes
+  const auto edit = [&] { value = execution.keyspace().edit(args[1], size); };
+  if (size > old.size() || execution.rules < kRulesCloserToRedis) edit();
   Reply::Array replies;
   for (const auto& operation : *operations) {
-    replies.push_back(is_change(operation)
-                          ? change(operation, value)
-                          : wide_reply(read_field({value.data(), value.size()}, operation.field)));
+    const std::string_view current = value ? std::string_view(value->data(), size) : old;
+    const Wide before = read_field(current, operation.field);
+    const auto after = number_after(operation, before);
+    if (after && *after != before) {
+      if (!value) edit();
+      write_field(*value, operation.field, *after);
+    }
+    const bool is_increase = operation.kind == FieldOperation::Kind::kIncrease;
+    replies.push_back(after ? wide_reply(is_increase ? *after : before) : Reply::null());
   }
+  if (value) execution.keyspace().report(EventClass::kString, "setbit", args[1]);
   return Reply::array(std::move(replies));
 }
 

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -9,12 +11,24 @@
 
 namespace holdfast::kv {
 
-// A set of the categories into which Redis sorts commands, by which users get rights. Bit n stands
-// for category_names()[n].
-//
-// A script's commands are checked by all replicas, so a change in the categories of a command needs
-// new rules; see kRules.
-using Categories = std::uint32_t;
+inline constexpr std::array<std::string_view, 21> kCategoryNames{
+    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
+    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
+    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+
+// REQUIRES: there is a category with this name.
+constexpr Categories category(std::string_view name) {
+  return Categories{1} << (std::ranges::find(kCategoryNames, name) - kCategoryNames.begin());
+}
+
+// Gives a row of a command table these categories, instead of those that follow from its group and
+// flags. The flags still decide between "fast" and "slow".
+template <class Row>
+constexpr Row in_categories(std::initializer_list<std::string_view> names, Row row) {
+  row.spec.categories = 0;
+  for (const std::string_view name : names) *row.spec.categories |= category(name);
+  return row;
+}
 
 // In the order of ACL CAT, without the '@'.
 std::span<const std::string_view> category_names();

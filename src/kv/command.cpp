@@ -14,7 +14,7 @@ namespace {
 
 const Command* find_row(std::string_view lower_case_name) {
   static const auto kRows = [] {
-    boost::unordered_flat_map<std::string_view, const Command*> rows;
+    boost::unordered_flat_map<std::string_view, const Command*, std::hash<std::string_view>> rows;
     for (const Command& command : command_rows()) rows.emplace(command.spec.name, &command);
     return rows;
   }();
@@ -42,7 +42,7 @@ ReadContext next_context(Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
           .seed = execution.next_seed(),
           .is_replicated = true,
-          .script_steps = &execution.script_steps};
+          .keys_read = execution.keys_read};
 }
 
 }  // namespace
@@ -64,6 +64,9 @@ Reply execute(const Command& command, Execution& execution, Args args) {
                         [&](ContextReadHandler handler) {
                           return handler(execution.keyspace(), next_context(execution), args);
                         },
+                        [&](RulesReadHandler handler) {
+                          return handler(execution.keyspace(), execution.rules, args);
+                        },
                         [&](WriteHandler handler) { return handler(execution, args); },
                         [&](ScriptHandler handler) {
                           return handler(reading_of(execution, next_context(execution)), &execution,
@@ -80,6 +83,7 @@ Reply execute(const Command& command, const Reading& reading, Args args) {
           [&](ReadHandler handler) { return handler(keyspace, args); },
           [&](ContextReadHandler handler) { return handler(keyspace, reading.context, args); },
           [&](ScriptHandler handler) { return handler(reading, nullptr, args); },
+          [&](RulesReadHandler handler) { return handler(keyspace, reading.rules, args); },
           [&](WriteHandler) -> Reply {
             check_failed("read() was called with a command that writes", command.spec.name);
           },

@@ -1,7 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "kv/batch.hpp"
@@ -27,7 +31,13 @@ inline constexpr Flags kNoScript = 1 << 11;        // not allowed in scripts
 inline constexpr Flags kRunsScript = 1 << 12;
 inline constexpr Flags kBlocking = 1 << 13;  // waits if it finds nothing; see kv/waiting.hpp
 inline constexpr Flags kLogged = 1 << 14;    // changes users, members or settings: the node logs it
+inline constexpr Flags kMayTakeLong = 1 << 15;  // its work can be estimated; see kv/work.hpp
 }  // namespace flag
+
+// A set of ACL categories, such as @read, with one bit for each; see kv/categories.hpp.
+using Categories = std::uint32_t;
+
+using KeyNames = std::set<std::string, std::less<>>;
 
 // The information that a read command may use besides the keys.
 struct ReadContext {
@@ -39,9 +49,11 @@ struct ReadContext {
   std::uint64_t seed = 0;  // random number from which RANDOMKEY chooses a key
   // True for a command in a log entry: all replicas must then give the same reply.
   bool is_replicated = false;
-  // The steps of all scripts in the same log entry, or among the reads that are answered together.
-  // If they are too many, further scripts are refused with BUSY. Null: there are no others.
-  std::int64_t* script_steps = nullptr;
+  // The work of a read is added here; see kv/work.hpp. Null: nobody needs it.
+  std::uint64_t* work_done = nullptr;
+  // The keys that scripts read are added here, for the clients' own caches. Null: nobody needs
+  // them.
+  KeyNames* keys_read = nullptr;
 };
 
 // The positions of the keys among the arguments, and how the command uses the keys.
@@ -60,6 +72,7 @@ struct Keys {
   std::string_view after = "";
   int after_from = 0;
   bool may_store = false;  // another key may follow the word STORE or STOREDIST, as in SORT
+  int counted_step = 1;    // the distance between the keys that follow `count_at`
 };
 
 // One row of a command table. Dispatch, arity errors, COMMAND, docs/commands.md and cluster
@@ -73,6 +86,7 @@ struct CommandSpec {
   std::string_view since;   // version of Redis, Valkey or Holdfast that added it
   std::string_view syntax;  // arguments, without the name
   std::string_view summary;
+  std::optional<Categories> categories = {};  // nullopt: they follow from the group and the flags
 
   constexpr bool is_write() const { return (flags & flag::kWrite) != 0; }
   constexpr bool is_subcommand() const { return name.find('|') != std::string_view::npos; }

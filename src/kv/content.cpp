@@ -42,6 +42,10 @@ std::uint64_t bytes_of(const Content& content) {
   return with_collection(content, [](const auto& value) { return value.bytes(); });
 }
 
+std::uint64_t weight_of(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.weight(); });
+}
+
 std::uint64_t digest_of(const Content& content) {
   return with_collection(content, [](const auto& value) { return value.digest(); });
 }

@@ -101,8 +101,9 @@ auto with_collection(AnyContent& content, const Use& use) {
 
 // These functions are for collections only. They all take constant time, besides their output, but
 // those for streams also take time for each consumer group.
-std::uint64_t count_in(const Content& content);  // elements, fields, members or entries
-std::uint64_t bytes_of(const Content& content);  // of memory; depends on the collection's history
+std::uint64_t count_in(const Content& content);   // elements, fields, members or entries
+std::uint64_t bytes_of(const Content& content);   // of memory; depends on the collection's history
+std::uint64_t weight_of(const Content& content);  // bytes of the contents; equal on all replicas
 std::uint64_t digest_of(const Content& content);
 Content clone(const Content& content);  // shares all memory with the original
 // Empties the collection. Its memory can be freed later.

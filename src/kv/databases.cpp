@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "kv/placed_command.hpp"
+#include "kv/work.hpp"
 
 namespace holdfast::kv {
 
@@ -54,6 +55,19 @@ void Databases::clear() {
 std::size_t Databases::size() const {
   std::size_t sum = 0;
   for (const Keyspace& keyspace : keyspaces_) sum += keyspace.size();
+  return sum;
+}
+
+std::uint64_t Databases::weight(std::uint32_t rules) const {
+  if (rules < kRulesWithWorkLimits) return bytes();
+  std::uint64_t sum = 0;
+  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.weight();
+  return sum;
+}
+
+std::uint64_t Databases::revision() const {
+  std::uint64_t sum = 0;
+  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.revision();
   return sum;
 }
 

@@ -37,10 +37,16 @@ class Databases {
   void swap(std::uint32_t first, std::uint32_t second);
   void clear();
 
-  std::size_t size() const;  // keys in all databases, including expired ones
+  std::size_t size() const;        // keys in all databases, including expired ones
+  std::uint64_t revision() const;  // higher after each change in any database
   std::optional<std::uint64_t> next_expiry_ms() const;
   std::uint64_t digest();
   std::size_t bytes() const;
+  // See Keyspace::weight(). Older rules used bytes() instead. The growth is never negative.
+  std::uint64_t weight(std::uint32_t rules) const;
+  std::uint64_t growth_since(std::uint64_t earlier_weight, std::uint32_t rules) const {
+    return std::max(weight(rules), earlier_weight) - earlier_weight;
+  }
 
  private:
   std::deque<Keyspace> keyspaces_;  // never empty

@@ -74,6 +74,16 @@ Reply refusal(const Execution& execution, DumpError error) {
   return syntax_error();
 }
 
+// Before kRulesCloserToRedis, a stream from Redis 5 or 6 was restored without the numbers of
+// entries that its groups have read.
+void apply_old_rules(std::string_view payload, EntryHandle& entry) {
+  constexpr char kOldStream = 15;
+  if (!payload.starts_with(kOldStream)) return;
+  for (auto& [name, group] : find_in<collection::Stream>(entry.edit())->groups) {
+    group.entries_read.reset();
+  }
+}
+
 }  // namespace
 
 Reply do_dump(const Keyspace& keyspace, Args args) {
@@ -100,6 +110,7 @@ Reply do_restore(Execution& execution, Args args) {
     return refusal(execution, DumpError::kBody);
   }
   if (!entry) return refusal(execution, entry.error());
+  if (execution.rules < kRulesCloserToRedis) apply_old_rules(args[3], *entry);
   if (*expires_ms != 0 && *expires_ms <= now_ms) {
     delete_key(execution.keyspace(), args[1]);
   } else {

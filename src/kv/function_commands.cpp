@@ -18,7 +18,7 @@ using Policy = Libraries::Policy;
 std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
                                                            std::string_view source) {
   ScriptCalls calls(reading_of(execution, {}), &execution, {.may_write = false});
-  return Libraries::load(source, calls);
+  return Libraries::load(source, calls, execution.rules >= kRulesWithWorkLimits);
 }
 
 Reply too_many_args(Args args) {
@@ -106,6 +106,14 @@ Reply do_function_restore(Execution& execution, Args args) {
   for (const std::string& source : *sources) {
     const auto library = load_library(execution, source);
     if (!library) return Reply::error(library.error());
+    // Each library has an interpreter of its own, however short its source is.
+    constexpr std::uint64_t kLibraryWork = kWorkMax / 1024;
+    const std::uint64_t work =
+        std::max<std::uint64_t>(kLibraryWork, (*library)->code.memory_bytes());
+    if (execution.rules >= kRulesWithWorkLimits) {
+      if (work > execution.work_left) return Reply::error("ERR the payload has too many libraries");
+      execution.work_left -= work;
+    }
     libraries.push_back(*library);
   }
   const auto added = execution.libraries.add(libraries, flushes    ? Policy::kFlush

@@ -226,27 +226,32 @@ constexpr std::array kGeoRows = with_types(std::array{
            "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
            "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
            "Queries a geospatial index for members within a distance from a coordinate, optionally "
-           "stores the result."),
+           "stores the result.",
+           Work::kArea),
     reads("georadius_ro", -6, kNone, one_key("RO access"), do_georadius_ro, "geo", "3.2.10",
           "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
           "[COUNT count [ANY]] [ASC | DESC]",
-          "Returns members from a geospatial index that are within a distance from a coordinate."),
+          "Returns members from a geospatial index that are within a distance from a coordinate.",
+          Work::kArea),
     writes("georadiusbymember", -5, kGrows | kMovable, kSourceAndStored, do_georadiusbymember,
            "geo", "3.2.0",
            "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
            "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
            "Queries a geospatial index for members within a distance from a member, optionally "
-           "stores the result."),
+           "stores the result.",
+           Work::kArea),
     reads("georadiusbymember_ro", -5, kNone, one_key("RO access"), do_georadiusbymember_ro, "geo",
           "3.2.10",
           "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
           "[ANY]] [ASC | DESC]",
-          "Returns members from a geospatial index that are within a distance from a member."),
+          "Returns members from a geospatial index that are within a distance from a member.",
+          Work::kArea),
     reads("geosearch", -7, kNone, one_key("RO access"), do_geosearch, "geo", "6.2.0",
           "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | "
           "MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] "
           "[WITHCOORD] [WITHDIST] [WITHHASH]",
-          "Queries a geospatial index for members inside an area of a box or a circle."),
+          "Queries a geospatial index for members inside an area of a box or a circle.",
+          Work::kArea),
     writes(
         "geosearchstore", -8, kGrows, Keys{1, 2, 1, "OW update|RO access"}, do_geosearchstore,
         "geo", "6.2.0",
@@ -254,10 +259,30 @@ constexpr std::array kGeoRows = with_types(std::array{
         "<M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count "
         "[ANY]] [STOREDIST]",
         "Queries a geospatial index for members inside an area of a box or a circle, optionally "
-        "stores the result."),
+        "stores the result.",
+        Work::kArea),
 });
 
 }  // namespace
+
+std::uint64_t count_for_geo_search(const Keyspace& keyspace, Args args) {
+  constexpr std::uint64_t kFew = 256;  // not worth parsing the query twice
+  const std::string name = lower_case(args[0]);
+  const bool is_stored = name == "geosearchstore";
+  const SortedSet* set = find_typed<SortedSet>(keyspace, args[is_stored ? 2 : 1]).value_or(nullptr);
+  if (set == nullptr) return 0;
+  if (set->count() <= kFew) return set->count();
+  const auto query = is_stored ? parse_search_store_query(set, args)
+                     : name == "geosearch"
+                         ? parse_search_query(set, args)
+                         : parse_radius_query(set, args, name.contains("bymember"), true);
+  if (!query) return 0;
+  std::uint64_t count = 0;
+  for (const auto& [begin, end] : query->area.scores()) {
+    count += set->count_below(end) - set->count_below(begin);
+  }
+  return count;
+}
 
 constinit const std::span<const Command> kGeoCommands = kGeoRows;
 

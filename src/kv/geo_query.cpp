@@ -96,7 +96,7 @@ class GeoParser {
       return refuse("exactly one of BYRADIUS and BYBOX can be specified for " + name);
     }
     if (query.any && query.count == 0) return refuse("the ANY argument requires COUNT argument");
-    if (query.count > 0 && query.sort == GeoQuery::Sort::kNone && !query.any) {
+    if (query.count > 0 && query.sort == GeoQuery::Sort::kUnsorted && !query.any) {
       query.sort = GeoQuery::Sort::kAscending;
     }
     return std::nullopt;

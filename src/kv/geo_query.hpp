@@ -14,7 +14,7 @@ namespace holdfast::kv {
 
 // The arguments of GEOSEARCH and its relatives.
 struct GeoQuery {
-  enum class Sort : std::uint8_t { kNone, kAscending, kDescending };
+  enum class Sort : std::uint8_t { kUnsorted, kAscending, kDescending };
 
   SearchArea area{};
   double unit = 1;  // metres
@@ -22,7 +22,7 @@ struct GeoQuery {
   bool with_distance = false;
   bool with_hash = false;
   bool with_place = false;
-  Sort sort = Sort::kNone;
+  Sort sort = Sort::kUnsorted;
   std::uint64_t count = 0;  // zero: no limit
   bool any = false;         // not the nearest ones
   std::optional<std::string_view> destination{};

@@ -11,14 +11,9 @@
 #include "kv/scripts.hpp"
 #include "kv/sessions.hpp"
 #include "kv/users.hpp"
+#include "kv/work.hpp"
 
 namespace holdfast::kv {
-
-// While a node executes a transaction or a script, it does nothing else. So the commands in it may
-// only process this many bytes of values, which takes a few tenths of a second. The limit decides
-// which commands are executed. So it is measured in quantities that are equal on all replicas, and
-// not in time.
-inline constexpr std::uint64_t kWorkMax = 1 << 30;
 
 // The data that a write command may read and change, and properties of the log entry that has it.
 struct Execution {
@@ -32,7 +27,8 @@ struct Execution {
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
   std::uint32_t value_bytes_max;  // longest value that a command of the batch may make
   std::uint32_t rules;            // the rules in force; see kRules
-  std::int64_t& script_steps;     // see ReadContext
+  std::uint64_t& work_done;       // by the requests of the log entry so far
+  KeyNames* keys_read = nullptr;  // see ReadContext
   std::uint64_t draws = 0;        // random numbers used so far by commands of the batch
   // The longest value that a write command may reply with. It must check this before it changes
   // anything. Only transactions set a limit.
@@ -74,25 +70,18 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
 using ReadHandler = Reply (*)(const Keyspace& keyspace, Args args);
 using ContextReadHandler = Reply (*)(const Keyspace& keyspace, const ReadContext& context,
                                      Args args);
+// For reads whose replies have changed with the rules. Scripts and transactions see these replies,
+// so they must follow the rules in force, just as writes do.
+using RulesReadHandler = Reply (*)(const Keyspace& keyspace, std::uint32_t rules, Args args);
 using WriteHandler = Reply (*)(Execution& execution, Args args);
 // For commands that use scripts. `execution` is null if the command is executed as a read. A script
 // must not change anything then.
 using ScriptHandler = Reply (*)(const Reading& reading, Execution* execution, Args args);
 
-// The data that a command processes besides its arguments. work_of() computes the work from this,
-// and the work of a transaction or a script is limited.
-enum class Work {
-  kNothing,
-  kNamedValues,   // the values of the keys that it names
-  kPairsOfBytes,  // each byte of one value together with each byte of another
-  kPackedValue,   // the value in its payload, which may be compressed
-  kAllSlots,      // all hash slots, but not their keys
-  kAllKeys,       // all hash slots and the names of all keys
-};
-
 struct Command {
   CommandSpec spec;
-  std::variant<ReadHandler, ContextReadHandler, WriteHandler, ScriptHandler> handler;
+  std::variant<ReadHandler, ContextReadHandler, RulesReadHandler, WriteHandler, ScriptHandler>
+      handler;
   bool once = true;  // allowed inside ONCE and in a transaction
   Work work = Work::kNothing;
   std::uint32_t rules = 1;  // the first version of the rules that has the command; see kRules
@@ -112,9 +101,10 @@ const Command* find_in_force(const PlacedCommand& command, std::uint32_t rules);
 Reply execute(const Command& command, Execution& execution, Args args);
 // Executes a command as a read. REQUIRES: it has no WriteHandler.
 Reply execute(const Command& command, const Reading& reading, Args args);
-// Returns the work of a command. It is zero unless the command may take long although its arguments
-// are short.
-std::uint64_t work_of(const Command& command, const Keyspace& keyspace, Args words);
+// Like execute(), for a client's whole request. Refuses it if it would take too much work, or if
+// earlier requests of the same log entry have taken too much.
+Reply execute_request(const Command& command, Execution& execution, Args args);
+Reply execute_request(const Command& command, const Reading& reading, Args args);
 // [ASYNC | SYNC]. The options of commands that remove everything; they have no effect.
 bool are_flush_options(Args words);
 
@@ -123,6 +113,7 @@ Reply do_bitfield_ro(const Keyspace& keyspace, Args args);
 Reply do_bitpos(const Keyspace& keyspace, Args args);
 Reply do_count_keys_in_slot(const Keyspace& keyspace, Args args);
 Reply do_dbsize(const Keyspace& keyspace, Args args);
+Reply do_digest(const Keyspace& keyspace, Args args);
 Reply do_dump(const Keyspace& keyspace, Args args);
 Reply do_exists(const Keyspace& keyspace, Args args);
 Reply do_expiretime(const Keyspace& keyspace, Args args);
@@ -154,6 +145,7 @@ Reply do_copy(Execution& execution, Args args);
 Reply do_decr(Execution& execution, Args args);
 Reply do_decrby(Execution& execution, Args args);
 Reply do_del(Execution& execution, Args args);
+Reply do_delex(Execution& execution, Args args);
 Reply do_delifeq(Execution& execution, Args args);
 Reply do_expire(Execution& execution, Args args);
 Reply do_expireat(Execution& execution, Args args);
@@ -167,6 +159,7 @@ Reply do_incrby(Execution& execution, Args args);
 Reply do_incrbyfloat(Execution& execution, Args args);
 Reply do_mset(Execution& execution, Args args);
 Reply do_move(Execution& execution, Args args);
+Reply do_msetex(Execution& execution, Args args);
 Reply do_msetnx(Execution& execution, Args args);
 Reply do_persist(Execution& execution, Args args);
 Reply do_pexpire(Execution& execution, Args args);

@@ -57,6 +57,12 @@ std::uint64_t State::digest_of_next_keys() {
   std::vector<PositionedKey> keys;
   for (std::size_t slots = 0; slots < kSlotCount && read < kReadMax;) {
     const Keyspace& keyspace = databases[next_keys.database];
+    while (keyspace.size_of_slot(next_keys.slot) == 0 &&
+           std::max<std::size_t>(slots, next_keys.slot) + 1 < kSlotCount) {
+      next_keys.position = 0;
+      ++next_keys.slot;
+      ++slots;
+    }
     Keyspace::ScanStep step{};
     keys.clear();
     if (keyspace.size_of_slot(next_keys.slot) > 0) {

@@ -20,7 +20,7 @@ constexpr std::size_t kHashBits = 50;          // of the hash, without those tha
 constexpr char kDense = 0;
 constexpr char kSparse = 1;
 
-std::uint8_t byte_at(std::string_view bytes, std::size_t at) {
+std::uint8_t unsigned_at(std::string_view bytes, std::size_t at) {
   return static_cast<std::uint8_t>(bytes[at]);
 }
 
@@ -49,8 +49,8 @@ std::uint64_t murmur_hash(std::string_view text) {
 std::uint8_t dense_register(std::string_view bytes, std::size_t index) {
   const std::size_t at = kHeaderBytes + index * kRegisterBits / 8;
   const std::size_t shift = index * kRegisterBits % 8;
-  unsigned pair = byte_at(bytes, at);
-  if (shift > 8 - kRegisterBits) pair |= static_cast<unsigned>(byte_at(bytes, at + 1)) << 8;
+  unsigned pair = unsigned_at(bytes, at);
+  if (shift > 8 - kRegisterBits) pair |= static_cast<unsigned>(unsigned_at(bytes, at + 1)) << 8;
   return pair >> shift & 63;
 }
 
@@ -58,14 +58,14 @@ void set_dense_register(std::string& bytes, std::size_t index, std::uint8_t valu
   const std::size_t at = kHeaderBytes + index * kRegisterBits / 8;
   const std::size_t shift = index * kRegisterBits % 8;
   const auto put = [&](std::size_t byte, unsigned mask, unsigned bits) {
-    bytes[byte] = static_cast<char>((byte_at(bytes, byte) & ~mask) | bits);
+    bytes[byte] = static_cast<char>((unsigned_at(bytes, byte) & ~mask) | bits);
   };
   put(at, 63U << shift, static_cast<unsigned>(value) << shift);
   if (shift > 8 - kRegisterBits) put(at + 1, 63U >> (8 - shift), value >> (8 - shift));
 }
 
 // Registers with the same value, in the sparse encoding.
-struct Run {
+struct SparseRun {
   static constexpr std::size_t kValuesMax = 4;
   static constexpr std::size_t kShortZerosMax = 64;
   static constexpr std::uint8_t kValueMax = 32;
@@ -75,14 +75,14 @@ struct Run {
   std::size_t bytes;  // of its encoding
 
   // A run that is cut off after its first byte has no registers.
-  static Run read(std::string_view bytes, std::size_t at) {
-    const std::uint8_t first = byte_at(bytes, at);
+  static SparseRun read(std::string_view bytes, std::size_t at) {
+    const std::uint8_t first = unsigned_at(bytes, at);
     if ((first & 0x80) != 0) {
       return {(first & 3U) + 1, static_cast<std::uint8_t>((first >> 2 & 31) + 1), 1};
     }
     if ((first & 0x40) == 0) return {first + std::size_t{1}, 0, 1};
     if (at + 1 == bytes.size()) return {0, 0, 2};
-    return {((first & 63U) << 8 | byte_at(bytes, at + 1)) + std::size_t{1}, 0, 2};
+    return {((first & 63U) << 8 | unsigned_at(bytes, at + 1)) + std::size_t{1}, 0, 2};
   }
 
   // Appends a run, or nothing if it has no registers.
@@ -147,7 +147,7 @@ bool merge_registers(std::string_view value, Registers& registers) {
   }
   std::size_t index = 0;
   for (std::size_t at = kHeaderBytes; at < value.size();) {
-    const Run run = Run::read(value, at);
+    const SparseRun run = SparseRun::read(value, at);
     if (run.count == 0 || run.count > kRegisterCount - index) return false;
     for (const std::size_t end = index + run.count; index < end; ++index) {
       registers[index] = std::max(registers[index], run.value);
@@ -180,7 +180,7 @@ std::optional<std::uint64_t> estimate(std::string_view value) {
 HyperLogLogEditor::HyperLogLogEditor() : bytes_("HYLL"), has_changed_(true) {
   bytes_ += kSparse;
   bytes_.resize(kHeaderBytes);
-  Run::put(kRegisterCount, 0, bytes_);
+  SparseRun::put(kRegisterCount, 0, bytes_);
 }
 
 bool HyperLogLogEditor::add(std::string_view element) {
@@ -211,22 +211,22 @@ bool HyperLogLogEditor::make_dense() {
 }
 
 bool HyperLogLogEditor::raise_sparse(std::size_t index, std::uint8_t value) {
-  if (value > Run::kValueMax) return make_dense() && raise(index, value);
+  if (value > SparseRun::kValueMax) return make_dense() && raise(index, value);
   std::size_t previous = kHeaderBytes;
   std::size_t at = kHeaderBytes;
   std::size_t first = 0;  // register of the run
-  for (; at < bytes_.size(); previous = at, at += Run::read(bytes_, at).bytes) {
-    const std::size_t count = Run::read(bytes_, at).count;
+  for (; at < bytes_.size(); previous = at, at += SparseRun::read(bytes_, at).bytes) {
+    const std::size_t count = SparseRun::read(bytes_, at).count;
     if (index < first + count) break;
     first += count;
   }
   if (at >= bytes_.size()) return false;
-  const Run run = Run::read(bytes_, at);
+  const SparseRun run = SparseRun::read(bytes_, at);
   if (run.value >= value) return true;
   std::string parts;
-  Run::put(index - first, run.value, parts);
-  Run::put(1, value, parts);
-  Run::put(first + run.count - 1 - index, run.value, parts);
+  SparseRun::put(index - first, run.value, parts);
+  SparseRun::put(1, value, parts);
+  SparseRun::put(first + run.count - 1 - index, run.value, parts);
   if (parts.size() > run.bytes && bytes_.size() + parts.size() - run.bytes > kSparseBytesMax) {
     return make_dense() && raise(index, value);
   }
@@ -240,12 +240,12 @@ bool HyperLogLogEditor::raise_sparse(std::size_t index, std::uint8_t value) {
 // Redis, looks only at a few runs from `at` on.
 void HyperLogLogEditor::merge_runs(std::size_t at) {
   for (int steps = 5; steps > 0 && at < bytes_.size(); --steps) {
-    const Run run = Run::read(bytes_, at);
+    const SparseRun run = SparseRun::read(bytes_, at);
     if (run.value > 0 && at + 1 < bytes_.size()) {
-      const Run next = Run::read(bytes_, at + 1);
-      if (next.value == run.value && run.count + next.count <= Run::kValuesMax) {
+      const SparseRun next = SparseRun::read(bytes_, at + 1);
+      if (next.value == run.value && run.count + next.count <= SparseRun::kValuesMax) {
         std::string merged;
-        Run::put(run.count + next.count, run.value, merged);
+        SparseRun::put(run.count + next.count, run.value, merged);
         bytes_.replace(at, 2, merged);
         continue;
       }
@@ -255,7 +255,7 @@ void HyperLogLogEditor::merge_runs(std::size_t at) {
 }
 
 const std::string& HyperLogLogEditor::finish() {
-  bytes_[kEstimateAt + 7] = static_cast<char>(byte_at(bytes_, kEstimateAt + 7) | 0x80);
+  bytes_[kEstimateAt + 7] = static_cast<char>(unsigned_at(bytes_, kEstimateAt + 7) | 0x80);
   return bytes_;
 }
 

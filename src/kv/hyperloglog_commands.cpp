@@ -92,7 +92,7 @@ constexpr std::array kHyperLogLogRows = with_types(std::array{
     writes("pfadd", -2, kGrows | kFast, one_key("RW insert"), do_pfadd, "hyperloglog", "2.8.9",
            "key [element ...]",
            "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist."),
-    reads("pfcount", -2, kNone, all_keys("RO access"), do_pfcount, "hyperloglog", "2.8.9",
+    reads("pfcount", -2, kNone, all_keys("RW access"), do_pfcount, "hyperloglog", "2.8.9",
           "key [key ...]",
           "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
           Work::kNamedValues),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <string_view>
 
 #include "base/integer.hpp"
 #include "kv/command.hpp"
@@ -17,14 +18,18 @@ void for_each_key(const CommandSpec& spec, Args args, Visit visit) {
     if (args.size() <= count_at) return;
     const std::size_t others = args.size() - count_at - 1;
     const auto keys = parse_unsigned<std::size_t>(args[count_at]);
-    if (!keys || *keys > others) return;  // the command will be refused
+    const auto step = static_cast<std::size_t>(spec.keys.counted_step);
+    if (!keys || *keys > others / step) return;  // the command will be refused
     if (spec.keys.first > 0) visit(static_cast<std::size_t>(spec.keys.first));
-    for (std::size_t i = 1; i <= *keys; ++i) visit(count_at + i);
+    for (std::size_t i = 0; i < *keys; ++i) visit(count_at + 1 + i * step);
     return;
   }
   if (!spec.keys.after.empty()) {
-    auto at = static_cast<std::size_t>(spec.keys.after_from);
-    while (at < args.size() && !same_word(args[at], spec.keys.after)) ++at;
+    // The names of a consumer group and its consumer may be equal to the keyword.
+    std::size_t at = 1;
+    while (at < args.size() && !same_word(args[at], spec.keys.after)) {
+      at += same_word(args[at], "group") ? 3u : 1u;
+    }
     const std::size_t others = args.size() - std::min(at + 1, args.size());
     for (std::size_t keys = others / 2; keys > 0; --keys) visit(++at);
     return;
@@ -47,6 +52,22 @@ inline std::string_view key_use(const CommandSpec& spec, std::size_t position) {
   const bool is_first = position == static_cast<std::size_t>(spec.keys.first);
   if (bar == std::string_view::npos || is_first) return spec.keys.use.substr(0, bar);
   return spec.keys.use.substr(bar + 1);
+}
+
+// Returns how this call uses the key. The table rows of SET and BITFIELD say what they can do with
+// a key, but most calls do less.
+inline std::string_view key_use(const CommandSpec& spec, Args args, std::size_t position) {
+  const auto has = [&](std::size_t from, std::string_view word) {
+    return std::ranges::any_of(args.subspan(std::min(from, args.size())),
+                               [&](std::string_view arg) { return same_word(arg, word); });
+  };
+  // A comparison reveals something about the old value, too.
+  const auto reads_old_value = [&] {
+    return has(3, "get") || has(3, "ifeq") || has(3, "ifne") || has(3, "ifdeq") || has(3, "ifdne");
+  };
+  if (spec.name == "set" && !reads_old_value()) return "OW update";
+  if (spec.name == "bitfield" && !has(2, "set") && !has(2, "incrby")) return "RO access";
+  return key_use(spec, position);
 }
 
 // The command whose keys are used. For ONCE, it is the command inside.

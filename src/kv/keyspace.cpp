@@ -19,6 +19,11 @@ std::size_t bytes_of(const Entry& entry) {
   return kPairBytes + entry.key().size() + entry.value_bytes();
 }
 
+std::uint64_t weight_of(const Entry& entry) {
+  if (entry.type() == Type::kString) return bytes_of(entry);
+  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
+}
+
 // Zero if no field expires.
 std::uint64_t field_expiry_ms(const Entry& entry) {
   const auto* hash = find_in<collection::Hash>(entry.content());
@@ -77,12 +82,14 @@ void Keyspace::forget(const Entry& entry) {
   deadlines_.remove(entry.expires_ms, entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);
   bytes_ -= bytes_of(entry);
+  weight_ -= weight_of(entry);
 }
 
 void Keyspace::remember(const Entry& entry) {
   deadlines_.add(entry.expires_ms, entry);
   field_deadlines_.add(field_expiry_ms(entry), entry);
   bytes_ += bytes_of(entry);
+  weight_ += weight_of(entry);
 }
 
 Keyspace::Location Keyspace::locate(std::string_view key) {
@@ -266,6 +273,7 @@ void Keyspace::clear() {
   key_bytes_ = 0;
   block_sizes_ = {};
   bytes_ = 0;
+  weight_ = 0;
 }
 
 std::vector<Keyspace::Dropped> Keyspace::take_dropped() {

@@ -43,8 +43,7 @@ struct PositionedKey {
 // - No entry has a `done_snapshot` above snapshots_begun_ or a `revision` above revision_.
 // - slots_ is empty until there is a key. So an unused database takes little memory.
 // - deadlines_ has exactly the entries that expire, and field_deadlines_ the hashes with fields
-// that
-//   expire.
+//   that expire.
 class Keyspace {
  public:
   // Sets the time and removes up to `count` expired keys, those with the earliest expiry first, and
@@ -164,7 +163,11 @@ class Keyspace {
   // A digest of everything that influences replies, whatever the layout of the tables. Reads only
   // the slots that have changed since the last call.
   std::uint64_t digest();
-  std::size_t bytes() const { return bytes_; }  // size of a snapshot of the keys
+  // The approximate size of a snapshot of the keys. It includes the memory of collections, which
+  // depends on their history. So it differs between replicas, and must not influence a reply.
+  std::size_t bytes() const { return bytes_; }
+  // The same with the contents of collections instead of their memory. It is equal on all replicas.
+  std::uint64_t weight() const { return weight_; }
 
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
   // `database` is the number that this keyspace has now; another one may have it later.
@@ -273,6 +276,7 @@ class Keyspace {
   // The number of keys in each block of slots. slot_of() would be slow without it.
   std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};
   std::size_t bytes_ = 0;
+  std::uint64_t weight_ = 0;
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;
   std::uint32_t snapshots_begun_ = 0;

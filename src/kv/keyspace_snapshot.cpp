@@ -114,7 +114,13 @@ bool KeyspaceSnapshot::put_next(std::vector<Slot>& live, std::size_t bytes, std:
   put_old_versions(out, garbage);
   if (live.empty() && taken_.empty()) slot_ = kSlotCount;
   while (slot_ < kSlotCount && can_begin_entry(out)) {
-    put_part((taken_.empty() ? live[slot_] : taken_[slot_]).entries, out, garbage);
+    std::vector<Slot>& slots = taken_.empty() ? live : taken_;
+    if (!at_ && position_ == 0) {
+      const auto has_keys = [](const Slot& slot) { return !slot.entries.empty(); };
+      const Slot* next = std::find_if(&slots[slot_], &slots.back(), has_keys);
+      slot_ = static_cast<std::uint16_t>(next - slots.data());
+    }
+    put_part(slots[slot_].entries, out, garbage);
   }
   out.end_run();
   return !out.is_empty() || slot_ < kSlotCount;

@@ -20,8 +20,9 @@ class NoLog final : public script::Commands {
 }  // namespace
 
 std::expected<Libraries::Loaded, std::string> Libraries::load(std::string_view source,
-                                                              script::Commands& commands) {
-  auto code = script::Library::load(source, commands);
+                                                              script::Commands& commands,
+                                                              bool counts_inner_work) {
+  auto code = script::Library::load(source, commands, counts_inner_work);
   if (!code) return std::unexpected(std::move(code.error()));
   return std::make_shared<const Library>(std::string(source), std::move(*code));
 }
@@ -86,7 +87,7 @@ std::uint64_t Libraries::digest() const {
 
 bool Libraries::restore(std::string_view source) {
   NoLog no_log;
-  const auto library = load(source, no_log);
+  const auto library = load(source, no_log, false);  // older rules may have accepted it
   return library && add({*library}, Policy::kAppend);
 }
 

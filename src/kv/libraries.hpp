@@ -24,7 +24,8 @@ class Libraries {
   using Loaded = std::shared_ptr<const Library>;
   // Runs the source of a library. On an error, returns the text of the reply.
   static std::expected<Loaded, std::string> load(std::string_view source,
-                                                 script::Commands& commands);
+                                                 script::Commands& commands,
+                                                 bool counts_inner_work);
 
   // How add() treats the libraries that exist already.
   enum class Policy : std::uint8_t {

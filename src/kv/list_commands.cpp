@@ -353,14 +353,12 @@ Reply do_ltrim(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-constexpr Keys kSourceAndDestination{1, 2, 1, "RW access delete|RW insert"};
-
-constexpr std::array kRows = with_types(std::array{
+constexpr std::array kListRows = with_types(std::array{
     reads("lindex", 3, kNone, one_key("RO access"), do_lindex, "list", "1.0.0", "key index",
           "Returns an element from a list by its index."),
     writes("linsert", 5, kGrows, one_key("RW insert"), do_linsert, "list", "2.2.0",
            "key <BEFORE | AFTER> pivot element",
-           "Inserts an element before or after another element in a list.", Work::kNamedValues),
+           "Inserts an element before or after another element in a list.", Work::kListSearch),
     reads("llen", 2, kFast, one_key("RO"), do_llen, "list", "1.0.0", "key",
           "Returns the length of a list."),
     writes("lmove", 5, kGrows, kSourceAndDestination, do_lmove, "list", "6.2.0",
@@ -377,7 +375,7 @@ constexpr std::array kRows = with_types(std::array{
            "element was popped."),
     reads("lpos", -3, kNone, one_key("RO access"), do_lpos, "list", "6.0.6",
           "key element [RANK rank] [COUNT count] [MAXLEN length]",
-          "Returns the index of matching elements in a list.", Work::kNamedValues),
+          "Returns the index of matching elements in a list.", Work::kListSearch),
     writes("lpush", -3, kGrows | kFast, one_key("RW insert"), do_lpush, "list", "1.0.0",
            "key element [element ...]",
            "Prepends one or more elements to a list. Creates the key if it doesn't exist."),
@@ -388,7 +386,7 @@ constexpr std::array kRows = with_types(std::array{
           "Returns a range of elements from a list."),
     writes("lrem", 4, kFrees, one_key("RW delete"), do_lrem, "list", "1.0.0", "key count element",
            "Removes elements from a list. Deletes the list if the last element was removed.",
-           Work::kNamedValues),
+           Work::kListSearch),
     writes("lset", 4, kGrows, one_key("RW update"), do_lset, "list", "1.0.0", "key index element",
            "Sets the value of an element in a list by its index."),
     writes("ltrim", 4, kFrees, one_key("RW delete"), do_ltrim, "list", "1.0.0", "key start stop",
@@ -411,6 +409,6 @@ constexpr std::array kRows = with_types(std::array{
 
 }  // namespace
 
-constinit const std::span<const Command> kListCommands = kRows;
+constinit const std::span<const Command> kListCommands = kListRows;
 
 }  // namespace holdfast::kv

@@ -6,6 +6,8 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "kv/batch.hpp"
+#include "kv/reply.hpp"
 #include "script/commands.hpp"
 
 namespace holdfast::kv {
@@ -63,6 +65,9 @@ class Notifier {
   void published(std::string_view channel, std::string_view text, bool is_sharded) const;
   // A script has called redis.log().
   void logged(script::LogLevel level, std::string_view text) const;
+  // A script calls this command. REQUIRES: `name` is that in the command table.
+  void called(std::uint32_t database, std::string_view name, Args args) const;
+  void call_failed(std::string_view name, const Reply& error, bool was_executed) const;
   // The key may have another value or expiry now. nullopt: this holds for all keys.
   void changed(std::optional<std::string_view> key) const;
   // Something with a name of Redis happened to a key, for example "set" or "expired".

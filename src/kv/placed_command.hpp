@@ -37,8 +37,8 @@ struct ScriptLimits {
 //   |db DATABASE command [argument …]
 //
 // ScriptLimits come before these: the word "|full" if the memory is full, and then "|user NAME".
-// They are not a part of the commands in ONCE or in a transaction, so they may differ when a client
-// repeats a request.
+// They are not a part of the commands in ONCE or in a transaction, so the memory may be full
+// when a client repeats a request.
 //
 // Clients cannot send this themselves, because names with a '|' are refused.
 struct PlacedCommand {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -58,6 +59,12 @@ class RdbReader {
   std::uint64_t big(unsigned size);
   std::uint64_t length();
   std::string string();
+  // Counts bytes that the input has once, but the value many times. Fails with kSize if they would
+  // fill the memory.
+  void count_repeated(std::size_t bytes) {
+    if (bytes > repeated_left_) fail(DumpError::kSize);
+    repeated_left_ -= std::min(bytes, repeated_left_);
+  }
 
   // A few bytes can describe a string of 88 times their length. All strings together may only
   // become so many times as long as the input, or as long as one string may be.
@@ -72,6 +79,7 @@ class RdbReader {
   std::string_view bytes_;
   std::size_t string_bytes_max_;
   std::size_t unpacked_left_;
+  std::size_t repeated_left_ = (1 << 30) + 16 * bytes_.size();
   std::optional<DumpError> error_;
 };
 

@@ -6,6 +6,7 @@
 #include "base/integer.hpp"
 #include "kv/listpack.hpp"
 #include "kv/rdb_value.hpp"
+#include "kv/stream_groups.hpp"
 
 // Streams in RDB files. The entries are in listpacks. The first strings of a listpack are:
 //   number of entries, number of deleted entries, number of fields, the names of these fields, 0
@@ -62,7 +63,7 @@ void read_entries(StreamId first, PackedReader& packed, Stream& stream, RdbReade
   }
   packed.next();
   std::vector<std::string> texts;
-  for (std::uint64_t i = 0; i < count && packed.ok(); ++i) {
+  for (std::uint64_t i = 0; i < count && packed.ok() && in.ok(); ++i) {
     const std::uint64_t flags = packed.next_number();
     const std::uint64_t ms = first.ms + packed.next_number();
     // This difference may be negative if the milliseconds are not equal.
@@ -73,6 +74,7 @@ void read_entries(StreamId first, PackedReader& packed, Stream& stream, RdbReade
     texts.clear();
     for (std::uint64_t field = 0; field < fields && packed.ok(); ++field) {
       texts.emplace_back(has_names ? packed.next() : std::string_view(names[field]));
+      if (!has_names) in.count_repeated(names[field].size());
       texts.emplace_back(packed.next());
     }
     packed.next();
@@ -84,12 +86,12 @@ void read_entries(StreamId first, PackedReader& packed, Stream& stream, RdbReade
   if (!packed.ok() || !packed.at_end()) in.fail();
 }
 
-struct Delivery {
+struct StoredDelivery {
   std::uint64_t ms;
   std::uint64_t count;
 };
 
-void read_consumers(unsigned type, std::map<StreamId, Delivery> pending, ConsumerGroup& group,
+void read_consumers(unsigned type, std::map<StreamId, StoredDelivery> pending, ConsumerGroup& group,
                     RdbReader& in) {
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const std::string name = in.string();
@@ -99,6 +101,7 @@ void read_consumers(unsigned type, std::map<StreamId, Delivery> pending, Consume
     if (!group.set_consumer({name, seen_ms, active_ms == UINT64_MAX ? 0 : active_ms})) in.fail();
     for (std::uint64_t owned = in.length(); owned > 0 && in.ok(); --owned) {
       const StreamId id = read_key(in);
+      in.count_repeated(2 * name.size());
       const auto delivery = pending.extract(id);
       if (!in.ok() || delivery.empty()) return in.fail();
       group.set_pending({id, name, delivery.mapped().ms, delivery.mapped().count});
@@ -114,12 +117,14 @@ void read_group(unsigned type, Stream& stream, RdbReader& in) {
   if (type >= kStream2) {
     const std::uint64_t entries_read = in.length();
     if (entries_read != UINT64_MAX) group.entries_read = entries_read;
+  } else {
+    group.entries_read = added_up_to(stream, group.last_delivered);
   }
-  std::map<StreamId, Delivery> pending;
+  std::map<StreamId, StoredDelivery> pending;
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const StreamId id = read_key(in);
     const std::uint64_t ms = in.little(8);
-    if (!pending.emplace(id, Delivery{ms, in.length()}).second) in.fail();
+    if (!pending.emplace(id, StoredDelivery{ms, in.length()}).second) in.fail();
   }
   read_consumers(type, std::move(pending), group, in);
   if (!stream.groups.emplace(name, std::move(group)).second) in.fail();

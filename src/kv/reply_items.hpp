@@ -22,16 +22,14 @@ class ReplyItems {
 
   // Returns false if the reply is too long. Further items are ignored then.
   bool add(std::string_view text) {
-    return add(text.size(), [&] { return Reply::bulk(std::string(text)); });
+    if (!make_room(text.size())) return false;
+    items_.emplace_back().value.emplace<Reply::Bulk>().bytes.assign(text);
+    return true;
   }
-  bool add(double number) {
-    return add(0, [&] { return Reply::number(number); });
-  }
-  bool add_null() { return add(0, Reply::null); }
+  bool add(double number) { return add(0, Reply::number(number)); }
+  bool add_null() { return add(0, Reply::null()); }
   // For an item that is not a string, such as an array.
-  bool add(Reply item) {
-    return add(full_bytes(item), [&] { return std::move(item); });
-  }
+  bool add(Reply item) { return add(full_bytes(item), std::move(item)); }
 
   bool is_empty() const { return items_.empty(); }
   bool is_too_long() const { return bytes_ > bytes_max_; }
@@ -45,12 +43,18 @@ class ReplyItems {
   }
 
  private:
-  template <class Make>
-  bool add(std::size_t bytes, const Make& make) {
+  bool add(std::size_t bytes, Reply&& item) {
+    if (!make_room(bytes)) return false;
+    items_.push_back(std::move(item));
+    return true;
+  }
+  bool make_room(std::size_t bytes) {
     constexpr std::size_t kItemBytes = 16;  // so that very many short items reach the limit, too
     bytes_ += bytes + kItemBytes;
     if (is_too_long()) return false;
-    items_.push_back(make());
+    // Items take long to move, so a short reply grows in larger steps than a vector would.
+    if (items_.empty()) items_.reserve(20);
+    if (items_.size() == 20) items_.reserve(256);
     return true;
   }
 

@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include "kv/categories.hpp"
 #include "kv/handlers.hpp"
 
 // For the files that have rows of the command table.
@@ -29,10 +30,12 @@ inline constexpr Flags kFast = flag::kFast;
 inline constexpr Flags kGrows = flag::kDenyOom;
 inline constexpr Flags kMovable = flag::kMovableKeys;
 inline constexpr Flags kFrees = flag::kFreesSpace;
+inline constexpr Flags kBlocks = flag::kBlocking;
 inline constexpr Flags kNoScript = flag::kNoScript;
 inline constexpr Flags kRunsScript = flag::kNoScript | flag::kRunsScript;
 
 inline constexpr Keys kNoKeys;
+inline constexpr Keys kSourceAndDestination{1, 2, 1, "RW access delete|RW insert"};
 constexpr Keys one_key(std::string_view use) {
   return {1, 1, 1, use};
 }
@@ -54,7 +57,7 @@ constexpr Command reads(std::string_view name, int arity, Flags flags, Keys keys
                         std::string_view group, std::string_view since, std::string_view syntax,
                         std::string_view summary, Work work = Work::kNothing,
                         std::uint32_t rules = 1) {
-  flags |= flag::kReadonly;
+  flags |= flag::kReadonly | (work == Work::kNothing ? kNone : flag::kMayTakeLong);
   return {{name, arity, flags, keys, group, since, syntax, summary}, handler, true, work, rules};
 }
 
@@ -62,7 +65,7 @@ constexpr Command writes(std::string_view name, int arity, Flags flags, Keys key
                          std::string_view group, std::string_view since, std::string_view syntax,
                          std::string_view summary, Work work = Work::kNothing, bool once = true,
                          std::uint32_t rules = 1) {
-  flags |= flag::kWrite;
+  flags |= flag::kWrite | (work == Work::kNothing ? kNone : flag::kMayTakeLong);
   return {{name, arity, flags, keys, group, since, syntax, summary}, handler, once, work, rules};
 }
 

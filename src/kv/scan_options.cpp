@@ -15,7 +15,8 @@ std::expected<ScanOptions, Reply> parse_scan_options(Args words, ScanOf of) {
   ScanOptions options;
   for (std::size_t i = 0; i < words.size(); ++i) {
     const std::string_view word = words[i];
-    if (of == ScanOf::kFields && same_word(word, "novalues")) {
+    if ((of == ScanOf::kFields && same_word(word, "novalues")) ||
+        (of == ScanOf::kScoredMembers && same_word(word, "noscores"))) {
       options.no_values = true;
       continue;
     }

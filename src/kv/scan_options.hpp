@@ -17,12 +17,12 @@ struct ScanOptions {
   std::optional<Glob> pattern;
   std::size_t count = 10;
   std::string_view type;   // empty: any; only for SCAN
-  bool no_values = false;  // only for HSCAN
+  bool no_values = false;  // NOVALUES of HSCAN, and NOSCORES of ZSCAN
 
   bool match(std::string_view text) const { return !pattern || pattern->matches(text); }
 };
 
-enum class ScanOf : std::uint8_t { kKeys, kFields, kMembers };
+enum class ScanOf : std::uint8_t { kKeys, kFields, kMembers, kScoredMembers };
 std::expected<ScanOptions, Reply> parse_scan_options(Args words, ScanOf of);
 
 // Returns nullopt if the text is not a number; see invalid_cursor().

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "kv/common_replies.hpp"
+#include "kv/key_positions.hpp"
 #include "kv/script_replies.hpp"
 #include "kv/text.hpp"
 
@@ -56,7 +57,7 @@ Reply refusal_of(const Denial& denial) {
   return Reply::error(text + "publish to the channel mentioned in the command");
 }
 
-Reply time_reply(std::uint64_t ms) {
+Reply clock_reply(std::uint64_t ms) {
   return Reply::array(
       {Reply::bulk(std::to_string(ms / 1000)), Reply::bulk(std::to_string(ms % 1000 * 1000))});
 }
@@ -93,28 +94,39 @@ Reply ScriptCalls::run(Args args) {
   if (own == nullptr && command == nullptr) {
     return Reply::error("ERR Unknown Redis command called from script");
   }
-  if (auto refusal = refuse(own != nullptr ? *own : command->spec, args)) {
-    return std::move(*refusal);
+  const CommandSpec& spec = own != nullptr ? *own : command->spec;
+  std::optional<Reply> refusal = refuse(spec, args);
+  const Notifier* notifier = execution_ == nullptr ? nullptr : &execution_->notifier;
+  if (notifier != nullptr && !refusal) notifier->called(reading_.database, spec.name, args);
+  Reply reply = refusal ? *refusal : own != nullptr ? answer(own->name, args) : run(*command, args);
+  if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
+  return reply;
+}
+
+Reply ScriptCalls::run(const Command& command, Args args) {
+  if (auto refusal = refuse_for_size(command, args)) return std::move(*refusal);
+  if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.spec.is_write()) {
+    for_each_key(command.spec, args, [&](std::size_t at) { keys->emplace(args[at]); });
   }
-  if (own != nullptr) return answer(own->name, args);
-  if (auto refusal = refuse_for_size(*command, args)) return std::move(*refusal);
-  if (execution_ == nullptr) {
-    reading_.context.seed += std::uint64_t{1} << 48;
-    return execute(*command, reading_, args);
-  }
-  if (command->spec.is_write()) rights_.may_grow = true;
-  const std::size_t before = execution_->databases.bytes();
-  Reply reply = execute(*command, *execution_, args);
-  const std::size_t after = execution_->databases.bytes();
-  work_left() -= std::min<std::uint64_t>(work_left(), after - std::min(before, after));
+  if (execution_ == nullptr) reading_.context.seed += std::uint64_t{1} << 48;
+  if (command.spec.is_write()) rights_.may_grow = true;
+  const std::uint64_t weight = reading_.databases.weight(reading_.rules);
+  Reply reply = execution_ == nullptr ? execute(command, reading_, args)
+                                      : execute(command, *execution_, args);
+  std::uint64_t work = reading_.databases.growth_since(weight, reading_.rules);
+  if (reading_.rules >= kRulesWithWorkLimits) work += full_bytes(reply);
+  work_left() -= std::min(work_left(), work);
   return reply;
 }
 
 std::optional<Reply> ScriptCalls::refuse(const CommandSpec& spec, Args args) {
-  if (!arity_matches(spec, args.size())) {
+  if (!arity_matches(spec, args.size()) || (spec.name == "ping" && args.size() > 2)) {
     return Reply::error("ERR Wrong number of args calling Redis command from script");
   }
-  if ((spec.flags & flag::kNoScript) != 0) {
+  // As in Redis 7.2, a script may call BLPOP and the like. They don't wait then.
+  const bool is_allowed_anyway =
+      (spec.flags & flag::kBlocking) != 0 && reading_.rules >= kRulesCloserToRedis;
+  if ((spec.flags & flag::kNoScript) != 0 && !is_allowed_anyway) {
     return Reply::error("ERR This Redis command is not allowed from script");
   }
   if (rights_.user != nullptr) {
@@ -131,15 +143,15 @@ std::optional<Reply> ScriptCalls::refuse(const CommandSpec& spec, Args args) {
 Reply ScriptCalls::answer(std::string_view own_command, Args args) {
   if (own_command == "select") return select(args[1]);
   if (own_command == "time") {
-    return time_reply(
+    return clock_reply(
         std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms()));
   }
-  if (args.size() > 2) return wrong_arity(own_command);
   return args.size() == 2 ? Reply::bulk(std::string(args[1])) : Reply::status("PONG");
 }
 
 std::optional<Reply> ScriptCalls::refuse_for_size(const Command& command, Args args) {
-  std::uint64_t work = work_of(command, reading_.databases[reading_.database], args);
+  std::uint64_t work =
+      work_of(command, reading_.databases[reading_.database], reading_.rules, args);
   for (const std::string_view arg : args) {
     // A client can't send longer arguments.
     if (execution_ != nullptr && arg.size() > execution_->value_bytes_max) {

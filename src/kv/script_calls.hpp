@@ -32,6 +32,7 @@ class ScriptCalls final : public script::Commands {
 
  private:
   Reply run(Args args);
+  Reply run(const Command& command, Args args);
   // Each returns an error if the command must not be executed.
   std::optional<Reply> refuse(const CommandSpec& spec, Args args);
   std::optional<Reply> refuse_for_size(const Command& command, Args args);

@@ -17,8 +17,8 @@
 namespace holdfast::kv {
 namespace {
 
-// While a script runs, its node does nothing else, not even send heartbeats. So it ends after about
-// 0.3 s on a fast machine, before other nodes start an election. All replicas need the same limit.
+// While a script runs, the other clients wait. So it ends after about 0.3 s on a fast machine. All
+// replicas need the same limit.
 constexpr std::int64_t kStepsMax = 50'000'000;
 // A step counts as much work as processing this many bytes of values.
 constexpr std::uint64_t kWorkOfStep = kWorkMax / static_cast<std::uint64_t>(kStepsMax);
@@ -58,10 +58,9 @@ template <class Execute>
 Reply run_script(const Reading& reading, Execution* execution, Access access,
                  const std::optional<script::Flags>& flags, const KeysAndArgs& words,
                  const Execute& run) {
-  std::int64_t own_steps = 0;
-  std::int64_t& all_steps =
-      reading.context.script_steps != nullptr ? *reading.context.script_steps : own_steps;
-  if (all_steps >= kStepsMax) {
+  // With newer rules, execute_request() limits the work of a log entry.
+  const bool limits_entry = execution != nullptr && reading.rules < kRulesWithWorkLimits;
+  if (limits_entry && execution->work_done >= kStepsMax * kWorkOfStep) {
     return Reply::error("BUSY other scripts took too long; this one was not executed");
   }
   const std::optional<std::string_view>& name = reading.limits.user;
@@ -82,10 +81,13 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
   const auto steps_left = static_cast<std::int64_t>(calls.work_left() / kWorkOfStep);
   const std::int64_t steps =
       run(script::Call{words.keys, words.args, random_seed(reading)},
-          script::Limits{.steps_max = std::min(kStepsMax, steps_left)}, calls, result);
-  all_steps += steps;
+          script::Limits{.steps_max = std::min(kStepsMax, steps_left),
+                         .counts_inner_work = reading.rules >= kRulesWithWorkLimits},
+          calls, result);
   const std::uint64_t work = static_cast<std::uint64_t>(steps) * kWorkOfStep;
   calls.work_left() -= std::min(calls.work_left(), work);
+  if (limits_entry) execution->work_done += work;
+  if (std::uint64_t* done = reading.context.work_done) *done += kWorkMax - calls.work_left();
   return result.take();
 }
 
@@ -192,6 +194,19 @@ bool StateMachine::is_read(Args args) const {
       state_->scripts.find(is_by_hash ? args[1] : script::Sha1Hex(args[1]).view());
   if (script == nullptr) return false;
   return !spec->is_write() || (script->flags() && script->flags()->test(script::kNoWrites));
+}
+
+bool StateMachine::has_no_writes_flag(Args args) const {
+  const CommandSpec* spec = find_command(args);
+  if (spec == nullptr || (spec->flags & flag::kRunsScript) == 0 || args.size() < 2) return false;
+  if (spec->name.starts_with("fcall")) {
+    const Libraries::Function* found = state_->libraries.find_function(args[1]);
+    return found != nullptr && found->function->flags.test(script::kNoWrites);
+  }
+  const bool is_by_hash = spec->name.starts_with("evalsha");
+  const Scripts::Script script = is_by_hash ? state_->scripts.find(args[1])
+                                            : state_->scripts.compile(args[1]).value_or(nullptr);
+  return script != nullptr && script->flags() && script->flags()->test(script::kNoWrites);
 }
 
 }  // namespace holdfast::kv

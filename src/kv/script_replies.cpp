@@ -72,6 +72,9 @@ void ScriptReply::number(double value) {
 
 void ScriptReply::open(Reply empty, std::size_t count) {
   if (count == 0) return add(std::move(empty));
+  // A script can nest the same tables again and again. Every level takes memory.
+  constexpr std::size_t kArraysMax = 1 << 22;
+  if (++arrays_ > kArraysMax) bytes_ = std::max(bytes_, bytes_max_);
   open_.push_back({std::move(empty), count});
 }
 

@@ -52,6 +52,7 @@ class ScriptReply final : public script::ReplySink {
 
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
+  std::size_t arrays_ = 0;
   std::vector<Open> open_;
   Reply reply_;
 };

@@ -31,7 +31,8 @@ const Scripts::Script& Scripts::compiled(const Kept& kept) const {
 
 Scripts::Script Scripts::find(std::string_view hash) const {
   if (hash.size() != kHashDigits) return nullptr;
-  const auto found = scripts_.find(lower_case(hash));
+  auto found = scripts_.find(hash);
+  if (found == scripts_.end()) found = scripts_.find(lower_case(hash));
   return found == scripts_.end() ? nullptr : compiled(found->second);
 }
 

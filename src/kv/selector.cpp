@@ -13,10 +13,6 @@ bool has_space(std::string_view text) {
   return text.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) != std::string_view::npos;
 }
 
-bool contains_word(Args args, std::string_view word) {
-  return std::ranges::any_of(args, [&](std::string_view arg) { return same_word(arg, word); });
-}
-
 // Calls visit(position, is_pattern) for each channel that the command publishes to or subscribes
 // to.
 template <class Visit>
@@ -171,19 +167,10 @@ bool Selector::may_run(const CommandSpec& spec, Args args) const {
   return all_commands_;
 }
 
-// The table row of SET and BITFIELD says what they can do with a key, but most calls do less.
 Selector::Access Selector::access_of(const CommandSpec& spec, Args args, std::size_t position) {
-  const std::string_view use = key_use(spec, position);
+  const std::string_view use = key_use(spec, args, position);
   const auto has = [&](std::string_view word) { return use.find(word) != std::string_view::npos; };
-  Access access{.reads = has("access"), .writes = has("insert") || has("update") || has("delete")};
-  if (spec.name == "set") {
-    access.reads = contains_word(args.subspan(std::min<std::size_t>(args.size(), 3)), "get");
-  }
-  if (spec.name == "bitfield") {
-    const Args operations = args.subspan(2);
-    access.writes = contains_word(operations, "set") || contains_word(operations, "incrby");
-  }
-  return access;
+  return {.reads = has("access"), .writes = has("insert") || has("update") || has("delete")};
 }
 
 // Some commands only need to know whether a key exists. For these, every right to the key is

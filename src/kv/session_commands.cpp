@@ -106,20 +106,23 @@ Reply execute_once(Execution& execution, const Once& once, const Command& comman
   execution.sessions.acknowledge(*session, once.lowest_awaited);
   if (once.request < session->lowest_awaited) return stale_request(once, *session);
 
-  const std::uint64_t command_fingerprint =
-      fingerprint(execution.database, command.spec, once.command);
+  std::uint64_t command_fingerprint = fingerprint(execution.database, command.spec, once.command);
+  // The reply of a script may contain keys that another user must not read.
+  if (const auto& user = execution.limits.user)
+    command_fingerprint = checksum(*user, command_fingerprint);
   if (const auto* recorded = Sessions::find_reply(*session, once.request)) {
-    if (planted(Bug::kRetryAppliedTwice)) return execute(command, execution, once.command);
+    if (planted(Bug::kRetryAppliedTwice)) return execute_request(command, execution, once.command);
     return recorded->command == command_fingerprint ? decode_recorded(*recorded)
                                                     : request_reused(once);
   }
   // Reads are not recorded. Executing them again does no harm, and their replies may be large.
-  if (!command.spec.is_write()) return execute(command, execution, once.command);
+  if (!command.spec.is_write()) return execute_request(command, execution, once.command);
   if (execution.sessions.is_full(*session)) return session_full(*session);
 
-  Reply reply = execute(command, execution, once.command);
+  Reply reply = execute_request(command, execution, once.command);
   // The client still waits. Its node sends the same request again when there is something.
   if ((command.spec.flags & flag::kBlocking) != 0 && reply.is_null()) return reply;
+  if (planted(Bug::kPopNotRecorded) && command.spec.name == "lpop") return reply;
   // The command may have closed or changed the session.
   session = execution.sessions.find(once.session);
   const bool is_open = session != nullptr && once.request >= session->lowest_awaited &&

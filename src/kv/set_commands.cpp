@@ -11,7 +11,7 @@ namespace {
 
 using collection::Set;
 
-void report(const Keyspace& keyspace, std::string_view event, std::string_view key) {
+void report_set(const Keyspace& keyspace, std::string_view event, std::string_view key) {
   keyspace.report(EventClass::kSet, event, key);
 }
 
@@ -82,7 +82,7 @@ Reply do_sadd(Execution& execution, Args args) {
     for (const std::string_view member : args.subspan(2)) added += set.add(member) ? 1 : 0;
     return added > 0;
   });
-  if (added > 0) report(keyspace, "sadd", args[1]);
+  if (added > 0) report_set(keyspace, "sadd", args[1]);
   return Reply::integer(added);
 }
 
@@ -92,7 +92,7 @@ std::int64_t erase(Keyspace& keyspace, std::string_view key, Args members, std::
   std::int64_t erased = 0;
   edit_typed<Set>(keyspace, key, [&](Set& set) {
     for (const std::string_view member : members) erased += set.erase(member) ? 1 : 0;
-    if (erased > 0) report(keyspace, event, key);
+    if (erased > 0) report_set(keyspace, event, key);
     return erased > 0;
   });
   return erased;
@@ -143,7 +143,7 @@ Reply pop_many(Execution& execution, std::string_view key, const Set& set, std::
         changed.erase(std::get<Reply::Bulk>(member.value).bytes.view());
       }
     }
-    report(execution.keyspace(), "spop", key);
+    report_set(execution.keyspace(), "spop", key);
     return true;
   });
   return reply;
@@ -164,25 +164,25 @@ Reply do_spop(Execution& execution, Args args) {
 
 constexpr Keys kStoredAndSources{1, -1, 1, "OW update|RO access"};
 
-constexpr std::array kRows = with_types(std::array{
+constexpr std::array kSetRows = with_types(std::array{
     writes("sadd", -3, kGrows | kFast, one_key("RW insert"), do_sadd, "set", "1.0.0",
            "key member [member ...]",
            "Adds one or more members to a set. Creates the key if it doesn't exist."),
     reads("scard", 2, kFast, one_key("RO"), do_scard, "set", "1.0.0", "key",
           "Returns the number of members in a set."),
     reads("sdiff", -2, kNone, all_keys("RO access"), do_sdiff, "set", "1.0.0", "key [key ...]",
-          "Returns the difference of multiple sets.", Work::kNamedValues),
+          "Returns the difference of multiple sets.", Work::kDifference),
     writes("sdiffstore", -3, kGrows, kStoredAndSources, do_sdiffstore, "set", "1.0.0",
            "destination key [key ...]", "Stores the difference of multiple sets in a key.",
-           Work::kNamedValues),
+           Work::kDifference),
     reads("sinter", -2, kNone, all_keys("RO access"), do_sinter, "set", "1.0.0", "key [key ...]",
-          "Returns the intersect of multiple sets.", Work::kNamedValues),
+          "Returns the intersect of multiple sets.", Work::kIntersection),
     reads("sintercard", -3, kMovable, counted_keys("RO access", 1), do_sintercard, "set", "7.0.0",
           "numkeys key [key ...] [LIMIT limit]",
-          "Returns the number of members of the intersect of multiple sets.", Work::kNamedValues),
+          "Returns the number of members of the intersect of multiple sets.", Work::kIntersection),
     writes("sinterstore", -3, kGrows, kStoredAndSources, do_sinterstore, "set", "1.0.0",
            "destination key [key ...]", "Stores the intersect of multiple sets in a key.",
-           Work::kNamedValues),
+           Work::kIntersection),
     reads("sismember", 3, kFast, one_key("RO"), do_sismember, "set", "1.0.0", "key member",
           "Determines whether a member belongs to a set."),
     reads("smembers", 2, kNone, one_key("RO access"), do_sinter, "set", "1.0.0", "key",
@@ -194,24 +194,26 @@ constexpr std::array kRows = with_types(std::array{
     writes("spop", -2, kFrees | kFast, one_key("RW access delete"), do_spop, "set", "1.0.0",
            "key [count]",
            "Returns one or more random members from a set after removing them. Deletes the set if "
-           "the last member was popped."),
+           "the last member was popped.",
+           Work::kRandomPicks),
     reads("srandmember", -2, kNone, one_key("RO access"), do_srandmember, "set", "1.0.0",
-          "key [count]", "Returns one or more random members of a set."),
+          "key [count]", "Returns one or more random members of a set.", Work::kRandomPicks),
     writes("srem", -3, kFrees | kFast, one_key("RW delete"), do_srem, "set", "1.0.0",
            "key member [member ...]",
            "Removes one or more members from a set. Deletes the set if the last member was "
            "removed."),
     reads("sscan", -3, kNone, one_key("RO access"), do_sscan, "set", "2.8.0",
-          "key cursor [MATCH pattern] [COUNT count]", "Iterates over members of a set."),
+          "key cursor [MATCH pattern] [COUNT count]", "Iterates over members of a set.",
+          Work::kScannedPart),
     reads("sunion", -2, kNone, all_keys("RO access"), do_sunion, "set", "1.0.0", "key [key ...]",
-          "Returns the union of multiple sets.", Work::kNamedValues),
+          "Returns the union of multiple sets.", Work::kUnion),
     writes("sunionstore", -3, kGrows, kStoredAndSources, do_sunionstore, "set", "1.0.0",
            "destination key [key ...]", "Stores the union of multiple sets in a key.",
-           Work::kNamedValues),
+           Work::kUnion),
 });
 
 }  // namespace
 
-constinit const std::span<const Command> kSetCommands = kRows;
+constinit const std::span<const Command> kSetCommands = kSetRows;
 
 }  // namespace holdfast::kv

@@ -11,10 +11,13 @@ namespace {
 
 using Option = SetOptions::Option;
 
-constexpr std::array<std::pair<std::string_view, Option>, 10> kWords{{
+constexpr std::array<std::pair<std::string_view, Option>, 13> kWords{{
     {"nx", SetOptions::kNx},
     {"xx", SetOptions::kXx},
     {"ifeq", SetOptions::kIfEq},
+    {"ifne", SetOptions::kIfNe},
+    {"ifdeq", SetOptions::kIfDigestEq},
+    {"ifdne", SetOptions::kIfDigestNe},
     {"get", SetOptions::kGet},
     {"keepttl", SetOptions::kKeepTtl},
     {"persist", SetOptions::kPersist},
@@ -38,9 +41,9 @@ std::optional<SetOptions> parse_set_options(Args words, unsigned allowed) {
         kWords, [&](const auto& known) { return same_word(words[i], known.first); });
     if (at == kWords.end() || (allowed & at->second) == 0) return std::nullopt;
     options.given |= at->second;
-    if ((at->second & (SetOptions::kExpiries | SetOptions::kIfEq)) == 0) continue;
+    if ((at->second & (SetOptions::kExpiries | SetOptions::kComparisons)) == 0) continue;
     if (++i == words.size()) return std::nullopt;
-    (at->second == SetOptions::kIfEq ? options.if_equal : options.expiry) = words[i];
+    ((at->second & SetOptions::kComparisons) != 0 ? options.compared : options.expiry) = words[i];
   }
   return contradict(options.given) ? std::nullopt : std::optional(options);
 }

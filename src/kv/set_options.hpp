@@ -9,7 +9,7 @@
 
 namespace holdfast::kv {
 
-// The options after the key and value of SET, or after the key of GETEX.
+// The options of SET. DELEX, GETEX and MSETEX have some of them.
 struct SetOptions {
   enum Option : unsigned {
     kNx = 1 << 0,
@@ -22,14 +22,20 @@ struct SetOptions {
     kPx = 1 << 7,
     kExAt = 1 << 8,
     kPxAt = 1 << 9,
+    kIfNe = 1 << 10,
+    kIfDigestEq = 1 << 11,
+    kIfDigestNe = 1 << 12,
   };
-  static constexpr unsigned kConditions = kNx | kXx | kIfEq;
+  static constexpr unsigned kOfDigests = kIfDigestEq | kIfDigestNe;
+  static constexpr unsigned kComparisons = kIfEq | kIfNe | kOfDigests;
+  static constexpr unsigned kConditions = kNx | kXx | kComparisons;
   static constexpr unsigned kExpiries = kEx | kPx | kExAt | kPxAt;
   static constexpr unsigned kForSet = kConditions | kGet | kKeepTtl | kExpiries;
   static constexpr unsigned kForGetex = kPersist | kExpiries;
+  static constexpr unsigned kForMsetex = kNx | kXx | kKeepTtl | kExpiries;
 
   unsigned given = 0;         // the options that the command has
-  std::string_view if_equal;  // argument of IFEQ
+  std::string_view compared;  // argument of one of kComparisons
   std::string_view expiry;    // argument of EX, PX, EXAT or PXAT
 
   bool has(unsigned options) const { return (given & options) != 0; }

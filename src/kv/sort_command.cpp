@@ -40,6 +40,7 @@ class Pattern {
   }
 
   bool is_constant() const { return is_constant_; }
+  std::size_t bytes() const { return before_.size() + after_.size() + field_.size(); }
 
   // Returns nullopt if there is no such value.
   std::optional<Value> find(const Keyspace& keyspace, std::string_view element) const {
@@ -239,19 +240,41 @@ Reply do_sort_ro(const Keyspace& keyspace, Args args) {
   return options ? sort(keyspace, args[1], *options, ReplyItems()) : options.error();
 }
 
-constexpr std::array kRows = with_types(std::array{
-    writes("sort", -2, kGrows | kMovable, kSourceAndStored, do_sort, "generic", "1.0.0",
-           "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE "
-           "destination]",
-           "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
-           Work::kNamedValues),
-    reads("sort_ro", -2, kMovable, one_key("RO access"), do_sort_ro, "generic", "7.0.0",
-          "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
-          "Returns the sorted elements of a list, a set, or a sorted set.", Work::kNamedValues),
+constexpr std::array kSortRows = with_types(std::array{
+    in_categories(
+        {"list", "set", "sortedset", "write", "dangerous"},
+        writes(
+            "sort", -2, kGrows | kMovable, kSourceAndStored, do_sort, "generic", "1.0.0",
+            "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE "
+            "destination]",
+            "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
+            Work::kSort)),
+    in_categories(
+        {"list", "set", "sortedset", "read", "dangerous"},
+        reads("sort_ro", -2, kMovable, one_key("RO access"), do_sort_ro, "generic", "7.0.0",
+              "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
+              "Returns the sorted elements of a list, a set, or a sorted set.", Work::kSort)),
 });
 
 }  // namespace
 
-constinit const std::span<const Command> kSortCommands = kRows;
+// A pattern adds a look-up for each element, and a long pattern counts as several.
+std::uint64_t count_for_sort(const Keyspace& keyspace, Args args) {
+  const auto options = parse_sort_options(args.subspan(2), true);
+  const Entry* entry = keyspace.find(args[1]);
+  if (!options || entry == nullptr || entry->type() == Type::kString) return 0;
+  const auto look_ups = [](const Pattern& pattern) { return 1 + pattern.bytes() / 256; };
+  const std::uint64_t size = count_in(entry->content());
+  const std::uint64_t replied =
+      options->count < 0 ? size : std::min(size, static_cast<std::uint64_t>(options->count));
+  const bool has_weights = options->by && !options->by->is_constant();
+  const bool keeps_order = options->by && !has_weights && entry->type() != Type::kSet;
+  std::uint64_t count = keeps_order ? replied : std::max(size, weight_of(entry->content()) / 256);
+  if (has_weights) count += size * look_ups(*options->by);
+  for (const Pattern& get : options->gets) count += replied * look_ups(get);
+  return count;
+}
+
+constinit const std::span<const Command> kSortCommands = kSortRows;
 
 }  // namespace holdfast::kv

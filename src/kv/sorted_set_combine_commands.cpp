@@ -235,15 +235,33 @@ Reply combine(const Keyspace& keyspace, Args args, Combine how) {
   return items.take(with_scores ? Reply::pairs : Reply::array);
 }
 
+// The result as a sorted set. A union begins with a copy of the largest source, which shares its
+// memory. So to add a few members to a large set takes little time.
+SortedSet combined(Combination combination, Combine how) {
+  SortedSet result;
+  Source copied;
+  if (how == Combine::kUnion) {
+    std::ranges::stable_sort(combination.sources, {}, &Source::count);
+    const Source& largest = combination.sources.back();
+    if (largest.scored != nullptr && largest.weight == 1) {
+      copied = largest;
+      result = copied.scored->clone();
+      combination.sources.pop_back();
+    }
+  }
+  for (const Scored& member : combine(combination, how)) {
+    const auto old = copied.score(member.name);
+    result.set(member.name, old ? combination.join(member.score, *old) : member.score);
+  }
+  return result;
+}
+
 Reply combine_and_store(Execution& execution, Args args, Combine how, std::string_view event) {
   Keyspace& keyspace = execution.keyspace();
   const Accepted accepted{.weights = how != Combine::kDifference};
   auto combination = parse_combination(keyspace, args.subspan(2), accepted, args[0]);
   if (!combination) return std::move(combination.error());
-  SortedSet result;
-  for (const Scored& member : combine(std::move(*combination), how)) {
-    result.set(member.name, member.score);
-  }
+  SortedSet result = combined(std::move(*combination), how);
   const std::uint64_t count = result.count();
   set_typed(keyspace, args[1], std::move(result));
   if (count > 0) keyspace.report(EventClass::kSortedSet, event, args[1]);

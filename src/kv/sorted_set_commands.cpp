@@ -102,21 +102,22 @@ Reply do_zrandmember(const Keyspace& keyspace, const ReadContext& context, Args 
   return items.take(options->with_values ? Reply::pairs : Reply::array);
 }
 
-// ZSCAN key cursor [MATCH pattern] [COUNT count]
-Reply do_zscan(const Keyspace& keyspace, Args args) {
+// ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
+Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const auto cursor = parse_cursor(args[2]);
   if (!cursor) return invalid_cursor();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
   if (*set == nullptr) return scan_reply(0, Reply::array({}));
-  const auto options = parse_scan_options(args.subspan(3), ScanOf::kMembers);
+  const auto options = parse_scan_options(
+      args.subspan(3), rules >= kRulesCloserToRedis ? ScanOf::kScoredMembers : ScanOf::kMembers);
   if (!options) return options.error();
   ReplyItems items;
   const std::uint64_t next =
       (*set)->scan(*cursor, options->count, [&](const SortedSet::Member& member) {
         if (!options->match(member.name)) return;
         items.add(member.name);
-        items.add(DoubleText(member.score).view());
+        if (!options->no_values) items.add(DoubleText(member.score).view());
       });
   return scan_reply(next, items.take(Reply::array));
 }
@@ -316,25 +317,25 @@ constexpr std::array kSortedSetRows = with_types(std::array{
           "Returns the count of members in a sorted set that have scores within a range."),
     reads("zdiff", -3, kMovable, counted_keys("RO access", 1), do_zdiff, "sorted-set", "6.2.0",
           "numkeys key [key ...] [WITHSCORES]",
-          "Returns the difference between multiple sorted sets.", Work::kNamedValues),
+          "Returns the difference between multiple sorted sets.", Work::kDifference),
     writes("zdiffstore", -4, kGrows | kMovable, kStoreCounted, do_zdiffstore, "sorted-set", "6.2.0",
            "destination numkeys key [key ...]",
-           "Stores the difference of multiple sorted sets in a key.", Work::kNamedValues),
+           "Stores the difference of multiple sorted sets in a key.", Work::kDifference),
     writes("zincrby", 4, kGrows | kFast, one_key("RW access update"), do_zincrby, "sorted-set",
            "1.2.0", "key increment member", "Increments the score of a member in a sorted set."),
     reads("zinter", -3, kMovable, counted_keys("RO access", 1), do_zinter, "sorted-set", "6.2.0",
           "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
           "[WITHSCORES]",
-          "Returns the intersect of multiple sorted sets.", Work::kNamedValues),
+          "Returns the intersect of multiple sorted sets.", Work::kIntersection),
     reads("zintercard", -3, kMovable, counted_keys("RO access", 1), do_zintercard, "sorted-set",
           "7.0.0", "numkeys key [key ...] [LIMIT limit]",
           "Returns the number of members of the intersect of multiple sorted sets.",
-          Work::kNamedValues),
+          Work::kIntersection),
     writes("zinterstore", -4, kGrows | kMovable, kStoreCounted, do_zinterstore, "sorted-set",
            "2.0.0",
            "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
            "| MAX>]",
-           "Stores the intersect of multiple sorted sets in a key.", Work::kNamedValues),
+           "Stores the intersect of multiple sorted sets in a key.", Work::kIntersection),
     reads("zlexcount", 4, kFast, one_key("RO access"), do_zlexcount, "sorted-set", "2.8.9",
           "key min max",
           "Returns the number of members in a sorted set within a lexicographical range."),
@@ -351,7 +352,8 @@ constexpr std::array kSortedSetRows = with_types(std::array{
            "5.0.0", "key [count]",
            "Returns the lowest-scoring members from a sorted set after removing them."),
     reads("zrandmember", -2, kNone, one_key("RO access"), do_zrandmember, "sorted-set", "6.2.0",
-          "key [count [WITHSCORES]]", "Returns one or more random members from a sorted set."),
+          "key [count [WITHSCORES]]", "Returns one or more random members from a sorted set.",
+          Work::kRandomPicks),
     reads("zrange", -4, kNone, one_key("RO access"), do_zrange, "sorted-set", "1.2.0",
           "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
           "Returns members in a sorted set within a range of indexes."),
@@ -363,7 +365,7 @@ constexpr std::array kSortedSetRows = with_types(std::array{
           "Returns members in a sorted set within a range of scores."),
     writes("zrangestore", -5, kGrows, kStoreFromOne, do_zrangestore, "sorted-set", "6.2.0",
            "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
-           "Stores a range of members from a sorted set in a key.", Work::kNamedValues),
+           "Stores a range of members from a sorted set in a key.", Work::kStoredRange),
     reads("zrank", -3, kFast, one_key("RO access"), do_zrank, "sorted-set", "2.0.0",
           "key member [WITHSCORE]",
           "Returns the index of a member in a sorted set ordered by ascending scores."),
@@ -397,19 +399,19 @@ constexpr std::array kSortedSetRows = with_types(std::array{
           "key member [WITHSCORE]",
           "Returns the index of a member in a sorted set ordered by descending scores."),
     reads("zscan", -3, kNone, one_key("RO access"), do_zscan, "sorted-set", "2.8.0",
-          "key cursor [MATCH pattern] [COUNT count]",
-          "Iterates over members and scores of a sorted set."),
+          "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+          "Iterates over members and scores of a sorted set.", Work::kScannedPart),
     reads("zscore", 3, kFast, one_key("RO access"), do_zscore, "sorted-set", "1.2.0", "key member",
           "Returns the score of a member in a sorted set."),
     reads("zunion", -3, kMovable, counted_keys("RO access", 1), do_zunion, "sorted-set", "6.2.0",
           "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
           "[WITHSCORES]",
-          "Returns the union of multiple sorted sets.", Work::kNamedValues),
+          "Returns the union of multiple sorted sets.", Work::kUnion),
     writes("zunionstore", -4, kGrows | kMovable, kStoreCounted, do_zunionstore, "sorted-set",
            "2.0.0",
            "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
            "| MAX>]",
-           "Stores the union of multiple sorted sets in a key.", Work::kNamedValues),
+           "Stores the union of multiple sorted sets in a key.", Work::kUnion),
 });
 
 }  // namespace

@@ -11,12 +11,12 @@ Reply do_zadd(Execution& execution, Args args);
 
 // sorted_set_range_commands.cpp
 Reply do_zcount(const Keyspace& keyspace, Args args);
-Reply do_zlexcount(const Keyspace& keyspace, Args args);
-Reply do_zrange(const Keyspace& keyspace, Args args);
-Reply do_zrangebylex(const Keyspace& keyspace, Args args);
+Reply do_zlexcount(const Keyspace& keyspace, std::uint32_t rules, Args args);
+Reply do_zrange(const Keyspace& keyspace, std::uint32_t rules, Args args);
+Reply do_zrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args);
 Reply do_zrangebyscore(const Keyspace& keyspace, Args args);
 Reply do_zrevrange(const Keyspace& keyspace, Args args);
-Reply do_zrevrangebylex(const Keyspace& keyspace, Args args);
+Reply do_zrevrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args);
 Reply do_zrevrangebyscore(const Keyspace& keyspace, Args args);
 Reply do_zrangestore(Execution& execution, Args args);
 Reply do_zremrangebylex(Execution& execution, Args args);

@@ -13,6 +13,31 @@ namespace holdfast::kv {
 
 using collection::SortedSet;
 
+namespace {
+
+bool has_different_scores(const SortedSet& set) {
+  return set.count() > 0 && set.at(0).score != set.at(set.count() - 1).score;
+}
+
+// Searches in the names alone, whatever the scores are. Looks at the same ranks on all replicas, so
+// they agree even if the names are not sorted.
+std::uint64_t find_name(const SortedSet& set, std::string_view name, bool after_equal) {
+  std::uint64_t first = 0;
+  for (std::uint64_t count = set.count(); count > 0;) {
+    const std::uint64_t half = count / 2;
+    const std::string_view other = set.at(first + half).name;
+    if (other < name || (after_equal && other == name)) {
+      first += half + 1;
+      count -= half + 1;
+    } else {
+      count = half;
+    }
+  }
+  return first;
+}
+
+}  // namespace
+
 std::expected<SortedSetRange::End, Reply> SortedSetRange::parse_end(RangeBy by,
                                                                     std::string_view text) {
   switch (by) {
@@ -53,21 +78,24 @@ std::expected<SortedSetRange, Reply> SortedSetRange::parse(RangeBy by, std::stri
   return SortedSetRange(by, *first, *last);
 }
 
-std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& end,
-                                             bool is_max) const {
+std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& end, bool is_max,
+                                             std::uint32_t rules) const {
   if (end.infinity != 0) return end.infinity < 0 ? 0 : set.count();
   const bool includes_equal = end.is_exclusive != is_max;
   if (by_ == RangeBy::kScore) {
     return includes_equal ? set.count_up_to(end.score) : set.count_below(end.score);
   }
+  if (rules >= kRulesCloserToRedis && has_different_scores(set)) {
+    return find_name(set, end.name, includes_equal);
+  }
   return includes_equal ? set.count_up_to(end.name) : set.count_below(end.name);
 }
 
-Ranks SortedSetRange::resolve(const SortedSet& set, bool is_reversed) const {
+Ranks SortedSetRange::resolve(const SortedSet& set, bool is_reversed, std::uint32_t rules) const {
   const std::uint64_t size = set.count();
   if (by_ != RangeBy::kRank) {
-    const std::uint64_t begin = members_before(set, min_, false);
-    return {begin, std::max(begin, members_before(set, max_, true))};
+    const std::uint64_t begin = members_before(set, min_, false, rules);
+    return {begin, std::max(begin, members_before(set, max_, true, rules))};
   }
   // Negative ranks count from the end.
   const auto count = static_cast<std::int64_t>(size);

@@ -20,16 +20,17 @@ struct Ranks {
 enum class RangeBy : std::uint8_t { kRank, kScore, kName };
 
 // The range "from min to max" of commands such as ZRANGE. Scores and names can exclude their end
-// with a parenthesis, as in (1.5. The members have the order of the names only if all scores are
-// equal; Redis does not specify the result for other sets either.
+// with a parenthesis, as in (1.5. Ranges of names are meant for sets whose members all have the
+// same score. In other sets, they are right if the names have the same order as the scores.
 class SortedSetRange {
  public:
   static std::expected<SortedSetRange, Reply> parse(RangeBy by, std::string_view min,
                                                     std::string_view max);
 
   // In a reversed set, rank 0 is the member with the highest score. The result counts from the
-  // lowest one anyway.
-  Ranks resolve(const collection::SortedSet& set, bool is_reversed = false) const;
+  // lowest one anyway. Only ranges of names depend on the rules.
+  Ranks resolve(const collection::SortedSet& set, bool is_reversed = false,
+                std::uint32_t rules = kRules) const;
 
  private:
   // One end of the range. Only the fields for `by_` are set.
@@ -44,7 +45,8 @@ class SortedSetRange {
   SortedSetRange(RangeBy by, const End& min, const End& max) : by_(by), min_(min), max_(max) {}
   static std::expected<End, Reply> parse_end(RangeBy by, std::string_view text);
   // The number of members before this end.
-  std::uint64_t members_before(const collection::SortedSet& set, const End& end, bool is_max) const;
+  std::uint64_t members_before(const collection::SortedSet& set, const End& end, bool is_max,
+                               std::uint32_t rules) const;
 
   RangeBy by_;
   End min_;

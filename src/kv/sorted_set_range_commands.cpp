@@ -23,6 +23,7 @@ struct Selection {
   bool with_scores = false;
   std::int64_t offset = 0;
   std::int64_t limit = -1;  // negative: no limit
+  std::uint32_t rules = kRules;
 
   bool is_descending() const { return is_reversed.value_or(false); }
   // Returns the selected members of those in the range.
@@ -81,7 +82,7 @@ std::optional<Reply> select_members(const Keyspace& keyspace, Args words, Select
   const auto set = find_typed<SortedSet>(keyspace, words[0]);
   if (!set) return set.error();
   if (*set == nullptr) return std::nullopt;
-  Ranks ranks = range->resolve(**set, selection.is_descending());
+  Ranks ranks = range->resolve(**set, selection.is_descending(), selection.rules);
   if (by != RangeBy::kRank) ranks = selection.limited(ranks);
   if (ranks.count() > 0) visit(**set, ranks);
   return std::nullopt;
@@ -104,12 +105,12 @@ Reply range_reply(const Keyspace& keyspace, Args args, Selection selection) {
   return items.take(selection.with_scores ? Reply::pairs : Reply::array);
 }
 
-Reply count_range(const Keyspace& keyspace, Args args, RangeBy by) {
+Reply count_range(const Keyspace& keyspace, Args args, RangeBy by, std::uint32_t rules = kRules) {
   const auto range = SortedSetRange::parse(by, args[2], args[3]);
   if (!range) return range.error();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
-  return size_reply(*set == nullptr ? 0 : range->resolve(**set).count());
+  return size_reply(*set == nullptr ? 0 : range->resolve(**set, false, rules).count());
 }
 
 Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view event) {
@@ -118,7 +119,7 @@ Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view
   if (!range) return range.error();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
-  const Ranks ranks = *set == nullptr ? Ranks{} : range->resolve(**set);
+  const Ranks ranks = *set == nullptr ? Ranks{} : range->resolve(**set, false, execution.rules);
   if (ranks.count() == 0) return Reply::integer(0);
   edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& changed) {
     changed.erase(ranks.begin, ranks.end, keyspace.garbage());
@@ -134,17 +135,17 @@ Reply do_zcount(const Keyspace& keyspace, Args args) {
   return count_range(keyspace, args, RangeBy::kScore);
 }
 
-Reply do_zlexcount(const Keyspace& keyspace, Args args) {
-  return count_range(keyspace, args, RangeBy::kName);
+Reply do_zlexcount(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return count_range(keyspace, args, RangeBy::kName, rules);
 }
 
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
-Reply do_zrange(const Keyspace& keyspace, Args args) {
-  return range_reply(keyspace, args, {});
+Reply do_zrange(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return range_reply(keyspace, args, {.rules = rules});
 }
 
-Reply do_zrangebylex(const Keyspace& keyspace, Args args) {
-  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = false});
+Reply do_zrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = false, .rules = rules});
 }
 
 Reply do_zrangebyscore(const Keyspace& keyspace, Args args) {
@@ -155,8 +156,8 @@ Reply do_zrevrange(const Keyspace& keyspace, Args args) {
   return range_reply(keyspace, args, {.by = RangeBy::kRank, .is_reversed = true});
 }
 
-Reply do_zrevrangebylex(const Keyspace& keyspace, Args args) {
-  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = true});
+Reply do_zrevrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = true, .rules = rules});
 }
 
 Reply do_zrevrangebyscore(const Keyspace& keyspace, Args args) {
@@ -166,7 +167,7 @@ Reply do_zrevrangebyscore(const Keyspace& keyspace, Args args) {
 // ZRANGESTORE destination source start stop [options of ZRANGE]
 Reply do_zrangestore(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
-  Selection selection{.is_stored = true};
+  Selection selection{.is_stored = true, .rules = execution.rules};
   SortedSet selected;
   const auto visit = [&](const SortedSet& set, Ranks ranks) {
     set.visit(ranks.begin, ranks.count(), Direction::kForward,
@@ -179,6 +180,14 @@ Reply do_zrangestore(Execution& execution, Args args) {
   set_typed(keyspace, args[1], std::move(selected));
   if (count > 0) keyspace.report(EventClass::kSortedSet, "zrangestore", args[1]);
   return size_reply(count);
+}
+
+std::uint64_t count_for_zrangestore(const Keyspace& keyspace, Args args) {
+  Selection selection{.is_stored = true};
+  std::uint64_t count = 0;
+  select_members(keyspace, args.subspan(2), selection,
+                 [&](const SortedSet&, Ranks ranks) { count = ranks.count(); });
+  return count;
 }
 
 Reply do_zremrangebylex(Execution& execution, Args args) {

@@ -64,7 +64,8 @@ struct State {
   std::uint64_t checkpoint_interval;
   // The chunks of the snapshot in progress that were made when it began, until they are taken.
   std::deque<std::string> first_chunks;
-  std::int64_t script_steps = 0;       // of the last entry; see ReadContext
+  std::uint64_t work_done = 0;         // by the last entry; see kv/work.hpp
+  std::uint64_t changes = 0;           // see StateMachine::change_count()
   std::vector<std::string_view> args;  // reused, so that parsing does not allocate
 };
 

@@ -7,6 +7,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "kv/state.hpp"
+#include "kv/text.hpp"
 #include "kv/transaction.hpp"
 
 namespace holdfast::kv {
@@ -31,7 +32,8 @@ Args newer_command(Args args, std::uint32_t rules) {
     }
   }
   const Args inside = command_in_once(args);
-  return inside.empty() ? inside : newer_command(inside, rules);
+  // ONCE inside ONCE is refused later. It could be nested deeply enough to overflow the stack here.
+  return inside.empty() || same_word(inside[0], "once") ? Args() : newer_command(inside, rules);
 }
 
 }  // namespace
@@ -59,7 +61,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events) {
                       .session_time_ms = session_time_ms,
                       .value_bytes_max = batch.value_bytes_max,
                       .rules = rules,
-                      .script_steps = script_steps};
+                      .work_done = work_done,
+                      .keys_read = events.keys_read};
   Reader in(batch.commands);
   for (std::uint32_t i = 0; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0) prefetch(in, batch.count - i);
@@ -73,15 +76,16 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events) {
       if (command == nullptr) return not_in_force(args);
       execution.database = placed.database;
       execution.limits = placed.limits;
-      execution.work_left = kWorkMax;
-      return execute(*command, execution, placed.words);
+      return execute_request(*command, execution, placed.words);
     };
     if (batch.first_seq + i < source.next_seq) {
       if (planted(Bug::kResendAppliedTwice)) static_cast<void>(result());
       continue;
     }
     const std::uint64_t seq = source.next_seq++;
+    const std::uint64_t revision = databases.revision();
     events.applied(batch.source, batch.epoch, seq, result());
+    if (databases.revision() != revision) ++changes;
   }
   CHECK(in.finished());
 }
@@ -148,7 +152,7 @@ StateMachine& StateMachine::operator=(StateMachine&&) noexcept = default;
 void StateMachine::apply(Index index, std::string_view payload, ApplyEvents& events) {
   CHECK(index > state_->applied_index);
   state_->applied_index = index;
-  state_->script_steps = 0;
+  state_->work_done = 0;
   state_->notifier.events = &events;
   if (!payload.empty()) state_->apply(payload, events);
   state_->notifier.events = nullptr;
@@ -162,16 +166,16 @@ Reply StateMachine::read(Args args, const ReadContext& context) const {
   const Command* command = find_handler(args);
   if (command == nullptr) return unknown_command(args);
   if (!arity_matches(command->spec, args.size())) return wrong_arity(command->spec.name);
-  return execute(*command,
-                 Reading{.databases = state_->databases,
-                         .scripts = state_->scripts,
-                         .libraries = state_->libraries,
-                         .users = state_->users,
-                         .rules = state_->rules,
-                         .database = placed.database,
-                         .limits = placed.limits,
-                         .context = context},
-                 args);
+  return execute_request(*command,
+                         Reading{.databases = state_->databases,
+                                 .scripts = state_->scripts,
+                                 .libraries = state_->libraries,
+                                 .users = state_->users,
+                                 .rules = state_->rules,
+                                 .database = placed.database,
+                                 .limits = placed.limits,
+                                 .context = context},
+                         args);
 }
 
 std::optional<Reply> StateMachine::check_rules(Args args, std::uint32_t coming) const {
@@ -263,9 +267,16 @@ std::uint64_t StateMachine::expired_count() const {
   for (const Keyspace& keyspace : state_->databases) sum += keyspace.expired();
   return sum;
 }
-bool StateMachine::has_run_long() const {
-  constexpr std::int64_t kLong = 5'000'000;
-  return state_->script_steps > kLong;
+std::uint64_t StateMachine::change_count() const {
+  return state_->changes;
+}
+std::uint64_t StateMachine::work_of_last_entry() const {
+  return state_->work_done;
+}
+std::uint64_t StateMachine::estimate_work(std::uint32_t database, Args args) const {
+  const Command* command = find_in_force(PlacedCommand(args), kRules);
+  if (command == nullptr) return 0;
+  return work_of(*command, std::as_const(state_->databases)[database], kRules, args);
 }
 StateMachine::ScriptCounts StateMachine::scripts() const {
   return {.scripts = state_->scripts.size(),

@@ -12,6 +12,7 @@
 #include "kv/session.hpp"
 #include "kv/users.hpp"
 #include "kv/waiting.hpp"
+#include "kv/work.hpp"
 
 namespace holdfast::kv {
 
@@ -37,13 +38,24 @@ class ApplyEvents {
   virtual void logged(const Origin& /*origin*/, script::LogLevel /*level*/,
                       std::string_view /*text*/) {}
 
+  // A script calls a command. `name` is that in the command table.
+  virtual void called(const Origin& /*origin*/, std::uint32_t /*database*/,
+                      std::string_view /*name*/, Args /*args*/) {}
+  // Such a command has replied with an error. Unless it was executed, called() was left out.
+  virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
+                           const Reply& /*error*/, bool /*was_executed*/) {}
+
   // Clients may also want to know about published messages and about changes of keys. Each is
   // reported before the result of the command that caused it.
   struct Interest {
     bool messages = false;
     bool changes = false;
+    bool calls = false;  // the arguments of commands that scripts call
   };
   Interest interest;  // nothing else is reported
+  // Gets the keys that the scripts of a command have read, before its result is reported. See
+  // ReadContext.
+  KeyNames* keys_read = nullptr;
   virtual void published(const Origin& /*origin*/, const Message& /*message*/) {}
   // nullopt: all keys may have changed.
   virtual void changed(const Origin& /*origin*/, std::optional<std::string_view> /*key*/) {}
@@ -96,6 +108,8 @@ class StateMachine {
   // Whether a command that runs a script can be executed as a read. False if that is not known:
   // EVAL must go through the log once, so that all nodes keep the script.
   bool is_read(Args args) const;
+  // Whether the command runs a script or a function that has the flag no-writes.
+  bool has_no_writes_flag(Args args) const;
   // See kv/waiting.hpp.
   std::optional<Waiting> waiting_of(std::vector<std::string>& words) const;
   std::uint64_t available(const Awaited& awaited) const;
@@ -136,6 +150,9 @@ class StateMachine {
   // Keys that this object has removed because they had expired. This is not part of the state: the
   // count begins at zero in a state that is built from a snapshot.
   std::uint64_t expired_count() const;
+  // Commands that this object has executed and that have changed a key. This is not part of the
+  // state either.
+  std::uint64_t change_count() const;
   struct ScriptCounts {
     std::size_t scripts = 0;
     std::size_t libraries = 0;
@@ -143,8 +160,10 @@ class StateMachine {
     std::size_t bytes = 0;  // length of all sources
   };
   ScriptCounts scripts() const;
-  // Whether the scripts of the last entry took more than a few hundredths of a second.
-  bool has_run_long() const;
+  // The work that the last log entry took, and the work that a command would take now; see
+  // kv/work.hpp.
+  std::uint64_t work_of_last_entry() const;
+  std::uint64_t estimate_work(std::uint32_t database, Args args) const;
   std::size_t session_count() const;
   std::size_t session_reply_bytes() const;  // limited by Limits::reply_bytes_max
 

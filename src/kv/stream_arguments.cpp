@@ -140,7 +140,8 @@ std::optional<Reply> Trimming::refuse(bool is_required) const {
 }
 
 // Clients and their tests expect that "~" leaves as many entries as in Redis. It would not be
-// slower to remove exactly the surplus.
+// slower to remove exactly the surplus. A node of Redis begins at every hundredth entry that is
+// added to a stream. If an earlier command has cut the first node, the rest of it can be removed.
 std::uint64_t Trimming::count(const collection::Stream& stream) const {
   std::uint64_t surplus = 0;
   if (by_ == By::kLength) surplus = stream.count() - std::min(stream.count(), length_max_);
@@ -148,7 +149,10 @@ std::uint64_t Trimming::count(const collection::Stream& stream) const {
   if (!is_approximate_) return surplus;
   const std::uint64_t limit = limit_.value_or(kDefaultLimit);
   if (limit > 0) surplus = std::min(surplus, limit);
-  return surplus == stream.count() ? surplus : surplus - surplus % kNodeEntries;
+  if (surplus == stream.count()) return surplus;
+  const std::uint64_t removed =
+      rules_ >= kRulesCloserToRedis ? stream.entries_added - stream.count() : 0;
+  return surplus - std::min(surplus, (removed + surplus) % kNodeEntries);
 }
 
 }  // namespace holdfast::kv

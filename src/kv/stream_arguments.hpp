@@ -38,6 +38,8 @@ Range find_entries(const collection::Stream& stream, const IdRange& ids);
 // The options [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] of XADD and XTRIM.
 class Trimming {
  public:
+  explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // those in force; see kRules
+
   // Reads one option from the beginning of `words` and removes it there. Returns false if there is
   // none.
   std::expected<bool, Reply> parse_option(Args& words);
@@ -52,6 +54,7 @@ class Trimming {
 
   std::optional<Reply> parse_threshold(Args& words, By by);
 
+  std::uint32_t rules_;
   By by_ = By::kNothing;
   bool is_approximate_ = false;
   std::uint64_t length_max_ = 0;

@@ -52,7 +52,7 @@ bool trim(Stream& stream, const Trimming& trimming, collection::Garbage& garbage
 Reply do_xadd(Execution& execution, Args args) {
   constexpr std::size_t kEntryBytesMax = 1 << 30;
   Args words = args.subspan(2);
-  Trimming trimming;
+  Trimming trimming(execution.rules);
   bool may_create = true;
   while (!words.empty()) {
     if (same_word(words[0], "nomkstream")) {
@@ -141,7 +141,7 @@ Reply do_xrevrange(const Keyspace& keyspace, Args args) {
 // XTRIM key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]
 Reply do_xtrim(Execution& execution, Args args) {
   Args words = args.subspan(2);
-  Trimming trimming;
+  Trimming trimming(execution.rules);
   while (!words.empty()) {
     const auto is_option = trimming.parse_option(words);
     if (!is_option) return is_option.error();
@@ -219,9 +219,8 @@ Reply do_xsetid(Execution& execution, Args args) {
 constexpr Keys streams_from(int first) {
   return {.use = "RO access", .after = "streams", .after_from = first};
 }
-constexpr Flags kBlocks = flag::kBlocking | kMovable;
 
-constexpr std::array kRows = with_types(std::array{
+constexpr std::array kStreamRows = with_types(std::array{
     writes("xack", -4, kFast, one_key("RW delete"), do_xack, "stream", "5.0.0",
            "key group id [id ...]",
            "Returns the number of messages that were successfully acknowledged by the consumer "
@@ -271,15 +270,16 @@ constexpr std::array kRows = with_types(std::array{
     reads("xpending", -3, kNone, one_key("RO access"), do_xpending, "stream", "5.0.0",
           "key group [[IDLE min-idle-time] start end count [consumer]]",
           "Returns the information and entries from a stream consumer group's pending entries "
-          "list."),
+          "list.",
+          Work::kIdleEntries),
     reads("xrange", -4, kNone, one_key("RO access"), do_xrange, "stream", "5.0.0",
           "key start end [COUNT count]",
           "Returns the messages from a stream within a range of IDs."),
-    reads("xread", -4, kBlocks, streams_from(1), do_xread, "stream", "5.0.0",
+    reads("xread", -4, kBlocks | kMovable, streams_from(1), do_xread, "stream", "5.0.0",
           "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
           "Returns messages from multiple streams with IDs greater than the ones requested. Blocks "
           "until a message is available otherwise."),
-    writes("xreadgroup", -7, kBlocks, streams_from(4), do_xreadgroup, "stream", "5.0.0",
+    writes("xreadgroup", -7, kBlocks | kMovable, streams_from(4), do_xreadgroup, "stream", "5.0.0",
            "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] "
            "id [id ...]",
            "Returns new or historical messages from a stream for a consumer in a group. Blocks "
@@ -297,6 +297,6 @@ constexpr std::array kRows = with_types(std::array{
 
 }  // namespace
 
-constinit const std::span<const Command> kStreamCommands = kRows;
+constinit const std::span<const Command> kStreamCommands = kStreamRows;
 
 }  // namespace holdfast::kv

@@ -160,7 +160,7 @@ Reply do_xgroup_delconsumer(Execution& execution, Args args) {
   if (!stream) return stream.error();
   std::optional<std::uint64_t> pending;
   edit_group(keyspace, args[2], args[3], [&](ConsumerGroup& group) {
-    pending = group.erase_consumer(args[4]);
+    pending = group.erase_consumer(args[4], keyspace.garbage());
     return pending.has_value();
   });
   if (pending) report(keyspace, "xgroup-delconsumer", args);

@@ -21,7 +21,8 @@ bool has_gap_from(const Stream& stream, StreamId id) {
   return has_gap(stream) && stream.max_deleted_id >= id;
 }
 
-// The number of entries that were ever added up to this id. nullopt if it is unknown.
+}  // namespace
+
 std::optional<std::uint64_t> added_up_to(const Stream& stream, StreamId id) {
   if (stream.entries_added == 0) return 0;
   if (id == stream.last_id) return stream.entries_added;
@@ -31,8 +32,6 @@ std::optional<std::uint64_t> added_up_to(const Stream& stream, StreamId id) {
   if (has_gap(stream) || id > first) return std::nullopt;
   return stream.entries_added - stream.count() + (id == first ? 1 : 0);
 }
-
-}  // namespace
 
 std::vector<ConsumerGroup::Consumer> sorted_consumers(const ConsumerGroup& group) {
   std::vector<ConsumerGroup::Consumer> consumers;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "collection/stream.hpp"
+#include "kv/handlers.hpp"
 
 // Consumer groups, as several commands use them.
 
@@ -38,6 +39,16 @@ inline bool note_consumer(collection::ConsumerGroup& group, std::string_view nam
 inline std::uint64_t ms_since(std::uint64_t past_ms, std::uint64_t now_ms) {
   return now_ms - std::min(now_ms, past_ms);
 }
+
+// Each pending entry contains the name of its consumer, so a long name would multiply.
+inline std::optional<Reply> refuse_consumer_name(const Execution& execution,
+                                                 std::string_view name) {
+  if (name.size() <= 1024 || execution.rules < kRulesWithWorkLimits) return std::nullopt;
+  return Reply::error("ERR the name of a consumer can have at most 1024 bytes");
+}
+
+// The number of entries that were ever added up to this id. nullopt if it is unknown.
+std::optional<std::uint64_t> added_up_to(const collection::Stream& stream, collection::StreamId id);
 
 // Moves the group on to an entry that is delivered, if it is a new one.
 void advance_group(const collection::Stream& stream, collection::ConsumerGroup& group,

@@ -235,6 +235,7 @@ Reply do_xpending(const Keyspace& keyspace, const ReadContext& context, Args arg
 // XCLAIM key group consumer min-idle-time id [id …] [IDLE ms] [TIME unix-time-milliseconds]
 // [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 Reply do_xclaim(Execution& execution, Args args) {
+  if (auto error = refuse_consumer_name(execution, args[3])) return std::move(*error);
   Keyspace& keyspace = execution.keyspace();
   const auto stream = find_typed<Stream>(keyspace, args[1]);
   if (!stream) return stream.error();
@@ -267,6 +268,7 @@ Reply do_xclaim(Execution& execution, Args args) {
 // which the next call should start, the claimed entries, and the ids of pending entries that were
 // deleted from the stream.
 Reply do_xautoclaim(Execution& execution, Args args) {
+  if (auto error = refuse_consumer_name(execution, args[3])) return std::move(*error);
   constexpr std::int64_t kCountMax = INT64_MAX / 16;
   constexpr std::uint64_t kVisitedPerClaim = 10;  // so that one call does not take too long
   auto claim = begin_claim(execution, args, "XAUTOCLAIM");

@@ -180,6 +180,7 @@ Reply do_xread(const Keyspace& keyspace, Args args) {
 Reply do_xreadgroup(Execution& execution, Args args) {
   const auto reading = parse_stream_reading(args);
   if (!reading) return reading.error();
+  if (auto error = refuse_consumer_name(execution, reading->consumer)) return std::move(*error);
   Keyspace& keyspace = execution.keyspace();
   ReplyItems streams(execution);
   std::vector<Delivery> deliveries;

@@ -1,9 +1,11 @@
 #include <algorithm>
 
+#include "base/checksum.hpp"
 #include "base/integer.hpp"
 #include "kv/expiry.hpp"
 #include "kv/range.hpp"
 #include "kv/set_options.hpp"
+#include "kv/text.hpp"
 #include "kv/typed.hpp"
 
 namespace holdfast::kv {
@@ -25,11 +27,43 @@ void replace(Keyspace& keyspace, const Entry& old, std::string_view key, std::st
   keyspace.report(EventClass::kString, "set", key);
 }
 
+constexpr std::size_t kDigestDigits = 16;
+
+// The XXH3 hash in hexadecimal digits, as in Redis.
+std::string digest_text(std::string_view value) {
+  std::string text(kDigestDigits, '0');
+  std::uint64_t hash = checksum(value);
+  for (auto digit = text.rbegin(); hash != 0; hash >>= 4) *digit++ = "0123456789abcdef"[hash & 15];
+  return text;
+}
+
+// Also counts the work for the digest of the old value.
+std::optional<Reply> refuse_comparison(Execution& execution, const SetOptions& options,
+                                       const Entry* old) {
+  if (old == nullptr || !options.has(SetOptions::kComparisons)) return std::nullopt;
+  if (old->type() != Type::kString) return wrong_type();
+  if (!options.has(SetOptions::kOfDigests)) return std::nullopt;
+  execution.work_left -= std::min<std::uint64_t>(execution.work_left, old->view().size());
+  if (options.compared.size() == kDigestDigits) return std::nullopt;
+  return Reply::error("ERR must be exactly 16 hexadecimal characters");
+}
+
 bool allows(const SetOptions& options, const Entry* old) {
   if (options.has(SetOptions::kNx)) return old == nullptr;
   if (options.has(SetOptions::kXx)) return old != nullptr;
-  if (options.has(SetOptions::kIfEq)) return old != nullptr && old->view() == options.if_equal;
-  return true;
+  if (!options.has(SetOptions::kComparisons)) return true;
+  const bool is_equal =
+      old != nullptr &&
+      (options.has(SetOptions::kOfDigests) ? same_word(options.compared, digest_text(old->view()))
+                                           : options.compared == old->view());
+  return is_equal == options.has(SetOptions::kIfEq | SetOptions::kIfDigestEq);
+}
+
+// Returns the time at which the key must expire, or zero if the options name none.
+std::expected<std::uint64_t, Reply> expiry_in(const SetOptions& options, const Keyspace& keyspace,
+                                              std::string_view command) {
+  if (!options.has(SetOptions::kExpiries)) return 0;
+  return parse_lifetime(options.expiry, options.expiry_form(keyspace.now_ms()), command);
 }
 
 bool any_exists(const Keyspace& keyspace, Args pairs) {
@@ -122,6 +156,22 @@ Reply do_delifeq(Execution& execution, Args args) {
                     delete_key(execution.keyspace(), args[1]));
 }
 
+// DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest], as in Redis.
+Reply do_delex(Execution& execution, Args args) {
+  if (args.size() != 2 && args.size() != 4) return wrong_arity("delex");
+  const auto options = parse_set_options(args.subspan(2), SetOptions::kComparisons);
+  if (!options) return Reply::error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  const Entry* old = execution.keyspace().find(args[1]);
+  if (auto error = refuse_comparison(execution, *options, old)) return std::move(*error);
+  return flag_reply(allows(*options, old) && delete_key(execution.keyspace(), args[1]));
+}
+
+Reply do_digest(const Keyspace& keyspace, Args args) {
+  const auto entry = find_string(keyspace, args[1]);
+  if (!entry) return entry.error();
+  return *entry == nullptr ? Reply::null() : Reply::bulk(digest_text((*entry)->view()));
+}
+
 Reply do_getdel(Execution& execution, Args args) {
   const auto entry = find_string(execution.keyspace(), args[1]);
   if (!entry) return entry.error();
@@ -175,6 +225,29 @@ Reply do_mset(Execution& execution, Args args) {
   return Reply::ok();
 }
 
+// MSETEX numkeys key value [key value …] [NX | XX] [expiry | KEEPTTL]. Sets all keys or none.
+Reply do_msetex(Execution& execution, Args args) {
+  Keyspace& keyspace = execution.keyspace();
+  const std::size_t count = parse_unsigned<std::uint32_t>(args[1]).value_or(0);
+  if (count == 0 || !parse_integer(args[1])) return Reply::error("ERR invalid numkeys value");
+  if (2 * count > args.size() - 2) return Reply::error("ERR wrong number of key-value pairs");
+  const Args pairs = args.subspan(2, 2 * count);
+  const auto options = parse_set_options(args.subspan(2 + pairs.size()), SetOptions::kForMsetex);
+  if (!options) return syntax_error();
+  const auto expires_ms = expiry_in(*options, keyspace, "msetex");
+  if (!expires_ms) return expires_ms.error();
+  if (any_too_long(execution, pairs)) return too_long(execution);
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    if (!allows(*options, keyspace.find(pairs[i]))) return flag_reply(false);
+  }
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    const Entry* old = options->has(SetOptions::kKeepTtl) ? keyspace.find(pairs[i]) : nullptr;
+    old != nullptr ? replace(keyspace, *old, pairs[i], pairs[i + 1])
+                   : store(keyspace, pairs[i], pairs[i + 1], *expires_ms);
+  }
+  return flag_reply(true);
+}
+
 Reply do_msetnx(Execution& execution, Args args) {
   if (args.size() % 2 == 0) return wrong_arity("msetnx");
   if (any_too_long(execution, args.subspan(1))) return too_long(execution);
@@ -188,27 +261,24 @@ Reply do_psetex(Execution& execution, Args args) {
 }
 
 Reply do_set(Execution& execution, Args args) {
-  const auto options = parse_set_options(args.subspan(3), SetOptions::kForSet);
+  const unsigned too_new =
+      execution.rules < kRulesCloserToRedis ? SetOptions::kIfNe | SetOptions::kOfDigests : 0;
+  const auto options = parse_set_options(args.subspan(3), SetOptions::kForSet & ~too_new);
   if (!options) return syntax_error();
-  std::uint64_t expires_ms = 0;
-  if (options->has(SetOptions::kExpiries)) {
-    const auto form = options->expiry_form(execution.keyspace().now_ms());
-    const auto parsed = parse_lifetime(options->expiry, form, "set");
-    if (!parsed) return parsed.error();
-    expires_ms = *parsed;
-  }
+  const auto expires_ms = expiry_in(*options, execution.keyspace(), "set");
+  if (!expires_ms) return expires_ms.error();
   if (args[2].size() > execution.value_bytes_max) return too_long(execution);
   const Entry* old = execution.keyspace().find(args[1]);
   const bool gets = options->has(SetOptions::kGet);
-  const bool reads = gets || options->has(SetOptions::kIfEq);
-  if (reads && old != nullptr && old->type() != Type::kString) return wrong_type();
+  if (auto error = refuse_comparison(execution, *options, old)) return std::move(*error);
+  if (gets && old != nullptr && old->type() != Type::kString) return wrong_type();
   if (gets && !may_reply_with(view_or_empty(old), execution)) return transaction_replies_too_long();
   Reply reply = gets ? value_or_null(old) : Reply::ok();
   if (!allows(*options, old)) return gets ? std::move(reply) : Reply::null();
   if (options->has(SetOptions::kKeepTtl) && old != nullptr) {
     replace(execution.keyspace(), *old, args[1], args[2]);
   } else {
-    store(execution.keyspace(), args[1], args[2], expires_ms);
+    store(execution.keyspace(), args[1], args[2], *expires_ms);
   }
   return reply;
 }

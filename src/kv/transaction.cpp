@@ -34,7 +34,7 @@ std::optional<Reply> parse_local_reply(std::string_view encoded) {
 // executed.
 Reply run(const Command& command, Execution& execution, Args words) {
   std::uint64_t& work_left = execution.work_left;
-  const std::uint64_t work = work_of(command, execution.keyspace(), words);
+  const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
   if (work_left == 0 || work > work_left) {
     return Reply::error(
         "ERR the transaction takes too much work; this command of it was not executed");
@@ -43,12 +43,11 @@ Reply run(const Command& command, Execution& execution, Args words) {
   std::size_t& reply_bytes_left = execution.replied_bytes_max;
   const bool reads = !command.spec.is_write();
   if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
-  const std::size_t before = execution.databases.bytes();
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = execute(command, execution, words);
   // SETRANGE and SETBIT can make long values from short arguments. So one command may exceed the
   // rest of the work.
-  const std::size_t after = execution.databases.bytes();
-  work_left -= std::min<std::uint64_t>(work_left, after - std::min(before, after));
+  work_left -= std::min(work_left, execution.databases.growth_since(weight, execution.rules));
   const std::size_t bytes = full_bytes(reply);
   const bool is_refused = reads && bytes > reply_bytes_left;
   reply_bytes_left -= std::min(reply_bytes_left, bytes);

@@ -10,10 +10,10 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::size_t kHashDigits = 64;
+constexpr std::size_t kSha256Digits = 64;
 
 bool is_hash(std::string_view text) {
-  return text.size() == kHashDigits &&
+  return text.size() == kSha256Digits &&
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 

@@ -7,6 +7,25 @@
 #include "kv/transaction.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+// Whether this argument is a password or the hash of one. REQUIRES: `at` is at least 2.
+bool is_secret(Args args, std::size_t at) {
+  const auto is_command = [&](std::string_view name, std::string_view subcommand) {
+    return same_word(args[0], name) && same_word(args[1], subcommand);
+  };
+  // Redis has its password among the settings, so operators may try to set it there.
+  if (is_command("config", "set")) {
+    return same_word(args[at - 1], "requirepass") || same_word(args[at - 1], "masterauth");
+  }
+  const bool is_rule = args[0] == kSetUser || (is_command("acl", "setuser") && at > 2);
+  if (is_rule && args[at].find_first_of("><#!") == 0) return true;
+  if (!is_rule || args[at].find_first_of("+-~%&(") == 0 || args[at].ends_with(')')) return false;
+  // Somebody may have forgotten the '>' before a password, so everything unknown is hidden.
+  return User().apply(args[at]).has_value();
+}
+
+}  // namespace
 
 const User* Users::find(std::string_view name) const {
   const auto found = users_.find(name);
@@ -79,11 +98,8 @@ Reply refused_rule(std::string_view rule, RuleError error) {
 
 std::vector<std::string_view> without_passwords(Args args) {
   std::vector<std::string_view> words(args.begin(), args.end());
-  const bool is_acl = args.size() > 2 && same_word(args[0], "acl") && same_word(args[1], "setuser");
-  if (!is_acl && (args.empty() || args[0] != kSetUser)) return words;
-  for (std::string_view& word : std::span(words).subspan(2)) {
-    const bool is_secret = word.find_first_of("><#!") == 0;
-    if (is_secret) word = "(redacted)";
+  for (std::size_t at = 2; at < words.size(); ++at) {
+    if (is_secret(args, at)) words[at] = "(redacted)";
   }
   return words;
 }

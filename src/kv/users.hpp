@@ -44,8 +44,9 @@ class Users {
 // The reply to ACL SETUSER if this rule is refused.
 Reply refused_rule(std::string_view rule, RuleError error);
 
-// Returns the words of a command as operators may see them, in logs for example: in ACL SETUSER and
-// in the log entry that it makes, passwords and their hashes are replaced by "(redacted)".
+// Returns the words of a command as operators may see them, in logs for example: in ACL SETUSER, in
+// the log entry that it makes, and in CONFIG SET, passwords and their hashes are replaced by
+// "(redacted)".
 std::vector<std::string_view> without_passwords(Args args);
 
 }  // namespace holdfast::kv

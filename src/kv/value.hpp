@@ -27,6 +27,16 @@ class Value {
 
   explicit Value(Shared bytes) : bytes_(std::move(bytes)) {}
 
+  // This is faster than to move a new string here.
+  void assign(std::string_view bytes) {
+    auto* own = std::get_if<std::string>(&bytes_);
+    if (own != nullptr && bytes.size() < kSharedFrom) {
+      own->assign(bytes);
+    } else {
+      *this = Value(std::string(bytes));
+    }
+  }
+
   std::string_view view() const {
     const auto* shared = std::get_if<Shared>(&bytes_);
     return shared != nullptr ? **shared : std::get<std::string>(bytes_);

@@ -83,10 +83,8 @@ Reply do_bzmpop(Execution& execution, Args args) {
 }
 
 constexpr Keys kKeysBeforeTimeout{1, -2, 1, "RW access delete"};
-constexpr Keys kSourceAndDestination{1, 2, 1, "RW access delete|RW insert"};
-constexpr Flags kBlocks = flag::kBlocking;
 
-constexpr std::array kRows = with_types(std::array{
+constexpr std::array kWaitingRows = with_types(std::array{
     writes("blmove", 6, kBlocks | kNoScript | kGrows, kSourceAndDestination, do_blmove, "list",
            "6.2.0", "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
            "Pops an element from a list, pushes it to another list and returns it. Blocks until an "
@@ -125,6 +123,6 @@ constexpr std::array kRows = with_types(std::array{
 
 }  // namespace
 
-constinit const std::span<const Command> kWaitingCommands = kRows;
+constinit const std::span<const Command> kWaitingCommands = kWaitingRows;
 
 }  // namespace holdfast::kv

@@ -1,39 +1,227 @@
+#include "kv/work.hpp"
+
+#include <algorithm>
+#include <numeric>
+#include <vector>
+
+#include "base/integer.hpp"
 #include "kv/common_replies.hpp"
 #include "kv/dump.hpp"
+#include "kv/key_positions.hpp"
+#include "kv/stream_groups.hpp"
+#include "kv/text.hpp"
+#include "kv/typed.hpp"
 
 namespace holdfast::kv {
+namespace {
 
-std::uint64_t work_of(const Command& command, const Keyspace& keyspace, Args words) {
-  constexpr std::uint64_t kPairWork = 16;
-  constexpr std::uint64_t kSlotWork = 64;
-  constexpr std::uint64_t kKeyWork = 64;
-  constexpr std::uint64_t kKeyByteWork = 8;
-  constexpr std::uint64_t kElementWork = 64;
-  const auto size = [&](std::string_view key) -> std::uint64_t {
-    const Entry* entry = keyspace.find(key);
-    if (entry == nullptr) return 0;
-    if (entry->type() == Type::kString) return entry->view().size();
-    return kElementWork * count_in(entry->content());
-  };
+// The work for one element of a collection, or for one key.
+constexpr std::uint64_t kCompareWork = 8;
+constexpr std::uint64_t kVisitWork = 64;
+constexpr std::uint64_t kFindWork = 128;
+constexpr std::uint64_t kInsertWork = 256;
+constexpr std::uint64_t kPairWork = 16;
+constexpr std::uint64_t kAllSlotsWork = kVisitWork * kSlotCount;
+
+// Long elements count as several.
+std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key) {
+  const Entry* entry = keyspace.find(key);
+  if (entry == nullptr || entry->type() == Type::kString) return 0;
+  return std::max(count_in(entry->content()), weight_of(entry->content()) / kInsertWork);
+}
+
+std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key) {
+  const Entry* entry = keyspace.find(key);
+  if (entry == nullptr) return 0;
+  return entry->type() == Type::kString ? entry->view().size()
+                                        : kVisitWork * count_in(entry->content());
+}
+
+std::uint64_t work_of_values(const Keyspace& keyspace, Args keys) {
   std::uint64_t sum = 0;
+  for (const std::string_view key : keys) sum += work_of_value(keyspace, key);
+  return sum;
+}
+
+// An empty value counts as one byte, because LCS still processes the other value.
+std::uint64_t work_of_pairs(const Keyspace& keyspace, Args words) {
+  return kPairWork * (work_of_value(keyspace, words[1]) + 1) *
+         (work_of_value(keyspace, words[2]) + 1);
+}
+
+// The option COUNT of SCAN and similar commands. A pattern may look like it, so the highest counts.
+std::uint64_t scan_count(Args words) {
+  std::int64_t count = 10;
+  for (std::size_t i = 2; i + 1 < words.size(); ++i) {
+    if (same_word(words[i], "count"))
+      count = std::max(count, parse_integer(words[i + 1]).value_or(0));
+  }
+  return static_cast<std::uint64_t>(count);
+}
+
+// Each byte of a key is compared with 64 bytes of the pattern at a time; see Glob.
+std::uint64_t work_of_keys(const Keyspace& keyspace, std::uint64_t count, Args words) {
+  if (keyspace.size() == 0) return 0;
+  const std::size_t pattern_bytes = std::ranges::max(words, {}, &std::string_view::size).size();
+  const std::uint64_t mean_bytes = keyspace.key_bytes() / keyspace.size();
+  return std::min<std::uint64_t>(count, keyspace.size()) *
+         (kVisitWork + mean_bytes * (pattern_bytes / 64 + 1));
+}
+
+// With a negative count, an element may be picked any number of times.
+std::uint64_t count_picks(const Keyspace& keyspace, Args words) {
+  const std::int64_t count = words.size() > 2 ? parse_integer(words[2]).value_or(0) : 0;
+  const bool is_out_of_range = count < -(INT64_MAX / 2);  // the command has its own error for it
+  const std::uint64_t size = count == 0 || is_out_of_range ? 0 : elements_at(keyspace, words[1]);
+  if (size == 0) return 0;
+  return std::min(static_cast<std::uint64_t>(std::abs(count)), count < 0 ? kWorkMax : size);
+}
+
+std::uint64_t work_of_sets(const Command& command, const Keyspace& keyspace, Args words) {
+  const bool is_stored = command.spec.is_write();
+  std::vector<std::uint64_t> sizes;
+  bool extends_destination = false;
+  for_each_key(command.spec, words, [&](std::size_t at) {
+    if (is_stored && at == 1) return;
+    sizes.push_back(elements_at(keyspace, words[at]));
+    extends_destination |= is_stored && words[at] == words[1];
+  });
+  if (sizes.empty()) return 0;
+  if (command.work == Work::kIntersection)
+    return kFindWork * sizes.size() * std::ranges::min(sizes);
+  if (command.work == Work::kDifference) return kFindWork * sizes.size() * sizes[0];
+  // To add members to a set takes no work for those that it has, unless their scores change.
+  const bool has_weights =
+      std::ranges::any_of(words, [](std::string_view word) { return same_word(word, "weights"); });
+  const Entry* destination =
+      extends_destination && !has_weights ? keyspace.find(words[1]) : nullptr;
+  const Type result = command.spec.group == "set" ? Type::kSet : Type::kSortedSet;
+  const bool is_kept = destination != nullptr && destination->type() == result;
+  const std::uint64_t kept = is_kept ? elements_at(keyspace, words[1]) : 0;
+  return kInsertWork * (std::reduce(sizes.begin(), sizes.end()) - kept);
+}
+
+std::uint64_t count_idle_candidates(const Keyspace& keyspace, Args words) {
+  if (words.size() < 4 || !same_word(words[3], "idle")) return 0;
+  const auto stream = find_typed<collection::Stream>(keyspace, words[1]);
+  const auto* group = find_group(stream.value_or(nullptr), words[2]);
+  return group == nullptr ? 0 : group->pending();
+}
+
+// Before kRulesWithWorkLimits, the estimates were cruder.
+std::uint64_t work_by_old_rules(const Command& command, const Keyspace& keyspace, Args words) {
+  constexpr std::uint64_t kKeyByteWork = 8;
+  const std::string_view name = command.spec.name;
+  switch (command.work) {
+    case Work::kNothing:
+    case Work::kScannedPart:
+      if (name == "copy" || name == "hscan" || name == "move" || name.starts_with("rename")) break;
+      return 0;
+    case Work::kRandomPicks:
+    case Work::kArea:
+    case Work::kIdleEntries:
+      return 0;
+    case Work::kPairsOfBytes:
+      return work_of_pairs(keyspace, words);
+    case Work::kPackedValue:
+      return unpacked_size(words[3]);
+    case Work::kAllSlots:
+      return kAllSlotsWork;
+    case Work::kAllKeys:
+    case Work::kKeysOfSlot:
+    case Work::kSomeKeys:
+      return kAllSlotsWork + kVisitWork * keyspace.size() + kKeyByteWork * keyspace.key_bytes();
+    case Work::kNamedValues:
+    case Work::kListSearch:
+    case Work::kIntersection:
+    case Work::kUnion:
+    case Work::kDifference:
+    case Work::kStoredRange:
+    case Work::kSort:
+      break;
+  }
+  return work_of_values(keyspace, words.subspan(1));
+}
+
+Reply too_much_work(const Command& command) {
+  return Reply::error(
+      "ERR '" + std::string(command.spec.name) +
+      "' would take too much work, and keep other clients waiting for seconds. It was not "
+      "executed. Process the data in parts, for example with SCAN, SSCAN or ZSCAN");
+}
+
+}  // namespace
+
+std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+                      Args words) {
+  if (rules < kRulesWithWorkLimits) return work_by_old_rules(command, keyspace, words);
   switch (command.work) {
     case Work::kNothing:
       break;
     case Work::kNamedValues:
-      for (const std::string_view key : words.subspan(1)) sum += size(key);
-      break;
+      return work_of_values(keyspace, words.subspan(1));
+    // LCS and RESTORE have limits and errors of their own.
     case Work::kPairsOfBytes:
-      // An empty value counts as one byte, because LCS still processes the other value.
-      return kPairWork * (size(words[1]) + 1) * (size(words[2]) + 1);
+      return std::min(work_of_pairs(keyspace, words), kWorkMax);
     case Work::kPackedValue:
-      return unpacked_size(words[3]);
+      return std::min(unpacked_size(words[3]), kWorkMax);
     case Work::kAllSlots:
-      return kSlotWork * kSlotCount;
+      return kAllSlotsWork;
+    case Work::kKeysOfSlot:
+      return work_of_keys(keyspace, parse_unsigned<std::uint64_t>(words[3]).value_or(0), words);
     case Work::kAllKeys:
-      return kSlotWork * kSlotCount + kKeyWork * keyspace.size() +
-             kKeyByteWork * keyspace.key_bytes();
+      return kAllSlotsWork + work_of_keys(keyspace, keyspace.size(), words);
+    case Work::kSomeKeys:
+      return kSlotCount + work_of_keys(keyspace, scan_count(words), words);
+    case Work::kScannedPart:
+      return kVisitWork * std::min(scan_count(words), elements_at(keyspace, words[1]));
+    case Work::kRandomPicks:
+      return kInsertWork * count_picks(keyspace, words);
+    case Work::kListSearch:
+      return kCompareWork * elements_at(keyspace, words[1]);
+    case Work::kIntersection:
+    case Work::kUnion:
+    case Work::kDifference:
+      return work_of_sets(command, keyspace, words);
+    case Work::kStoredRange:
+      return kInsertWork * count_for_zrangestore(keyspace, words);
+    case Work::kSort:
+      return kInsertWork * count_for_sort(keyspace, words);
+    case Work::kArea:
+      return kFindWork * count_for_geo_search(keyspace, words);
+    case Work::kIdleEntries:
+      return kCompareWork * count_idle_candidates(keyspace, words);
   }
-  return sum;
+  return 0;
+}
+
+Reply execute_request(const Command& command, Execution& execution, Args args) {
+  execution.work_left = kWorkMax;
+  // ONCE itself is never refused, because a repeated request must get its recorded reply. It calls
+  // this function for the command inside it.
+  if (execution.rules < kRulesWithWorkLimits || !command.once)
+    return execute(command, execution, args);
+  if (execution.work_done >= kEntryWorkMax) {
+    return Reply::error("BUSY earlier requests took too long; this one was not executed");
+  }
+  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
+  if (estimate > kWorkMax) return too_much_work(command);
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = execute(command, execution, args);
+  const std::uint64_t inside = kWorkMax - execution.work_left;  // of a script or a transaction
+  execution.work_done +=
+      std::max({estimate, inside, execution.databases.growth_since(weight, execution.rules),
+                std::uint64_t{full_bytes(reply)}});
+  return reply;
+}
+
+Reply execute_request(const Command& command, const Reading& reading, Args args) {
+  const std::uint64_t estimate =
+      work_of(command, reading.databases[reading.database], kRules, args);
+  if (estimate > kWorkMax) return too_much_work(command);
+  Reply reply = execute(command, reading, args);
+  if (std::uint64_t* done = reading.context.work_done) *done += estimate + full_bytes(reply);
+  return reply;
 }
 
 }  // namespace holdfast::kv

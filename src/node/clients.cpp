@@ -15,10 +15,10 @@ constexpr std::string_view kProtected =
     "password is set. In this mode connections are only accepted from the loopback interface. If "
     "you want to connect from other machines, restart the server with one of these: "
     "1) --password-file FILE, and send the password with AUTH. "
-    "2) --tls-auth-clients yes, and give each client a certificate. "
+    "2) --tls-auth-clients yes, and give each client a certificate that names its user. "
     "3) --protected-mode no, if nobody else can reach this port.";
 
-// Places above --max-clients; see Clients::accept().
+// Places above --max-clients for operators; see Clients::accept().
 constexpr std::size_t kReservedPlaces = 3;
 constexpr Duration kIdleCheckInterval = std::chrono::seconds(1);
 
@@ -54,6 +54,7 @@ void Client::sent(Instant now) {
 void Client::closed() {
   if (!std::exchange(is_open_, false)) return;
   connection_.end_of_input();
+  clients_.memory_ -= std::exchange(memory_, 0);
   clients_.closed_.push_back(connection_.id());
   clients_.strangers_.erase(connection_.id());
 }
@@ -62,6 +63,13 @@ void Client::touch() {
   if (is_touched_ || !is_open_) return;
   is_touched_ = true;
   clients_.touched_.push_back(this);
+}
+
+void Client::measure() {
+  if (!is_open_) return;
+  clients_.memory_ -= memory_;
+  memory_ = connection_.memory();
+  clients_.memory_ += memory_;
 }
 
 void Client::set_reading(bool reads) {
@@ -112,15 +120,17 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
                                          stream, *this, now);
   if (certificate_name) client->connection_.log_in(*certificate_name);
   const bool is_stranger = !client->connection_.is_authenticated();
-  if (settings_.protected_mode && !is_local && !is_stranger && !certificate_name) {
+  if (client->connection_.is_denied()) {
     refuse(stream, kProtected);
     return nullptr;
   }
-  const std::size_t places = clients_max_ + (is_local && is_stranger ? kReservedPlaces : 0);
-  if (is_full(clients_max_) && !make_room() && is_full(places)) {
-    ++refused_;
-    refuse(stream, "ERR max number of clients reached");
-    return nullptr;
+  if (is_full(clients_max_) && !make_room()) {
+    if (!is_local || is_full(clients_max_ + kReservedPlaces)) {
+      ++refused_;
+      refuse(stream, frontend::kTooManyClients);
+      return nullptr;
+    }
+    client->connection_.serve_operator_only();
   }
   if (is_stranger) strangers_.insert(accepted_);
   return clients_.emplace(accepted_, std::move(client)).first->second.get();
@@ -143,6 +153,29 @@ void Clients::close_idle(Instant now) {
   }
 }
 
+// Closes the connections of the clients that take the most memory, until the limit is kept.
+void Clients::limit_memory() {
+  const std::uint64_t bytes_max = services_.statistics().tunables.client_bytes_max();
+  while (bytes_max != 0 && memory_ > bytes_max) {
+    Client* largest = nullptr;
+    const auto size = [](const Client& client) {
+      return std::pair(client.memory_, client.connection_.id());
+    };
+    for (const auto& client : clients_ | std::views::values) {
+      const bool may_be_closed = client->memory_ > 0 && !client->connection_.is_kept();
+      if (may_be_closed && (largest == nullptr || size(*client) > size(*largest))) {
+        largest = client.get();
+      }
+    }
+    if (largest == nullptr) return;
+    services_.report_closed_client(
+        largest->connection_.address(),
+        "all clients together took more memory than --maxmemory-clients, and it took the most: " +
+            std::to_string(largest->memory_) + " bytes");
+    largest->abort();
+  }
+}
+
 // Without this, a stranger could keep all other clients out by opening connections.
 bool Clients::make_room() {
   while (!strangers_.empty()) {
@@ -159,7 +192,7 @@ void Clients::complete(Instant now, replica::Completion completion) {
   Client* client = find_open(completion.key.client);
   if (client == nullptr) return;
   client->connection_.complete(now, completion.key.request, std::move(completion.reply),
-                               completion.timings);
+                               completion.timings, std::move(completion.keys_read));
   client->touch();
 }
 
@@ -170,7 +203,12 @@ Client* Clients::find_open(std::uint64_t id) const {
 
 std::vector<std::uint64_t> Clients::flush(Instant now) {
   close_idle(now);
-  for (Client* client : std::exchange(touched_, {})) client->flush(now);
+  limit_tracked_keys(now);
+  for (Client* client : std::exchange(touched_, {})) {
+    client->flush(now);
+    client->measure();
+  }
+  limit_memory();
   for (const std::uint64_t id : closed_) {
     const auto found = clients_.find(id);
     if (found->second->is_touched_) std::erase(touched_, found->second.get());
@@ -234,27 +272,70 @@ void Clients::publish(Instant now, const replica::Notice::Published& message) {
       });
 }
 
-void Clients::invalidate(Instant now, const replica::Notice::Changed& change) {
+void Clients::invalidate(Instant now, Changes changes) {
   frontend::Tracking& tracking = services_.tracking();
-  const auto told = change.key ? tracking.take_readers(*change.key) : tracking.clients();
-  if (!change.key) tracking.forget_keys();
-  for (const std::uint64_t id : told) {
+  for (const auto& [key, changed_by] : changes) {
+    if (key) {
+      tell_readers(now, *key, changed_by);
+      continue;
+    }
+    for (const std::uint64_t id : tracking.clients()) {
+      if (Client* client = find_open(id)) invalidate(now, *client, {});
+    }
+    tracking.forget_keys();
+  }
+  broadcast(now, changes);
+}
+
+void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by) {
+  frontend::Tracking& tracking = services_.tracking();
+  for (const std::uint64_t id : tracking.take_readers(key)) {
     Client* client = find_open(id);
-    if (client == nullptr || !client->connection_.tracking().is_on) continue;
+    if (client == nullptr) continue;
     const frontend::TrackingMode& mode = client->connection_.tracking();
-    if (mode.no_loop && id == change.client && change.key) {
+    if (!mode.is_on || mode.broadcasts) continue;
+    if (mode.no_loop && id == changed_by) {
       // It may have the value that it has just written, so it must be told about the next change.
-      if (!mode.broadcasts) tracking.remember(id, *change.key);
-      continue;
+      tracking.remember(id, key);
+    } else {
+      invalidate(now, *client, std::array<std::string_view, 1>{key});
     }
-    Client* receiver = mode.redirect == 0 ? client : find_open(mode.redirect);
-    if (receiver == nullptr) {
-      client->connection_.redirect_broke(now);
-      client->touch();
-      continue;
+  }
+}
+
+// As in Redis, a client with BCAST gets one message for each prefix, with all keys.
+void Clients::broadcast(Instant now, Changes changes) {
+  for (const auto& [prefix, clients] : services_.tracking().prefixes()) {
+    for (const std::uint64_t id : clients) {
+      Client* client = find_open(id);
+      if (client == nullptr) continue;
+      const bool no_loop = client->connection_.tracking().no_loop;
+      std::vector<std::string_view> keys;
+      for (const auto& [key, changed_by] : changes) {
+        const bool is_own = no_loop && id == changed_by;
+        if (key && key->starts_with(prefix) && !is_own) keys.push_back(*key);
+      }
+      if (!keys.empty()) invalidate(now, *client, keys);
     }
-    receiver->connection_.invalidate(now, change.key, mode.redirect != 0);
-    receiver->touch();
+  }
+}
+
+void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
+  const std::uint64_t redirect = client.connection_.tracking().redirect;
+  Client* receiver = redirect == 0 ? &client : find_open(redirect);
+  if (receiver == nullptr) {
+    client.connection_.redirect_broke(now);
+    return client.touch();
+  }
+  receiver->connection_.invalidate(now, keys, redirect != 0);
+  receiver->touch();
+}
+
+void Clients::limit_tracked_keys(Instant now) {
+  frontend::Tracking& tracking = services_.tracking();
+  const std::uint64_t keys_max = services_.statistics().tunables.tracking_keys_max;
+  while (keys_max != 0 && tracking.keys() > keys_max) {
+    tell_readers(now, tracking.next_victim(), 0);
   }
 }
 
@@ -276,6 +357,13 @@ void Clients::end_pause(Instant now) {
     client->connection_.end_pause(now);
     client->touch();
   }
+}
+
+void Clients::end_login_delay(Instant now, std::uint64_t id) {
+  Client* client = find_open(id);
+  if (client == nullptr) return;
+  client->connection_.end_login_delay(now);
+  client->touch();
 }
 
 void Clients::users_changed(Instant now) {
@@ -312,11 +400,7 @@ std::string Clients::list(Instant now) const {
 std::size_t Clients::kill(const frontend::ClientFilter& filter) {
   std::size_t killed = 0;
   for (const auto& [id, client] : clients_) {
-    if (!client->is_open_ ||
-        !filter.matches(id, client->connection_.address(), client->connection_.user(),
-                        services_.subscriptions())) {
-      continue;
-    }
+    if (!client->is_open_ || !client->connection_.matches(filter)) continue;
     // The connection is closed at the end of the turn, because it may be the one that sent this
     // CLIENT KILL and still waits for its reply.
     client->is_killed_ = true;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -36,6 +37,7 @@ class Client {
   friend class Clients;
 
   void touch();
+  void measure();
   void set_reading(bool reads);
   void flush(Instant now);
   void drain();
@@ -52,6 +54,7 @@ class Client {
   bool is_draining_ = false;  // no further requests are read
   bool is_told_to_move_ = false;
   bool is_killed_ = false;
+  std::size_t memory_ = 0;  // see Connection::memory(); as of the last measure()
 };
 
 // All clients of a node. flush() sends their replies at the end of each turn.
@@ -64,9 +67,8 @@ class Clients {
 
   // If there are `clients_max` already, closes the oldest connection that has not authenticated. If
   // all have, or if Settings::protected_mode excludes the client, returns null: the client gets an
-  // error, and its stream is closed. Some further places are kept for clients of this machine that
-  // have to authenticate, so that an operator always gets in. `certificate_name` is that of
-  // Connection::log_in().
+  // error, and its stream is closed. Some further places are kept for operators on this machine;
+  // see Connection::serve_operator_only(). `certificate_name` is that of Connection::log_in().
   // REQUIRES: the stream lives until it is closed by either side.
   Client* accept(Instant now, std::string address, ClientStream& stream,
                  const std::optional<std::string>& certificate_name = {});
@@ -94,12 +96,14 @@ class Clients {
 
   // Sends a message of a channel to those that have subscribed to it.
   void publish(Instant now, const replica::Notice::Published& message);
-  // Tells the clients that may have the key in their caches that it has changed.
-  void invalidate(Instant now, const replica::Notice::Changed& change);
+  // Tells the clients that may have these keys in their caches that they have changed.
+  using Changes = std::span<const replica::Notice::Changed>;
+  void invalidate(Instant now, Changes changes);
   // See frontend::Connection. try_again() does nothing if the client is gone.
   void try_again(Instant now, std::uint64_t id);
   bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply);
   void end_pause(Instant now);
+  void end_login_delay(Instant now, std::uint64_t id);
   // Users were created, changed or deleted.
   void users_changed(Instant now);
   // Closes the connections of those that have subscribed to a channel, at the end of the turn.
@@ -125,6 +129,15 @@ class Clients {
   bool is_full(std::size_t places) const { return clients_.size() - closed_.size() >= places; }
   bool make_room();
   void close_idle(Instant now);
+  void limit_memory();
+  void limit_tracked_keys(Instant now);
+  // Tell the clients that have read the key, and those with BCAST. `changed_by` is the client that
+  // has changed it, or zero.
+  void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by);
+  void broadcast(Instant now, Changes changes);
+  // Tells the client, or the one that it has chosen by CLIENT TRACKING REDIRECT, to drop these keys
+  // from its cache. No keys: all of them.
+  void invalidate(Instant now, Client& client, kv::Args keys);
   // Returns null if the client is not connected.
   Client* find_open(std::uint64_t id) const;
 
@@ -137,6 +150,7 @@ class Clients {
   std::vector<std::uint64_t> closed_;  // closed connections that are still in clients_
   // Open connections that had not authenticated at the end of the last turn; the oldest first.
   std::set<std::uint64_t> strangers_;
+  std::size_t memory_ = 0;  // of all clients, in bytes
   Instant idle_check_at_;
   std::uint64_t accepted_ = 0;
   std::uint64_t refused_ = 0;

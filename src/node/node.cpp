@@ -7,7 +7,8 @@
 
 #include "base/overload.hpp"
 #include "base/planted.hpp"
-#include "node/bootstrap.hpp"
+#include "frontend/text.hpp"
+#include "kv/transaction.hpp"
 
 namespace holdfast::node {
 
@@ -61,6 +62,13 @@ std::string describe(const std::map<NodeId, Address>& first_nodes, const std::st
   return text;
 }
 
+// A value may contain the same bytes as the command. That does no harm.
+bool may_change_users(const raft::Restored& restored) {
+  return std::ranges::any_of(restored.entries, [](const raft::Entry& entry) {
+    return entry.payload.view().contains(kv::kSetUser);
+  });
+}
+
 Peers::Self make_self(const Options& options, const Node::Start& start) {
   const raft::Restored& restored = start.restored;
   const bool has_cluster =
@@ -86,6 +94,7 @@ Node::Node(const Options& options, Start start, Environment& environment)
       settings_(make_settings(options)),
       client_address_(start.client_address),
       started_(environment.now()),
+      log_changes_users_(may_change_users(start.restored)),
       peers_(make_self(options, start)),
       replica_(make_config(options, Prng(start.seed).next()), std::move(start.restored), start.seed,
                started_, std::move(start.initial)),
@@ -94,6 +103,7 @@ Node::Node(const Options& options, Start start, Environment& environment)
       first_nodes_(first_nodes(options, start)),
       prng_(start.seed) {
   statistics().tunables.maxmemory = options.maxmemory;
+  statistics().tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
 }
 
 void Node::start() {
@@ -103,7 +113,11 @@ void Node::start() {
 }
 
 Client* Node::accept(std::string address, ClientStream& stream,
-                     const std::optional<std::string>& certificate_name) {
+                     std::optional<std::string> certificate_name) {
+  // A node that joins is a client at first. Nodes are trusted with everything.
+  if (certificate_name && certified_node(*certificate_name, options_.cluster_name)) {
+    certificate_name = kv::kDefaultUser;
+  }
   const std::uint64_t refused = clients_.refused();
   Client* client =
       clients_.accept(environment_.now(), std::move(address), stream, certificate_name);
@@ -151,8 +165,12 @@ void Node::process() {
   set_wall_clock(now);
   follow_rules();
   const bool has_readers = !tracking().clients().empty() || waiters().size() > 0;
-  replica_.set_interest({.messages = !subscriptions().empty(), .changes = has_readers});
+  replica_.set_interest({.messages = !subscriptions().empty(),
+                         .changes = has_readers,
+                         .calls = statistics().monitors > 0});
+  begin_work();
   replica::Output output = replica_.take_output(now);
+  environment_.end_work();
   report(output);
   distribute(std::move(output));
   serve_waiting_clients();
@@ -162,6 +180,11 @@ void Node::process() {
     environment_.write_log(std::exchange(unwritten_, {}));
   }
   for (const std::uint64_t client : clients_.flush(now)) replica_.forget_client(client);
+}
+
+void Node::begin_work() {
+  if (replica_.rules() < kv::kRulesWithWorkLimits) return;  // a peer may not know the message
+  environment_.begin_work({replica_.core().term(), replica_.core().is_leader()});
 }
 
 // Returns true if the log was written before this function returned.
@@ -186,50 +209,78 @@ void Node::distribute(replica::Output output) {
   std::ranges::move(output.persist, std::back_inserter(unwritten_));
   if (!output.snapshot_jobs.empty()) environment_.run(std::move(output.snapshot_jobs));
   if (!output.messages.empty()) environment_.send(std::move(output.messages));
+  begin_work();  // to encode a long reply takes as long as to make it
+  tell_clients(output);
+  environment_.end_work();
+}
+
+void Node::tell_clients(replica::Output& output) {
   const Instant now = environment_.now();
   const Index users = replica_.users().changed_at();
   if (std::exchange(users_known_, users) != users) clients_.users_changed(now);
-  auto notice = output.notices.begin();
+  for (const auto& [name, count] : output.script_call_counts) {
+    statistics().called_by_scripts(name, count);
+  }
+  for (const auto& [name, error, was_executed] : output.failed_script_calls) {
+    statistics().failed_in_script(name, error, was_executed);
+  }
+  for (const replica::ScriptCall& call : output.script_calls) {
+    clients_.notify_monitors(frontend::monitor_line(environment_.unix_time_us(), call.database,
+                                                    "lua", frontend::views(call.words)));
+  }
+  std::span<replica::Notice> notices = output.notices;
   for (std::size_t done = 0; done <= output.completions.size(); ++done) {
-    for (; notice != output.notices.end() && notice->completions_before <= done; ++notice) {
-      notify_clients(*notice);
-    }
+    const auto later = std::ranges::find_if(
+        notices, [&](const auto& notice) { return notice.completions_before > done; });
+    const auto due = static_cast<std::size_t>(later - notices.begin());
+    if (due > 0) notify_clients(notices.first(due));
+    notices = notices.subspan(due);
     if (done < output.completions.size()) {
       clients_.complete(now, std::move(output.completions[done]));
     }
   }
 }
 
-void Node::notify_clients(const replica::Notice& notice) {
+// All of these notices come between the same two replies.
+void Node::notify_clients(std::span<replica::Notice> notices) {
   const Instant now = environment_.now();
-  std::visit(
-      Overload{
-          [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
-          [&](const replica::Notice::Changed& change) {
-            waiters().key_changed(change.key);
-            clients_.invalidate(now, change);
-          },
-          [&](const replica::Notice::Skipped&) {
-            waiters().key_changed({});
-            clients_.invalidate(now, {});
-            const std::size_t closed = clients_.close_subscribers();
-            if (closed == 0) return;
-            log(LogLevel::kWarning,
-                "this node was far behind and has loaded a snapshot, so it has missed messages "
-                "of channels. It closes the connections of {} subscribers, which must "
-                "subscribe again",
-                closed);
-          },
-      },
-      notice.what);
+  std::vector<replica::Notice::Changed> changes;
+  const auto note = [&](replica::Notice::Changed change) {
+    waiters().key_changed(change.key);
+    changes.push_back(std::move(change));
+  };
+  for (replica::Notice& notice : notices) {
+    std::visit(
+        Overload{
+            [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
+            [&](replica::Notice::Changed& change) { note(std::move(change)); },
+            [&](const replica::Notice::Skipped&) {
+              if (!planted(Bug::kCachesOutliveSnapshot)) note({});
+              if (planted(Bug::kMissedMessagesIgnored)) return;
+              const std::size_t closed = clients_.close_subscribers();
+              if (closed == 0) return;
+              log(LogLevel::kWarning,
+                  "this node was far behind and has loaded a snapshot, so it has missed messages "
+                  "of channels. It closes the connections of {} subscribers, which must "
+                  "subscribe again",
+                  closed);
+            },
+        },
+        notice.what);
+  }
+  clients_.invalidate(now, changes);
 }
 
-// For the clients that wait in commands such as BLPOP, or in all commands because of CLIENT PAUSE.
+// For the clients that wait in commands such as BLPOP, in all commands because of CLIENT PAUSE, or
+// with their login because of wrong passwords.
 void Node::serve_waiting_clients() {
   const Instant now = environment_.now();
   if (pause && now >= pause->until) {
     pause.reset();
     clients_.end_pause(now);
+  }
+  for (const std::uint64_t client : login_delays().take_ready(now)) {
+    clients_.end_login_delay(now, client);
   }
   const auto available = [&](const kv::Awaited& awaited) { return replica_.available(awaited); };
   const auto ready = pause ? std::vector<std::uint64_t>() : waiters().take_ready(available);
@@ -248,7 +299,7 @@ Instant Node::next_deadline() const {
   const Instant pause_end = pause ? pause->until : Instant::max();
   const Instant deadline =
       std::min({replica_.next_deadline(), bootstrap_at_, clients_.next_idle_check(), pause_end,
-                waiters().next_deadline(), waiting_ends_at_});
+                waiters().next_deadline(), login_delays().next_deadline(), waiting_ends_at_});
   return stop_ ? std::min(deadline, stop_->deadline) : deadline;
 }
 
@@ -305,195 +356,6 @@ void Node::report_leader() {
   if (has_successor && environment_.now() < std::exchange(announces_until_, Instant())) {
     if (const auto address = address_to_move_to()) clients_.announce_move(*address, kMoveSeconds);
   }
-}
-
-void Node::follow(const raft::Membership& membership) {
-  for (const raft::Member& member : membership.members) {
-    if (member.id == options_.id || Address::parse(member.address)) continue;
-    log(LogLevel::kError, "can't connect to node {}: its address '{}' is not HOST:PORT",
-        member.id.value(), member.address);
-  }
-  const std::size_t members = membership.members.size();
-  const bool began_alone = options_.cluster.size() <= 1 && options_.join.empty();
-  if (began_alone && members > 1 && !std::exchange(is_told_to_join_, true)) {
-    log(LogLevel::kWarning,
-        "the cluster has {} members. Start this node with --join from now on: if it ever finds an "
-        "empty disk, it then asks the others for its data, and does not begin a new cluster",
-        members);
-  }
-  const bool was_in_cluster = peers_.cluster() != 0;
-  peers_.set_members(membership, replica_.core().membership_index());
-  // The peers must learn that this node belongs to the cluster now. They get a hello only at the
-  // beginning of a connection, so all connections are opened again.
-  if (!was_in_cluster && peers_.cluster() != 0) environment_.connect_to({});
-  environment_.connect_to(peers_.addresses());
-}
-
-// Begins a new cluster as soon as that is safe; see Bootstrap.
-void Node::bootstrap() {
-  constexpr Duration kTimeForRestored = std::chrono::seconds(3);
-  const Instant due = std::exchange(bootstrap_at_, Instant::max());
-  // Another node may have begun it, perhaps in this turn.
-  if (replica_.core().membership().cluster != 0) return first_nodes_.clear();
-  std::map<NodeId, wire::Hello> hellos{{options_.id, hello_to(options_.id)}};
-  for (const NodeId id : first_nodes_ | std::views::keys) {
-    const wire::Hello* hello = peers_.hello_of(id);
-    if (hello == nullptr || !environment_.is_connected(id)) continue;
-    if (hello->cluster != 0) return;  // it has begun the cluster, and will send the first entry
-    hellos.emplace(id, *hello);
-  }
-  const Bootstrap bootstrap(first_nodes_, std::move(hellos));
-  const Instant now = environment_.now();
-  if (!bootstrap.is_complete()) {
-    report_missing(bootstrap.missing());
-    if (!bootstrap.has_restored_majority()) return;
-    if (now < due) {
-      bootstrap_at_ = std::min(due, now + kTimeForRestored);
-      return;
-    }
-  }
-  if (bootstrap.founder() != options_.id) return;
-  const raft::Membership membership = bootstrap.membership(prng_.next() | 1);
-  log(LogLevel::kInfo, "a new cluster begins: {}", raft::to_string(membership));
-  first_nodes_.clear();
-  replica_.begin_cluster(now, membership);
-  follow(membership);
-  has_work_ = true;
-}
-
-void Node::report_missing(const std::vector<NodeId>& missing) {
-  if (reported_missing_ == missing) return;
-  reported_missing_ = missing;
-  std::string names;
-  for (const NodeId id : missing) {
-    names += (names.empty() ? "" : ", ") + std::to_string(id.value()) + " at " +
-             first_nodes_.at(id).to_string();
-  }
-  log(LogLevel::kInfo,
-      "{} has no data yet: a new cluster begins when all nodes of --cluster are connected. "
-      "Missing: {}",
-      options_.data, names);
-}
-
-// Whether this node's cluster has committed its first entry, and this node has it on disk. That
-// entry comes after a snapshot without members, which is that of a backup, or the empty state.
-bool Node::is_settled() const {
-  const raft::Core& core = replica_.core();
-  const Index start = core.snapshot().index;
-  return !core.membership_at(start).members.empty() ||
-         std::min(core.commit_index(), core.durable_index()) > start;
-}
-
-wire::Hello Node::hello_to(NodeId peer) const {
-  wire::Hello hello = peers_.hello_to(peer, unix_ms());
-  hello.is_settled = hello.cluster != 0 && is_settled();
-  return hello;
-}
-
-// See Peers::has_lost_to(). After a restart, a node does not know what was committed, so this is
-// only a first check.
-bool Node::must_give_way_to(const wire::Hello& hello) {
-  const raft::Core& core = replica_.core();
-  const bool has_first_membership = core.membership_index() == core.snapshot().index.next();
-  return has_first_membership && !is_settled() && peers_.has_lost_to(hello);
-}
-
-std::optional<std::string> Node::objection_to(const wire::Hello& hello,
-                                              const wire::Hello* connected) {
-  auto objection = peers_.objection_to(hello, connected);
-  if (objection && (peers_.excludes_this_node(hello) || must_give_way_to(hello))) {
-    excluded_by_ = hello;
-  }
-  if (objection && peers_.is_outdated_for(hello)) is_outdated_ = true;
-  return objection;
-}
-
-void Node::end_as_excluded(const wire::Hello& hello) {
-  if (peers_.cluster() != 0 && hello.cluster != peers_.cluster()) return end_as_superseded(hello);
-  if (peers_.cluster() != 0) {
-    log(LogLevel::kCritical,
-        "node {} says that another data folder has taken the place of {}, which is outdated. Move "
-        "it away, or start the node that has the newer one",
-        hello.from.value(), options_.data);
-    return end(Exit::kDamaged);
-  }
-  const raft::Position votes_from = replica_.core().votes_from();
-  const bool was_removed = hello.receiver_directory == 0 && votes_from != raft::HardState::kJoining;
-  if (was_removed && votes_from.index) return stop_as_removed();
-  if (was_removed) {
-    log(LogLevel::kCritical,
-        "the cluster exists already, and this node is not a member. To add it, start it with "
-        "--join {} instead of --cluster",
-        hello.client_address);
-    return end(Exit::kFailed);
-  }
-  log(LogLevel::kWarning,
-      "the cluster exists already, and {} does not have the data of this node: the disk was "
-      "replaced, or the data was lost. This node joins the cluster again",
-      options_.data);
-  if (const auto address = Address::parse(hello.client_address)) rejoin_ = {*address};
-  end(Exit::kFailed);
-}
-
-void Node::end_as_superseded(const wire::Hello& hello) {
-  log(LogLevel::kWarning,
-      "two new clusters began at once, and most nodes belong to the other one. This node's cluster "
-      "never had a majority, so it has acknowledged no write. {} is set aside, and this node joins "
-      "the other cluster",
-      options_.data);
-  if (const auto address = Address::parse(hello.client_address)) rejoin_ = {*address, true};
-  end(Exit::kFailed);
-}
-
-void Node::end_after_data_loss() {
-  log(LogLevel::kError,
-      "{} lacks log entries that this node had acknowledged: its disk was put back to an earlier "
-      "state, or has lost data. The folder is set aside, and this node joins the cluster again",
-      options_.data);
-  if (const auto address = peers_.client_address(replica_.core().leader())) {
-    rejoin_ = {*address, true};
-  }
-  end(Exit::kDamaged);
-}
-
-void Node::end_as_outdated() {
-  log(LogLevel::kCritical,
-      "this version of Holdfast is too old for its cluster: start this node with the version that "
-      "the other nodes run. Its data can stay as it is");
-  end(Exit::kFailed);
-}
-
-// A node with damaged data still has an intact log, and its vote counts. If another node is down,
-// the cluster may need both, so the damaged one stays until the healthy nodes are a majority.
-//
-// No acknowledged write is lost then. To the cluster, a node that sets its data aside is one that
-// has crashed, until the others have committed its removal. That takes a majority without this
-// node, which then has all committed entries.
-bool Node::can_replace_damaged_data() const {
-  const std::set<NodeId>& healthy = replica_.healthy_nodes();
-  const raft::Core& core = replica_.core();
-  // Perhaps no other node has the newest membership yet. By an older one, this node may be needed.
-  const bool is_committed = core.membership_index() <= core.commit_index();
-  return is_committed && !healthy.empty() && core.membership().has_quorum([&](NodeId node) {
-    return healthy.contains(node) && environment_.is_connected(node);
-  });
-}
-
-void Node::end_as_damaged() {
-  if (has_data_set_aside_) {
-    // If this happens again and again, the copies must not fill the disk.
-    log(LogLevel::kCritical,
-        "the data of this node is damaged, and {} has data already that was set aside earlier. "
-        "This node stops. Test the memory of this machine, and then start the node with an empty "
-        "folder",
-        options_.data);
-    return end(Exit::kDamaged);
-  }
-  log(LogLevel::kCritical,
-      "the data of this node is damaged: {} is set aside, and this node joins the cluster again",
-      options_.data);
-  if (const auto address = address_to_move_to()) rejoin_ = {*address, true};
-  end(Exit::kDamaged);
 }
 
 bool Node::is_member(NodeId peer) const {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "base/prng.hpp"
@@ -49,7 +50,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   // A client has connected. `certificate_name` is the common name of its certificate, if it has
   // shown one. Returns null, and closes the stream, if the client is refused.
   Client* accept(std::string address, ClientStream& stream,
-                 const std::optional<std::string>& certificate_name = {});
+                 std::optional<std::string> certificate_name = {});
 
   // PeerEvents
   wire::Hello hello_to(NodeId peer) const override;
@@ -113,10 +114,19 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   void set_wall_clock(Instant now);
   void follow_rules();
   void distribute(replica::Output output);
-  void notify_clients(const replica::Notice& notice);
+  void begin_work();
+  void tell_clients(replica::Output& output);
+  void notify_clients(std::span<replica::Notice> notices);
   void serve_waiting_clients();
   void report(const replica::Output& output);
   void report_leader();
+  void end(Exit code);
+  template <class... Args>
+  void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
+    environment_.log(level, fmt::format(text, std::forward<Args>(args)...));
+  }
+
+  // identity.cpp
   void follow(const raft::Membership& membership);
   void bootstrap();
   void report_missing(const std::vector<NodeId>& missing);
@@ -128,11 +138,6 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   void end_as_outdated();
   bool can_replace_damaged_data() const;
   void end_as_damaged();
-  void end(Exit code);
-  template <class... Args>
-  void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
-    environment_.log(level, fmt::format(text, std::forward<Args>(args)...));
-  }
 
   // stop.cpp
   struct Stop {
@@ -157,6 +162,14 @@ class Node final : public PeerEvents, private frontend::NodeServices {
     return replica_.has_recorded_reply(session, request);
   }
   bool is_read(kv::Args args) const override { return replica_.is_read(args); }
+  bool has_no_writes_flag(kv::Args args) const override {
+    return replica_.has_no_writes_flag(args);
+  }
+  std::uint64_t estimate_work(std::uint32_t database, kv::Args args) const override {
+    return replica_.estimate_work(database, args);
+  }
+  bool is_current() const override { return replica_.is_current(); }
+  bool has_users() const override { return log_changes_users_ || users().changed_at(); }
   void cancel_write(replica::RequestKey key) override { replica_.cancel_write(key); }
   std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const override {
     return replica_.waiting_of(words);
@@ -168,15 +181,12 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   std::vector<std::pair<std::string, std::string>> process_info() const override;
   const kv::Users& users() const override { return replica_.users(); }
   void report_change(const std::string& client, const std::string& command) override;
-  void report_wrong_password(const std::string& address) override;
+  void report_wrong_password(const std::string& address, std::string_view user) override;
   void report_missing_command(const std::string& client, std::string_view command) override;
-  void report_slow_client(const std::string& address, std::size_t unread_bytes) override;
+  void report_closed_client(const std::string& address, const std::string& reason) override;
   bool has_client(std::uint64_t id) const override { return clients_.has(id); }
   bool unblock_client(std::uint64_t id, const kv::Reply& reply) override {
     return clients_.end_wait(environment_.now(), id, reply);
-  }
-  void invalidate(const std::string& key) override {
-    clients_.invalidate(environment_.now(), {key});
   }
   void notify_monitors(const std::string& line) override { clients_.notify_monitors(line); }
   std::string client_list() const override { return clients_.list(environment_.now()); }
@@ -193,6 +203,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   const frontend::Settings settings_;
   const Address client_address_;
   const Instant started_;
+  const bool log_changes_users_;  // the log that the node has found at its start
   Peers peers_;
   replica::Replica replica_;
   Clients clients_;
@@ -229,9 +240,9 @@ class Node final : public PeerEvents, private frontend::NodeServices {
     std::size_t bytes = 0;
   };
   mutable MemoryReading memory_;
-  Index users_known_;                  // kv::Users::changed_at() when the clients were last told
-  std::uint64_t wrong_passwords_ = 0;  // since the start
-  Instant wrong_passwords_due_;        // when they may be logged again
+  Index users_known_;              // kv::Users::changed_at() when the clients were last told
+  int wrong_passwords_ = 0;        // in the current minute
+  Instant wrong_passwords_until_;  // the end of that minute
   std::set<std::string, std::less<>> missing_commands_;  // logged by report_missing_command()
 };
 

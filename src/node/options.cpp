@@ -190,6 +190,10 @@ std::optional<std::string> check_limits(const Options& options) {
       options.replica.pending_bytes_max > kPendingBytesLimit) {
     return "--max-pending-bytes must be at least twice --max-value-bytes, and at most 1 TiB";
   }
+  if (options.maxmemory_clients != 0 && (options.maxmemory_clients < 2 * options.value_bytes_max ||
+                                         options.maxmemory_clients > kPendingBytesLimit)) {
+    return "--maxmemory-clients must be 0, or at least twice --max-value-bytes, and at most 1 TiB";
+  }
   if (options.segment_bytes < kMinSegment || options.segment_bytes > kMaxSegment) {
     return "--segment-bytes must be between 1 MiB and 1 GiB";
   }

@@ -44,6 +44,9 @@ struct Options {
   bool repair = false;  // moves a damaged data folder aside, so that the node can join again
 
   std::string password;
+  // With these, the node logs in at a member when it joins. Empty: `default`, and `password`.
+  std::string join_user;
+  std::string join_password;
   // Certificates with which this node proves itself to clients and nodes, and checks theirs. If it
   // has none, clients connect without TLS.
   tls::Files tls;
@@ -59,7 +62,8 @@ struct Options {
   std::uint32_t databases = 16;
   std::size_t key_bytes_max = 64 << 10;
   std::size_t value_bytes_max = 64 << 20;
-  std::uint64_t maxmemory = 0;  // zero: no limit
+  std::uint64_t maxmemory = 0;                // zero: no limit
+  std::uint64_t maxmemory_clients = 1 << 30;  // see frontend::Tunables
   std::uint64_t segment_bytes = 64 << 20;
   std::uint64_t disk_reserve_bytes = 64 << 20;  // see storage::DiskReserve
 

@@ -56,15 +56,18 @@ std::vector<std::pair<std::string, std::string>> Node::process_info() const {
   return lines;
 }
 
-// Logs at most one line a minute, so that somebody who guesses passwords can't fill the disk.
-void Node::report_wrong_password(const std::string& address) {
-  constexpr Duration kInterval = std::chrono::minutes(1);
-  ++wrong_passwords_;
+// The number of lines is limited, so that somebody who guesses passwords can't fill the disk.
+void Node::report_wrong_password(const std::string& address, std::string_view user) {
+  constexpr int kLinesMax = 100;  // a minute
   const Instant now = environment_.now();
-  if (now < wrong_passwords_due_) return;
-  wrong_passwords_due_ = now + kInterval;
-  log(LogLevel::kWarning, "the client at {} sent a wrong password; {} wrong ones since the start",
-      address, wrong_passwords_);
+  if (now >= wrong_passwords_until_) {
+    wrong_passwords_until_ = now + std::chrono::minutes(1);
+    wrong_passwords_ = 0;
+  }
+  if (++wrong_passwords_ > kLinesMax) return;
+  log(LogLevel::kWarning, "the client at {} sent a wrong password for {}{}", address,
+      user.empty() ? "an unknown user" : "the user " + frontend::quoted(user),
+      wrong_passwords_ < kLinesMax ? "" : "; further ones in this minute are not logged");
 }
 
 void Node::report_change(const std::string& client, const std::string& command) {
@@ -80,12 +83,8 @@ void Node::report_missing_command(const std::string& client, std::string_view co
       client, frontend::shown_name(command));
 }
 
-void Node::report_slow_client(const std::string& address, std::size_t unread_bytes) {
-  log(LogLevel::kWarning,
-      "closed the connection of the client at {}, because it did not read {} bytes that were sent "
-      "to "
-      "it",
-      address, unread_bytes);
+void Node::report_closed_client(const std::string& address, const std::string& reason) {
+  log(LogLevel::kWarning, "closed the connection of the client at {}, because {}", address, reason);
 }
 
 std::optional<std::string> Node::transfer_leadership(NodeId target) {

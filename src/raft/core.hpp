@@ -67,6 +67,9 @@ class Core {
   // Part of a large message from this peer has arrived. So the peer is alive, even if its
   // heartbeats are late because of that message.
   void peer_is_sending(Instant now, NodeId peer);
+  // This peer is alive in the current term, although it has answered no heartbeat, because one of
+  // the two nodes is busy. That counts for check-quorum, but not for reads or leases.
+  void follower_is_alive(Instant now, NodeId peer);
 
   // Appends a command to the log and returns its index. The command is committed if the entry that
   // is handed out at this index has the term of this call; otherwise it was overwritten.

@@ -17,11 +17,15 @@ constexpr Duration kDiskStalledMax = std::chrono::seconds(5);
 // A leader that has committed nothing for this long steps down.
 constexpr Duration kNothingCommittedMax = std::chrono::seconds(10);
 
-// How long entries may take on a very slow network, with 4 MB/s.
-Duration slow_travel_time(std::span<const Entry> entries) {
-  constexpr std::size_t kBytesPerMicrosecond = 4;
+std::size_t payload_bytes(std::span<const Entry> entries) {
   std::size_t bytes = 0;
   for (const Entry& entry : entries) bytes += entry.payload.size();
+  return bytes;
+}
+
+// How long a peer may be busy with `bytes` that it has received, at 32 MB/s.
+Duration handling_time(std::size_t bytes) {
+  constexpr std::size_t kBytesPerMicrosecond = 32;
   return Duration(static_cast<Duration::rep>(bytes / kBytesPerMicrosecond));
 }
 }  // namespace
@@ -79,7 +83,7 @@ bool Core::maybe_step_down_as_stuck(Instant now) {
   }
   const Duration waited = now - leader.committed_at;
   if (waited < kNothingCommittedMax || leader.peers.empty()) return false;
-  if (waited < kNothingCommittedMax + slow_travel_time(log_.from(commit_index_.next())))
+  if (waited < kNothingCommittedMax + travel_time(payload_bytes(log_.from(commit_index_.next()))))
     return false;
   effects_.warnings.emplace_back(
       "no majority has stored a log entry for 10 s, although the nodes answer heartbeats: this "
@@ -89,14 +93,18 @@ bool Core::maybe_step_down_as_stuck(Instant now) {
   return true;
 }
 
+void Core::follower_is_alive(Instant now, NodeId peer) {
+  auto* leader = std::get_if<Leader>(&role_);
+  if (leader && leader->peers.contains(peer)) leader->peers.at(peer).is_alive(now);
+}
+
 bool Core::answers(Instant now, NodeId node) const {
   if (node == id()) return true;
   const auto& peers = std::get<Leader>(role_).peers;
   const auto peer = peers.find(node);
   if (peer == peers.end()) return false;
-  // A peer that receives large entries may be busy with them for a while.
   return now - peer->second.last_heard() <
-         std::max(config_.election_timeout_min, travel_time(peer->second.bytes_in_flight()));
+         std::max(config_.election_timeout_min, handling_time(peer->second.bytes_in_flight()));
 }
 
 // Reads call this too, between the regular heartbeats. So it leaves heartbeat_due as it is, or

@@ -71,7 +71,11 @@ void Progress::heard(Instant now, Index received) {
     progressed_at_ = now;
   }
   const bool waiting = probe_under_way_ || !in_flight_.empty();
-  if (!waiting || now - progressed_at_ < resend_after_ + travel_time(bytes_in_flight_)) return;
+  if (!waiting || now - progressed_at_ < resend_after_) return;
+  // Each request that arrives is progress, so only the time for one of them is needed.
+  const std::size_t largest =
+      probing_ ? bytes_in_flight_ : std::ranges::max(in_flight_, {}, &InFlight::bytes).bytes;
+  if (now - progressed_at_ < resend_after_ + travel_time(largest)) return;
   progressed_at_ = now;
   const int growth_max = bytes_in_flight_ > kSmall ? 64 : 8;
   resend_after_ = std::min(resend_after_ * 2, resend_first_ * growth_max);

@@ -58,6 +58,7 @@ class Progress {
   // time grows with their bytes and doubles with each repetition, because large entries on a slow
   // connection are only late.
   void heard(Instant now, Index received);
+  void is_alive(Instant now) { heard_ = now; }
   // The connection broke, so everything in flight may be lost.
   void link_reset();
 

@@ -84,9 +84,10 @@ struct Restored {
 };
 
 // The additional time that `bytes` may take on the network before they count as lost. Assumes a
-// slow network, with 32 MB/s.
+// slow network: 2 MB/s, as when six peers share a link of 100 Mbit/s. Waiting too long costs
+// little, because a connection that loses messages also breaks, and then they are repeated at once.
 constexpr Duration travel_time(std::size_t bytes) {
-  constexpr std::size_t kBytesPerMicrosecond = 32;
+  constexpr std::size_t kBytesPerMicrosecond = 2;
   return Duration(static_cast<Duration::rep>(bytes / kBytesPerMicrosecond));
 }
 

@@ -2,8 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -38,6 +40,19 @@ struct Notice {
   std::variant<Published, Changed, Skipped> what;
 };
 
+// A command that a script of this node's clients has called.
+struct ScriptCall {
+  std::uint32_t database = 0;
+  std::vector<std::string> words;
+};
+
+// Such a command that has replied with an error.
+struct FailedScriptCall {
+  std::string_view name;  // from the command table
+  kv::Reply error;        // null if it became the error of the whole script
+  bool was_executed = false;
+};
+
 // The work that the caller of a Replica must do after a turn.
 struct Output {
   // To be written to the log in this order; Replica::persisted() then takes the newest ticket.
@@ -48,6 +63,13 @@ struct Output {
   // order of the log: a read's reply comes after the notices of all changes that the read has seen,
   // and before those of all later changes.
   std::vector<Notice> notices;
+  // How often the scripts of this node's clients have called each command. `script_calls` has the
+  // calls themselves, if Replica::set_interest() asks for them. Scripts that were executed as reads
+  // are left out.
+  std::map<std::string_view, std::uint64_t> script_call_counts;
+  std::vector<ScriptCall> script_calls;
+  std::size_t script_call_bytes = 0;                  // beyond a limit, further calls are left out
+  std::vector<FailedScriptCall> failed_script_calls;  // at most a thousand
   // To be run by the SnapshotWorker in this order; the results go to Replica::snapshot_done().
   std::vector<SnapshotJob> snapshot_jobs;
   // Set in the first turn and whenever the membership changes: the nodes to be connected to.

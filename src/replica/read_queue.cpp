@@ -17,7 +17,7 @@ constexpr std::size_t kOpenRequestsMax = 512;
 // The time after which a request is repeated doubles up to this multiple of
 // Config::resend_interval. That is longer than any round trip on earth, and short enough to repeat
 // a lost request in time.
-constexpr int kResendGrowthMax = 4;
+constexpr int kRepeatGrowthMax = 4;
 
 }  // namespace
 
@@ -31,7 +31,7 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, kv::Args ar
   kv::put_command(args, writer);
   bytes_ += cost(read);
   const bool is_fresh_enough = fresh_at_ && now - *fresh_at_ < max_stale;
-  (is_fresh_enough ? stale_allowed_ : unrequested_).push_back(std::move(read));
+  (is_fresh_enough ? ready_ : unrequested_).push_back(std::move(read));
   return std::nullopt;
 }
 
@@ -69,9 +69,10 @@ void ReadQueue::refused(std::uint64_t read_id) {
 
 // Reads are answered in the order of their arrival, so that the second of two reads in a pipeline
 // never sees an older state than the first.
-void ReadQueue::answer(const kv::StateMachine& state) {
-  script_steps_ = 0;
-  for (Read& read : std::exchange(stale_allowed_, {})) answer(read, state, {}, {});
+void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
+  work_by_client_.clear();
+  notes_keys_ = notes_keys;
+  for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
   while (!groups_.empty()) {
     Group& group = groups_.front();
     const bool is_applied = group.index <= state.applied_index();
@@ -84,6 +85,7 @@ void ReadQueue::answer(const kv::StateMachine& state) {
 }
 
 void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
+  if (completions_.empty()) completions_.reserve(group.reads.size());
   std::vector<std::string_view> keys;
   std::uint32_t database = 0;  // that of the last read; most clients use the same one
   for (std::size_t i = 0; i < group.reads.size(); ++i) {
@@ -104,18 +106,29 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
 }
 
 void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted) {
+  constexpr std::uint64_t kNegligibleWork = 4096;
+  const auto client = work_by_client_.find(read.key.client);
+  if (client != work_by_client_.end() && client->second > kv::kWorkAtOnce) {
+    return ready_.push_back(std::move(read));
+  }
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
   bytes_ -= cost(read);
+  kv::KeyNames keys_read;
+  std::uint64_t work = 0;
+  kv::Reply reply = state.read(args_, {.now_ms = cluster_time_ms_,
+                                       .seed = prng_.next(),
+                                       .work_done = &work,
+                                       .keys_read = notes_keys_ ? &keys_read : nullptr});
+  if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
   completions_.push_back({read.key,
-                          state.read(args_, {.now_ms = cluster_time_ms_,
-                                             .seed = prng_.next(),
-                                             .script_steps = &script_steps_}),
+                          std::move(reply),
                           {.asked = read.deadline - config_.request_timeout,
                            .sent = asked,
                            .committed = granted,
-                           .command = std::move(read.command)}});
+                           .command = std::move(read.command)},
+                          std::move(keys_read)});
 }
 
 void ReadQueue::refuse_above(Index index, const kv::Reply& refusal) {
@@ -133,7 +146,7 @@ void ReadQueue::tick(Instant now) {
   if (awaits_answer() && now - asked_at_ >= resend_after_) {
     asks_again_ = true;
     asked_at_ = now;
-    resend_after_ = std::min(resend_after_ * 2, config_.resend_interval * kResendGrowthMax);
+    resend_after_ = std::min(resend_after_ * 2, config_.resend_interval * kRepeatGrowthMax);
   }
   const auto expire = [&](const Read& read) {
     if (read.deadline > now) return false;
@@ -151,7 +164,7 @@ void ReadQueue::forget_client(std::uint64_t client) {
   const auto gone = [&](const Read& read) { return read.key.client == client; };
   for (Group& group : groups_) drop_if(group.reads, gone);
   drop_if(unrequested_, gone);
-  drop_if(stale_allowed_, gone);
+  drop_if(ready_, gone);
   drop_empty_groups();
 }
 
@@ -169,7 +182,7 @@ void ReadQueue::drop_if(std::vector<Read>& reads, Condition condition) {
 }
 
 std::size_t ReadQueue::size() const {
-  std::size_t size = unrequested_.size() + stale_allowed_.size();
+  std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
   return size;
 }

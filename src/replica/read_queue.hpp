@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -39,8 +40,11 @@ class ReadQueue {
   void granted(Instant now, const raft::ReadGranted& grant);
   // The leader will not answer this request, so it is repeated.
   void refused(std::uint64_t read_id);
-  // Answers the reads whose index is applied.
-  void answer(const kv::StateMachine& state);
+  // Answers the reads whose index is applied. `notes_keys`: see Completion::keys_read.
+  // When the reads of a client have taken long, its further ones are postponed to the next call, so
+  // that a pipeline of long reads does not delay the other clients by their sum.
+  void answer(const kv::StateMachine& state, bool notes_keys);
+  bool has_ready() const { return !ready_.empty(); }  // answer() must be called again
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
   // Repeats a request without an answer, and completes reads that have waited too long.
@@ -79,10 +83,11 @@ class ReadQueue {
   Duration resend_after_;
   Prng prng_;
   std::uint64_t last_read_id_;
-  std::uint64_t cluster_time_ms_ = 0;  // of the last group that was answered
-  std::int64_t script_steps_ = 0;      // see kv::ReadContext
-  std::vector<Read> unrequested_;      // for the next read-index request
-  std::vector<Read> stale_allowed_;    // may be answered from the applied state at once
+  std::uint64_t cluster_time_ms_ = 0;                      // of the last group that was answered
+  std::map<std::uint64_t, std::uint64_t> work_by_client_;  // of long reads in this turn
+  bool notes_keys_ = false;                                // see answer()
+  std::vector<Read> unrequested_;                          // for the next read-index request
+  std::vector<Read> ready_;  // may be answered at once: they accept stale data, or were postponed
   // The applied state includes every write that was acknowledged before this time.
   std::optional<Instant> fresh_at_;
   std::deque<Group> groups_;  // oldest first

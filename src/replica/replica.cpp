@@ -13,6 +13,8 @@ namespace holdfast::replica {
 namespace {
 
 constexpr std::size_t kFreedAtOnceMax = 10'000;  // log entries; this takes less than a millisecond
+// After this much work, the next entries wait for the next turn, so that clients get their replies.
+constexpr std::uint64_t kWorkInTurnMax = 8 * kv::kWorkAtOnce;
 
 kv::Limits limits_of(const Config& config, Index restored) {
   kv::Limits limits = config.limits;
@@ -29,11 +31,20 @@ kv::StateMachine first_state(InitialState& initial, kv::Limits limits) {
 // of this node's own clients, and makes the notices.
 class OwnResults final : public kv::ApplyEvents {
  public:
-  OwnResults(NodeId self, WriteQueue& writes, Instant now, Instant durable_at, Output& output)
-      : self_(self), writes_(writes), now_(now), durable_at_(durable_at), output_(output) {}
+  OwnResults(NodeId self, WriteQueue& writes, Interest wanted, Instant now, Instant durable_at,
+             Output& output)
+      : self_(self), writes_(writes), now_(now), durable_at_(durable_at), output_(output) {
+    interest = wanted;
+    if (wanted.changes) keys_read = &keys_read_;
+  }
 
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
-    if (source == self_) writes_.applied(now_, epoch, seq, std::move(reply), durable_at_);
+    kv::KeyNames keys = std::exchange(keys_read_, {});
+    if (source != self_) return;
+    if (std::exchange(has_failed_call_, false) && reply.is_error()) {
+      output_.failed_script_calls.back().error = kv::Reply::null();
+    }
+    writes_.applied(now_, epoch, seq, std::move(reply), durable_at_, std::move(keys));
   }
   void gap(NodeId source, Index epoch, std::uint64_t expected) override {
     if (source == self_) writes_.gap(epoch, expected);
@@ -46,6 +57,24 @@ class OwnResults final : public kv::ApplyEvents {
     if (origin.source != self_) return;
     const bool is_warning = level == script::LogLevel::kWarning;
     (is_warning ? output_.warnings : output_.trace).push_back("script: " + std::string(text));
+  }
+  void called(const kv::Origin& origin, std::uint32_t database, std::string_view name,
+              kv::Args args) override {
+    if (client_of(origin) == 0) return;
+    ++output_.script_call_counts[name];
+    if (!interest.calls) return;
+    constexpr std::size_t kBytesMax = 8 << 20;
+    for (const std::string_view arg : args)
+      output_.script_call_bytes += sizeof(std::string) + arg.size();
+    if (output_.script_call_bytes > kBytesMax) return;
+    output_.script_calls.push_back({database, {args.begin(), args.end()}});
+  }
+  void call_failed(const kv::Origin& origin, std::string_view name, const kv::Reply& error,
+                   bool was_executed) override {
+    constexpr std::size_t kCallsMax = 1000;
+    if (client_of(origin) == 0 || output_.failed_script_calls.size() == kCallsMax) return;
+    output_.failed_script_calls.push_back({name, error, was_executed});
+    has_failed_call_ = true;
   }
   void published(const kv::Origin& origin, const kv::Message& message) override {
     add(client_of(origin), Notice::Published{std::string(message.channel),
@@ -70,6 +99,8 @@ class OwnResults final : public kv::ApplyEvents {
   Instant now_;
   Instant durable_at_;  // when the entry was durable here; zero if unknown
   Output& output_;
+  bool has_failed_call_ = false;  // in the current request
+  kv::KeyNames keys_read_;        // see kv::ApplyEvents::keys_read
 };
 
 }  // namespace
@@ -142,6 +173,7 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::StateDigest& m) { state_->note_digest(from, m); },
           [&](const wire::DiskFull&) { state_->disk.note_full_peer(now, from); },
           [&](const wire::WallClock& m) { state_->wall_clocks.set(from, now, m.unix_ms); },
+          [&](const wire::Alive& m) { state_->note_alive(from, m); },
       },
       message);
 }
@@ -244,7 +276,7 @@ Instant Replica::tick_due() const {
 
 Instant Replica::next_deadline() const {
   State& s = *state_;
-  if (!s.committed.empty()) return s.now;
+  if (!s.committed.empty() || s.reads.has_ready()) return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline()});
 }
@@ -268,7 +300,7 @@ Output Replica::take_urgent(Instant now) {
 Output Replica::take_output(Instant now) {
   State& s = *state_;
   s.now = now;
-  s.has_run_long = false;
+  s.work_in_turn = 0;
   s.notice_leader();
   s.disk.step(now, s.core, s.output.messages);
   s.members.step(now, s.core);
@@ -281,7 +313,7 @@ Output Replica::take_output(Instant now) {
   s.notice_leader();
   s.send_writes();
   s.run_core();
-  s.reads.answer(s.machine);
+  s.reads.answer(s.machine, s.interest.changes);
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
   s.members.step(now, s.core);
@@ -348,6 +380,7 @@ std::optional<kv::Reply> Replica::State::refuse_all() const {
 
 void Replica::State::gather_completions() {
   const auto gather = [this](std::vector<Completion> completions) {
+    if (output.completions.empty()) return output.completions.swap(completions);
     std::ranges::move(completions, std::back_inserter(output.completions));
   };
   for (Notice& notice : output.notices) notice.completions_before += output.completions.size();
@@ -360,11 +393,11 @@ void Replica::State::gather_completions() {
 void Replica::State::run_core() {
   take_effects();
   std::size_t done = 0;
-  for (; done < committed.size() && !has_run_long; ++done) {
+  for (; done < committed.size() && work_in_turn < kWorkInTurnMax; ++done) {
     // This node doesn't know how to execute the entry.
     if (machine.rules() > config.rules) return committed.clear();
     apply(committed[done]);
-    has_run_long = machine.has_run_long();
+    work_in_turn += machine.work_of_last_entry();
   }
   committed.erase(committed.begin(), committed.begin() + static_cast<std::ptrdiff_t>(done));
 }
@@ -396,8 +429,7 @@ void Replica::State::take_effects() {
 
 void Replica::State::apply(const raft::Committed& next) {
   const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
-  OwnResults results(core.id(), writes, now, proposer.durable_at(next.index), output);
-  results.interest = interest;
+  OwnResults results(core.id(), writes, interest, now, proposer.durable_at(next.index), output);
   const std::uint64_t expired_before = machine.expired_count();
   // After a restart the log is replayed. The previous process has counted the keys that expire in
   // it.
@@ -429,6 +461,14 @@ void Replica::State::compare_state(std::uint64_t digest) {
 void Replica::State::note_digest(NodeId node, const wire::StateDigest& state) {
   auto error = state_check.add(node, state, core.membership());
   if (error) output.errors.push_back(std::move(*error));
+}
+
+void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
+  if (alive.term != core.term()) return;
+  if (!alive.leads) return core.follower_is_alive(now, peer);
+  if (peer != core.leader()) return;
+  core.peer_is_sending(now, peer);
+  output.messages.push_back({peer, wire::Alive{.term = core.term()}});
 }
 
 // The time on which the wall clocks of the voters agree; zero if it is not known.

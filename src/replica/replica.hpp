@@ -66,7 +66,8 @@ class Replica {
   // entry, the snapshot's number, the file's size in bytes, and the requested bytes. The error
   // "SNAPSHOTGONE …" means that this snapshot was deleted.
   void submit_fetch(RequestKey key, const FetchRequest& request);
-  // Which events Output::notices must contain from now on. Each costs a copy of its text.
+  // Which events Output::notices must contain from now on. Each costs a copy of its text. With
+  // `changes`, completions also name the keys that scripts have read.
   void set_interest(kv::ApplyEvents::Interest interest);
   // The client's connection is closed, so its requests need no replies. Its writes still go on.
   void forget_client(std::uint64_t client);
@@ -117,6 +118,8 @@ class Replica {
   bool has_recorded_reply(std::uint64_t session, std::uint64_t request) const;
   // See kv::StateMachine::is_read().
   bool is_read(kv::Args args) const;
+  bool has_no_writes_flag(kv::Args args) const;
+  std::uint64_t estimate_work(std::uint32_t database, kv::Args args) const;
   // See kv/waiting.hpp.
   std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const;
   std::uint64_t available(const kv::Awaited& awaited) const;
@@ -125,6 +128,11 @@ class Replica {
   // The rules by which log entries are executed now. If Config::rules is lower, this node applies
   // no further entry and must be stopped.
   std::uint32_t rules() const;
+  // Whether this node knows a leader, and has applied all entries from before its start.
+  bool is_current() const;
+  // The same as in status(), but faster.
+  Index applied_index() const;
+  std::size_t pending_bytes() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

@@ -35,6 +35,7 @@ struct Replica::State {
   void apply(const raft::Committed& next);
   void compare_state(std::uint64_t digest);
   void note_digest(NodeId node, const wire::StateDigest& state);
+  void note_alive(NodeId peer, const wire::Alive& alive);
   void note_time(Term term);
   std::uint64_t agreed_unix_ms() const;
   void gather_completions();
@@ -70,10 +71,8 @@ struct Replica::State {
   const bool was_added;                    // to a cluster that existed before this node
   bool is_joining = false;                 // this node was added, but is no full member yet
   std::vector<raft::Committed> committed;  // not applied yet
-  // Scripts have taken long in this turn. The next entries wait for the next turn, so that
-  // heartbeats are sent before them.
-  bool has_run_long = false;
-  std::uint64_t keys_expired = 0;  // see Status::keys_expired
+  std::uint64_t work_in_turn = 0;          // of the applied entries; see kv/work.hpp
+  std::uint64_t keys_expired = 0;          // see Status::keys_expired
 };
 
 }  // namespace holdfast::replica

@@ -82,6 +82,7 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   unwritten_bytes_ = 0;
   next_chunk_ = Instant();
   log_bytes_at_begin_ = std::exchange(log_bytes_, 0);
+  changes_at_begin_ = machine.change_count();
   number_ = prng_.next();
   for (Waiting& waiting : waiting_) waiting.has_begun = true;
   machine.begin_snapshot();
@@ -90,6 +91,7 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
 
 void SnapshotMaker::abandon(std::vector<SnapshotJob>& jobs) {
   log_bytes_ = 0;
+  saved_changes_ = 0;
   if (!making_) return;
   making_.reset();
   for (Waiting& waiting : waiting_) waiting.has_begun = false;
@@ -100,6 +102,7 @@ Index SnapshotMaker::on(const result::SnapshotMade& made) {
   // The snapshot was perhaps abandoned when its file was complete already.
   if (making_ && making_->last == made.id.last) {
     making_.reset();
+    saved_changes_ = changes_at_begin_;
     replaces_ = false;
     complete_if(true, kv::Reply::ok());
   }

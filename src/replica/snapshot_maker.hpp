@@ -48,6 +48,8 @@ class SnapshotMaker {
   // A snapshot is due when the log since the last one has more bytes than this.
   std::size_t log_bytes_max(const kv::StateMachine& machine) const;
   bool is_making() const { return making_.has_value(); }
+  // Of the commands in StateMachine::change_count(), those whose changes are in the last snapshot.
+  std::uint64_t saved_changes() const { return saved_changes_; }
   // When step() must be called to continue the copy; Instant::max() if that is not necessary.
   Instant next_deadline() const;
   std::vector<Completion> take_completions() { return std::exchange(completions_, {}); }
@@ -69,8 +71,10 @@ class SnapshotMaker {
   std::optional<raft::SnapshotMeta> making_;
   std::uint64_t number_ = 0;            // of the snapshot that is being made; random
   std::size_t log_bytes_at_begin_ = 0;  // log_bytes_ when it began, in case it fails
-  bool is_copied_ = false;              // there are jobs for all of its chunks
-  std::size_t unwritten_bytes_ = 0;     // of chunks that the worker has not written yet
+  std::uint64_t changes_at_begin_ = 0;  // StateMachine::change_count() when it began
+  std::uint64_t saved_changes_ = 0;
+  bool is_copied_ = false;           // there are jobs for all of its chunks
+  std::size_t unwritten_bytes_ = 0;  // of chunks that the worker has not written yet
   Instant next_chunk_;     // earliest time for the next chunk, unless ignores_rate_limit()
   bool replaces_ = false;  // see replace()
   Instant not_before_;     // earliest time for the next attempt after a failure

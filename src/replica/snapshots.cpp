@@ -139,6 +139,7 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
 
 void Snapshots::describe(Status& status) const {
   status.making_snapshot = maker_.is_making();
+  status.unsaved_changes = machine_.change_count() - maker_.saved_changes();
   status.snapshots_sending = sender_.count();
   status.snapshot_received = receiver_.received();
   status.snapshot_total = receiver_.total();

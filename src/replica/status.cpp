@@ -64,7 +64,7 @@ Status Replica::status() const {
                 .wall_ahead_ms = s.clock.wall_ahead_ms(s.now),
                 .pending_writes = s.writes.size(),
                 .pending_reads = s.reads.size(),
-                .pending_bytes = s.writes.bytes() + s.reads.bytes(),
+                .pending_bytes = pending_bytes(),
                 .rules = s.machine.rules(),
                 .rules_known = s.config.rules,
                 .rules_for_writes = std::max(s.machine.rules(), s.proposer.known_rules()),
@@ -93,6 +93,12 @@ std::uint64_t Replica::available(const kv::Awaited& awaited) const {
 bool Replica::is_read(kv::Args args) const {
   return state_->machine.is_read(args);
 }
+std::uint64_t Replica::estimate_work(std::uint32_t database, kv::Args args) const {
+  return state_->machine.estimate_work(database, args);
+}
+bool Replica::has_no_writes_flag(kv::Args args) const {
+  return state_->machine.has_no_writes_flag(args);
+}
 
 // The mean time to live is zero if the mean expiry has passed, since expired keys may not be
 // removed yet.
@@ -118,6 +124,15 @@ const kv::Users& Replica::users() const {
   return state_->machine.users();
 }
 
+bool Replica::is_current() const {
+  return state_->core.leader() && state_->writes.has_opened();
+}
+Index Replica::applied_index() const {
+  return state_->machine.applied_index();
+}
+std::size_t Replica::pending_bytes() const {
+  return state_->writes.bytes() + state_->reads.bytes();
+}
 std::uint32_t Replica::rules() const {
   return state_->machine.rules();
 }

@@ -82,6 +82,7 @@ struct Completion {
   RequestKey key;
   kv::Reply reply;
   Timings timings = {};
+  kv::KeyNames keys_read = {};  // by its scripts; see Replica::set_interest()
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -130,9 +131,10 @@ struct Status {
   std::uint32_t rules_for_writes = 1;
   std::string key_events = {};  // the setting notify-keyspace-events
   Index snapshot_index;
-  Index first_index;                 // first entry in the log
-  std::size_t log_bytes = 0;         // of all entries in the log
-  std::size_t log_memory_bytes = 0;  // of those that are in memory, too
+  std::uint64_t unsaved_changes = 0;  // commands since the snapshot that have changed a key
+  Index first_index;                  // first entry in the log
+  std::size_t log_bytes = 0;          // of all entries in the log
+  std::size_t log_memory_bytes = 0;   // of those that are in memory, too
   bool making_snapshot = false;
   std::size_t snapshots_sending = 0;
   std::uint64_t snapshot_received = 0;  // bytes that were received of `snapshot_total`

@@ -177,7 +177,7 @@ void WriteQueue::expire(Instant now) {
 }
 
 void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply reply,
-                         Instant durable) {
+                         Instant durable, kv::KeyNames keys_read) {
   if (epoch != epoch_) return;  // a write of an earlier process of this node
   CHECK(!numbered_.empty() && seq == first_seq_);
   Write write = take_front();
@@ -186,7 +186,8 @@ void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply 
           .sent = write.sent,
           .durable = durable,
           .committed = now,
-          .command = std::move(write.command)});
+          .command = std::move(write.command)},
+         std::move(keys_read));
   resend_after_ = config_.resend_interval;
   waiting_since_ = sent_ > 0 ? std::optional(now) : std::nullopt;
 }
@@ -258,9 +259,10 @@ void WriteQueue::forget_client(std::uint64_t client) {
   }
 }
 
-void WriteQueue::finish(const Write& write, kv::Reply reply, Timings timings) {
+void WriteQueue::finish(const Write& write, kv::Reply reply, Timings timings,
+                        kv::KeyNames keys_read) {
   if (!write.key || write.key->client == 0) return;
-  completions_.push_back({*write.key, std::move(reply), std::move(timings)});
+  completions_.push_back({*write.key, std::move(reply), std::move(timings), std::move(keys_read)});
 }
 
 std::uint64_t WriteQueue::next_client(Index epoch) const {

@@ -54,7 +54,8 @@ class WriteQueue {
 
   // Events from the state machine, see kv::ApplyEvents. `durable` is when the entry was durable on
   // this node; zero if unknown.
-  void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply reply, Instant durable = {});
+  void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply reply, Instant durable = {},
+               kv::KeyNames keys_read = {});
   void gap(Index epoch, std::uint64_t expected);
   void opened(std::uint64_t nonce, Index epoch);
   // The state was replaced by a snapshot, in which `epoch` is this node's epoch and `next_seq` its
@@ -98,7 +99,8 @@ class WriteQueue {
   const Write& send_next(Instant now);
   void expire(Instant now);
   Write take_front();
-  void finish(const Write& write, kv::Reply reply, Timings timings = {});
+  void finish(const Write& write, kv::Reply reply, Timings timings = {},
+              kv::KeyNames keys_read = {});
 
   NodeId self_;
   std::uint64_t nonce_;

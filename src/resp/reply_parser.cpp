@@ -12,7 +12,7 @@ namespace holdfast::resp {
 
 namespace {
 
-constexpr std::size_t kKeptBytesMax = 1 << 20;
+constexpr std::size_t kKeptReplyBytesMax = 1 << 20;
 
 bool is_aggregate(char type) {
   return std::string_view("*~>%|").find(type) != std::string_view::npos;
@@ -46,7 +46,7 @@ bool is_big_number(std::string_view text) {
 
 void ReplyParser::feed(std::string_view bytes) {
   if (!error_.empty()) return;
-  if (pos_ == buffer_.size() && buffer_.capacity() > kKeptBytesMax) {
+  if (pos_ == buffer_.size() && buffer_.capacity() > kKeptReplyBytesMax) {
     std::string().swap(buffer_);
   } else {
     buffer_.erase(0, pos_);

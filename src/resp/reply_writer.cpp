@@ -2,10 +2,22 @@
 
 #include <array>
 #include <charconv>
+#include <concepts>
 
 #include "base/double_text.hpp"
 
 namespace holdfast::resp {
+namespace {
+
+void put_number(char type, std::integral auto number, std::string& out) {
+  std::array<char, 24> line{type};
+  char* end = std::to_chars(line.data() + 1, line.data() + line.size() - 2, number).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.append(line.data(), static_cast<std::size_t>(end - line.data()));
+}
+
+}  // namespace
 
 void ReplyWriter::line(char type, std::string_view text) {
   out_ += type;
@@ -14,11 +26,7 @@ void ReplyWriter::line(char type, std::string_view text) {
 }
 
 void ReplyWriter::header(char type, std::size_t size) {
-  std::array<char, 24> digits;
-  const auto [end, error] = std::to_chars(digits.data(), digits.data() + digits.size(), size);
-  out_ += type;
-  out_.append(digits.data(), end);
-  out_ += "\r\n";
+  put_number(type, size, out_);
 }
 
 void ReplyWriter::status(std::string_view text) {
@@ -28,7 +36,7 @@ void ReplyWriter::error(std::string_view text) {
   line('-', text.substr(0, text.find_last_not_of("\r\n") + 1));
 }
 void ReplyWriter::integer(std::int64_t value) {
-  line(':', std::to_string(value));
+  put_number(':', value, out_);
 }
 
 void ReplyWriter::bulk(std::string_view bytes) {

@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "base/check.hpp"
+#include "script/run.hpp"
 
 namespace holdfast::script {
 
@@ -78,6 +79,11 @@ void Arena::set_limits(const Limits& limits) {
   CHECK(limits.memory_bytes_max <= kBytes);
   steps_max_ = steps_left_ = limits.steps_max;
   end_ = begin() + limits.memory_bytes_max;
+}
+
+void Arena::charge_inner_work(std::size_t steps) {
+  if (steps > 0 && run != nullptr && run->counts_inner_work)
+    charge(static_cast<std::int64_t>(steps));
 }
 
 void* Arena::allocate(std::size_t bytes) {

@@ -40,6 +40,7 @@ class Arena {
     steps_left_ -= steps;
     if (steps_left_ < 0) throw LimitReached::kSteps;
   }
+  void charge_inner_work(std::size_t steps);  // see Limits::counts_inner_work
   std::int64_t steps_used() const { return steps_max_ - steps_left_; }
 
   // Blocks are aligned to 16 bytes. Throws LimitReached, and never returns null.

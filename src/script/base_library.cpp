@@ -1,11 +1,13 @@
 // Replacements for functions of Lua's own libraries: so that tables can be read-only, that nothing
 // differs between replicas, and that all work is counted.
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <lua5.1/lua.hpp>
 
 #include "script/arena.hpp"
+#include "script/guard.hpp"
 #include "script/interpreter.hpp"
 #include "script/libraries.hpp"
 #include "script/run.hpp"
@@ -78,6 +80,7 @@ int load_string(lua_State* lua) {
   std::size_t size = 0;
   const char* const source = luaL_checklstring(lua, 1, &size);
   const char* const name = luaL_optstring(lua, 2, source);
+  Arena::get().charge_inner_work(size);
   if (load_source(lua, {source, size}, name)) return 1;
   lua_pushnil(lua);
   lua_insert(lua, -2);
@@ -135,11 +138,18 @@ void charge_elements(lua_State* lua, lua_Integer from) {
 // table.insert() and table.remove() with a position move all elements behind it.
 int move_elements(lua_State* lua) {
   const bool has_position = lua_gettop(lua) == luaL_checkint(lua, lua_upvalueindex(2));
-  if (has_position && lua_istable(lua, 1)) charge_elements(lua, lua_tointeger(lua, 2));
+  if (has_position && lua_istable(lua, 1))
+    charge_elements(lua, static_cast<int>(lua_tointeger(lua, 2)));
   return call_original(lua);
 }
 
 int concat(lua_State* lua) {
+  const std::int64_t first = static_cast<int>(lua_tointeger(lua, 3));
+  const std::int64_t last = static_cast<int>(lua_tointeger(lua, 4));
+  // The range may lie outside the sequence. A far end mostly stops early, at a missing element.
+  const std::int64_t elements_max = std::int64_t{lua_gc(lua, LUA_GCCOUNT, 0)} * 1024 / 16;
+  Arena::get().charge_inner_work(
+      static_cast<std::size_t>(std::clamp<std::int64_t>(last - first, 0, elements_max)));
   if (lua_istable(lua, 1)) charge_elements(lua, 0);
   return call_original(lua);
 }
@@ -150,6 +160,38 @@ int sort(lua_State* lua) {
     Arena::get().charge(static_cast<std::int64_t>(size) * std::bit_width(size));
   }
   return call_original(lua);
+}
+
+// In Lua's own unpack(), the number of results can overflow (CVE-2025-46817).
+void check_unpack(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  const std::int64_t first = luaL_optint(lua, 2, 1);
+  const std::int64_t last = luaL_optint(lua, 3, static_cast<int>(lua_objlen(lua, 1)));
+  if (last - first >= LUAI_MAXCSTACK) luaL_error(lua, "too many results to unpack");
+}
+
+// In LuaBitOp, the lowest integer as the number of digits overflows a buffer (CVE-2024-31449).
+void check_tohex(lua_State* lua) {
+  if (lua_isnumber(lua, 2) == 0) return;
+  constexpr double kToInteger = 6755399441055744.0;  // 2^52 + 2^51; LuaBitOp converts in this way
+  const auto bits = std::bit_cast<std::uint64_t>(lua_tonumber(lua, 2) + kToInteger);
+  if (static_cast<std::int32_t>(bits) != INT32_MIN) return;
+  lua_pushinteger(lua, -8);
+  lua_replace(lua, 2);
+}
+
+// A collection visits all memory. With extreme settings, each allocation would start one, so the
+// settings stay as they are.
+void check_collectgarbage(lua_State* lua) {
+  constexpr std::size_t kStepsPerKib = 16;
+  constexpr int kDefaultSetting = 200;
+  const std::string_view option = luaL_optstring(lua, 1, "collect");
+  if (option == "count" || !Arena::get().run->counts_inner_work) return;
+  const auto kib = static_cast<std::size_t>(lua_gc(lua, LUA_GCCOUNT, 0));
+  Arena::get().charge_inner_work(kStepsPerKib * kib);
+  if (!option.starts_with("set")) return;
+  lua_settop(lua, 1);
+  lua_pushinteger(lua, kDefaultSetting);
 }
 
 // A coroutine counts its own instructions, and the last ones before it ends are not charged.
@@ -202,6 +244,12 @@ void add_base_functions(lua_State* lua) {
   lua_setfield(lua, -2, "pairs");
   wrap(lua, "next", read_protected);
   wrap(lua, "rawget", read_protected);
+  guard(lua, "unpack", [](lua_State* caller) { check_unpack(caller); });
+  guard(lua, "collectgarbage", [](lua_State* caller) { check_collectgarbage(caller); });
+}
+
+void add_bit_functions(lua_State* lua) {
+  guard(lua, "tohex", [](lua_State* caller) { check_tohex(caller); });
 }
 
 void add_math_functions(lua_State* lua) {
@@ -215,6 +263,8 @@ void add_table_functions(lua_State* lua) {
   wrap_moving(lua, "remove", 2);
   wrap(lua, "concat", concat);
   wrap(lua, "sort", sort);
+  guard(lua, "foreachi",
+        [](lua_State* caller) { Arena::get().charge_inner_work(lua_objlen(caller, 1)); });
 }
 
 void add_coroutine_functions(lua_State* lua) {

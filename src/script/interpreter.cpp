@@ -95,7 +95,7 @@ void build_interpreter(Arena& arena) {
   add_library(lua, "math", add_math_functions);
   add_library(lua, "coroutine", add_coroutine_functions);
   add_library(lua, "os", add_os_functions);
-  add_library(lua, "bit", nullptr);
+  add_library(lua, "bit", add_bit_functions);
   add_library(lua, "cjson", nullptr);
   add_library(lua, "cmsgpack", add_msgpack_functions);
   add_library(lua, "struct", add_struct_functions);
@@ -161,6 +161,7 @@ Interpreter::Interpreter(const Arena::Image& image, Run& run, const Limits& limi
   arena_.restore(image);
   arena_.set_limits(limits);
   arena_.run = &run;
+  run.counts_inner_work = limits.counts_inner_work;
 }
 
 Interpreter::~Interpreter() {

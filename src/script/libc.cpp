@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <cstdlib>
 #include <cstring>
 
 #include "base/rounded.hpp"
@@ -68,6 +69,32 @@ void* holdfast_script_realloc(void* block, std::size_t bytes) {
   if (block != nullptr) std::memcpy(moved, block, std::min(bytes, size_of(block)));
   release_with_size(block);
   return moved;
+}
+
+// One instruction can compare, join or convert strings of any length.
+int holdfast_script_memcmp(const void* one, const void* other, std::size_t bytes) {
+  if (bytes >= 32) Arena::get().charge_inner_work(bytes / 32);
+  return bytes == 0 ? 0 : std::memcmp(one, other, bytes);
+}
+void* holdfast_script_memcpy(void* to, const void* from, std::size_t bytes) {
+  if (bytes >= 512) Arena::get().charge_inner_work(bytes / 64);
+  return bytes == 0 ? to : std::memcpy(to, from, bytes);
+}
+int holdfast_script_strcoll(const char* one, const char* other) {
+  Arena::get().charge_inner_work(1 + std::strlen(one) / 32);
+  return std::strcmp(one, other);
+}
+// cjson also calls this in the middle of a long text, so only the bytes that are read count.
+double holdfast_script_strtod(const char* text, char** end) {
+  constexpr const char* kSpaces = " \t\n\v\f\r";
+  const double number = std::strtod(text, end);
+  const auto bytes = static_cast<std::size_t>(*end - text) + std::strspn(*end, kSpaces);
+  Arena::get().charge_inner_work(bytes / 8);
+  return number;
+}
+unsigned long holdfast_script_strtoul(const char* text, char** end, int base) {
+  Arena::get().charge_inner_work(std::strlen(text) / 8);
+  return std::strtoul(text, end, base);
 }
 
 double holdfast_script_acos(double x) {

@@ -11,6 +11,7 @@ void add_math_functions(lua_State* lua);       // math.random and math.randomsee
 void add_table_functions(lua_State* lua);      // table.insert …, which count their work
 void add_coroutine_functions(lua_State* lua);  // coroutine.create and coroutine.wrap
 void add_string_functions(lua_State* lua);     // string.find …, which count their work
+void add_bit_functions(lua_State* lua);        // bit.tohex, which checks its arguments
 void add_os_functions(lua_State* lua);         // os.clock
 void add_redis_functions(lua_State* lua);      // redis.call …
 void add_loading_functions(lua_State* lua);    // the `redis` that a library sees while it is loaded

@@ -14,6 +14,9 @@ struct Limits {
   std::int64_t steps_max = 200'000'000;
   // Bytes that the interpreter allocates, including those that it frees and can't use again.
   std::size_t memory_bytes_max = 256 << 20;  // at most kMemoryBytesMax
+  // Whether work inside Lua's own code counts, for example to compare two long strings. With older
+  // rules for log entries, it did not.
+  bool counts_inner_work = true;
 };
 inline constexpr std::size_t kMemoryBytesMax = 512 << 20;
 

@@ -208,12 +208,13 @@ const char* Pattern::end_of_item(const char* p) {
 }
 
 const char* Pattern::end_of_set(const char* p) {
-  ++p;
+  const char* const begin = p++;
   if (p != pattern_end_ && *p == '^') ++p;
   do {  // a ']' at the beginning belongs to the set
     if (p == pattern_end_) luaL_error(lua_, "malformed pattern (missing ']')");
     if (*p++ == '%' && p != pattern_end_) ++p;
   } while (p == pattern_end_ || *p != ']');
+  Arena::get().charge_inner_work(static_cast<std::size_t>(p - begin) / 16);
   return p + 1;
 }
 
@@ -234,6 +235,7 @@ bool Pattern::matches_item(const char* s, const char* p, const char* item_end) c
 
 // `p` points to the '[' of a set, `last` to its ']'.
 bool Pattern::is_in_set(unsigned char c, const char* p, const char* last) {
+  if (last - p >= 32) Arena::get().charge_inner_work(static_cast<std::size_t>(last - p) / 16);
   const bool negated = p[1] == '^';
   if (negated) ++p;
   while (++p < last) {

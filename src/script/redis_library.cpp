@@ -93,6 +93,7 @@ int may_call(lua_State* lua) {
 }
 
 int log(lua_State* lua) {
+  constexpr std::size_t kTextMax = 4096;
   const int count = lua_gettop(lua);
   if (count < 2) return raise_error(lua, "ERR redis.log() requires two arguments or more.");
   if (lua_isnumber(lua, 1) == 0) {
@@ -105,9 +106,9 @@ int log(lua_State* lua) {
   for (int i = 2; i <= count; ++i) {
     std::size_t size = 0;
     const char* const text = lua_tolstring(lua, i, &size);
-    if (text == nullptr) continue;
+    if (text == nullptr || run.text.size() >= kTextMax) continue;
     if (i > 2) run.text += ' ';
-    run.text.append(text, size);
+    run.text.append(text, std::min(size, kTextMax));
   }
   run.commands.log(static_cast<LogLevel>(level), run.text);
   return 0;
@@ -274,9 +275,16 @@ const char* read_args(lua_State* lua, Function& function) {
 }
 
 int register_function(lua_State* lua) {
+  // A library can keep this function in a variable, and call it later.
+  if (Arena::get().run->registered == nullptr) {
+    return raise_error(lua,
+                       "ERR redis.register_function can only be called on FUNCTION LOAD command");
+  }
   std::vector<Function>& functions = *Arena::get().run->registered;
   Function& function = functions.emplace_back();
   if (const char* const error = read_args(lua, function)) return raise_error(lua, error);
+  const std::size_t description_bytes = function.description ? function.description->size() : 0;
+  Arena::get().charge_inner_work(function.name.size() + description_bytes + functions.size());
   if (!is_library_name(function.name)) return raise_error(lua, kBadLibraryName);
   if (std::ranges::count(functions, function.name, &Function::name) > 1) {
     return raise_error(lua, "ERR Function already exists in the library");

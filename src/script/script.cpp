@@ -15,7 +15,8 @@ namespace {
 
 // The limits of compiling a script, and of running the source of a library. Each run copies the
 // memory that is in use then.
-constexpr Limits kLoadLimits = {.steps_max = 20'000'000, .memory_bytes_max = 16 << 20};
+constexpr Limits kLoadLimits = {
+    .steps_max = 20'000'000, .memory_bytes_max = 16 << 20, .counts_inner_work = false};
 
 std::string describe(LimitReached limit, const Limits& limits) {
   switch (limit) {
@@ -101,7 +102,8 @@ std::int64_t Script::run(const Call& call, const Limits& limits, Commands& comma
   return run.steps;
 }
 
-std::expected<Library, std::string> Library::load(std::string_view source, Commands& commands) {
+std::expected<Library, std::string> Library::load(std::string_view source, Commands& commands,
+                                                  bool counts_inner_work) {
   auto first_line = read_library_line(source);
   if (!first_line) return std::unexpected(first_line.error());
   source.remove_prefix(source.find('\n'));
@@ -109,8 +111,10 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
   library.name_ = std::move(*first_line);
   Run run(commands);
   run.registered = &library.functions_;
+  Limits limits = kLoadLimits;
+  limits.counts_inner_work = counts_inner_work;
   try {
-    Interpreter interpreter(empty_interpreter(), run, kLoadLimits);
+    Interpreter interpreter(empty_interpreter(), run, limits);
     lua_State* const lua = interpreter.lua();
     lua_newtable(lua);  // kLoaded: the functions by their names
     begin_loading(lua);

@@ -63,7 +63,8 @@ class Library {
  public:
   // Runs the source, which registers functions. It can only call redis.log() of `commands`. On an
   // error, returns the text of the reply.
-  static std::expected<Library, std::string> load(std::string_view source, Commands& commands);
+  static std::expected<Library, std::string> load(std::string_view source, Commands& commands,
+                                                  bool counts_inner_work = true);
 
   const std::string& name() const { return name_; }
   const std::vector<Function>& functions() const { return functions_; }

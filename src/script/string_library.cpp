@@ -6,6 +6,7 @@
 #include <lua5.1/lua.hpp>
 
 #include "script/arena.hpp"
+#include "script/guard.hpp"
 #include "script/libraries.hpp"
 #include "script/pattern.hpp"
 
@@ -20,7 +21,11 @@ std::string_view check_string(lua_State* lua, int arg) {
 }
 
 const char* find_plain(std::string_view subject, std::size_t from, std::string_view text) {
-  const std::size_t at = subject.find(text, from);
+  // Unlike find(), memmem() takes linear time.
+  const auto* found = static_cast<const char*>(
+      ::memmem(subject.data() + from, subject.size() - from, text.data(), text.size()));
+  const std::size_t at =
+      found == nullptr ? subject.npos : static_cast<std::size_t>(found - subject.data());
   const std::size_t end = at == subject.npos ? subject.size() : at;
   Arena::get().charge(static_cast<std::int64_t>((end - from) / 16 * (1 + text.size() / 16)));
   return at == subject.npos ? nullptr : subject.data() + at;
@@ -100,6 +105,7 @@ void add_text(lua_State* lua, luaL_Buffer& out, const Pattern& matcher, const ch
               const char* end) {
   std::size_t size = 0;
   const char* const text = lua_tolstring(lua, 3, &size);
+  Arena::get().charge_inner_work(size / 4);
   for (std::size_t i = 0; i < size; ++i) {
     if (text[i] != '%') {
       luaL_addchar(&out, text[i]);
@@ -195,6 +201,7 @@ void add_string_functions(lua_State* lua) {
   lua_getfield(lua, -1, "rep");
   lua_pushcclosure(lua, repeat, 1);
   lua_setfield(lua, -2, "rep");
+  guard(lua, "byte", [](lua_State*) {});
 }
 
 }  // namespace holdfast::script

@@ -12,6 +12,7 @@
 #include <lua5.1/lua.hpp>
 #include <string_view>
 
+#include "script/arena.hpp"
 #include "script/buffer.hpp"
 #include "script/libraries.hpp"
 #include "script/numbers.hpp"
@@ -36,6 +37,7 @@ class Format {
   // Reads the next option with a value, for a value at `offset`. Returns false at the end.
   bool next(std::size_t offset, Option& option) {
     while (*at_ != '\0') {
+      Arena::get().charge_inner_work(1);
       const char letter = *at_++;
       const std::size_t size = size_of(letter);
       if (std::string_view("bBhHlLTfdxcsiI").contains(letter)) {

@@ -16,7 +16,7 @@ namespace {
 template <int kName>
 using TcpInt = asio::detail::socket_option::integer<IPPROTO_TCP, kName>;
 
-constexpr int kKeepProbes = 3;
+constexpr int kClientKeepProbes = 3;
 
 constexpr std::size_t kClientReadBytes = 64 << 10;
 // So much is encrypted at once. A client that reads slowly makes the server hold this much more.
@@ -44,8 +44,8 @@ void set_keepalive(tcp::socket& socket, Duration time) {
   socket.set_option(asio::socket_base::keep_alive(seconds > 0), ignored);
   if (seconds <= 0) return;
   socket.set_option(TcpInt<TCP_KEEPIDLE>(seconds), ignored);
-  socket.set_option(TcpInt<TCP_KEEPINTVL>(std::max(seconds / kKeepProbes, 1)), ignored);
-  socket.set_option(TcpInt<TCP_KEEPCNT>(kKeepProbes), ignored);
+  socket.set_option(TcpInt<TCP_KEEPINTVL>(std::max(seconds / kClientKeepProbes, 1)), ignored);
+  socket.set_option(TcpInt<TCP_KEEPCNT>(kClientKeepProbes), ignored);
 }
 
 ClientSocket::ClientSocket(Channel channel)

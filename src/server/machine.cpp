@@ -52,6 +52,8 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
       peers_(io, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
              options.cluster_name),
       persisted_waker_(io.get_executor()),
+      work_watch_(options.replica.raft.heartbeat_interval,
+                  [this](const wire::Alive& alive) { peers_.send_to_all(alive); }),
       snapshots_(std::move(parts.recovered.stored.snapshots),
                  [this](replica::SnapshotResult result) {
                    asio::post(io_, [this, result = std::move(result)]() mutable {
@@ -161,6 +163,7 @@ std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
 }
 
 void Machine::sleep(Duration duration) {
+  end_work();  // the node must look as if it hung
   std::this_thread::sleep_for(duration);
 }
 

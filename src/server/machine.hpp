@@ -12,6 +12,7 @@
 #include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
 #include "server/waker.hpp"
+#include "server/work_watch.hpp"
 
 namespace holdfast::server {
 
@@ -54,11 +55,16 @@ class Machine final : private node::Environment, private LogThread::Events {
   bool is_connected(NodeId peer) const override { return peers_.is_connected(peer); }
   void send(std::vector<replica::Outgoing> messages) override { peers_.send(std::move(messages)); }
   void read_peers() override { peers_.read_arrived(); }
+  void begin_work(wire::Alive alive) override { work_watch_.begin(alive); }
+  void end_work() override { work_watch_.end(); }
   void stop_accepting_clients() override { clients_.stop_accepting(); }
   std::size_t allocated_bytes() const override;
   std::vector<std::pair<std::string, std::string>> process_info() const override;
   void sleep(Duration duration) override;
-  void cut(const std::set<NodeId>& peers) override { peers_.cut(peers); }
+  void cut(const std::set<NodeId>& peers) override {
+    end_work();  // the other thread reads which peers are cut
+    peers_.cut(peers);
+  }
 
   // LogThread::Events
   void log_persisted(Ticket ticket) override;
@@ -84,6 +90,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   Waker persisted_waker_;
   Ticket reported_persisted_;  // the newest ticket that was reported to the node
   // These members come last, because their threads use the other members.
+  WorkWatch work_watch_;
   SnapshotThread snapshots_;
   LogThread log_;
   std::optional<RemovalWatch> removal_watch_;

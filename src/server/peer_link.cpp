@@ -93,6 +93,10 @@ bool PeerLink::is_up() const {
   return attempt_->stage == Attempt::Stage::kUp;
 }
 
+bool PeerLink::is_sending() const {
+  return attempt_->is_sending;
+}
+
 void PeerLink::pause() {
   attempt_ = std::make_shared<Attempt>(io_, *this);
   const auto jitter =
@@ -174,6 +178,9 @@ void PeerLink::proved(std::expected<Channel, std::string> channel) {
 
 void PeerLink::introduce() {
   attempt_->stage = Attempt::Stage::kAwaitingHello;
+  ErrorCode error;
+  attempt_->socket.non_blocking(true, error);
+  if (error) return fail(error.message());
   std::string hello = wire::encode(events_.hello_to(peer()));
   attempt_->sending.push_back({.head = std::move(hello), .payloads = {}});
   write_frames();
@@ -269,6 +276,16 @@ void PeerLink::write_next() {
     for (const std::string_view part : std::exchange(attempt_->unsent, {})) {
       buffers.push_back(asio::buffer(part));
     }
+  }
+  // The socket mostly takes all bytes at once. The next message then needs no turn of the event
+  // loop before it. If there is an error, async_write() meets it again and reports it.
+  ErrorCode ignored;
+  std::size_t written = attempt_->socket.write_some(buffers, ignored);
+  if (written == asio::buffer_size(buffers) && attempt_->unsent.empty()) return sent({});
+  for (asio::const_buffer& buffer : buffers) {
+    const std::size_t done = std::min(written, buffer.size());
+    buffer += done;
+    written -= done;
   }
   asio::async_write(attempt_->socket, buffers,
                     [attempt = attempt_](const ErrorCode& error, std::size_t) {

@@ -81,6 +81,7 @@ class PeerLink {
   void flush();
 
   bool is_up() const;
+  bool is_sending() const;  // earlier messages wait until the socket takes them
 
  private:
   struct Attempt;

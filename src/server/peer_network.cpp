@@ -86,6 +86,14 @@ void PeerNetwork::send(std::vector<replica::Outgoing> messages) {
   }
 }
 
+void PeerNetwork::send_to_all(const wire::Alive& alive) {
+  for (const auto& [id, peer] : peers_) {
+    if (cut_.contains(id) || peer.control->is_sending()) continue;
+    peer.control->send(alive);
+    peer.control->flush();
+  }
+}
+
 void PeerNetwork::read_arrived() {
   // This copy is needed because an inbox that closes is removed from the list.
   const auto inboxes = inboxes_;

@@ -32,6 +32,9 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers);
   bool is_connected(NodeId peer) const;
   void send(std::vector<replica::Outgoing> messages);
+  // Leaves out peers to which something else is being sent. Does not call the node, and needs no
+  // event loop.
+  void send_to_all(const wire::Alive& alive);
   void read_arrived();
   void cut(std::set<NodeId> peers);
 

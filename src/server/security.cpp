@@ -51,7 +51,9 @@ std::expected<std::optional<Security>, std::string> peer_security(const node::Op
 }
 
 std::expected<client::Access, std::string> own_access(const node::Options& options) {
-  client::Access access{.password = options.password};
+  client::Access access{
+      .user = options.join_user,
+      .password = options.join_password.empty() ? options.password : options.join_password};
   if (options.tls.certificate.empty()) return access;
   auto context = tls::Context::from_files(options.tls, tls::Demand::kRequired);
   if (!context) return std::unexpected(context.error());

@@ -3,9 +3,11 @@
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 #include <list>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -18,8 +20,7 @@ namespace holdfast::server {
 
 namespace {
 
-// Unfinished handshakes. Beyond this, the oldest is given up.
-constexpr std::size_t kHandshakesMax = 128;
+constexpr std::size_t kHandshakesMax = 128;  // with others that have connected, unfinished
 constexpr auto kFilesCheckInterval = std::chrono::seconds(1);
 constexpr int kHandshakePriority = 10;  // as for `nice`: the threads that serve clients come first
 
@@ -37,6 +38,11 @@ tcp::socket move_to(asio::io_context& io, tcp::socket socket) {
 tcp::acceptor move_to(asio::io_context& io, tcp::acceptor acceptor) {
   const auto protocol = acceptor.local_endpoint().protocol();
   return {io, protocol, acceptor.release()};
+}
+
+// `address` is HOST:PORT.
+std::string host_of(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
 }
 
 using Times = std::array<std::filesystem::file_time_type, 3>;
@@ -125,10 +131,6 @@ class Transport::Secure {
   }
 
   void begin(Channel channel, bool is_accepted, Opened opened) {
-    if (handshakes_.size() >= kHandshakesMax) {
-      const auto oldest = handshakes_.front();
-      oldest->close("too many connections");
-    }
     auto done = [this, is_accepted, opened = std::move(opened)](
                     Handshake& handshake, std::expected<void, std::string> result) {
       handshakes_.remove_if([&](const auto& other) { return other.get() == &handshake; });
@@ -144,8 +146,24 @@ class Transport::Secure {
     };
     const auto handshake = std::make_shared<Handshake>(std::move(channel), is_accepted,
                                                        security_.allows_plaintext, std::move(done));
-    handshakes_.push_back(handshake);
+    if (is_accepted) {
+      if (handshakes_.size() >= kHandshakesMax) make_room();
+      handshakes_.push_back(handshake);
+    }
     handshake->start();
+  }
+
+  // Gives up the oldest handshake with the host that has most of them. So a host that opens many
+  // connections does not keep others out.
+  void make_room() {
+    std::map<std::string, std::size_t> counts;
+    for (const auto& handshake : handshakes_) ++counts[host_of(handshake->address())];
+    const auto most =
+        std::ranges::max_element(counts, {}, [](const auto& host) { return host.second; });
+    const auto victim = *std::ranges::find_if(handshakes_, [&](const auto& handshake) {
+      return host_of(handshake->address()) == most->first;
+    });
+    victim->close("too many connections");
   }
 
   // Reads the files again if they have changed. A program that renews certificates replaces one
@@ -173,7 +191,8 @@ class Transport::Secure {
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_;
   Listener listener_;
-  std::list<std::shared_ptr<Handshake>> handshakes_;  // the oldest first
+  // Those with others that have connected, the oldest first. This node itself begins only a few.
+  std::list<std::shared_ptr<Handshake>> handshakes_;
   std::thread thread_;
 };
 

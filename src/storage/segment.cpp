@@ -11,8 +11,8 @@
 namespace holdfast::storage {
 namespace {
 
-constexpr std::string_view kMagic = "HOLDFLOG";
-constexpr std::string_view kSuffix = ".seg";
+constexpr std::string_view kSegmentMagic = "HOLDFLOG";
+constexpr std::string_view kSegmentSuffix = ".seg";
 constexpr std::size_t kSequenceDigits = 16;
 // Long groups are split into records of about this size, so that a crash during the write loses as
 // few entries as possible.
@@ -89,7 +89,7 @@ std::optional<Record> decode_entries(Reader reader) {
 std::string encode(const SegmentHeader& header) {
   std::string out;
   Writer writer(out);
-  writer.put_raw(kMagic);
+  writer.put_raw(kSegmentMagic);
   writer.put(kLogVersion);
   writer.put(static_cast<std::uint32_t>(kHeaderBytes));
   writer.put(header.identity.directory);
@@ -114,7 +114,7 @@ std::expected<SegmentHeader, std::string> decode_header(std::string_view file) {
   }
   const auto raw = file.substr(0, kHeaderBytes);
   Reader reader(raw);
-  if (reader.raw(kMagic.size()) != kMagic) {
+  if (reader.raw(kSegmentMagic.size()) != kSegmentMagic) {
     return std::unexpected("the segment's header is damaged: it does not begin with HOLDFLOG");
   }
   const auto version = reader.u32();
@@ -147,11 +147,12 @@ std::string segment_name(std::uint64_t sequence) {
   for (std::size_t i = kSequenceDigits; sequence != 0; sequence >>= 4) {
     name[--i] = "0123456789abcdef"[sequence & 0xf];
   }
-  return name.append(kSuffix);
+  return name.append(kSegmentSuffix);
 }
 
 std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
-  if (name.size() != kSequenceDigits + kSuffix.size() || !name.ends_with(kSuffix)) return {};
+  if (name.size() != kSequenceDigits + kSegmentSuffix.size() || !name.ends_with(kSegmentSuffix))
+    return {};
   std::uint64_t sequence = 0;
   for (const char c : name.substr(0, kSequenceDigits)) {
     const auto digit = std::string_view("0123456789abcdef").find(c);

@@ -13,11 +13,15 @@ namespace holdfast::tls {
 struct Session::Pipe {
   std::string_view input;  // of the current call of receive()
   std::string output;
+  std::size_t answer_bytes = 0;  // the part of `output` that receive() has produced
 };
 
 namespace {
 
 constexpr std::size_t kRecordBytesMax = 16 << 10;
+// The other side can ask for new keys, for example, again and again. The answers wait until the
+// owner sends something, so there must be a limit for them.
+constexpr std::size_t kAnswerBytesMax = 16 << 10;
 
 template <class Pipe>
 int read_pipe(BIO* bio, char* to, std::size_t size, std::size_t* count) {
@@ -100,6 +104,8 @@ Session Session::connect(const Context& context, const std::string& host) {
 std::expected<void, Session::Ended> Session::receive(std::string_view bytes, std::string& plain) {
   ERR_clear_error();
   pipe_->input = bytes;
+  const bool was_open = is_open();
+  const std::size_t output_before = pipe_->output.size();
   std::array<char, kRecordBytesMax> record;
   while (true) {
     std::size_t size = 0;
@@ -110,6 +116,10 @@ std::expected<void, Session::Ended> Session::receive(std::string_view bytes, std
     const int error = SSL_get_error(ssl_.get(), 0);
     const bool needs_more = error == SSL_ERROR_WANT_READ;
     pipe_->input = {};
+    if (was_open) pipe_->answer_bytes += pipe_->output.size() - output_before;
+    if (needs_more && pipe_->answer_bytes > kAnswerBytesMax) {
+      return std::unexpected(Ended{"it sends too many TLS messages without data"});
+    }
     if (needs_more) return {};
     if (error == SSL_ERROR_ZERO_RETURN) return std::unexpected(Ended{});
     const long verified = SSL_get_verify_result(ssl_.get());
@@ -137,6 +147,7 @@ void Session::end() {
 }
 
 std::string Session::take_output() {
+  pipe_->answer_bytes = 0;
   return std::exchange(pipe_->output, {});
 }
 

@@ -28,6 +28,7 @@ enum class Type : std::uint8_t {
   kStateDigest = 14,
   kDiskFull = 15,
   kWallClock = 16,
+  kAlive = 17,
 };
 
 // For each type of message, a function fields() lists the fields in their order on the wire. With a
@@ -210,6 +211,10 @@ void fields(auto& io, Is<StateDigest> auto& m) {
   io.field(m.index);
   io.field(m.digest);
 }
+void fields(auto& io, Is<Alive> auto& m) {
+  io.field(m.term);
+  io.field(m.leads);
+}
 void fields(auto&, Is<DiskFull> auto&) {}
 void fields(auto& io, Is<WallClock> auto& m) {
   io.field(m.unix_ms);
@@ -249,6 +254,7 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const StateDigest& state) { put(Type::kStateDigest, state); },
                  [&](const DiskFull& full) { put(Type::kDiskFull, full); },
                  [&](const WallClock& clock) { put(Type::kWallClock, clock); },
+                 [&](const Alive& alive) { put(Type::kAlive, alive); },
              },
              message);
 }
@@ -286,6 +292,8 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<StateDigest>(in, std::move(payloads));
     case Type::kDiskFull:
       return get<DiskFull>(in, std::move(payloads));
+    case Type::kAlive:
+      return get<Alive>(in, std::move(payloads));
     case Type::kWallClock:
       return get<WallClock>(in, std::move(payloads));
   }

@@ -107,7 +107,18 @@ struct WallClock {
   bool operator==(const WallClock&) const = default;
 };
 
+// The sender executes a command that takes long, and can neither send nor answer heartbeats.
+// Another thread repeats this message meanwhile, so that no election begins. A follower that gets
+// it from its leader answers with its own. It only resets timers, so Raft's safety does not depend
+// on it.
+struct Alive {
+  Term term;
+  bool leads = false;
+
+  bool operator==(const Alive&) const = default;
+};
+
 using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, StateDigest,
-                                 DiskFull, WallClock>;
+                                 DiskFull, WallClock, Alive>;
 
 }  // namespace holdfast::wire

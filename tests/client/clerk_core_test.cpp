@@ -198,7 +198,9 @@ TEST_F(Clerk, DeadlineAfterRefusals_IsNotExecuted) {
 TEST_F(Clerk, RefusalAfterALostReply_IsStillUnknown) {
   for (const char* text : {"CLUSTERDOWN no leader was found in time; the command was not executed",
                            "OOM command not allowed when used memory > 'maxmemory'.",
-                           "ERR key is longer than the limit of 10 bytes"}) {
+                           "ERR key is longer than the limit of 10 bytes",
+                           "ERR 'LPUSH' can be used as soon as all nodes run a version of Holdfast "
+                           "that has it"}) {
     Script::core = ClerkCore(kNodes, {});
     result.reset();
     reach_send(Kind::kWrite, kAppend);

@@ -117,7 +117,9 @@ void change(ConsumerGroup& group, PendingEntries& model, int times, Prng& prng) 
       const auto erased = std::erase_if(
           model, [&](const auto& entry) { return entry.second.consumer == consumer; });
       const bool exists = group.find_consumer(consumer).has_value();
-      EXPECT_EQ(group.erase_consumer(consumer), exists ? std::optional(erased) : std::nullopt);
+      Garbage garbage;
+      EXPECT_EQ(group.erase_consumer(consumer, garbage),
+                exists ? std::optional(erased) : std::nullopt);
     } else if (kind < 40) {
       EXPECT_EQ(group.erase_pending(id), model.erase(id) == 1);
     } else {
@@ -141,6 +143,23 @@ TEST(ConsumerGroup, RandomChanges_EqualThoseOfAMap) {
     change(group, model, 100, prng);
     expect_equal(group, model);
     expect_equal(before, model_before);
+  }
+}
+
+// Consumers get one entry each in turn, or many in a row.
+TEST(ConsumerGroup, ErasedConsumer_LeavesTheEntriesOfTheOthers) {
+  for (const std::uint64_t in_a_row : {1, 7, 100, 5000}) {
+    ConsumerGroup group;
+    PendingEntries model;
+    for (const char* name : {"a", "b"}) group.set_consumer({name, 1, 1});
+    for (std::uint64_t i = 0; i < 5000; ++i) {
+      const char* consumer = i / in_a_row % 2 == 0 ? "a" : "b";
+      group.set_pending({{i, 0}, consumer, 1, 1});
+      if (*consumer == 'b') model[{i, 0}] = {consumer, 1, 1};
+    }
+    Garbage garbage;
+    EXPECT_EQ(group.erase_consumer("a", garbage), 5000 - model.size()) << in_a_row;
+    expect_equal(group, model);
   }
 }
 

@@ -1,4 +1,4 @@
-"""Gives a user random rights on both servers, and compares what the user may do."""
+"""Compares the categories of all commands, and what a user with random rights may do."""
 
 import random
 
@@ -12,7 +12,10 @@ RULES = [
     "+@all", "-@all", "allcommands", "nocommands", "+@read", "-@read", "+@write", "-@write",
     "+@string", "-@string", "-@dangerous", "+@admin", "+@fast", "-@slow", "+@connection",
     "-@keyspace", "+@pubsub", "+@transaction", "+@scripting", "-@scripting", "+@nosuch",
+    "+@list", "-@list", "+@hash", "+@set", "-@set", "+@sortedset", "-@sortedset", "+@stream", "-@stream", "+@geo",
+    "+@hyperloglog", "+@bitmap", "+@blocking", "-@blocking",
     "+get", "-get", "+GET", "+set", "-set", "+mget", "+copy", "-del", "+publish", "+subscribe",
+    "+sort", "-zadd", "+xgroup", "-xgroup|create", "+xinfo|stream", "+function|list", "-function", "+script|load",
     "+config", "-config", "+config|get", "-config|set", "+config|nosuch", "+client|id", "-client",
     "+config|get|save", "+select|0", "-select|0", "+select", "-select", "+select|", "+nosuch", "nosuch",
     "(+get ~a)", "(+@all ~b* &news)", "(%R~c +@read +@write)", "( -@all )", "(on)", "(+nosuch)", "(+get", ")",
@@ -25,10 +28,32 @@ COMMANDS = [
     "DBSIZE", "KEYS *", "FLUSHALL", "SWAPDB 0 1", "SCAN 0", "INFO", "ROLE", "TIME", "PING", "MULTI", "WATCH a",
     "CONFIG GET save", "CONFIG SET save x", "CLIENT ID", "CLIENT LIST", "SELECT 0", "SELECT 1",
     "PUBLISH news x", "PUBLISH other x", "SPUBLISH news x", "SUBSCRIBE news other", "PSUBSCRIBE n*", "PSUBSCRIBE news",
+    "LPUSH a 1", "LRANGE b 0 1", "LMOVE a b LEFT LEFT", "BLPOP a c 0", "LMPOP 2 a b LEFT", "LINSERT c BEFORE 1 2",
+    "HSET a f v", "HGETALL b", "HINCRBY a f 1", "HRANDFIELD c", "HSCAN a 0", "SADD a 1", "SINTERCARD 2 a b",
+    "SUNIONSTORE a b c", "SMOVE a b 1", "SPOP b", "SRANDMEMBER a", "ZADD a 1 m", "ZUNIONSTORE a 2 b c",
+    "ZRANGESTORE a b 0 1", "ZDIFF 2 a c", "BZMPOP 0 2 a b MIN", "ZPOPMIN b", "ZRANGE a 0 1", "SORT a",
+    "SORT a STORE b", "SORT_RO b", "GEOADD a 1 1 m", "GEOSEARCH b FROMMEMBER m BYRADIUS 1 m",
+    "GEOSEARCHSTORE a b FROMMEMBER m BYRADIUS 1 m", "GEORADIUS a 1 1 1 m", "GEORADIUS a 1 1 1 m STORE b",
+    "GEORADIUS_RO b 1 1 1 m", "GEORADIUSBYMEMBER a m 1 m STOREDIST c", "PFADD a 1", "PFCOUNT a b", "PFMERGE a b c",
+    "XADD a * f v", "XREAD STREAMS a b 0 0", "XREADGROUP GROUP g c STREAMS a 0", "XGROUP CREATE a g 0",
+    "XGROUP DESTROY b g", "XINFO STREAM a", "XINFO GROUPS b", "XACK a g 1", "XLEN b", "XCLAIM a g c 0 1-1",
     "EVAL x 0", "EVAL x 1 a", "EVAL_RO x 2 a c", "FCALL f 1 b x", "SCRIPT LOAD x", "SCRIPT EXISTS x",
     "FUNCTION FLUSH", "FUNCTION LIST",
     "UNSUBSCRIBE other", "AUTH x", "RESET", "ACL WHOAMI", "ACL LIST", "GET", "NOSUCH x",
 ]
+
+
+def different_categories(pair):
+    """Returns a category that has different commands of those that both servers know, as text, or None."""
+    def listed(*filter):
+        return [set(parse(server.ask("COMMAND", "LIST", "FILTERBY", *filter))) for server in pair.both]
+
+    known = set.intersection(*listed("PATTERN", "*"))
+    for category in parse(pair.both[0].ask("ACL", "CAT")):
+        redis, holdfast = (commands & known for commands in listed("ACLCAT", category.decode()))
+        if redis != holdfast:
+            return f"@{category.decode()}: only Redis has {redis - holdfast}, only Holdfast {holdfast - redis}"
+    return None
 
 
 def rights(server):

@@ -134,12 +134,13 @@ TEST_F(BadInput, ClientsOverTheMaximum_GetAnError) {
     ASSERT_EQ(ask(connections.back(), {"PING"}), "PONG") << i;
   }
   auto refused = cluster().connect(1);
-  EXPECT_EQ(receive(refused), "(error) ERR max number of clients reached");
+  EXPECT_EQ(ask(refused, {"PING"}), "PONG") << "a few more places are kept for operators";
+  EXPECT_EQ(ask(refused, {"GET", "k"}), "(error) ERR max number of clients reached");
   EXPECT_EQ(ask(connections.front(), {"PING"}), "PONG");
   connections.clear();
   cli::wait_until("room for clients", std::chrono::seconds(5), [&] {
     auto connection = cluster().connect(1);
-    return ask(connection, {"PING"}) == "PONG";
+    return ask(connection, {"SET", "k", "v"}) == "OK";
   });
 }
 

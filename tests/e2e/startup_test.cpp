@@ -156,8 +156,8 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
   write("secret", "secret\n");
   const std::string secret = path("secret");
   std::string settings = "\nid = 3\ndata = '" + path("d") + "'\nlisten = '" + taken + "'\n" +
-                         "password-file = '" + secret + "'\ncluster-secret-file = '" + secret +
-                         "'\n";
+                         "password-file = '" + secret + "'\njoin-password-file = '" + secret +
+                         "'\ncluster-secret-file = '" + secret + "'\n";
   for (const char* line : {"peer-listen = '127.0.0.1:0'",
                            "advertise = 'example.org:7000'",
                            "advertise-peer = '127.0.0.1:1'",
@@ -176,6 +176,8 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
                            "max-key-bytes = 1000",
                            "max-value-bytes = '1mb'",
                            "maxmemory = '64mb'",
+                           "maxmemory-clients = '64mb'",
+                           "join-user = 'node'",
                            "max-pending-bytes = '4MB'",
                            "segment-bytes = '2mb'",
                            "election-timeout-min = '200ms'",

@@ -219,6 +219,16 @@ TEST_F(Acl, SubscribersAreClosedWhenTheyLoseAChannel) {
   EXPECT_TRUE(client_.connection->should_close()) << "b* is not one of its patterns";
 }
 
+TEST_F(Acl, MonitorsAreClosedWhenTheyLoseTheCommand) {
+  set_user("ann", {"on", "nopass", "+monitor"});
+  send("AUTH ann x");
+  EXPECT_EQ(send("MONITOR"), "+OK\r\n");
+  set_user("ann", {"+get"});
+  EXPECT_FALSE(client_.connection->should_close());
+  set_user("ann", {"-monitor"});
+  EXPECT_TRUE(client_.connection->should_close());
+}
+
 // 1. The user loses the right to a key. The node that was asked reports this as done.
 // 2. The client reads the key from this node, which has not heard of the change yet.
 // 3. The node gets the change, and then the answer to its question to the leader.
@@ -349,6 +359,54 @@ TEST_F(Acl, OlderNodesInTheCluster_UsersCannotBeChanged) {
   client_.node.fake_status.rules_for_writes = kv::kRulesWithUsers - 1;
   EXPECT_THAT(send("ACL SETUSER ann on"), HasSubstr("as soon as all nodes run a version"));
   EXPECT_THAT(send("ACL DELUSER ann"), HasSubstr("as soon as all nodes run a version"));
+}
+
+TEST_F(Acl, ConsumerThatIsNamedLikeTheKeyword_HidesNoKey) {
+  set_user("default", {"resetkeys", "~stream*"});
+  EXPECT_EQ(send("XREADGROUP COUNT 9 GROUP g streams streams private >"), kNoKey);
+}
+
+TEST_F(Acl, OnceWithExec_NeedsTheRightsToBoth) {
+  set_user("default", {"-once"});
+  send("MULTI");
+  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("once"));
+  set_user("default", {"+once", "-exec"});
+  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("exec"));
+  set_user("default", {"+exec", "-flushall"});
+  EXPECT_THAT(send("ONCE 1 1 EXEC"), StartsWith("-EXECABORT"));
+}
+
+// Kills: a revoked password that gets in after a restart, before the node has applied its log.
+TEST_F(Acl, LoginAtANodeThatIsBehind_IsCheckedAgainBeforeAWrite) {
+  set_user("default", {">old"});
+  client_.node.is_behind = true;
+  EXPECT_EQ(send("AUTH old\r\nPING\r\nSET k v"), "+OK\r\n+PONG\r\n");
+  set_user("default", {"resetpass", ">new"});
+  EXPECT_THAT(client_.complete(Reply::integer(0)), StartsWith("-NOAUTH"));
+  EXPECT_FALSE(client_.node.has_requests());
+}
+
+TEST_F(Acl, LoginAtANodeThatIsBehind_IsConfirmedOnceThereIsAMajority) {
+  set_user("default", {">right"});
+  client_.node.is_behind = true;
+  send("AUTH right\r\nSET a 1\r\nSET b 1");
+  EXPECT_EQ(client_.complete(Reply::error("CLUSTERDOWN")), "-CLUSTERDOWN\r\n-CLUSTERDOWN\r\n");
+  EXPECT_EQ(send("SET c 1"), "");
+  EXPECT_EQ(client_.complete(Reply::integer(0)), "");
+  EXPECT_EQ(send("SET d 1"), "+OK\r\n+OK\r\n");
+}
+
+TEST_F(Acl, PasswordThatEndsLikeASelector_IsNotLogged) {
+  send("ACL SETUSER ann >secret)");
+  EXPECT_FALSE(client_.node.reported_changes.back().contains("secret"));
+}
+
+TEST(LoginDelays, ManyConnectionsOfOneHost_WaitOneAfterAnother) {
+  LoginDelays delays;
+  delays.add_wrong_password(Instant(), "10.0.0.1:1");
+  for (int i = 0; i < 1000; ++i) delays.delay(Instant(), "10.0.0.1:2");
+  EXPECT_GE(delays.delay(Instant(), "10.0.0.1:3"), std::chrono::seconds(10));
+  EXPECT_EQ(delays.delay(Instant(), "10.0.0.2:3"), Duration());
 }
 
 }  // namespace

@@ -98,7 +98,7 @@ TEST(Password, ManyWrongOnes_AreReportedAndCloseTheConnection) {
     EXPECT_THAT(try_password(client, {"AUTH", "wrong"}), StartsWith("-WRONGPASS "));
   }
   EXPECT_TRUE(client.connection->should_close());
-  EXPECT_EQ(client.node.wrong_passwords, client.settings.wrong_passwords_max);
+  EXPECT_EQ(std::ssize(client.node.wrong_passwords), client.settings.wrong_passwords_max);
 }
 
 TEST(Password, NotAuthenticated_LargeRequestsAreRefused) {
@@ -189,12 +189,26 @@ TEST(ClientKill, OwnConnection_ClosesAfterTheReply) {
   EXPECT_TRUE(client.connection->should_close());
 }
 
+TEST(ClientKill, MaxAge_ClosesOlderConnections) {
+  Client client;
+  const auto kill_at = [&](std::chrono::seconds time, const char* age) {
+    client.connection->receive(Instant(time), Client::request({"CLIENT", "KILL", "MAXAGE", age}));
+    return client.receive();
+  };
+  EXPECT_EQ(kill_at(std::chrono::seconds(9), "10"), ":0\r\n");
+  EXPECT_EQ(kill_at(std::chrono::seconds(10), "10"), ":1\r\n");
+  EXPECT_EQ(kill_at(std::chrono::seconds(10), "9223372036854775807"), ":0\r\n");
+  EXPECT_EQ(kill_at(std::chrono::seconds(10), "0"), "-ERR maxage should be greater than 0\r\n");
+  EXPECT_THAT(kill_at(std::chrono::seconds(10), "x"), HasSubstr("not an integer"));
+}
+
 TEST(Info, HasTheFieldsThatClientsNeed) {
   Client client;
   const std::string info = client.call({"INFO"});
-  for (const char* line : {"redis_version:7.2", "redis_mode:cluster", "loading:0", "role:master",
-                           "cluster_enabled:1", "used_memory:1", "tcp_port:7001", "raft_term:4",
-                           "blocked_clients:0", "rdb_last_bgsave_status:ok"}) {
+  for (const char* line :
+       {"redis_version:7.2", "redis_mode:cluster", "loading:0", "role:master", "cluster_enabled:1",
+        "used_memory:1", "tcp_port:7001", "raft_term:4", "blocked_clients:0",
+        "total_blocking_keys:0", "rdb_last_bgsave_status:ok"}) {
     EXPECT_THAT(info, HasSubstr("\n" + std::string(line))) << line;
   }
   EXPECT_THAT(client.call({"INFO", "replication"}),
@@ -215,7 +229,8 @@ TEST(CommandCommand, IsMadeFromTheTables) {
   const auto count = std::stoi(client.call({"COMMAND", "COUNT"}).substr(1));
   EXPECT_GT(count, 30);
   EXPECT_THAT(client.call({"COMMAND"}), StartsWith("*" + std::to_string(count) + "\r\n"));
-  EXPECT_THAT(client.call({"COMMAND", "LIST"}), StartsWith("*" + std::to_string(count) + "\r\n"));
+  EXPECT_THAT(client.call({"COMMAND", "LIST"}),
+              AllOf(HasSubstr("\r\nget\r\n"), HasSubstr("\r\nclient|list\r\n")));
   EXPECT_THAT(client.call({"COMMAND", "INFO", "get", "none"}),
               AllOf(StartsWith("*2\r\n*10\r\n$3\r\nget\r\n:2\r\n"), testing::EndsWith("$-1\r\n")));
   EXPECT_EQ(client.call({"COMMAND", "GETKEYS", "MSET", "a", "1", "b", "2"}),
@@ -231,6 +246,19 @@ TEST(CommandCommand, IsMadeFromTheTables) {
             "*2\r\n$1\r\nb\r\n*2\r\n+OW\r\n+update\r\n");
   EXPECT_EQ(client.call({"COMMAND", "LIST", "FILTERBY", "PATTERN", "object|e*"}),
             "*1\r\n$15\r\nobject|encoding\r\n");
+}
+
+// The flags in the table are those of the call that does most.
+TEST(CommandCommand, FlagsOfAKey_DependOnTheCall) {
+  Client client;
+  const auto flags = [&](std::vector<std::string> command) {
+    command.insert(command.begin(), {"COMMAND", "GETKEYSANDFLAGS"});
+    return client.call(command);
+  };
+  EXPECT_THAT(flags({"SET", "a", "get"}), HasSubstr("*2\r\n+OW\r\n+update\r\n"));
+  EXPECT_THAT(flags({"SET", "a", "1", "GET"}), HasSubstr("+RW\r\n+access\r\n+update\r\n"));
+  EXPECT_THAT(flags({"BITFIELD", "a", "GET", "u8", "0"}), HasSubstr("+RO\r\n+access\r\n"));
+  EXPECT_THAT(flags({"BITFIELD", "a", "SET", "u8", "0", "1"}), HasSubstr("+RW\r\n"));
 }
 
 TEST(CommandCommand, StoredKeyOfSort_IsFound) {
@@ -252,12 +280,48 @@ TEST(CommandCommand, SubcommandsOnData_BelongToTheirContainer) {
   EXPECT_EQ(client.call({"OBJECT|ENCODING", "k"}).substr(0, 20), "-ERR unknown command");
 }
 
-TEST(Config, ImmutableOption_AcceptsOnlyItsCurrentValue) {
+TEST(Help, EveryContainer_ListsItsSubcommands) {
+  for (const LocalCommand& row : local_commands()) {
+    if (row.kind != LocalCommand::Kind::kContainer) continue;
+    Client client;
+    EXPECT_THAT(client.call({std::string(row.spec.name), "HELP"}),
+                AllOf(HasSubstr(" <subcommand> "), HasSubstr("\r\n+HELP\r\n")))
+        << row.spec.name;
+  }
+  EXPECT_EQ(Client().call({"LATENCY", "HELP", "x"}),
+            "-ERR wrong number of arguments for 'latency|help' command\r\n");
+}
+
+TEST(Module, List_IsEmpty) {
+  EXPECT_EQ(Client().call({"MODULE", "LIST"}), "*0\r\n");
+}
+
+TEST(Config, OptionWithoutEffect_AcceptsAndShowsEveryValidValue) {
+  Client client;
+  EXPECT_EQ(client.call({"CONFIG", "SET", "HZ", "100", "save", "900 1", "appendonly", "no",
+                         "repl-backlog-size", "1mb", "hash-max-ziplist-value", "7"}),
+            "+OK\r\n");
+  EXPECT_EQ(client.call({"CONFIG", "GET", "hz"}), "*2\r\n$2\r\nhz\r\n$3\r\n100\r\n");
+  EXPECT_THAT(client.call({"CONFIG", "GET", "save"}), HasSubstr("\r\n900 1\r\n"));
+  EXPECT_THAT(client.call({"CONFIG", "GET", "repl-backlog-size"}), HasSubstr("\r\n1048576\r\n"));
+  EXPECT_EQ(client.call({"CONFIG", "GET", "hash-max-*-value"}),
+            "*4\r\n$23\r\nhash-max-listpack-value\r\n$1\r\n7\r\n"
+            "$22\r\nhash-max-ziplist-value\r\n$1\r\n7\r\n");
+  for (const char* invalid : {"hz x", "appendonly 7", "'' 1"}) {
+    EXPECT_THAT(client.send(std::string("CONFIG SET ") + invalid + "\r\n"), StartsWith("-ERR "));
+  }
+  EXPECT_THAT(client.call({"CONFIG", "GET", "hz"}), HasSubstr("\r\n100\r\n"));
+}
+
+// The operator would count on the other value.
+TEST(Config, FixedOption_AcceptsOnlyItsCurrentValue) {
   Client client;
   EXPECT_EQ(client.call({"CONFIG", "GET", "append*"}),
             "*4\r\n$11\r\nappendfsync\r\n$6\r\nalways\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
-  EXPECT_EQ(client.call({"CONFIG", "SET", "appendonly", "yes"}), "+OK\r\n");
-  EXPECT_THAT(client.call({"CONFIG", "SET", "appendonly", "no"}),
+  EXPECT_EQ(client.call({"CONFIG", "SET", "maxmemory-policy", "noeviction"}), "+OK\r\n");
+  EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}),
+              StartsWith("-ERR CONFIG SET failed"));
+  EXPECT_THAT(client.call({"CONFIG", "SET", "min-replicas-to-write", "2"}),
               StartsWith("-ERR CONFIG SET failed"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "nonsense", "1"}), StartsWith("-ERR Unknown option"));
 }
@@ -315,6 +379,25 @@ TEST(Raft, Digest_IsComputedOnlyOnRequest) {
   client.call({"RAFT", "STATUS"});
   EXPECT_EQ(client.node.digests_asked, 1);
   EXPECT_EQ(client.call({"RAFT", "STATUS", "x"}), "-ERR syntax error\r\n");
+}
+
+TEST(LongWrites, OfOneClient_EnterTheLogOneByOne) {
+  Client client;
+  client.send("SORT small\r\nSORT huge\r\nSORT huge\r\n");
+  ASSERT_EQ(client.node.submitted.size(), 2u);
+  client.complete(kv::Reply::array({}));
+  client.complete(kv::Reply::array({}));
+  EXPECT_EQ(client.node.submitted.size(), 1u);
+}
+
+TEST(Saving, EachCommandOfRedis_MakesASnapshot) {
+  Client client;
+  EXPECT_EQ(client.call({"BGSAVE", "NOW"}), "-ERR syntax error\r\n");
+  EXPECT_EQ(client.call({"BGSAVE"}), "+Background saving started\r\n");
+  EXPECT_THAT(client.call({"BGREWRITEAOF"}), HasSubstr("started"));
+  EXPECT_EQ(client.call({"LASTSAVE"}), ":1700000000\r\n");
+  EXPECT_EQ(client.call({"SAVE"}), "") << "it is answered when the snapshot is on disk";
+  EXPECT_EQ(client.node.snapshots.size(), 3u);
 }
 
 }  // namespace

@@ -136,8 +136,8 @@ TEST(Connection, UnsentReplies_PauseReading) {
 TEST(Connection, RepliesAboveTheMaximum_CloseIt) {
   Settings settings;
   settings.output_bytes_pause = 100;
-  settings.output_bytes_max = 10'000;
   Client client(settings);
+  client.node.statistics().tunables.normal_output.bytes_max = 10'000;
   client.connection->receive(Instant(), times(3, "GET a\r\n"));
   for (int i = 0; i < 3; ++i) {
     const auto request = client.node.submitted[static_cast<std::size_t>(i)].request;

@@ -109,23 +109,20 @@ TEST(Publish, RepliesWithTheReceiversAtThisNode) {
 }
 
 TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
-  Settings settings;
-  settings.subscriber_bytes_max = 1000;
-  settings.subscriber_bytes_slow = 500;
-  Client client(settings);
+  Client client;
+  client.node.statistics().tunables.subscriber_output.bytes_max = 1000;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(900, 'x'));
   EXPECT_FALSE(client.connection->overflowed());
   const std::string being_sent = client.connection->take_output();
   push(client, std::string(90, 'x'));
   EXPECT_TRUE(client.connection->overflowed()) << "what is being sent counts as well";
-  EXPECT_EQ(client.node.slow_clients, std::vector<std::string>{"client:9"});
+  EXPECT_EQ(client.node.closed_clients, std::vector<std::string>{"client:9"});
 }
 
 TEST(SlowSubscriber, TooLongAboveTheLowerLimit_IsClosed) {
-  Settings settings;
-  settings.subscriber_bytes_slow = 500;
-  Client client(settings);
+  Client client;
+  client.node.statistics().tunables.subscriber_output.bytes_slow = 500;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(600, 'x'));
   push(client, "x", kNow + std::chrono::seconds(59));
@@ -199,19 +196,20 @@ TEST_F(TrackingClient, Invalidation_ComesAfterTheRepliesThatAreComplete) {
     client_.node.submitted.pop_front();
     client_.connection->complete(kNow, request, Reply::bulk(value));
   }
-  client_.connection->invalidate(kNow, "b", false);
+  client_.connection->invalidate(kNow, std::array<std::string_view, 2>{"a", "b"}, false);
   EXPECT_EQ(client_.receive(),
-            "$1\r\n1\r\n$1\r\n2\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n");
-  client_.connection->invalidate(kNow, std::nullopt, false);
+            "$1\r\n1\r\n$1\r\n2\r\n>2\r\n$10\r\ninvalidate\r\n*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+  client_.connection->invalidate(kNow, {}, false);
   EXPECT_EQ(client_.receive(), ">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
-TEST_F(TrackingClient, FullTable_ForgetsKeysAndTellsTheirReaders) {
-  EXPECT_EQ(client_.call({"CONFIG", "SET", "tracking-table-max-keys", "2"}), "+OK\r\n");
+TEST_F(TrackingClient, Script_OnlyTheKeysThatItHasReadAreRemembered) {
   track();
-  for (const char* key : {"a", "b", "c", "d"}) get(key);
-  EXPECT_EQ(client_.node.tracking().keys(), 2u);
-  EXPECT_EQ(client_.node.invalidated.size(), 2u);
+  client_.call({"EVAL", "return redis.call('get', 'b')", "1", "a"});
+  client_.connection->complete(kNow, client_.node.submitted.front().request, Reply::null(), {},
+                               {"b"});
+  EXPECT_FALSE(is_remembered("a"));
+  EXPECT_TRUE(is_remembered("b"));
 }
 
 // The texts are those of redis-server 7.0.
@@ -236,10 +234,11 @@ TEST_F(TrackingClient, OptionsThatDoNotFit_AreRefused) {
 
 TEST(Redirected, ToAResp2Subscriber_InvalidationsAreMessages) {
   Client client;
-  client.connection->invalidate(kNow, "k", true);
+  const std::array<std::string_view, 1> keys{"k"};
+  client.connection->invalidate(kNow, keys, true);
   EXPECT_EQ(client.receive(), "") << "it could not tell the message from a reply";
   subscribe(client, {"SUBSCRIBE", "__redis__:invalidate"});
-  client.connection->invalidate(kNow, "k", true);
+  client.connection->invalidate(kNow, keys, true);
   EXPECT_EQ(client.receive(),
             "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$1\r\nk\r\n");
 }

@@ -52,6 +52,12 @@ class FakeNode final : public NodeServices {
     return recorded == std::pair(session, request);
   }
   bool is_read(kv::Args args) const override { return args.size() > 1 && args[1] == read_script; }
+  bool has_no_writes_flag(kv::Args args) const override { return is_read(args); }
+  std::uint64_t estimate_work(std::uint32_t, kv::Args args) const override {
+    return args.back() == "huge" ? kv::kWorkMax : 0;
+  }
+  bool is_current() const override { return !is_behind; }
+  bool has_users() const override { return !fake_users.all().empty(); }
   std::uint64_t unix_time_us() const override { return 1'700'000'000'000'042; }
   std::optional<Address> client_address(NodeId node) const override {
     const auto found = addresses.find(node);
@@ -64,26 +70,27 @@ class FakeNode final : public NodeServices {
   void report_change(const std::string& client, const std::string& command) override {
     reported_changes.push_back(client + ": " + command);
   }
-  void report_wrong_password(const std::string&) override { ++wrong_passwords; }
+  void report_wrong_password(const std::string&, std::string_view user) override {
+    wrong_passwords.emplace_back(user);
+  }
   void report_missing_command(const std::string& client, std::string_view command) override {
     missing_commands.push_back(client + ": " + std::string(command));
   }
-  void report_slow_client(const std::string& address, std::size_t) override {
-    slow_clients.push_back(address);
+  void report_closed_client(const std::string& address, const std::string&) override {
+    closed_clients.push_back(address);
   }
   bool has_client(std::uint64_t id) const override { return connected.contains(id); }
   bool unblock_client(std::uint64_t id, const kv::Reply& reply) override {
     unblocked.emplace_back(id, reply);
     return id == 7;
   }
-  void invalidate(const std::string& key) override {
-    tracking().take_readers(key);
-    invalidated.push_back(key);
-  }
   void notify_monitors(const std::string& line) override { monitored.push_back(line); }
   // The node has one other client, with the id 7. The test's own client has the id 5.
   std::size_t kill_clients(const ClientFilter& filter) override {
-    const bool matches = filter.matches(7, "client:7", "default", subscriptions());
+    ClientState other;
+    other.id = 7;
+    other.address = "client:7";
+    const bool matches = filter.matches(other, subscriptions());
     if (matches) ++kills;
     return matches ? 1 : 0;
   }
@@ -120,16 +127,16 @@ class FakeNode final : public NodeServices {
   std::vector<replica::FetchRequest> fetches;
   std::size_t kills = 0;
   std::size_t memory = 1'500'000;
-  int wrong_passwords = 0;
+  std::vector<std::string> wrong_passwords;  // the users for whom they were sent
   std::vector<std::string> missing_commands;
   std::pair<std::uint64_t, std::uint64_t> recorded;             // session and request
   std::string read_script = "#!lua flags=no-writes\nreturn 1";  // the node keeps this script
   std::vector<std::string> monitored;
   std::set<std::uint64_t> connected{5, 7};  // clients
-  std::vector<std::string> slow_clients;
+  std::vector<std::string> closed_clients;
+  bool is_behind = false;
   kv::Users fake_users;
   std::vector<std::string> reported_changes;
-  std::vector<std::string> invalidated;
   NodeId transferred_to;
   int digests_asked = 0;
   bool is_shut_down = false;

@@ -47,6 +47,29 @@ TEST(CommandStatistics, CallsFailuresAndRejections_AreCounted) {
   EXPECT_THAT(client.call({"INFO", "commandstats"}), Not(HasSubstr("cmdstat_incr")));
 }
 
+TEST(CommandStatistics, CommandsOfATransaction_AreCountedWhenItIsExecuted) {
+  Client client;
+  client.send("MULTI\r\nSET a 1\r\nPING\r\nINCR b\r\nEXEC\r\n");
+  const auto timings = timings_of(client.node.submitted.front().args);
+  client.complete(Reply::array({Reply::ok(), Reply::status("PONG"), Reply::error("WRONGTYPE no")}),
+                  kStart + milliseconds(16), timings);
+  const std::string info = client.call({"INFO", "commandstats"});
+  for (const char* count : {"exec:calls=1,", "multi:calls=1,", "ping:calls=1,", "set:calls=1,"}) {
+    EXPECT_THAT(info, HasSubstr(std::string("\r\ncmdstat_") + count));
+  }
+  EXPECT_THAT(info, HasSubstr("cmdstat_incr:calls=1,usec=16000,usec_per_call=16000.00,"
+                              "rejected_calls=0,failed_calls=1\r\n"));
+}
+
+TEST(CommandStatistics, CallsByScripts_DoNotChangeTheMeanTime) {
+  Client client;
+  client.send("INCR n\r\n");
+  client.complete(Reply::integer(1), kStart + microseconds(300), {.asked = kStart});
+  client.node.statistics().called_by_scripts("incr", 2);
+  EXPECT_THAT(client.call({"INFO", "commandstats"}),
+              HasSubstr("cmdstat_incr:calls=3,usec=300,usec_per_call=300.00,"));
+}
+
 TEST(CommandStatistics, ManyDifferentErrors_TakeBoundedMemory) {
   Client client;
   for (int i = 0; i < 1000; ++i) {
@@ -117,14 +140,28 @@ TEST(SlowLog, SlowRequest_IsLoggedWithItsPhases) {
   client.complete(Reply::ok(), kStart + milliseconds(9), timings_of({"SET", "a", "1"}));
   EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":1\r\n");
   const std::string text = "(waiting 2000 us, disk 10000 us, quorum 3000 us, apply 1000 us)";
-  EXPECT_EQ(
-      client.call({"SLOWLOG", "GET"}),
-      "*1\r\n*6\r\n:0\r\n:1700000000\r\n:16000\r\n*4\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n$" +
-          std::to_string(text.size()) + "\r\n" + text + "\r\n$8\r\nclient:9\r\n$2\r\nme\r\n");
+  EXPECT_EQ(client.call({"SLOWLOG", "GET"}),
+            "*1\r\n*6\r\n:0\r\n:1700000000\r\n:16000\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
+            "$8\r\nclient:9\r\n$2\r\nme\r\n");
+  EXPECT_THAT(client.call({"SLOWLOG", "GET", "1", "PHASES"}),
+              HasSubstr("*4\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n$" + std::to_string(text.size()) +
+                        "\r\n" + text + "\r\n$8\r\nclient:9\r\n"));
   EXPECT_EQ(client.call({"SLOWLOG", "GET", "0"}), "*0\r\n");
   EXPECT_THAT(client.call({"SLOWLOG", "GET", "-2"}), StartsWith("-ERR count should be"));
   EXPECT_EQ(client.call({"SLOWLOG", "RESET"}), "+OK\r\n");
   EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":0\r\n");
+}
+
+TEST(SlowLog, CommandsWithoutData_AreLoggedUnlessTheyMayHaveAPassword) {
+  Settings settings;
+  settings.password = "secret";
+  Client client(settings);
+  client.node.statistics().tunables.slower_than_us = 0;
+  client.send("AUTH secret\r\nPING\r\nCLIENT ID\r\n");
+  const auto& entries = client.node.statistics().slowlog.entries();
+  ASSERT_EQ(entries.size(), 2u);
+  EXPECT_THAT(entries[0].args, ElementsAre("CLIENT", "ID"));
+  EXPECT_THAT(entries[1].args, ElementsAre("PING"));
 }
 
 TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
@@ -162,6 +199,20 @@ TEST(Latency, PhasesAboveTheThreshold_AreRecorded) {
   EXPECT_THAT(client.call({"LATENCY", "DOCTOR"}), HasSubstr("disk: 1 times"));
   EXPECT_EQ(client.call({"LATENCY", "RESET", "disk", "nosuch"}), ":1\r\n");
   EXPECT_EQ(client.call({"LATENCY", "HISTORY", "disk"}), "*0\r\n");
+}
+
+TEST(Latency, HistogramOfAContainer_HasItsSubcommands) {
+  Client client;
+  client.send("CLIENT ID\r\nCLIENT GETNAME\r\nPING\r\n");
+  EXPECT_THAT(client.call({"LATENCY", "HISTOGRAM", "client"}),
+              AllOf(StartsWith("*4\r\n$14\r\nclient|getname\r\n"), HasSubstr("client|id\r\n")));
+}
+
+TEST(Monitor, RefusedCommands_AreNotShown) {
+  Client client;
+  client.call({"MONITOR"});
+  client.send("NOSUCH x\r\nGET\r\nCLIENT NOSUCH\r\nGET a\r\n");
+  EXPECT_THAT(client.node.monitored, ElementsAre(HasSubstr("\"GET\" \"a\"")));
 }
 
 TEST(Monitor, ReceivesEveryCommandExceptPasswords) {
@@ -221,11 +272,21 @@ TEST(MaxMemory, Exceeded_WritesThatMayNeedMoreAreRefused) {
   EXPECT_EQ(client.node.submitted.size(), 2u);
   client.complete(Reply::integer(1));
   client.complete(Reply::null());
-  client.send("MULTI\r\n");
-  client.send("SET a 1\r\n");
-  EXPECT_THAT(client.send("EXEC\r\n"), StartsWith("-EXECABORT "));
   client.node.memory = 1'000'000;
   EXPECT_EQ(client.send("SET a 1\r\n"), "");
+}
+
+TEST(MaxMemory, ExceededDuringATransaction_ExecFails) {
+  Client client;
+  client.call({"CONFIG", "SET", "maxmemory", "1mb"});
+  EXPECT_THAT(client.send("MULTI\r\nSET a 1\r\n"), HasSubstr("-OOM command not allowed"));
+  client.node.memory = 1'000'000;
+  EXPECT_EQ(client.send("EXEC\r\n"),
+            "-EXECABORT Transaction discarded because of previous errors.\r\n");
+  EXPECT_EQ(client.send("MULTI\r\nSET a 1\r\n"), "+OK\r\n+QUEUED\r\n");
+  client.node.memory = 1'500'000;
+  EXPECT_THAT(client.send("EXEC\r\n"), HasSubstr("discarded because of: OOM command not allowed"));
+  EXPECT_FALSE(client.node.has_requests());
 }
 
 // The request was executed before, so its client must get the recorded reply.

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "frontend/node.hpp"
 #include "kv/transaction.hpp"
 
@@ -43,6 +45,22 @@ TEST(Multi, LocalCommand_RunsAtExecAndKeepsItsPosition) {
   EXPECT_EQ(transaction->commands[0][0], kv::kLocalReply);
   EXPECT_THAT(std::string(transaction->commands[0][1]), HasSubstr("PONG"));
   EXPECT_EQ(transaction->commands[2][0], "INCR");
+}
+
+// CONFIG SET notify-keyspace-events would have to go through the log by itself.
+TEST(Multi, ConfigSet_ChangesSettingsOfThisNodeAtExec) {
+  Client client;
+  client.node.fake_status.rules_for_writes = kv::kRules;
+  client.send("MULTI\r\nCONFIG SET maxmemory 5\r\nCONFIG SET maxmemory x\r\n");
+  EXPECT_EQ(client.send("CONFIG SET notify-keyspace-events K\r\n"), "+QUEUED\r\n");
+  EXPECT_EQ(client.node.statistics().tunables.maxmemory, 0u);
+  client.send("EXEC\r\n");
+  EXPECT_EQ(client.node.statistics().tunables.maxmemory, 5u);
+  ASSERT_EQ(client.node.submitted.size(), 1u);
+  const auto& words = client.node.submitted.front().args;
+  EXPECT_EQ(std::ranges::count_if(
+                words, [](const auto& word) { return word.contains("ERR CONFIG SET failed"); }),
+            2);
 }
 
 TEST(Multi, RefusedCommand_MakesExecFail) {

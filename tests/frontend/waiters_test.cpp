@@ -116,6 +116,30 @@ TEST_F(WaitersTest, NewClient_KnowsWhetherOthersAreBeforeIt) {
   EXPECT_EQ(waiters.size(), 0u);
 }
 
+TEST_F(WaitersTest, AwaitedKeys_AreCountedOnce) {
+  const auto group = [](const std::string& name) {
+    return kv::Awaited{"b", 0, kv::Type::kStream, name, {}};
+  };
+  add(1, {"a", "b"});
+  add(2, {"b"});
+  waiters.add(3, waiters.take_place(), {group("g")}, Instant::max());
+  waiters.add(4, waiters.take_place(), {group("h")}, Instant::max());
+  const auto expect_counts = [&](std::size_t all, std::size_t of_groups) {
+    EXPECT_EQ(waiters.count_keys().all, all);
+    EXPECT_EQ(waiters.count_keys().of_groups, of_groups);
+  };
+  expect_counts(2, 1);
+  waiters.remove(3);
+  expect_counts(2, 1);
+  waiters.remove(4);
+  expect_counts(2, 0);
+  set("b", 1);
+  EXPECT_THAT(ready(), ElementsAre(1));
+  expect_counts(2, 0);
+  for (const std::uint64_t client : {1, 2}) waiters.remove(client);
+  expect_counts(0, 0);
+}
+
 TEST_F(WaitersTest, AllKeysMayHaveChanged_EachListIsLookedAt) {
   add(1, {"a"});
   add(2, {"b"});

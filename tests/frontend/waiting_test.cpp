@@ -173,15 +173,39 @@ TEST(ClientPause, ForWrites_LetsReadsThrough) {
   EXPECT_EQ(client.complete(Reply::ok()), "+OK\r\n+PONG\r\n");
 }
 
+// As in redis-server 7.0.
+TEST(ClientPause, ForWrites_HoldsAllCommandsThatMayChangeOrPublish) {
+  const auto is_held = [](const std::vector<std::string>& command) {
+    Client client;
+    client.node.pause = NodeServices::Pause{Instant::max(), true};
+    client.call(command);
+    EXPECT_EQ(client.node.has_requests(), !client.node.pause->clients.contains(5));
+    return !client.node.has_requests();
+  };
+  EXPECT_TRUE(is_held({"PUBLISH", "news", "hello"}));
+  EXPECT_TRUE(is_held({"PFCOUNT", "k"}));
+  EXPECT_TRUE(is_held({"EVAL", "return 1", "0"}));
+  EXPECT_FALSE(is_held({"EVAL", Client().node.read_script, "0"}));
+  EXPECT_FALSE(is_held({"SCRIPT", "LOAD", "return 1"}));
+}
+
+TEST(ClientPause, ForWrites_ErrorsAreSentAtOnce) {
+  Client client;
+  client.call({"CLIENT", "PAUSE", "1000", "WRITE"});
+  EXPECT_THAT(client.call({"SET", "a"}), HasSubstr("wrong number of arguments"));
+}
+
 TEST(ClientPause, ForAllCommands_EndsWithUnpause) {
   Client client;
-  client.call({"CLIENT", "PAUSE", "1000"});
-  EXPECT_EQ(client.call({"CLIENT", "PAUSE", "500", "WRITE"}), "+OK\r\n");
-  EXPECT_FALSE(client.node.pause->only_writes) << "a pause never makes an earlier one weaker";
+  client.call({"CLIENT", "PAUSE", "1000", "WRITE"});
+  EXPECT_EQ(client.call({"CLIENT", "PAUSE", "500"}), "+OK\r\n");
+  EXPECT_EQ(client.node.pause->until, Instant() + std::chrono::milliseconds(1000))
+      << "a pause never makes an earlier one shorter";
   EXPECT_EQ(client.call({"CLIENT", "UNPAUSE"}), "+OK\r\n");
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
   client.call({"CLIENT", "PAUSE", "1000"});
-  EXPECT_EQ(client.call({"PING"}), "");
+  EXPECT_EQ(client.call({"CLIENT", "PAUSE", "1", "WRITE"}), "");
+  EXPECT_THAT(client.connection->describe(Instant()), HasSubstr(" flags=b "));
 }
 
 }  // namespace

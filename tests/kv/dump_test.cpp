@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 
@@ -185,6 +186,31 @@ TEST(LoadDump, ChangedBytesWithARightChecksum_AreRefusedOrMakeAValueThatWorks) {
     }
   }
   EXPECT_GT(loaded, 1000);
+}
+
+// Redis 5 and 6 do not count the entries that a group has read. Here, the stream has two entries.
+// The group g1 has read the first one, and g2 none.
+TEST(Restore, StreamOfRedis5_TellsHowManyEntriesItsGroupsHaveRead) {
+  const std::string payload = from_hex(
+      "0f011000000000000000010000000000000000c3404a4057165700000023000201040101018464617461050001"
+      "03010020010381610204200a0001400a0062600a0002400a0063600a4022018164200a4039200a0065600a0005"
+      "400a0066200a00ff02060002026731050004000000000000000100000000000000003ef783437a010000010000"
+      "00000000000200000000000000003ef783437a01000001000000000000000400000000000000003ef783437a01"
+      "000001000000000000000500000000000000003ef783437a0100000101036331313ef783437a01000004000000"
+      "000000000100000000000000000000000000000002000000000000000000000000000000040000000000000000"
+      "000000000000000500000000000000000267320000000009003d52ef6867521dfa");
+  for (const std::uint32_t rules : {3u, kRules}) {
+    Machine machine;
+    machine.raise_rules(rules);
+    ASSERT_EQ(machine.run({"RESTORE", "s", "0", payload}), Reply::ok());
+    const Reply groups = machine.read({"XINFO", "GROUPS", "s"});
+    std::vector<Reply> read;
+    for (const Reply& group : std::get<Reply::Array>(groups.value)) {
+      const auto& items = std::get<Reply::Map>(group.value).items;
+      read.push_back(*(std::ranges::find(items, b("entries-read")) + 1));
+    }
+    EXPECT_EQ(read, rules == 3 ? std::vector({kNull, kNull}) : std::vector({n(1), n(0)}));
+  }
 }
 
 TEST(Restore, OfACollection_NeedsTheRulesWithTypes) {

@@ -261,6 +261,27 @@ TEST(Values, UpToTheLargestOffset_AreCreatedAndBeyondRefused) {
   EXPECT_EQ(machine.read({"STRLEN", "k"}), n(512 << 20));
 }
 
+TEST(Values, BitsThatAreAlreadySo_AreNoChange) {
+  Machine machine;
+  machine.run({"SET", "k", "x"});
+  const auto is_changed_by = [&](const Words& words) {
+    const Reply before = machine.read({"REVISION", "k"});
+    machine.run(words);
+    return machine.read({"REVISION", "k"}) != before;
+  };
+  const Words same_bit{"SETBIT", "k", "0", "0"};
+  const Words same_fields{"BITFIELD", "k",    "SET",    "u8", "0", "120",
+                          "OVERFLOW", "FAIL", "INCRBY", "i8", "0", "100"};
+  for (const Words& words : {same_bit, same_fields}) EXPECT_TRUE(is_changed_by(words));
+  machine.raise_rules(kRulesCloserToRedis);
+  for (const Words& words : {same_bit, same_fields}) EXPECT_FALSE(is_changed_by(words));
+  EXPECT_TRUE(is_changed_by({"SETBIT", "k", "0", "1"}));
+  EXPECT_TRUE(is_changed_by({"SETBIT", "k", "8", "0"})) << "the value is longer now";
+  EXPECT_EQ(machine.run({"BITFIELD", "k", "SET", "u8", "0", "248", "INCRBY", "u8", "0", "1", "GET",
+                         "u8", "0"}),
+            Reply::array({n(248), n(249), n(249)}));
+}
+
 TEST(Values, OverTheLimit_AreRefusedByEveryCommand) {
   Machine machine;
   machine.value_bytes_max = 8;
@@ -283,6 +304,35 @@ TEST(Values, OverTheLimit_AreRefusedByEveryCommand) {
             Reply::error("ERR bit offset is not an integer or out of range"));
   EXPECT_EQ(text_of(machine.run({"GET", "k"})), "12345678");
   EXPECT_EQ(machine.run({"DBSIZE"}), Reply::integer(1));
+}
+
+TEST(Values, ConditionsOnValueAndDigest_DecideSetAndDelex) {
+  Machine machine;
+  machine.raise_rules();
+  const std::string digest = "b6acb9d84a38ff74";  // the example in the documentation of Redis
+  EXPECT_EQ(machine.run({"SET", "k", "v", "IFDEQ", digest}), kNull);
+  EXPECT_EQ(machine.run({"SET", "k", "Hello world", "IFNE", "v"}), kOk);
+  EXPECT_EQ(machine.read({"DIGEST", "k"}), b(digest));
+  EXPECT_EQ(machine.run({"SET", "k", "v", "IFDNE", digest}), kNull);
+  EXPECT_EQ(machine.run({"DELEX", "k", "IFNE", "Hello world"}), n(0));
+  EXPECT_TRUE(machine.run({"DELEX", "k", "IFDNE", "short"}).is_error());
+  EXPECT_EQ(machine.run({"DELEX", "k", "IFDEQ", digest}), n(1));
+  EXPECT_EQ(machine.run({"DELEX", "k", "IFNE", "v"}), n(0));
+  machine.run({"RPUSH", "k", "v"});
+  EXPECT_TRUE(machine.run({"DELEX", "k", "IFEQ", "v"}).is_error());
+  EXPECT_EQ(machine.run({"DELEX", "k"}), n(1));
+}
+
+TEST(Values, Msetex_SetsAllKeysOrNone) {
+  Machine machine;
+  machine.raise_rules();
+  EXPECT_EQ(machine.run({"MSETEX", "2", "a", "1", "b", "2", "NX", "EX", "10"}), n(1));
+  EXPECT_EQ(machine.run({"MSETEX", "2", "c", "3", "b", "3", "NX"}), n(0));
+  EXPECT_EQ(machine.run({"MSETEX", "2", "a", "3", "c", "3", "XX"}), n(0));
+  EXPECT_TRUE(machine.run({"MSETEX", "2", "c", "3", "d"}).is_error());
+  EXPECT_EQ(machine.run({"MSETEX", "1", "b", "4", "KEEPTTL"}), n(1));
+  EXPECT_EQ(machine.read({"MGET", "a", "b", "c"}), Reply::array({b("1"), b("4"), kNull}));
+  EXPECT_EQ(machine.read({"TTL", "b"}), n(10));
 }
 
 }  // namespace

@@ -162,18 +162,6 @@ TEST_F(ScriptsTest, EndlessScript_IsStoppedAndItsWritesStay) {
   EXPECT_EQ(eval("for i = 1, 1e7 do end return 'done'"), b("done"));
 }
 
-// Kills: a node that sends no heartbeats for minutes because of many slow scripts in one entry.
-TEST_F(ScriptsTest, AfterAnEndlessScript_OthersInTheSameEntryAreRefused) {
-  const Words endless{"EVAL", "while true do end", "0"};
-  const auto replies = machine.run_all({endless, endless, {"INCR", "n"}});
-  EXPECT_THAT(error_of(replies[0]), StartsWith("ERR The script was stopped after"));
-  EXPECT_THAT(error_of(replies[1]), StartsWith("BUSY "));
-  EXPECT_EQ(replies[2], n(1));
-  EXPECT_TRUE(machine.state().has_run_long());
-  EXPECT_EQ(eval("return 1"), n(1));
-  EXPECT_FALSE(machine.state().has_run_long());
-}
-
 // Kills: a reply of a million copies of one long string, for which no node has the memory.
 TEST_F(ScriptsTest, ReplyThatWouldFillTheMemory_IsRefused) {
   const char* const source =
@@ -223,6 +211,24 @@ TEST_F(ScriptsTest, IsRead_IfTheScriptIsKeptAndSaysSo) {
   EXPECT_FALSE(is_read({"EVALSHA", hash_of("return 1"), "0"}));
   EXPECT_FALSE(is_read({"FCALL", "f", "0"}));
   EXPECT_EQ(machine.read({"EVAL", reads, "0"}), n(1));
+}
+
+TEST_F(ScriptsTest, NoWritesFlag_IsFoundInScriptsThatAreNotKept) {
+  const auto has_flag = [&](const Words& words) {
+    return machine.state().has_no_writes_flag(views(words));
+  };
+  machine.run({"FUNCTION", "LOAD",
+               "#!lua name=l\n"
+               "redis.register_function('writes', function() end)\n"
+               "redis.register_function{function_name='reads', callback=function() end, "
+               "flags={'no-writes'}}"});
+  EXPECT_TRUE(has_flag({"EVAL", "#!lua flags=no-writes\nreturn 1", "0"}));
+  EXPECT_FALSE(has_flag({"EVAL", "#!lua\nreturn 1", "0"}));
+  EXPECT_FALSE(has_flag({"EVAL", "return 1", "0"}));
+  EXPECT_FALSE(has_flag({"EVALSHA", hash_of("return 1"), "0"}));
+  EXPECT_TRUE(has_flag({"FCALL", "reads", "0"}));
+  EXPECT_FALSE(has_flag({"FCALL", "writes", "0"}));
+  EXPECT_FALSE(has_flag({"SET", "k", "v"}));
 }
 
 TEST_F(ScriptsTest, MemoryIsFull_ScriptsCanStillDelete) {

@@ -103,6 +103,47 @@ TEST_F(SortedSetCommands, StoreOntoItsOwnSource) {
   EXPECT_EQ(machine.run({"ZRANGE", "z", "0", "-1"}), Reply::array({b("b")}));
 }
 
+TEST_F(SortedSetCommands, UnionWithALargeSet_KeepsItsOtherMembersAndTheSetItself) {
+  machine.run({"ZADD", "large", "1", "a", "2", "b", "3", "c"});
+  machine.run({"ZADD", "small", "5", "b", "7", "d"});
+  const auto united = [&](const char* aggregate) {
+    EXPECT_EQ(machine.run({"ZUNIONSTORE", "z", "2", "large", "small", "AGGREGATE", aggregate}),
+              n(4));
+    return machine.run({"ZRANGE", "z", "0", "-1", "WITHSCORES"});
+  };
+  EXPECT_EQ(united("SUM"),
+            Reply::pairs({b("a"), score(1), b("c"), score(3), b("b"), score(7), b("d"), score(7)}));
+  EXPECT_EQ(united("MIN"),
+            Reply::pairs({b("a"), score(1), b("b"), score(2), b("c"), score(3), b("d"), score(7)}));
+  EXPECT_EQ(machine.run({"ZRANGE", "large", "0", "-1"}), Reply::array({b("a"), b("b"), b("c")}));
+}
+
+TEST_F(SortedSetCommands, RangeOfNames_IsFoundIfTheyHaveTheOrderOfTheScores) {
+  machine.run({"ZADD", "z", "1", "a", "2", "b", "3", "c", "4", "d"});
+  const Reply found = Reply::array({b("b"), b("c")});
+  EXPECT_EQ(machine.read({"ZRANGE", "z", "[b", "(d", "BYLEX"}), found);
+  EXPECT_EQ(machine.read({"ZLEXCOUNT", "z", "(a", "[c"}), n(2));
+  EXPECT_EQ(machine.run({"ZRANGESTORE", "y", "z", "[b", "[c", "BYLEX"}), n(2));
+  EXPECT_EQ(machine.read({"ZRANGE", "y", "0", "-1"}), found);
+  EXPECT_EQ(machine.run({"ZREMRANGEBYLEX", "z", "[b", "[c"}), n(2));
+  EXPECT_EQ(machine.read({"ZRANGE", "z", "0", "-1"}), Reply::array({b("a"), b("d")}));
+}
+
+TEST(SortedSetsWithOldRules, RangeOfNames_IsThatOfTheLowestScore) {
+  Machine machine;
+  machine.raise_rules(3);
+  machine.run({"ZADD", "z", "1", "a", "2", "b"});
+  EXPECT_EQ(machine.run({"ZRANGESTORE", "y", "z", "[a", "[b", "BYLEX"}), n(1));
+  EXPECT_EQ(machine.run({"ZREMRANGEBYLEX", "z", "[b", "[b"}), n(0));
+}
+
+TEST_F(SortedSetCommands, ScanWithoutScores) {
+  machine.run({"ZADD", "z", "1", "a", "2", "b"});
+  EXPECT_EQ(machine.read({"ZSCAN", "z", "0", "NOSCORES", "COUNT", "5"}),
+            Reply::array({b("0"), Reply::array({b("a"), b("b")})}));
+  EXPECT_TRUE(machine.read({"ZSCAN", "z", "0", "NOVALUES"}).is_error());
+}
+
 TEST_F(SortedSetCommands, RandomMembers_AreDifferentUnlessTheCountIsNegative) {
   machine.run({"ZADD", "z", "1", "a", "2", "b", "3", "c"});
   for (std::uint64_t seed = 0; seed < 100; ++seed) {

@@ -97,6 +97,15 @@ TEST_F(StreamCommands, ApproximateTrimming_RemovesWholeHundredsOrAll) {
   EXPECT_EQ(machine.run({"EXISTS", "s"}), n(1)) << "a stream may be empty";
 }
 
+// The nodes keep their places in the stream if a part of the first one is removed.
+TEST_F(StreamCommands, ApproximateTrimming_AfterAnExactOne) {
+  for (int i = 0; i < 350; ++i) machine.run({"XADD", "s", "1-*", "f", "v"});
+  EXPECT_EQ(machine.run({"XTRIM", "s", "MAXLEN", "280"}), n(70));
+  EXPECT_EQ(machine.run({"XTRIM", "s", "MAXLEN", "~", "251"}), n(0));
+  EXPECT_EQ(machine.run({"XTRIM", "s", "MAXLEN", "~", "249"}), n(30));
+  EXPECT_EQ(machine.run({"XTRIM", "s", "MAXLEN", "~", "100"}), n(100));
+}
+
 TEST_F(StreamCommands, PendingEntry_KnowsWhenAndHowOftenItWasDelivered) {
   add({"1-1"});
   machine.run({"XGROUP", "CREATE", "s", "g", "0"});

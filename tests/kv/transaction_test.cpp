@@ -231,6 +231,24 @@ TEST(TransactionCommand, MatchingLongKeysRepeatedly_CountsAsWork) {
   EXPECT_TRUE(replies.back().is_error());
 }
 
+// To rename a collection or to scan a part of it takes little time, however large it is.
+TEST(TransactionCommand, RenamingALargeCollection_CountsAsWorkWithOldRulesOnly) {
+  Words add = {"SADD", "s"};
+  for (int i = 0; i < 200'000; ++i) add.push_back(std::to_string(i));
+  for (const Words& command : {Words{"RENAME", "s", "s"}, Words{"HSCAN", "s", "0"}}) {
+    for (const std::uint32_t rules : {3, 4}) {
+      Machine machine;
+      machine.raise_rules(rules);
+      machine.run(add);
+      const Reply reply = machine.run(transaction({}, std::vector<Words>(100, command)));
+      const Reply& last = std::get<Reply::Array>(reply.value).back();
+      const bool is_refused =
+          last.is_error() && error_of(last).find("too much work") != std::string::npos;
+      EXPECT_EQ(is_refused, rules == 3) << command[0];
+    }
+  }
+}
+
 // Catches payloads of a few kilobytes that each replace a value by one of a megabyte. The length
 // counts before the payload is checked, so this one need not be valid.
 TEST(TransactionCommand, DecompressingRepeatedly_CountsAsWork) {

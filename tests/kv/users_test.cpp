@@ -338,6 +338,11 @@ TEST(UsersInALog, PasswordsAreNotShown) {
             "ACL SETUSER ann on (redacted) (redacted) (redacted) (redacted) ~k ");
   EXPECT_EQ(shown({std::string(kSetUser), "default", "#aa", "#bb"}),
             "|set-user default (redacted) (redacted) ");
+  EXPECT_EQ(shown({"acl", "setuser", "pw", "pw", "nopass", "(+get", "~a)"}),
+            "acl setuser pw (redacted) nopass (+get ~a) ")
+      << "the '>' was forgotten";
+  EXPECT_EQ(shown({"CONFIG", "SET", "maxmemory", "1", "requirepass", "pw"}),
+            "CONFIG SET maxmemory 1 requirepass (redacted) ");
   EXPECT_EQ(shown({"SET", "k", ">v"}), "SET k >v ");
 }
 

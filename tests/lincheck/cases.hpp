@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "lincheck/check.hpp"
 #include "lincheck/history.hpp"
 
 namespace holdfast::lincheck {
@@ -31,6 +32,13 @@ inline Operation returned(Operation operation, std::int64_t return_ns,
                           std::vector<OptionalValue> found) {
   operation.output = std::move(found);
   return returned(std::move(operation), return_ns);
+}
+
+constexpr Verdict kGood = Verdict::kLinearizable;
+constexpr Verdict kBad = Verdict::kNotLinearizable;
+
+inline Verdict judge(const History& history) {
+  return check(history).verdict;
 }
 
 }  // namespace holdfast::lincheck

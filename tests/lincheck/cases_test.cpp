@@ -9,8 +9,6 @@
 namespace holdfast::lincheck {
 namespace {
 
-constexpr Verdict kGood = Verdict::kLinearizable;
-constexpr Verdict kBad = Verdict::kNotLinearizable;
 constexpr std::int64_t kOne = 1;
 constexpr std::int64_t kTwo = 2;
 

@@ -21,40 +21,34 @@ Operation expiring_put(std::uint64_t client, const char* value, std::int64_t cal
   return operation;
 }
 
-Verdict judge(const History& history) {
-  return check(history).verdict;
-}
-
-constexpr Verdict kYes = Verdict::kLinearizable;
-constexpr Verdict kNo = Verdict::kNotLinearizable;
 constexpr std::int64_t kNone = 0;
 
 TEST(Expiring, Value_MayExpireFromItsExpiryTimeOn) {
   const Operation set = returned(expiring_put(1, "v", 0, 50), 10);
-  EXPECT_EQ(judge({set, returned(get(2, "k", 60), 70, "v")}), kYes) << "a value may stay longer";
-  EXPECT_EQ(judge({set, returned(get(2, "k", 40), 50, std::nullopt)}), kYes);
-  EXPECT_EQ(judge({set, returned(get(2, "k", 40), 49, std::nullopt)}), kNo)
+  EXPECT_EQ(judge({set, returned(get(2, "k", 60), 70, "v")}), kGood) << "a value may stay longer";
+  EXPECT_EQ(judge({set, returned(get(2, "k", 40), 50, std::nullopt)}), kGood);
+  EXPECT_EQ(judge({set, returned(get(2, "k", 40), 49, std::nullopt)}), kBad)
       << "before its expiry time";
-  EXPECT_EQ(judge({set, returned(del(2, {"k"}, 40), 50, kNone)}), kYes);
-  EXPECT_EQ(judge({set, returned(del(2, {"k"}, 40), 49, kNone)}), kNo);
+  EXPECT_EQ(judge({set, returned(del(2, {"k"}, 40), 50, kNone)}), kGood);
+  EXPECT_EQ(judge({set, returned(del(2, {"k"}, 40), 49, kNone)}), kBad);
 }
 
 TEST(Expiring, ExpiredValue_DoesNotComeBack) {
   const Operation set = returned(expiring_put(1, "v", 0, 50), 10);
   const Operation miss = returned(get(2, "k", 60), 70, std::nullopt);
-  EXPECT_EQ(judge({set, miss, returned(get(2, "k", 80), 90, "v")}), kNo);
-  EXPECT_EQ(judge({set, miss, returned(persist(2, "k", 80), 90, 1)}), kNo);
-  EXPECT_EQ(judge({set, miss, returned(del(2, {"k"}, 80), 90, 1)}), kNo);
+  EXPECT_EQ(judge({set, miss, returned(get(2, "k", 80), 90, "v")}), kBad);
+  EXPECT_EQ(judge({set, miss, returned(persist(2, "k", 80), 90, 1)}), kBad);
+  EXPECT_EQ(judge({set, miss, returned(del(2, {"k"}, 80), 90, 1)}), kBad);
 }
 
 TEST(Expiring, ValueWithoutAnExpiryTime_Stays) {
   const Operation set = returned(expiring_put(1, "v", 0, 50), 10);
   const Operation miss = returned(get(2, "k", 60), 70, std::nullopt);
-  EXPECT_EQ(judge({set, returned(put(1, "k", "w", 20), 30), miss}), kNo) << "overwritten";
-  EXPECT_EQ(judge({set, returned(persist(1, "k", 20), 30, 1), miss}), kNo) << "persisted in time";
-  EXPECT_EQ(judge({set, returned(persist(1, "k", 20), 60, kNone), miss}), kYes)
+  EXPECT_EQ(judge({set, returned(put(1, "k", "w", 20), 30), miss}), kBad) << "overwritten";
+  EXPECT_EQ(judge({set, returned(persist(1, "k", 20), 30, 1), miss}), kBad) << "persisted in time";
+  EXPECT_EQ(judge({set, returned(persist(1, "k", 20), 60, kNone), miss}), kGood)
       << "persisted too late";
-  EXPECT_EQ(judge({set, persist(1, "k", 20), miss}), kYes) << "persist with an unknown outcome";
+  EXPECT_EQ(judge({set, persist(1, "k", 20), miss}), kGood) << "persist with an unknown outcome";
 }
 
 TEST(Expiring, KeyWithOtherOperations_IsUnknown) {
@@ -148,7 +142,7 @@ TEST(Expiring, RandomHistory_VerdictIsThatOfBruteForce) {
     std::stringstream text;
     write_history(history, text);
     const Result result = check(history);
-    ASSERT_EQ(result.verdict, expected ? kYes : kNo) << text.str();
+    ASSERT_EQ(result.verdict, expected ? kGood : kBad) << text.str();
     for (const Partition& part : result.partitions) {
       if (!expected) continue;
       EXPECT_TRUE(is_order(history, part.operations, part.orders[0])) << text.str();

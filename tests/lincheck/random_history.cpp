@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
+#include "lincheck/collections.hpp"
 #include "lincheck/store.hpp"
 
 namespace holdfast::lincheck {
@@ -24,6 +25,24 @@ std::string value_for(const Mix& mix, std::uint64_t client, std::uint64_t i, Prn
   if (!mix.distinct) return random_value(prng);
   const char letter = static_cast<char>('a' + client);
   return prng.below(2) == 0 ? std::string(1, letter) : letter + std::to_string(i);
+}
+
+Operation random_command(const Mix& mix, std::uint64_t client, std::string key, Prng& prng) {
+  const std::string_view name = mix.commands[prng.below(mix.commands.size())];
+  const auto side = [&] { return prng.below(2) == 0 ? "left" : "right"; };
+  std::vector<std::string> keys{std::move(key)};
+  std::vector<std::string> arguments;
+  if (name == "lmove") {
+    keys.push_back(std::string(1, static_cast<char>('k' + prng.below(mix.keys))));
+    arguments = {side(), side()};
+  } else if (name == "lrange") {
+    arguments = {std::to_string(prng.below(2)), "-1"};
+  } else {
+    if (name == "zadd") arguments.push_back(std::to_string(prng.below(2)));
+    const std::size_t count = find_collection_command(name)->arguments;
+    while (arguments.size() < count) arguments.push_back(random_value(prng));
+  }
+  return collection(client, name, std::move(keys), std::move(arguments), 0);
 }
 
 Operation random_operation(const Mix& mix, std::uint64_t client, Prng& prng) {
@@ -57,6 +76,8 @@ Operation random_operation(const Mix& mix, std::uint64_t client, Prng& prng) {
       return mget(client, keys, 0);
     case Kind::kPersist:
       return persist(client, keys[0], 0);
+    case Kind::kCollection:
+      return random_command(mix, client, keys[0], prng);
   }
   return {};
 }
@@ -82,9 +103,11 @@ Output other_output(const Output& output, const History& history, Prng& prng) {
   const Output& other = history[prng.below(history.size())].output;
   return std::visit(Overload{[](std::monostate none) -> Output { return none; },
                              [&](std::vector<OptionalValue> found) -> Output {
+                               if (found.empty()) return found;
                                OptionalValue& one = found[prng.below(found.size())];
                                const auto* others = std::get_if<std::vector<OptionalValue>>(&other);
-                               const bool takes_other = others != nullptr && prng.below(2) == 0;
+                               const bool takes_other =
+                                   others != nullptr && !others->empty() && prng.below(2) == 0;
                                one = takes_other ? others->front() : other_value(one, prng);
                                return found;
                              },

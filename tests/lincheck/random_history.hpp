@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "base/prng.hpp"
@@ -16,6 +17,7 @@ struct Mix {
   std::uint64_t time = 12;  // of all calls and returns; the shorter, the more overlap
   std::uint64_t unknown_percent = 20;
   bool distinct = false;  // each write has its own value; if false, writes share a few values
+  std::vector<std::string_view> commands = {};  // for kCollection, by their names
 };
 
 // Returns a linearizable history. Each operation takes effect on a Store at a time between its call

@@ -104,6 +104,13 @@ TEST_P(RandomHistories, VerdictIsThatOfBruteForce) {
 }
 
 using enum Kind;
+
+Mix with_commands(std::vector<std::string_view> commands, std::uint64_t keys) {
+  Mix mix{{kCollection, kCollection, kCollection, kDel}, keys, 6, 12, 30};
+  mix.commands = std::move(commands);
+  return mix;
+}
+
 INSTANTIATE_TEST_SUITE_P(
     , RandomHistories,
     testing::Values(
@@ -121,7 +128,13 @@ INSTANTIATE_TEST_SUITE_P(
         std::pair("DistinctWrites", Mix{{kPut, kAppend, kGet, kGet}, 1, 8, 24, 0, true}),
         std::pair("DistinctUnknown", Mix{{kPut, kAppend, kAppend, kGet, kGet}, 1, 8, 16, 40, true}),
         std::pair("DistinctManyKeys", Mix{{kMset, kMget, kDel, kAppend, kGet}, 2, 7, 16, 20, true}),
-        std::pair("InOneInstant", Mix{{kPut, kAppend, kGet, kMset, kMget}, 2, 6, 2})),
+        std::pair("InOneInstant", Mix{{kPut, kAppend, kGet, kMset, kMget}, 2, 6, 2}),
+        std::pair("Queue", with_commands({"rpush", "rpush", "lpop", "lpop"}, 1)),
+        std::pair("Lists",
+                  with_commands({"lpush", "rpush", "lpop", "rpop", "lmove", "lrange", "llen"}, 2)),
+        std::pair("Sets", with_commands({"sadd", "sadd", "srem", "sismember", "scard"}, 1)),
+        std::pair("SortedSets",
+                  with_commands({"zadd", "zadd", "zrem", "zscore", "zcard", "zpopmin"}, 1))),
     [](const auto& parameter) { return parameter.param.first; });
 
 TEST(RandomRegisters, VerdictIsThatOfTheStore) {

@@ -75,8 +75,31 @@ TEST(Clients, ProtectedMode_OnlyThisMachineOrACertificateGetsIn) {
   EXPECT_TRUE(gets_in("127.0.0.1:1") && gets_in("[::1]:1") && gets_in("[::ffff:127.0.0.1]:1"));
   EXPECT_FALSE(gets_in("10.0.0.1:1") || gets_in("[fe80::1]:1") || gets_in("127.evil.org:1"));
   EXPECT_TRUE(gets_in("10.0.0.1:1", "default"));
+  EXPECT_FALSE(gets_in("10.0.0.1:1", "nobody")) << "there is no such user";
   settings.password = "secret";
   EXPECT_TRUE(gets_in("10.0.0.1:1"));
+}
+
+// Kills: a client with few rights becomes `default`, which needs no password and has all rights.
+TEST(Clients, ProtectedMode_ACertificateIsForItsUserOnly) {
+  frontend::Settings settings;
+  settings.protected_mode = true;
+  frontend::FakeNode node;
+  constexpr std::array<std::string_view, 2> kRules{"on", "+acl|whoami"};
+  node.fake_users.set(Index(1), "app", "nopass", kRules);
+  node.fake_status.leader = {};  // so the node refuses a login without asking the others
+  Clients clients(9, settings, node);
+  const auto answer = [&](const std::string& address, const std::string& commands) {
+    FakeStream stream;
+    clients.accept(Instant(), address, stream, "app")->received(Instant(), commands);
+    clients.flush(Instant());
+    clients.close_all();
+    clients.flush(Instant());
+    return stream.sent;
+  };
+  EXPECT_EQ(answer("10.0.0.1:1", "RESET\r\nACL WHOAMI\r\n"), "+RESET\r\n$3\r\napp\r\n");
+  EXPECT_EQ(answer("127.0.0.1:1", "AUTH default x\r\n"), "+OK\r\n");
+  EXPECT_TRUE(answer("10.0.0.1:1", "AUTH default x\r\n").starts_with("-WRONGPASS "));
 }
 
 TEST(Clients, SilentOnes_AreClosedAfterTheirTime) {
@@ -118,7 +141,7 @@ class ConnectedClients : public testing::Test {
     return std::exchange(streams_[id - 1].sent, {});
   }
   void change(const std::string& key, std::uint64_t client) {
-    clients_.invalidate(Instant(), {key, client});
+    clients_.invalidate(Instant(), std::array{replica::Notice::Changed{key, client}});
   }
 
   frontend::Settings settings_;
@@ -151,6 +174,25 @@ TEST_F(ConnectedClients, ChangedKey_IsToldOnceToThoseThatHaveReadIt) {
   change("k", 3);
   EXPECT_EQ(received(1), "");
   EXPECT_EQ(received(2), invalidated_);
+}
+
+TEST_F(ConnectedClients, Broadcast_HasAllKeysOfAPrefixInOneMessage) {
+  node_.tracking().remember(1, "ab");  // before the client changed its mode
+  send(1, "CLIENT TRACKING ON BCAST NOLOOP PREFIX a PREFIX b");
+  using Changed = replica::Notice::Changed;
+  clients_.invalidate(Instant(), std::array{Changed{"ab", 2}, Changed{"b", 2}, Changed{"ac", 2},
+                                            Changed{"ad", 1}, Changed{"c", 2}});
+  EXPECT_EQ(received(1),
+            ">2\r\n$10\r\ninvalidate\r\n*2\r\n$2\r\nab\r\n$2\r\nac\r\n"
+            ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n");
+}
+
+TEST_F(ConnectedClients, TooManyTrackedKeys_SomeAreForgottenAndTheirReadersTold) {
+  send(1, "CLIENT TRACKING ON");
+  for (const char* key : {"k", "l"}) node_.tracking().remember(1, key);
+  EXPECT_EQ(send(3, "CONFIG SET tracking-table-max-keys 1"), "+OK\r\n");
+  EXPECT_EQ(received(1), invalidated_);
+  EXPECT_EQ(node_.tracking().keys(), 1u);
 }
 
 // Kills: after its own change, the client has a value in its cache about which nobody tells it.

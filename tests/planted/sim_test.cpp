@@ -73,7 +73,8 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kEmptyFolderCounts, 200},     {Bug::kOldDiskKept, 300},
     {Bug::kLeaseForgotten, 1000},       {Bug::kEmptyNodeVotes, 1000},
     {Bug::kOwnClockTrusted, 200},       {Bug::kSnapshotWithoutScripts, 50},
-    {Bug::kScriptSeedDiffers, 50},
+    {Bug::kScriptSeedDiffers, 50},      {Bug::kPopNotRecorded, 100},
+    {Bug::kMissedMessagesIgnored, 300}, {Bug::kCachesOutliveSnapshot, 500},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),

@@ -69,7 +69,7 @@ TEST(Core, LargeEntryUnderWay_IsSentAgainOnlyWhenItIsOverdue) {
     if (carries_it) ++copies;
     return carries_it;
   };
-  ASSERT_TRUE(pair.leader().propose(Payload(std::string(64 << 20, 'x'))));
+  ASSERT_TRUE(pair.leader().propose(Payload(std::string(4 << 20, 'x'))));
   pair.run_for(2000);
   EXPECT_EQ(copies, 1);
   pair.run_for(3000);

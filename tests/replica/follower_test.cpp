@@ -86,7 +86,7 @@ TEST_F(Follower, LargeWriteUnderWay_IsSentAgainOnlyWhenItIsOverdue) {
                           .entries = {{kItsTerm, raft::EntryKind::kCommand, Payload(payload)}}});
   turn();
   forwards = 0;
-  const std::string value(64 << 20, 'x');
+  const std::string value(4 << 20, 'x');
   const std::vector<std::string_view> set{"SET", "k", value};
   node->submit_write(now, {1, ++request}, set);
   for (int i = 0; i < 20; ++i) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "replica/replica.hpp"
 
 namespace holdfast::replica {
@@ -17,7 +19,7 @@ class Notices : public testing::Test {
     replica_->set_known_rules(kv::kRules);
     for (int i = 0; i < 5000 && replica_->rules() < kv::kRules; ++i) run_turn();
     EXPECT_EQ(replica_->rules(), kv::kRules);
-    replica_->set_interest({.messages = true, .changes = true});
+    replica_->set_interest({.messages = true, .changes = true, .calls = true});
   }
 
   void write(std::uint64_t client, std::vector<std::string_view> args) {
@@ -28,11 +30,14 @@ class Notices : public testing::Test {
   }
   void forget(std::uint64_t client) { replica_->forget_client(client); }
   // Runs turns until nothing happens any more. Returns what happened, in order: "client 5" for a
-  // reply to this client, or the text of a message or key.
+  // reply to this client, with the keys that its script has read, or the text of a message or key.
   std::vector<std::string> run() {
     std::vector<std::string> all;
     for (int i = 0; i < 20; ++i) {
       const Output output = run_turn();
+      for (const auto& [name, count] : output.script_call_counts)
+        calls_[std::string(name)] += count;
+      for (const ScriptCall& call : output.script_calls) called_.push_back(call.words);
       auto notice = output.notices.begin();
       for (std::size_t done = 0; done <= output.completions.size(); ++done) {
         for (; notice != output.notices.end() && notice->completions_before <= done; ++notice) {
@@ -42,10 +47,13 @@ class Notices : public testing::Test {
         }
         if (done == output.completions.size()) continue;
         all.push_back("client " + std::to_string(output.completions[done].key.client));
+        for (const auto& key : output.completions[done].keys_read) all.back() += " read " + key;
       }
     }
     return all;
   }
+  std::map<std::string, std::uint64_t> calls_;    // how often scripts have called each command
+  std::vector<std::vector<std::string>> called_;  // what they have called
 
  private:
   Output run_turn() {
@@ -88,6 +96,22 @@ TEST_F(Notices, ClientThatHasLeft_DoesNotShiftTheOthers) {
   write(4, {"GET", "c"});
   forget(2);
   EXPECT_EQ(run(), (std::vector<std::string>{"client 1", "a", "b", "client 3", "c", "client 4"}));
+}
+
+// Kills: a script reads a key that the client did not name, and the client keeps the value for
+// ever.
+TEST_F(Notices, Scripts_ReplyComesWithTheKeysThatTheyHaveRead) {
+  write(1, {"EVAL", "redis.call('set', 'a', 1) redis.call('mget', 'b', 'c')", "1", "a"});
+  EXPECT_EQ(run(), (std::vector<std::string>{"client 1 read b read c", "a"}));
+  read(2, {"EVAL_RO", "redis.call('get', 'd')", "0"});
+  EXPECT_EQ(run(), std::vector<std::string>{"client 2 read d"});
+}
+
+TEST_F(Notices, Scripts_TheirCallsAreReported) {
+  write(1, {"EVAL", "redis.call('set', 'a', 1) redis.call('SET', 'a', 2)", "1", "a"});
+  run();
+  EXPECT_EQ(calls_, (std::map<std::string, std::uint64_t>{{"set", 2}}));
+  EXPECT_EQ(called_, (std::vector<std::vector<std::string>>{{"set", "a", "1"}, {"SET", "a", "2"}}));
 }
 
 }  // namespace

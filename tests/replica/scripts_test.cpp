@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <array>
 
+#include "replica/read_queue.hpp"
 #include "replica/replica.hpp"
 
 namespace holdfast::replica {
 namespace {
 
-// Kills: a leader that executes many slow scripts in one turn, and loses its followers because it
-// sends no heartbeats meanwhile.
+// Kills: a leader that executes many slow scripts in one turn, and answers nobody meanwhile.
 TEST(LongScripts, InSeveralEntries_AreExecutedInDifferentTurns) {
   Config config;
   config.raft.id = NodeId(1);
@@ -42,6 +42,30 @@ TEST(LongScripts, InSeveralEntries_AreExecutedInDifferentTurns) {
   }
   EXPECT_EQ(std::ranges::count(answered, 1u), 3);
   EXPECT_EQ(std::ranges::max(answered), 1u);
+}
+
+TEST(LongReads, OfOneClient_LetOtherClientsComeInBetween) {
+  kv::StateMachine state;
+  struct : kv::ApplyEvents {
+    void applied(NodeId, Index, std::uint64_t, kv::Reply) override {}
+    void gap(NodeId, Index, std::uint64_t) override {}
+    void opened(NodeId, std::uint64_t, Index) override {}
+  } events;
+  state.apply(Index(1), "", events);
+  const Config config;
+  ReadQueue reads(1, config);
+  const std::array<std::string_view, 3> script{"EVAL_RO", "for i = 1, 1e6 do end", "0"};
+  for (std::uint64_t request = 1; request <= 3; ++request) reads.add({}, {1, request}, script, {});
+  reads.add({}, {2, 9}, std::array<std::string_view, 1>{"DBSIZE"}, {});
+  reads.granted({}, {.read_id = reads.next_read_request({}), .index = Index(1)});
+  std::string order;
+  do {
+    reads.answer(state, false);
+    for (const Completion& done : reads.take_completions())
+      order += std::to_string(done.key.request);
+    order += '|';
+  } while (reads.has_ready());
+  EXPECT_EQ(order, "19|2|3|");
 }
 
 }  // namespace

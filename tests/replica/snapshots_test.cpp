@@ -197,6 +197,25 @@ TEST_F(SnapshotMadeOften, RequestWhileASnapshotIsMade_IsCompletedByTheNextOne) {
   EXPECT_EQ(answered.back(), (RequestKey{1, 2}));
 }
 
+TEST_F(SnapshotSent, UnsavedChanges_AreThoseThatNoCompleteSnapshotHas) {
+  std::uint64_t request = 0;
+  const auto write = [&](std::array<std::string_view, 3> words) {
+    node->submit_write(now, {1, ++request}, words);
+    for (int i = 0; i < 100 && answered.size() < request; ++i) pass(milliseconds(1));
+    ASSERT_EQ(answered.size(), request);
+  };
+  write({"SET", "a", "1"});
+  write({"SETNX", "a", "2"});
+  EXPECT_EQ(node->status().unsaved_changes, 1u) << "SETNX has changed nothing";
+  holds = true;
+  node->submit_snapshot(now, {2, 1});
+  for (int i = 0; i < 100 && !is_held; ++i) pass(milliseconds(1));
+  write({"SET", "b", "1"});
+  EXPECT_EQ(node->status().unsaved_changes, 2u);
+  release();
+  EXPECT_EQ(node->status().unsaved_changes, 1u);
+}
+
 // Kills: copying a large state takes all of a node's time until the copy is complete.
 TEST_F(SnapshotSent, LargeState_IsCopiedAtALimitedRate) {
   const std::string value(1 << 20, 'v');

@@ -58,7 +58,10 @@ TEST(Determinism, EarlierScriptsLeaveNothing) {
 // replicas of both versions can't execute the same scripts: the version of the rules must be
 // raised.
 TEST(Determinism, ResultIsTheSameInEveryBuild) {
-  EXPECT_EQ(run_sensitive(), "$cf4daab9877ed6da43bf2b1f5c76d0fa4ecd30aa");
+  EXPECT_EQ(run_sensitive(), "$f2796f664f5d1bf1c652ce024a0aabb0655a2881");
+  // With the rules before version 4, os.clock() shows fewer steps.
+  EXPECT_EQ(run(kSensitive, {.counts_inner_work = false}),
+            "$cf4daab9877ed6da43bf2b1f5c76d0fa4ecd30aa");
 }
 
 TEST(Determinism, ThreadsTakeTurns) {
@@ -108,6 +111,18 @@ TEST(Limits, EndlessScriptsAreStopped) {
       "local t = {} for i = 1, 1e9 do table.insert(t, 1, i) end",
       "local s = ('x'):rep(1e6) while true do s = s:reverse() end",
       "while true do redis.call('get', 'k') end",
+      "local t = {} for i = 1, 1e5 do t[i] = i end while next(t) do t[next(t)] = nil end",
+      "local t = {} for i = 1, 1e5 do t[-i] = i end while next(t) do t[next(t)] = nil end",
+      "local n = 1e6 return ('a'):rep(n):find('[' .. ('b'):rep(n) .. 'a]*')",
+      "local n = 1e6 return ('a'):rep(n):gsub('', ('%0'):rep(n))",
+      "table.insert({}, 2^32 - 2e9, 1)",
+      "local s = (' '):rep(1e6) while true do local x = s < s end",
+      "local s = (' '):rep(1e6) while true do local x = s .. 'a' end",
+      "local s = (' '):rep(1e6) while true do local x = s:sub(1) end",
+      "local s = (' '):rep(1e6) while true do local x = tonumber(s) end",
+      "local s = (' '):rep(1e6) while true do local x = loadstring(s) end",
+      "local t = {} for i = 1, 1e5 do t[i] = {} end while true do collectgarbage() end",
+      "local t = {} for i = 1, 1e5 do t[i] = {} end while true do table.maxn(t) end",
   };
   for (const char* script : scripts) {
     Database database;
@@ -156,6 +171,40 @@ TEST(Limits, TheResultIsWrittenWhateverIsLeft) {
   while (run(source, {.steps_max = steps}).contains("stopped")) steps += 1000;
   EXPECT_EQ(run(source, {.steps_max = steps}), whole);
   EXPECT_THAT(whole, Not(HasSubstr("stopped")));
+}
+
+// A script is in the log. If it crashed one node, it would crash all, and again at each start.
+// Kills: bit.tohex(1, -2^31) and unpack({}, 0, 2^31 - 1).
+TEST(Limits, NoFunctionCrashesOnExtremeArguments) {
+  for (const std::string library :
+       {"_G", "bit", "cjson", "cmsgpack", "coroutine", "math", "string", "struct", "table"}) {
+    const std::string script = "local library = " + library + R"(
+      local values = {0, -1, 2^31 - 1, -2^31, 2^53, -2^63, 1/0, 0/0, '', '%99.99f', {1, 2}, cjson.null}
+      local reaches_a_limit = {rep = true, insert = true, remove = true}
+      for name, f in pairs(library) do
+        if type(f) == 'function' and not reaches_a_limit[name] then
+          for _, a in ipairs(values) do for _, b in ipairs(values) do
+            pcall(f, a, b)
+            for _, c in ipairs(values) do pcall(f, a, b, c) end
+          end end
+        end
+      end
+      return bit.tohex(65535, -2^31))";
+    EXPECT_EQ(run(script), "$0000FFFF") << library;
+  }
+}
+
+TEST(Limits, FunctionThatRegistersAnother_GetsAnError) {
+  Database database;
+  const auto library = Library::load(
+      "#!lua name=lib\n"
+      "local register = redis.register_function\n"
+      "register('f', function() register('g', function() end) end)",
+      database);
+  ASSERT_TRUE(library);
+  ReplyText result;
+  library->run(library->functions()[0], {}, {}, database, result);
+  EXPECT_THAT(result.text, HasSubstr("can only be called on FUNCTION LOAD"));
 }
 
 }  // namespace

@@ -175,5 +175,15 @@ TEST_F(PeerLinkTest, DestroyedInLinkDown_ReportsNothingMore) {
   EXPECT_FALSE(link);
 }
 
+// While a node executes a long command, its event loop does not run.
+TEST_F(PeerLinkTest, ShortMessages_NeedNoEventLoop) {
+  bring_up();
+  for (int i = 0; i < 3; ++i) {
+    link->send(wire::Alive{Term(1), true});
+    link->flush();
+    EXPECT_FALSE(link->is_sending());
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::server

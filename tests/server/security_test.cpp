@@ -226,5 +226,29 @@ TEST_F(ClientsPort, SilentConnections_MakeRoom) {
   EXPECT_TRUE(Connection::connect(address_, time_limit(), &*context));
 }
 
+// Kills: one host that opens many connections ends the handshakes of all others.
+TEST_F(ClientsPort, ManyConnectionsOfOneHost_LeaveThoseOfOthersOpen) {
+  listen(by_certificate(certificates_.issue("node-1"), tls::Demand::kNone));
+  const auto connect_from = [&](const char* host) {
+    tcp::socket socket(io_);
+    socket.open(tcp::v4());
+    socket.bind({asio::ip::make_address(host), 0});
+    socket.connect({asio::ip::make_address(address_.host), address_.port});
+    return socket;
+  };
+  tcp::socket other = connect_from("127.0.0.2");
+  std::vector<tcp::socket> many;
+  for (int i = 0; i < 300; ++i) many.push_back(connect_from("127.0.0.1"));
+  const auto read = [](tcp::socket& socket) {
+    char byte = 0;
+    ErrorCode error;
+    socket.read_some(asio::buffer(&byte, 1), error);
+    return error;
+  };
+  EXPECT_EQ(read(many[100]), asio::error::eof) << "the oldest ones are closed";
+  other.non_blocking(true);
+  EXPECT_EQ(read(other), asio::error::would_block);
+}
+
 }  // namespace
 }  // namespace holdfast::server

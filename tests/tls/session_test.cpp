@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "tls/certificates.hpp"
+#include "tls/openssl.hpp"
 
 namespace holdfast::tls {
 namespace {
@@ -131,6 +132,38 @@ TEST_F(TlsSession, ChangedByte_IsNoticed) {
   bytes.back() = static_cast<char>(bytes.back() ^ 1);
   EXPECT_FALSE(pair.server.receive(bytes, pair.at_server));
   EXPECT_EQ(pair.at_server, "");
+}
+
+// Kills: the answers wait until the server sends something, and fill its memory until then.
+TEST_F(TlsSession, EndlessRequestsForNewKeys_EndTheConnection) {
+  const Context context = Context::from_secret("secret");
+  Session server = Session::accept(context);
+  const Owned<SSL, SSL_free> client(SSL_new(context.shared()->ssl.get()));
+  BIO* const to_client = BIO_new(BIO_s_mem());
+  BIO* const to_server = BIO_new(BIO_s_mem());
+  SSL_set_bio(client.get(), to_client, to_server);
+  SSL_set_connect_state(client.get());
+  std::string data;
+  const auto reaches_server = [&] {
+    char* bytes = nullptr;
+    const auto size = static_cast<std::size_t>(BIO_get_mem_data(to_server, &bytes));
+    const bool is_accepted = server.receive({bytes, size}, data).has_value();
+    static_cast<void>(BIO_reset(to_server));
+    return is_accepted;
+  };
+  for (int rounds = 0; SSL_do_handshake(client.get()) != 1; ++rounds) {
+    ASSERT_TRUE(reaches_server() && rounds < 10);
+    const std::string answer = server.take_output();
+    BIO_write(to_client, answer.data(), static_cast<int>(answer.size()));
+  }
+  ASSERT_TRUE(reaches_server() && server.is_open());
+  int requests = 0;
+  do {
+    SSL_key_update(client.get(), SSL_KEY_UPDATE_REQUESTED);
+    SSL_do_handshake(client.get());
+  } while (reaches_server() && ++requests < 10'000);
+  EXPECT_GT(requests, 100);
+  EXPECT_LT(requests, 10'000);
 }
 
 TEST_F(TlsSession, UnusableFile_IsNamed) {

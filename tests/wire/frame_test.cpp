@@ -48,6 +48,7 @@ std::vector<PeerMessage> one_of_each() {
       Forward{Term(4), Payload("batch")},
       StateDigest{Index(4096), 99},
       DiskFull{},
+      Alive{Term(7), true},
       WallClock{1'700'000'000'000},
   };
 }

@@ -1,0 +1,105 @@
+#include "sim/message_client.hpp"
+
+#include <utility>
+
+#include "resp/reply_writer.hpp"
+
+namespace holdfast::sim {
+
+MessageClient::MessageClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng)
+    : cluster_(cluster), counters_(counters), client_(client), rng_(rng) {}
+
+MessageClient::~MessageClient() {
+  *alive_ = false;
+  stop();
+}
+
+void MessageClient::start() {
+  parser_ = resp::ReplyParser();
+  subscribes_ = rng_.chance(0.5);
+  is_listening_ = false;
+  known_.reset();
+  StreamEnd& end = *this;
+  stream_ = cluster_.streams().connect(end, client_, rng_.pick(cluster_.nodes()));
+}
+
+void MessageClient::stop() {
+  stopped_ = true;
+  if (stream_ != 0) cluster_.streams().close_by_client(std::exchange(stream_, 0));
+}
+
+// The step is left out if the connection ends before it.
+void MessageClient::later(void (MessageClient::*step)()) {
+  constexpr std::uint64_t kEvent = std::uint64_t{31} << 56;  // for Events::at()
+  const Duration pause = rng_.between(Duration(0), std::chrono::milliseconds(200));
+  cluster_.events().after(pause, kEvent, [this, step, alive = alive_, stream = stream_] {
+    if (*alive && !stopped_ && stream == stream_) (this->*step)();
+  });
+}
+
+void MessageClient::send(const std::vector<std::string>& words) {
+  std::string bytes;
+  resp::write_request(words, bytes);
+  cluster_.streams().send_to_node(stream_, bytes);
+}
+
+void MessageClient::send_next() {
+  if (!is_listening_ && subscribes_) return send({"SUBSCRIBE", "numbers"});
+  if (!is_listening_) return send({"CLIENT", "TRACKING", "ON"});
+  if (rng_.chance(0.7)) return send({"GET", "number"});
+  send({"EVAL", "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))", "1", "number"});
+}
+
+void MessageClient::stream_connected(StreamId) {
+  send({"HELLO", "3"});
+}
+
+void MessageClient::stream_received(StreamId, std::string_view bytes) {
+  parser_.feed(bytes);
+  while (parser_.next() == resp::ReplyParser::Event::kReply) {
+    const resp::Value reply = parser_.take();
+    if (const auto* push = std::get_if<resp::Value::Push>(&reply.value)) {
+      check_push(push->items);
+      continue;
+    }
+    if (const auto* bulk = std::get_if<resp::Value::Bulk>(&reply.value)) {
+      check_read(std::stoll(bulk->bytes));
+    }
+    if (std::holds_alternative<resp::Value::Status>(reply.value)) is_listening_ = true;
+    later(&MessageClient::send_next);
+  }
+}
+
+void MessageClient::check_push(const std::vector<resp::Value>& items) {
+  const auto text = [&](std::size_t at) {
+    return std::get<resp::Value::Bulk>(items.at(at).value).bytes;
+  };
+  counters_.add("pushes: " + text(0));
+  if (text(0) == "invalidate") return known_.reset();
+  if (text(0) == "subscribe") {
+    is_listening_ = true;
+    return later(&MessageClient::send_next);
+  }
+  const std::int64_t value = std::stoll(text(2));
+  if (known_ && value != *known_ + 1) {
+    throw Monitor::Violation("a subscriber got message " + text(2) + " after " +
+                             std::to_string(*known_));
+  }
+  known_ = value;
+}
+
+void MessageClient::check_read(std::int64_t value) {
+  if (known_ && value != *known_) {
+    throw Monitor::Violation(std::string(subscribes_ ? "a subscriber" : "a client with a cache") +
+                             " was not told that a value changed from " + std::to_string(*known_) +
+                             " to " + std::to_string(value));
+  }
+  known_ = value;
+}
+
+void MessageClient::stream_closed(StreamId) {
+  stream_ = 0;
+  later(&MessageClient::start);
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "base/time.hpp"
+#include "wire/messages.hpp"
+
+namespace holdfast::server {
+
+// A thread that tells the peers that this node is alive while the node's own thread executes a long
+// command; see node::Environment::begin_work().
+class WorkWatch {
+ public:
+  // `send` is called on the thread of this object, and only between begin() and end(). So it may
+  // use everything that the node's thread leaves alone during that time.
+  using Send = std::function<void(const wire::Alive&)>;
+  WorkWatch(Duration interval, Send send);
+
+  void begin(wire::Alive alive);
+  void end();
+
+ private:
+  void watch(const std::stop_token& stop);
+
+  const Duration interval_;
+  const Send send_;
+  std::mutex mutex_;
+  std::condition_variable_any stopped_;
+  std::optional<wire::Alive> alive_;  // nullopt: the node is not working
+  std::int64_t looks_ = 0;            // how often the thread has seen this work
+  std::jthread thread_;
+};
+
+}  // namespace holdfast::server
