@@ -20,7 +20,9 @@ namespace {
 // A single node. Commands are applied as soon as they are submitted.
 class Store {
  public:
-  Store() { machine_.apply(Index(1), kv::EntryText().open(1, 7).bytes(), events_); }
+  Store() {
+    machine_.apply(Index(1), kv::EntryText().open(1, 7).raise_rules(kv::kRules).bytes(), events_);
+  }
 
   kv::Reply run(const frontend::FakeNode::Submitted& request) {
     const std::vector<std::string_view> args(request.args.begin(), request.args.end());

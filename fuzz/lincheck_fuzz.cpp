@@ -45,6 +45,7 @@ Output output(Bytes& bytes, Kind kind, std::size_t keys) {
   switch (kind) {
     case Kind::kPut:
     case Kind::kMset:
+    case Kind::kCollection:  // only in JSON lines
       return {};
     case Kind::kAppend:
     case Kind::kIncr:
