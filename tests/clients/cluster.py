@@ -64,6 +64,8 @@ class Cluster:
         shutil.rmtree(self.folder)
 
     def start(self, node):
+        running = self.processes.get(node)
+        assert running is None or running.poll() is not None, f"node {node} runs already"
         nodes = ",".join(f"{i}={HOST}:{port}" for i, port in self.peers.items())
         log = open(os.path.join(self.folder, f"{node}.log"), "ab")
         self.processes[node] = subprocess.Popen(

@@ -61,7 +61,7 @@ class Mixed(Cluster):
 def can_work_together():
     """Whether the two versions can form a cluster."""
     with Mixed(old, nodes=2) as cluster:
-        cluster.start(1)
+        cluster.stop(2)
         cluster.binary = new
         cluster.start(2)
         refused = lambda: OTHER_PROTOCOL in cluster.log(1) + cluster.log(2)
@@ -82,7 +82,6 @@ class Upgrade(unittest.TestCase):
 
     def test_rolling_upgrade_under_load_loses_no_write(self):
         with Mixed(old) as cluster:
-            cluster.start_all()
             with load.Load(cluster.ports.values()) as writers:
                 for node in cluster.ports:
                     cluster.change_version(node, new)
@@ -91,7 +90,6 @@ class Upgrade(unittest.TestCase):
 
     def test_downgrade_while_an_old_node_is_left_loses_no_write(self):
         with Mixed(old) as cluster:
-            cluster.start_all()
             cluster.wait_for_newest_rules()
             before = cluster.rules()
             with load.Load(cluster.ports.values()) as writers:
@@ -104,7 +102,6 @@ class Upgrade(unittest.TestCase):
 
     def test_downgrade_after_new_rules_are_in_force_is_refused(self):
         with Mixed(new) as cluster:
-            cluster.start_all()
             cluster.wait_for_newest_rules()
             cluster.stop(1)
             cluster.binary = old
@@ -125,9 +122,8 @@ class Upgrade(unittest.TestCase):
     def test_both_versions_execute_commands_alike(self):
         """If this fails, a command has changed without a new version of the rules: see CONTRIBUTING.md."""
         with Mixed(old, nodes=2, options=["--max-value-bytes=1048576"]) as cluster:
-            cluster.start(1)
-            cluster.binary = new
-            cluster.start_all()
+            cluster.wait_for_newest_rules()
+            cluster.change_version(2, new)
             self.assertIsNone(corpus.first_difference(list(cluster.ports.values()), 20_000, seed=1))
 
 
@@ -138,7 +134,6 @@ class OtherProtocol(unittest.TestCase):
 
     def test_node_that_cannot_take_part_says_so_and_the_others_serve(self):
         with Mixed(old) as cluster:
-            cluster.start_all()
             cluster.stop(1)
             cluster.binary = new
             cluster.start(1)
@@ -148,7 +143,6 @@ class OtherProtocol(unittest.TestCase):
 
     def test_upgrade_of_all_nodes_at_once_keeps_the_data(self):
         with Mixed(old) as cluster:
-            cluster.start_all()
             with load.Load(cluster.ports.values()) as writers:
                 wait_until("some writes", lambda: min(writers.acknowledged) > 100, 60)
             for node in list(cluster.processes):
