@@ -332,6 +332,7 @@ IoResult<void> VirtualDisk::sync_dir(const std::string& dir) {
 
 IoResult<std::unique_ptr<Lock>> VirtualDisk::lock(const std::string& path) {
   if (auto ok = step("lock", path); !ok) return std::unexpected(ok.error());
+  if (!dirs_.contains(parent_dir(path))) return error(IoError::Kind::kNotFound, "lock", path);
   if (!locks_->insert(path).second) {
     return std::unexpected(IoError{IoError::Kind::kLocked, path, "lock", "held by process 4711"});
   }

@@ -131,7 +131,6 @@ bool Connection::run_exec(kv::Args once) {
       note_work(*spec, args);
       words.command(args, client_.database);
     } else {
-      // AUTH in the same transaction may have changed the user, and so the rights.
       const auto local = resolve_local(args);
       words.local_reply(local ? execute_local(**local, args) : local.error());
     }
@@ -144,7 +143,6 @@ bool Connection::run_exec(kv::Args once) {
   stored.insert(stored.end(), words.words().begin(), words.words().end());
   const auto request = replies_.expect(Path::kLog, next_form(), request_bytes(stored), "exec");
   if (selected != database) selecting_ = {request, selected};
-  // If the transaction contains AUTH, its scripts have the rights of the new user.
   const kv::ScriptLimits limits =
       has_script ? script_limits(client_, services_) : kv::ScriptLimits();
   const kv::PlacedWords placed(0, stored, limits);

@@ -175,12 +175,11 @@ TEST_F(Acl, InATransaction_RightsCountWhenQueuedAndWhenExecuted) {
   EXPECT_TRUE(client_.node.submitted.empty());
 }
 
-TEST_F(Acl, AuthInATransaction_TheNextCommandsNeedTheRightsOfTheNewUser) {
-  set_user("ann", {"on", "nopass", "+get"});
-  client_.send("MULTI\r\nAUTH ann x\r\nPING\r\nEXEC\r\n");
-  ASSERT_EQ(client_.node.submitted.size(), 1u);
-  const Words& replies = client_.node.submitted.front().args;
-  EXPECT_THAT(replies.back(), HasSubstr("to run the 'ping' command"));
+// Kills: a transaction that tries thousands of passwords without waiting between them.
+TEST_F(Acl, AuthInATransaction_IsRefused) {
+  send("MULTI");
+  EXPECT_THAT(send("AUTH ann x"), StartsWith("-ERR "));
+  EXPECT_THAT(send("EXEC"), StartsWith("-EXECABORT "));
 }
 
 TEST_F(Acl, DeletedUser_LosesItsConnectionAfterTheReplies) {
@@ -378,16 +377,16 @@ TEST_F(Acl, OnceWithExec_NeedsTheRightsToBoth) {
 
 // Kills: a revoked password that gets in after a restart, before the node has applied its log.
 TEST_F(Acl, LoginAtANodeThatIsBehind_IsCheckedAgainBeforeAWrite) {
-  set_user("default", {">old"});
+  set_user("default", {"#" + password_hash("old")});
   client_.node.is_behind = true;
   EXPECT_EQ(send("AUTH old\r\nPING\r\nSET k v"), "+OK\r\n+PONG\r\n");
-  set_user("default", {"resetpass", ">new"});
+  set_user("default", {"resetpass", "#" + password_hash("new")});
   EXPECT_THAT(client_.complete(Reply::integer(0)), StartsWith("-NOAUTH"));
   EXPECT_FALSE(client_.node.has_requests());
 }
 
 TEST_F(Acl, LoginAtANodeThatIsBehind_IsConfirmedOnceThereIsAMajority) {
-  set_user("default", {">right"});
+  set_user("default", {"#" + password_hash("right")});
   client_.node.is_behind = true;
   send("AUTH right\r\nSET a 1\r\nSET b 1");
   EXPECT_EQ(client_.complete(Reply::error("CLUSTERDOWN")), "-CLUSTERDOWN\r\n-CLUSTERDOWN\r\n");

@@ -69,10 +69,17 @@ TEST(Password, NotAuthenticated_CommandsAreRefused) {
   EXPECT_FALSE(client.node.is_shut_down);
 }
 
+// Sends a command, and lets the time pass that a login must wait after wrong passwords.
+std::string call_and_wait(Client& client, const std::vector<std::string>& command) {
+  const std::string reply = client.call(command);
+  client.connection->end_login_delay(Instant() + std::chrono::minutes(1));
+  return reply + client.receive();
+}
+
 // Before the node refuses a password, it asks the leader for the newest users.
 std::string try_password(Client& client, const std::vector<std::string>& command) {
-  EXPECT_EQ(client.call(command), "");
-  return client.complete(kv::Reply::integer(0));
+  EXPECT_EQ(call_and_wait(client, command), "");
+  return client.complete(kv::Reply::integer(0), Instant() + std::chrono::minutes(1));
 }
 
 TEST(Password, OnlyTheRightOne_Authenticates) {
@@ -82,11 +89,12 @@ TEST(Password, OnlyTheRightOne_Authenticates) {
   EXPECT_THAT(try_password(client, {"HELLO", "3", "AUTH", "default", "wrong"}),
               StartsWith("-WRONGPASS "));
   EXPECT_THAT(client.call({"PING"}), StartsWith("-NOAUTH "));
-  EXPECT_EQ(client.call({"AUTH", "secret"}), "+OK\r\n");
+  EXPECT_EQ(call_and_wait(client, {"AUTH", "secret"}), "+OK\r\n");
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
   client.call({"RESET"});
   EXPECT_THAT(client.call({"PING"}), StartsWith("-NOAUTH "));
-  EXPECT_THAT(client.call({"HELLO", "2", "AUTH", "default", "secret"}), StartsWith("*14\r\n"));
+  EXPECT_THAT(call_and_wait(client, {"HELLO", "2", "AUTH", "default", "secret"}),
+              StartsWith("*14\r\n"));
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
 }
 

@@ -83,9 +83,9 @@ TEST_F(SetAside, AgainBeforeTheNodeStarts_ReturnsTheSamePath) {
 }
 
 TEST_F(SetAside, NoData_ReturnsNothing) {
-  EXPECT_FALSE(*DataFolder::set_aside(disk_, "/none"));
+  EXPECT_FALSE(DataFolder::set_aside(disk_, "/none").value());
   ASSERT_TRUE(disk_.make_dir("/empty"));
-  EXPECT_FALSE(*DataFolder::set_aside(disk_, "/empty"));
+  EXPECT_FALSE(DataFolder::set_aside(disk_, "/empty").value());
 }
 
 TEST_F(SetAside, DamagedIdentity_IsMovedToo) {
