@@ -249,8 +249,10 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     return settle(std::move(request), true, error);
   }
   if (is_temporary_error(error)) {
-    // A node that is not a member may always return this error, so try another node.
-    if (error.starts_with("CLUSTERDOWN ")) moved_to_ = rng_.pick(cluster_.nodes());
+    // A node that is not a member, or is damaged, may always return these errors, so try another
+    // node.
+    if (error.starts_with("CLUSTERDOWN ") || error.contains("ask another node"))
+      moved_to_ = rng_.pick(cluster_.nodes());
     return settle(std::move(request), true, error);
   }
   // Until all nodes run the new version, there are no scripts, and there is only database 0. That

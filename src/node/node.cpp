@@ -336,6 +336,12 @@ void Node::report(const replica::Output& output) {
   if (is_outdated_ || replica_.rules() > options_.replica.rules) return end_as_outdated();
   if (replica_.core().has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss();
   if (can_replace_damaged_data()) return end_as_damaged();
+  // A damaged node refuses clients. It should not lead, because MOVED sends clients to the leader.
+  for (const NodeId healthy : replica_.healthy_nodes()) {
+    const raft::Core& core = replica_.core();
+    const bool has_caught_up = core.is_leader() && core.matches()[healthy] >= core.commit_index();
+    if (has_caught_up && replica_.transfer_leadership(environment_.now(), healthy)) break;
+  }
   if (output.removed) stop_as_removed();
   report_leader();
 }

@@ -32,10 +32,10 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
   EXPECT_GT(result.counters.counts().at("terms with a leader"), seed_count());
 }
 
-// These seeds found two bugs: a client stayed connected to a non-member forever, and the monitor
-// did not expect two membership changes in one turn.
+// These seeds found three bugs: a client stayed connected to a non-member forever, the monitor
+// did not expect two membership changes in one turn, and a client stayed at a damaged leader.
 TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {320, 497}) {
+  for (const std::uint64_t seed : {320, 497, 3065}) {
     const RunResult result = run(Plan::draw(seed));
     EXPECT_FALSE(result.violation)
         << "holdfast-lab sim --seed " << seed << ": " << *result.violation;
