@@ -71,10 +71,10 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kRetryUnderNewNumber, 50},    {Bug::kReportedBeforeWritten, 50},
     {Bug::kStopWaitsForever, 500},      {Bug::kLostDataIgnored, 200},
     {Bug::kEmptyFolderCounts, 200},     {Bug::kOldDiskKept, 300},
-    {Bug::kLeaseForgotten, 1000},       {Bug::kEmptyNodeVotes, 1000},
-    {Bug::kOwnClockTrusted, 200},       {Bug::kSnapshotWithoutScripts, 50},
-    {Bug::kScriptSeedDiffers, 50},      {Bug::kPopNotRecorded, 100},
-    {Bug::kMissedMessagesIgnored, 300}, {Bug::kCachesOutliveSnapshot, 500},
+    {Bug::kEmptyNodeVotes, 1000},       {Bug::kOwnClockTrusted, 200},
+    {Bug::kSnapshotWithoutScripts, 50}, {Bug::kScriptSeedDiffers, 50},
+    {Bug::kPopNotRecorded, 100},        {Bug::kMissedMessagesIgnored, 300},
+    {Bug::kCachesOutliveSnapshot, 500},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
@@ -98,6 +98,27 @@ TEST(PlantedCommitOldTerm, IsFoundByFigure8Slow) {
   }
   plant(Bug::kNone);
   EXPECT_NE(failure, "");
+}
+
+// A node must restart within a lease, while another one can't reach the leader. Fewer than one seed
+// in a thousand has that, so this test chooses the kinds of the faults.
+TEST(PlantedLeaseForgotten, IsFoundByQuickRestartsBehindABridge) {
+  using std::chrono::milliseconds;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    Plan plan = Plan::draw(seed);
+    if (!plan.replica.raft.lease_reads) continue;
+    Rng rng(seed);
+    plan.faults = {{FaultKind::kBridge, milliseconds(1000), plan.duration, rng.seed()}};
+    for (Duration at = milliseconds(1200); at < plan.duration; at += milliseconds(100)) {
+      plan.faults.push_back({FaultKind::kKill, at, milliseconds(1), rng.seed()});
+    }
+    ASSERT_FALSE(run(plan).violation) << "seed " << seed << " without the bug";
+    plant(Bug::kLeaseForgotten);
+    const auto violation = run(plan).violation;
+    plant(Bug::kNone);
+    if (violation) return RecordProperty("broken", *violation);
+  }
+  FAIL() << "no seed found the bug";
 }
 
 TEST(PlantedInSwarm, NoBug_NothingBreaks) {
