@@ -106,7 +106,7 @@ def parts(size):
     if size == "quick":
         return [
             Part("compare", FOUR, CORE, 1),
-            Part("tls", ("holdfast-3", "tls-3"), TLS, 1),
+            Part("tls", ("holdfast-3", "tls-3", "redis-sync", "redis-tls"), TLS, 1),
             Part("nodes", ("holdfast-1", "holdfast-3", "holdfast-5"), BOTH, 1),
             Part("open", ("holdfast-3",), open_loop((0.5, 1, 2)), 1),
             PROFILE,
@@ -118,7 +118,7 @@ def parts(size):
         Part("compare", six if full else FOUR, grid() if full else CORE + MORE, rounds),
         Part("follower", ("holdfast-3", "etcd-3"), FOLLOWER, rounds),
         Part("five", ("holdfast-5", "etcd-5"), BOTH, rounds),
-        Part("tls", ("holdfast-3", "tls-3"), TLS, rounds),
+        Part("tls", ("holdfast-3", "tls-3", "redis-sync", "redis-tls"), TLS, rounds),
         Part("nodes", ("holdfast-1", "holdfast-3", "holdfast-5", "holdfast-7"), BOTH, few),
         Part("values", two, varied(value_bytes=(10, 100, 1 << 10, 10 << 10, 100 << 10, 1 << 20)),
              few),

@@ -107,7 +107,7 @@ class EncryptedHoldfast(Holdfast):
         subprocess.run([self.cluster.binary, "certs", certs], check=True, stdout=subprocess.DEVNULL)
         self.cluster.options += ("--allow-plaintext", f"--tls-cert-file={certs}/node-1.crt",
                                  f"--tls-key-file={certs}/node-1.key")
-        self.cluster.environment["HOLDFAST_CLUSTER_SECRET"] = "secret"
+        self.cluster.environment["HOLDFAST_CLUSTER_SECRET"] = os.urandom(16).hex()
         self.benchmark_options = ("--tls", "--cacert", f"{certs}/ca.crt")
         super().start()
 
@@ -167,12 +167,15 @@ class Redis(Programs):
         super().__init__(name)
         self.syncs = syncs
 
-    def start(self):
+    def listening_options(self):
         (self.leader,) = servers.free_ports(1)
+        return ["--port", str(self.leader)]
+
+    def start(self):
         files = ["--appendonly", "yes", "--appendfsync", "always",
                  # Never rewrite the file, which would slow Redis down.
                  "--auto-aof-rewrite-percentage", "0"] if self.syncs else ["--appendonly", "no"]
-        self.run(["redis-server", "--port", str(self.leader), "--bind", HOST, "--dir",
+        self.run(["redis-server", *self.listening_options(), "--bind", HOST, "--dir",
                     self.folder, "--save", "", "--maxclients", "12000", *files])
         servers.wait_until(f"{self.name} answers", self.is_up)
 
@@ -181,6 +184,22 @@ class Redis(Programs):
             return servers.ask(self.leader, "PING") == b"+PONG\r\n"
         except OSError:
             return False
+
+
+class EncryptedRedis(Redis):
+    """A Redis that syncs, and has a second port with TLS for redis-benchmark."""
+
+    def __init__(self, name, holdfast):
+        super().__init__(name, syncs=True)
+        self.holdfast = holdfast
+
+    def listening_options(self):
+        certs = os.path.join(self.folder, "certs")
+        subprocess.run([self.holdfast, "certs", certs], check=True, stdout=subprocess.DEVNULL)
+        self.leader, tls_port = servers.free_ports(2)
+        self.benchmark_options = ("-p", str(tls_port), "--tls", "--cacert", f"{certs}/ca.crt")
+        return ["--port", str(self.leader), "--tls-port", str(tls_port), "--tls-auth-clients", "no",
+                "--tls-cert-file", f"{certs}/node-1.crt", "--tls-key-file", f"{certs}/node-1.key"]
 
 
 class Etcd(Programs):
@@ -230,6 +249,8 @@ def make(name, binary):
     kind, _, rest = name.partition("-")
     if kind == "redis" and rest in ("sync", "memory"):
         return Redis(name, rest == "sync")
+    if name == "redis-tls":
+        return EncryptedRedis(name, binary)
     if kind == "tls":
         return EncryptedHoldfast(name, binary, int(rest))
     if kind == "counted":
