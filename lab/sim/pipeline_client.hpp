@@ -78,7 +78,7 @@ class PipelineClient final : public Client, private StreamEnd {
   void add(lincheck::Operation operation, std::optional<std::string> expected);
   void add_own_key_operation();
   void add_expiring_operation();
-  static void check_expiring(Expiring& expiring, const resp::Value& found);
+  void check_expiring(Expiring& expiring, const resp::Value& found) const;
   static void make_transaction(Request& request, const lincheck::Operation& operation);
   static void make_script(Request& request, const lincheck::Operation& operation);
   void begin_watched_count();

@@ -79,11 +79,11 @@ void PipelineClient::add_expiring_operation() {
 
 // Checks the reply to a read of an expiring key. If it is not known whether the key was set, any
 // reply is correct.
-void PipelineClient::check_expiring(Expiring& expiring, const resp::Value& found) {
+void PipelineClient::check_expiring(Expiring& expiring, const resp::Value& found) const {
   if (!expiring.is_set) return;
   const auto* bulk = std::get_if<resp::Value::Bulk>(&found.value);
   if (bulk == nullptr) {
-    if (expiring.time_to_live == kLongLife) {
+    if (expiring.time_to_live == kLongLife && !cluster_.keys_may_expire_early()) {
       throw Monitor::Violation("a key expired too early: " + expiring.key);
     }
     expiring.is_gone = true;

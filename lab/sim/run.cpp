@@ -284,7 +284,11 @@ void Run::check_history() {
   lincheck::Options options;
   options.steps_max = kCheckStepsMax;
   options.memory_bytes_max = 128 << 20;
-  const lincheck::History history = recorder_.history();
+  lincheck::History history = recorder_.history();
+  for (lincheck::Operation& operation : history) {
+    if (operation.expires_ns && cluster_.keys_may_expire_early())
+      operation.expires_ns = operation.call_ns;
+  }
   const lincheck::Result checked = lincheck::check_kv(history, options);
   if (checked.verdict == lincheck::Verdict::kNotLinearizable) {
     throw Violation("the history is not linearizable:\n" + checked.text(history));

@@ -32,10 +32,11 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
   EXPECT_GT(result.counters.counts().at("terms with a leader"), seed_count());
 }
 
-// These seeds found three bugs: a client stayed connected to a non-member forever, the monitor
-// did not expect two membership changes in one turn, and a client stayed at a damaged leader.
+// These seeds found four bugs: a client stayed connected to a non-member forever, the monitor
+// did not expect two membership changes in one turn, a client stayed at a damaged leader, and the
+// checks did not allow for a majority of wrong clocks.
 TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {320, 497, 3065}) {
+  for (const std::uint64_t seed : {320, 497, 3065, 6948}) {
     const RunResult result = run(Plan::draw(seed));
     EXPECT_FALSE(result.violation)
         << "holdfast-lab sim --seed " << seed << ": " << *result.violation;
