@@ -10,13 +10,13 @@ OptionalValue Store::find(const std::string& key) const {
 }
 
 std::string Store::describe(const std::string& key) const {
-  constexpr std::size_t kShown = 10;
+  constexpr std::size_t kElementsShown = 10;
   const auto elements = collections_.find(key);
   if (elements == collections_.end()) return lincheck::describe(find(key));
   std::string text;
   for (std::size_t shown = 0; const auto& [score, name] : elements->second) {
     text += shown == 0 ? "[" : ", ";
-    if (shown++ == kShown) {
+    if (shown++ == kElementsShown) {
       text += "…";
       break;
     }
