@@ -249,9 +249,9 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     return settle(std::move(request), true, error);
   }
   if (is_temporary_error(error)) {
-    // A node that is not a member, or is damaged, may always return these errors, so try another
-    // node.
-    if (error.starts_with("CLUSTERDOWN ") || error.contains("ask another node"))
+    // A node that is not a member, or is damaged, may always refuse, so try another node. At a
+    // joining node, the client waits until the run ends: it may have been removed meanwhile.
+    if (stopped_ || error.starts_with("CLUSTERDOWN ") || error.contains("ask another node"))
       moved_to_ = rng_.pick(cluster_.nodes());
     return settle(std::move(request), true, error);
   }

@@ -32,11 +32,11 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
   EXPECT_GT(result.counters.counts().at("terms with a leader"), seed_count());
 }
 
-// These seeds found four bugs: a client stayed connected to a non-member forever, the monitor
-// did not expect two membership changes in one turn, a client stayed at a damaged leader, and the
-// checks did not allow for a majority of wrong clocks.
+// These seeds found bugs: a client stayed forever at a non-member, at a damaged leader, or at a
+// node that was removed while it joined. The checks did not expect two membership changes in one
+// turn, or a majority of wrong clocks.
 TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {320, 497, 3065, 6948}) {
+  for (const std::uint64_t seed : {320, 497, 3065, 6948, 11731}) {
     const RunResult result = run(Plan::draw(seed));
     EXPECT_FALSE(result.violation)
         << "holdfast-lab sim --seed " << seed << ": " << *result.violation;
