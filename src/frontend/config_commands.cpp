@@ -306,7 +306,7 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
   return refuse("can't set immutable config");
 }
 
-// What CONFIG SET changes.
+// The settings that CONFIG SET changes.
 struct ConfigChange {
   Tunables tunables;
   std::optional<std::string_view> key_events;

@@ -165,7 +165,7 @@ void Connection::note_read_keys(std::uint64_t request, kv::Args args) {
   if (spec == nullptr) return;
   const kv::KeyedCommand keyed = kv::keyed_command(*spec, args);
   if (keyed.spec == nullptr) return;
-  // What a script reads is known when it has run.
+  // The keys that a script reads are only known after it has run.
   const bool is_script = (keyed.spec->flags & kv::flag::kRunsScript) != 0;
   if (!is_script && keyed.spec->is_write()) return;
   kv::KeyNames& keys = caching_[request];

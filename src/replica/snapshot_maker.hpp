@@ -48,7 +48,7 @@ class SnapshotMaker {
   // A snapshot is due when the log since the last one has more bytes than this.
   std::size_t log_bytes_max(const kv::StateMachine& machine) const;
   bool is_making() const { return making_.has_value(); }
-  // Of the commands in StateMachine::change_count(), those whose changes are in the last snapshot.
+  // The value of StateMachine::change_count() at the last snapshot.
   std::uint64_t saved_changes() const { return saved_changes_; }
   // When step() must be called to continue the copy; Instant::max() if that is not necessary.
   Instant next_deadline() const;
