@@ -1,6 +1,7 @@
 // The part of Cluster about membership: nodes that are added, removed, or lose their data.
 
 #include <algorithm>
+#include <span>
 
 #include "base/check.hpp"
 #include "sim/cluster.hpp"
@@ -201,6 +202,11 @@ bool Cluster::may_remove(NodeId id) {
 bool Cluster::survives(const std::set<NodeId>& recovering, const std::set<NodeId>& leaving) const {
   // Without a majority of the restored nodes, no cluster can begin.
   if (options_.restored && !monitor_.has_cluster()) return false;
+  // This matters while no node knows a membership, which the checks below need.
+  const auto first_nodes = std::span(nodes_).first(options_.nodes - options_.spares);
+  const bool loses_all =
+      std::ranges::all_of(first_nodes, [&](NodeId id) { return recovering.contains(id); });
+  if (loses_all && !monitor_.has_cluster()) return false;
   const auto keeps_majority = [&](const raft::Membership& membership, const auto& counts) {
     std::size_t voters = 0, lost = 0;
     for (const raft::Member& member : membership.members) {
