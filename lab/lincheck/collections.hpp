@@ -13,7 +13,7 @@
 
 namespace holdfast::lincheck {
 
-// What a list, a set or a sorted set contains: names with their scores. Members are sorted by score
+// A list, a set or a sorted set contains names with their scores. Members are sorted by score
 // and then by name. In a list and in a set, all scores are zero.
 using Elements = std::vector<std::pair<std::int64_t, std::string>>;
 
