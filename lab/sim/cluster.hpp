@@ -113,6 +113,8 @@ class Cluster final : private Process::Surroundings,
   // Whether there is a leader, and all running members have applied all committed entries and have
   // equal states.
   bool has_converged();
+  // The last entry that all running members have applied.
+  Index least_applied();
 
   Events& events() { return events_; }
   Network& network() { return network_; }

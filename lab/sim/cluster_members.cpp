@@ -265,6 +265,16 @@ void Cluster::note_membership(const Process& process) {
   });
 }
 
+Index Cluster::least_applied() {
+  Index least = monitor_.committed();
+  const raft::Membership members = membership();
+  for (const auto& [id, process] : processes_) {
+    if (!process->is_running() || !members.contains(id)) continue;
+    least = std::min(least, process->program()->applied_index());
+  }
+  return least;
+}
+
 bool Cluster::has_converged() {
   std::set<std::pair<Index, std::uint64_t>> states;
   const raft::Membership members = membership();

@@ -168,8 +168,13 @@ void Run::heal_and_check() {
   }
   // A node that has begun a cluster of its own may notice only now that it must join the others.
   const auto is_one_cluster = [&] { return faults_.is_repaired() && cluster_.has_converged(); };
-  if (!cluster_.run_until(is_one_cluster, kConvergeTime)) {
-    throw Violation("the states of the nodes did not become equal in time");
+  // Some plans send only one entry at a time, so a node may need long to catch up.
+  const Index committed = cluster_.monitor().committed();
+  for (Index slowest = cluster_.least_applied(); !cluster_.run_until(is_one_cluster, kConvergeTime);) {
+    const Index before = std::exchange(slowest, cluster_.least_applied());
+    if (slowest <= before || before >= committed) {
+      throw Violation("the states of the nodes did not become equal in time");
+    }
   }
   check_queues();
   check_appends();
