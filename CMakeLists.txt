@@ -46,6 +46,11 @@ holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend
 target_link_options(holdfast_script INTERFACE LINKER:--wrap=luaH_next)
 # With -O2, GCC uses vector instructions only in loops whose length it knows.
 target_compile_options(holdfast_collection PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fvect-cost-model=dynamic>)
+# Each command passes through these folders. GCC's budget for inlining is too small for their many
+# short functions.
+foreach(module collection kv resp replica frontend)
+  target_compile_options(holdfast_${module} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
+endforeach()
 # Asio's own code is compiled once, in server/asio.cpp.
 target_compile_definitions(holdfast_server PUBLIC BOOST_ASIO_SEPARATE_COMPILATION
                                                   BOOST_ASIO_NO_DEPRECATED)

@@ -278,6 +278,7 @@ Plan Plan::draw(std::uint64_t seed) {
   draw_snapshots(plan, config);
   draw_read_mode(plan, config);
   draw_log_memory(plan, config);
+  if (config.chance(0.5)) plan.replica.short_read_work_max = 0;  // even short lists count as long
   draw_workload(plan, workload);
   draw_faults(plan, faults);
   draw_birth(plan, birth);

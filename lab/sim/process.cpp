@@ -12,6 +12,7 @@ namespace {
 constexpr std::uint64_t kTurn = std::uint64_t{7} << 56;  // an event, for Events::at()
 constexpr std::uint64_t kWake = std::uint64_t{8} << 56;
 constexpr std::uint64_t kDiskDone = std::uint64_t{9} << 56;
+constexpr std::uint64_t kReadDone = std::uint64_t{31} << 56;
 constexpr std::uint64_t kSnapshotJobDone = std::uint64_t{15} << 56;
 
 constexpr std::size_t kFrameBytesMax = 1 << 26;
@@ -320,6 +321,20 @@ bool Process::write_log_now(std::vector<raft::Persist>& batches, Duration patien
 
 void Process::run(std::vector<replica::SnapshotJob> jobs) {
   snapshots_->run(std::move(jobs));
+}
+
+// The read is executed at the end of its time, so its collections have often changed meanwhile.
+void Process::run(replica::LongRead read) {
+  log(node::LogLevel::kDebug, "a long read is executed on a copy");
+  const Duration time =
+      rng_.mostly_low(std::chrono::microseconds(50), std::chrono::milliseconds(200));
+  events_.after(time, kReadDone | id_.value(),
+                [this, incarnation = incarnation_, read = std::move(read)]() mutable {
+                  if (incarnation != incarnation_) return;
+                  input([done = replica::execute(std::move(read))](Program& program) mutable {
+                    program.node()->read_done(std::move(done));
+                  });
+                });
 }
 
 void Process::connect_to(const std::map<NodeId, std::vector<Address>>& peers) {

@@ -125,6 +125,7 @@ class Process final : private node::Environment,
   void write_log(std::vector<raft::Persist> batches) override;
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override;
+  void run(replica::LongRead read) override;
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers) override;
   bool is_connected(NodeId peer) const override;
   void send(std::vector<replica::Outgoing> messages) override;

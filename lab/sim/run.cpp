@@ -170,7 +170,8 @@ void Run::heal_and_check() {
   const auto is_one_cluster = [&] { return faults_.is_repaired() && cluster_.has_converged(); };
   // Some plans send only one entry at a time, so a node may need long to catch up.
   const Index committed = cluster_.monitor().committed();
-  for (Index slowest = cluster_.least_applied(); !cluster_.run_until(is_one_cluster, kConvergeTime);) {
+  for (Index slowest = cluster_.least_applied();
+       !cluster_.run_until(is_one_cluster, kConvergeTime);) {
     const Index before = std::exchange(slowest, cluster_.least_applied());
     if (slowest <= before || before >= committed) {
       throw Violation("the states of the nodes did not become equal in time");

@@ -42,6 +42,16 @@ class Writer {
     if (size > out_.capacity()) holdfast::reserve(out_, std::max(size, 2 * out_.capacity()));
   }
   void put_raw(std::string_view bytes) { out_.append(bytes); }
+  // Appends `size` bytes, which fill(char*) must write. This is faster than many small calls.
+  template <class Fill>
+  void put_filled(std::size_t size, const Fill& fill) {
+    const std::size_t begin = out_.size();
+    reserve(size);
+    out_.resize_and_overwrite(begin + size, [&](char* bytes, std::size_t) {
+      fill(bytes + begin);
+      return begin + size;
+    });
+  }
 
   // Overwrites the value at offset `at` of the output. REQUIRES: a T was written there.
   template <std::unsigned_integral T>

@@ -27,16 +27,19 @@ std::optional<T> parse_unsigned(std::string_view text, int base = 10) {
 // text that Redis itself would print for an int64. Unlike parse_unsigned(), it refuses leading
 // zeros, and it refuses "-0".
 inline std::optional<std::int64_t> parse_integer(std::string_view text) {
-  if (text == "0") return 0;
-  const std::size_t first = text.starts_with('-') ? 1 : 0;
-  if (text.size() == first || text[first] == '0') return std::nullopt;
-  // from_chars() would read a number of any length to its end. A value can have 512 MiB of digits.
-  if (text.size() > std::numeric_limits<std::int64_t>::digits10 + 2) return std::nullopt;
-  std::int64_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || stop != end) return std::nullopt;
-  return value;
+  const bool is_negative = text.starts_with('-');
+  if (is_negative) text.remove_prefix(1);
+  // So many digits always fit into 64 bits without a sign.
+  if (text.empty() || text.size() > std::numeric_limits<std::uint64_t>::digits10)
+    return std::nullopt;
+  if (text[0] == '0' && (is_negative || text.size() > 1)) return std::nullopt;
+  std::uint64_t value = 0;
+  for (const char digit : text) {
+    if (digit < '0' || digit > '9') return std::nullopt;
+    value = 10 * value + static_cast<std::uint64_t>(digit - '0');
+  }
+  if (value > std::uint64_t{INT64_MAX} + (is_negative ? 1 : 0)) return std::nullopt;
+  return static_cast<std::int64_t>(is_negative ? -value : value);
 }
 
 // The decimal text of an int64, held in the object itself, so that no memory is allocated.

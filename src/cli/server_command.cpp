@@ -273,18 +273,17 @@ void start_logging(const std::string& level) {
   spdlog::set_default_logger(std::move(logger));
 }
 
-// Writes the waiting lines. If that takes longer than a second, nobody reads them, and the process
-// ends without them.
-void finish_logging(int exit_code) {
+// Writes the waiting lines, and ends the process. If that takes longer than a second, nobody reads
+// them. Static objects are not destroyed; see server::ReadThreads.
+[[noreturn]] void finish_logging_and_exit(int exit_code) {
   std::promise<void> written;
   auto is_written = written.get_future();
   std::thread([&written] {
     spdlog::shutdown();
     written.set_value();
   }).detach();
-  if (is_written.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
-    std::_Exit(exit_code);
-  }
+  is_written.wait_for(std::chrono::seconds(1));
+  std::_Exit(exit_code);
 }
 
 }  // namespace
@@ -351,7 +350,7 @@ void add_server_command(CLI::App& app, int& exit_code) {
     if (const auto error = node::check(*options)) throw CLI::ValidationError(*error);
     start_logging(options->log_level);
     exit_code = static_cast<int>(server::run_server(*options));
-    finish_logging(exit_code);
+    finish_logging_and_exit(exit_code);
   });
 }
 

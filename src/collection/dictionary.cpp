@@ -98,6 +98,10 @@ NewCell cell_of(bool is_sorted, std::string_view key, std::string_view value,
 
 }  // namespace
 
+[[gnu::flatten]] std::string_view Dictionary::key_in(const Cell& cell) const {
+  return key_of(cell, is_sorted());
+}
+
 Dictionary::Entry Dictionary::entry_of(const Cell& cell) const {
   std::string_view bytes = cell.bytes;
   if (is_sorted()) bytes.remove_prefix(HashPosition::kBytes);
@@ -117,19 +121,28 @@ std::uint64_t Dictionary::digest() const {
   return digest;
 }
 
-Dictionary::Place Dictionary::find(std::string_view key) const {
-  if (!is_sorted()) {
-    const std::size_t length = std::min<std::size_t>(key.size(), kLongKey);
-    const bool is_short = length > 0 && length < kLongKey;
-    const Cursor at = cells_.find_in_leaf([&](const Cell& cell) {
-      const auto flags = static_cast<unsigned char>(cell.bytes[0]);
-      if (flags >> 2 != length) return false;
-      if (!is_short || (flags & kExpires) != 0) return key_of(cell, false) == key;
-      // Similar keys are often equal except for the end.
-      return cell.bytes[length] == key.back() && cell.bytes.substr(1, length) == key;
-    });
+Dictionary::Place Dictionary::find_among_few(std::string_view key) const {
+  const std::size_t size = key.size();
+  if (size < Wanted::kEndBytes || size >= kLongKey) {
+    const Cursor at = cells_.find_if(
+        [wanted = Wanted(key)](const Cell& cell) { return wanted == key_of(cell, false); });
     return {at, !at.at_end()};
   }
+  // Such a key follows the first byte of its cell, unless it expires. So most cells are ruled out
+  // without decoding them.
+  const Cursor at = cells_.find_if([size, key, wanted = Wanted(key)](const Cell& cell) {
+    const bool may_match =
+        cell.bytes.size() > size &&
+        (wanted.may_end_at(cell.bytes.data() + 1 + size) || (cell.bytes[0] & kExpires) != 0);
+    if (!may_match) [[likely]]
+      return false;
+    return key_of(cell, false) == key;
+  });
+  return {at, !at.at_end()};
+}
+
+Dictionary::Place Dictionary::find(std::string_view key) const {
+  if (!is_sorted()) return find_among_few(key);
   const std::uint64_t position = HashPosition(key).number();
   const Cursor at = cells_.find(position, [&](const Cell& cell) {
     const std::uint64_t other = Cells::key_of(cell);

@@ -45,6 +45,10 @@ class Dictionary {
   std::uint64_t digest() const;
 
   Place find(std::string_view key) const;
+  // The same, but faster. REQUIRES: there is no such key.
+  Place find_new(std::string_view key) const {
+    return is_sorted() ? find(key) : Place{cells_.at(count()), false};
+  }
   // `place` is what find() returned for the key. The dictionary has not changed since then.
   void put(const Place& place, std::string_view key, std::string_view value,
            std::uint64_t expires_ms);
@@ -58,6 +62,12 @@ class Dictionary {
   void visit(std::uint64_t index, std::uint64_t count, const Visit& visit) const {
     cells_.visit(index, count, Direction::kForward,
                  [&](const Cell& cell) { return continues(visit, entry_of(cell)); });
+  }
+  // The same with only the keys, which is faster.
+  template <class Visit>
+  void visit_keys(std::uint64_t index, std::uint64_t count, const Visit& visit) const {
+    cells_.visit(index, count, Direction::kForward,
+                 [&](const Cell& cell) { return continues(visit, key_in(cell)); });
   }
   // Calls visit(entry) for about `count` entries whose hash positions are at least `position`.
   // Returns the position with which to continue, or zero if there are no more entries. Every entry
@@ -73,6 +83,8 @@ class Dictionary {
  private:
   explicit Dictionary(Cells cells) : cells_(std::move(cells)) {}
 
+  Place find_among_few(std::string_view key) const;
+  std::string_view key_in(const Cell& cell) const;
   Entry entry_of(const Cell& cell) const;
   bool must_sort_for(const NewCell& cell, bool replaces_another) const;
   void sort();

@@ -54,16 +54,19 @@ void Leaf::destroy(Leaf* leaf) {
   ::operator delete(leaf);
 }
 
-void Leaf::own_blobs(std::size_t begin, std::size_t end) const {
+void Leaf::own_blobs(std::size_t begin, std::size_t end) {
   for (std::size_t i = begin; i < end; ++i) {
-    if ((slot_at(i) & kHasBlob) != 0) (*this)[i].blob->add_owner();
+    if ((slot_at(i) & kHasBlob) == 0) continue;
+    (*this)[i].blob->add_owner();
+    ++blobs_;
   }
 }
 
-void Leaf::disown_blobs(std::size_t begin, std::size_t end) const {
-  for (std::size_t i = begin; i < end; ++i) {
+void Leaf::disown_blobs(std::size_t begin, std::size_t end) {
+  for (std::size_t i = begin; i < end && blobs_ > 0; ++i) {
     if ((slot_at(i) & kHasBlob) == 0) continue;
     const Blob* blob = (*this)[i].blob;
+    --blobs_;
     if (blob->remove_owner()) Blob::destroy(const_cast<Blob*>(blob));
   }
 }
@@ -80,12 +83,9 @@ void Leaf::shift(std::size_t begin, std::size_t end, std::size_t change) {
   }
 }
 
-// Most leaves have no blob. The first loop finds that out with vector instructions.
 std::size_t Leaf::blob_bytes() const {
-  std::uint16_t flags = 0;
-  for (std::size_t i = size; i > 0; --i) flags |= slot_at(i - 1);
   std::size_t bytes = 0;
-  for (std::size_t i = 0; (flags & kHasBlob) != 0 && i < size; ++i) {
+  for (std::size_t i = 0; blobs_ > 0 && i < size; ++i) {
     if (const Blob* blob = (*this)[i].blob) bytes += blob->memory_bytes();
   }
   return bytes;
@@ -108,7 +108,10 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
     std::memcpy(to->data(), from->data(), begin);
     std::memcpy(to->slot_address(index) + 2, from->slot_address(index) + 2, 2 * index);
   }
-  if (!is_shared) from->disown_blobs(index, index + removed);
+  if (!is_shared) {
+    from->disown_blobs(index, index + removed);
+    to->blobs_ = from->blobs_;
+  }
 
   const std::size_t tail = old_size - index - removed;  // cells after the change
   std::memmove(to->data() + begin + added_bytes, from->data() + end, old_bytes - end);
@@ -125,6 +128,7 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
     std::memcpy(out, cell.bytes.data(), cell.bytes.size());
     if (cell.blob != nullptr) {
       cell.blob->add_owner();
+      ++to->blobs_;
       std::memcpy(out + cell.bytes.size(), &cell.blob, sizeof(cell.blob));
     }
     to->set_slot(index, (begin + added_bytes) | (cell.blob != nullptr ? kHasBlob : 0u) |

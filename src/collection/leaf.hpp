@@ -46,6 +46,32 @@ struct Cell {
   }
 };
 
+// Compares many strings with one. Similar strings mostly differ at their ends, so the last bytes
+// are compared first, with a single instruction.
+class Wanted {
+ public:
+  static constexpr std::size_t kEndBytes = 4;
+
+  explicit Wanted(std::string_view text) : text_(text), end_(end_of(text)) {}
+  bool operator==(std::string_view other) const {
+    return other.size() == text_.size() && end_of(other) == end_ && other == text_;
+  }
+  // Compares only the last kEndBytes. REQUIRES: both strings have so many.
+  bool may_end_at(const char* end) const { return end_of({end - kEndBytes, kEndBytes}) == end_; }
+
+ private:
+  static std::uint32_t end_of(std::string_view text) {
+    std::uint32_t end = 0;
+    if (text.size() < sizeof(end))
+      return text.empty() ? 0 : static_cast<unsigned char>(text.back());
+    std::memcpy(&end, text.end() - sizeof(end), sizeof(end));
+    return end;
+  }
+
+  std::string_view text_;
+  std::uint32_t end_;
+};
+
 // A cell that is about to be stored.
 class NewCell {
  public:
@@ -111,11 +137,20 @@ class Leaf : public Node {
     const std::size_t head = bytes - sizeof(Blob*);
     return {{data() + begin, head}, blob_at(begin + head), (slot & kMark) != 0};
   }
-  // The index of the first cell for which matches(cell) is true, or `size`.
+  // The index of the first cell from `index` on for which matches(cell) is true, or `size`.
   template <class Matches>
-  std::size_t find_if(const Matches& matches) const {
-    std::size_t index = 0;
-    while (index < size && !matches((*this)[index])) ++index;
+  [[gnu::flatten]] std::size_t find_if(const Matches& matches, std::size_t index = 0) const {
+    const std::size_t count = size;
+    if (blobs_ > 0) {
+      while (index < count && !matches((*this)[index])) ++index;
+      return index;
+    }
+    for (std::size_t begin = begin_of(index); index < count; ++index) {
+      const std::uint16_t slot = slot_at(index);
+      const std::size_t end = slot & kOffset;
+      if (matches(Cell{{data() + begin, end - begin}, nullptr, (slot & kMark) != 0})) break;
+      begin = end;
+    }
     return index;
   }
   // The memory that the first `count` cells need, without their blobs.
@@ -170,10 +205,11 @@ class Leaf : public Node {
   }
   // Adds `change` to the offsets of the cells from `begin` to `end`.
   void shift(std::size_t begin, std::size_t end, std::size_t change);
-  void own_blobs(std::size_t begin, std::size_t end) const;
-  void disown_blobs(std::size_t begin, std::size_t end) const;
+  void own_blobs(std::size_t begin, std::size_t end);
+  void disown_blobs(std::size_t begin, std::size_t end);
 
-  std::uint16_t capacity_;  // bytes after the header
+  std::uint16_t capacity_;   // bytes after the header
+  std::uint16_t blobs_ = 0;  // cells that have one
 };
 
 inline const Leaf& as_leaf(const Node& node) {

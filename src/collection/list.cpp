@@ -6,13 +6,6 @@
 #include "base/codec.hpp"
 
 namespace holdfast::collection {
-namespace {
-
-bool is_equal(const Cell& cell, const PackedText& packed) {
-  return cell.mark == packed.is_number() && cell.text() == packed.bytes();
-}
-
-}  // namespace
 
 void List::set(std::uint64_t index, std::string_view value) {
   const PackedText packed(value);
@@ -25,20 +18,20 @@ void List::insert(std::uint64_t index, std::string_view value) {
 }
 
 void List::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
+  if (end - begin == 1) return erase(begin);
   for (Elements& removed : elements_.cut(begin, end)) removed.discard(garbage);
 }
 
 std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Direction direction) {
-  const PackedText packed(value);
   const std::uint64_t size = this->count();
   const bool is_forward = direction == Direction::kForward;
   std::vector<std::uint64_t> found;
-  std::uint64_t index = is_forward ? 0 : size - 1;
-  elements_.visit(index, count > 0 ? size : 0, direction, [&](const Cell& cell) {
-    if (is_equal(cell, packed)) found.push_back(index);
-    index += is_forward ? 1 : -1ull;
-    return found.size() < count;
-  });
+  for (std::uint64_t left = size; left > 0 && found.size() < count;) {
+    const auto index = find(value, is_forward ? size - left : left - 1, left, direction);
+    if (!index) break;
+    found.push_back(*index);
+    left = is_forward ? size - *index - 1 : *index;
+  }
   if (!is_forward) std::ranges::reverse(found);
   elements_.erase(found);
   return found.size();
@@ -47,10 +40,18 @@ std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Dir
 std::optional<std::uint64_t> List::find(std::string_view value, std::uint64_t index,
                                         std::uint64_t count, Direction direction) const {
   const PackedText packed(value);
+  const auto is_equal = [wanted = Wanted(packed.bytes()),
+                         mark = packed.is_number()](const Cell& cell) {
+    return wanted == cell.text() && cell.mark == mark;
+  };
+  if (direction == Direction::kForward && index + count == this->count()) {
+    const Cursor at = elements_.find_if(is_equal, index);
+    return at.at_end() ? std::nullopt : std::optional(at.index());
+  }
   std::uint64_t searched = 0;
   bool found = false;
   elements_.visit(index, count, direction, [&](const Cell& cell) {
-    found = is_equal(cell, packed);
+    found = is_equal(cell);
     if (!found) ++searched;
     return !found;
   });

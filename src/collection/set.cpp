@@ -123,6 +123,11 @@ bool Set::add(std::string_view member) {
   return !place.exists;
 }
 
+void Set::add_new(std::string_view member) {
+  if (members_.count() > 0) return members_.put(members_.find_new(member), member, "", 0);
+  add(member);
+}
+
 bool Set::add_integer(std::int64_t number) {
   const std::size_t new_width = width_of(number);
   if (!has_integers()) {
@@ -176,7 +181,7 @@ bool Set::erase(std::string_view member) {
 void Set::convert() {
   Dictionary members;
   visit(0, count(),
-        [&](std::string_view member) { members.put(members.find(member), member, "", 0); });
+        [&](std::string_view member) { members.put(members.find_new(member), member, "", 0); });
   *this = Set(std::move(members), Integers());
 }
 

@@ -33,8 +33,9 @@ class Set {
   Encoding encoding() const;
 
   bool contains(std::string_view member) const;
-  bool add(std::string_view member);    // returns false if the member was there
-  bool erase(std::string_view member);  // returns false if there was no such member
+  bool add(std::string_view member);      // returns false if the member was there
+  void add_new(std::string_view member);  // faster; REQUIRES: the member is not there
+  bool erase(std::string_view member);    // returns false if there was no such member
 
   // REQUIRES: index < count().
   Text at(std::uint64_t index) const;
@@ -75,8 +76,7 @@ void Set::visit(std::uint64_t index, std::uint64_t count, const Visit& visit) co
     while (count-- > 0 && continues(visit, at(index++).view())) {
     }
   } else {
-    members_.visit(index, count,
-                   [&](const Dictionary::Entry& entry) { return continues(visit, entry.key); });
+    members_.visit_keys(index, count, visit);
   }
 }
 

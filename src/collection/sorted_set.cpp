@@ -84,13 +84,9 @@ std::optional<double> SortedSet::score(std::string_view name) const {
     const bool exists = member.name == name && (!needs_sweep() || is_current(member));
     return exists ? std::optional(member.score) : std::nullopt;
   }
-  for (Cursor at = members_.at(0); !at.at_end(); at.next()) {
-    const std::string_view other = (*at).text(kScoreBytes);
-    // Similar names are often equal except for the end.
-    const bool may_be_equal = name.empty() || other.ends_with(name.back());
-    if (may_be_equal && other == name) return member_of(*at).score;
-  }
-  return std::nullopt;
+  const Cursor at = members_.find_if(
+      [wanted = Wanted(name)](const Cell& cell) { return wanted == cell.text(kScoreBytes); });
+  return at.at_end() ? std::nullopt : std::optional(member_of(*at).score);
 }
 
 std::optional<std::uint64_t> SortedSet::rank(std::string_view name) const {
@@ -147,7 +143,11 @@ void SortedSet::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) 
     members_.visit(begin, end - begin, Direction::kForward,
                    [&](const Cell& cell) { index_.erase(find_indexed(member_of(cell).name)); });
   }
-  for (Members& removed : members_.cut(begin, end)) removed.discard(garbage);
+  if (end - begin == 1) {
+    members_.erase(members_.at(begin));
+  } else {
+    for (Members& removed : members_.cut(begin, end)) removed.discard(garbage);
+  }
   if (count() <= kFewMax / 2) index_.discard(garbage);
   sweep(8);
 }

@@ -17,19 +17,19 @@ static_assert(kOrderFactor * kInverse == 1);
 
 // kOrderFactor^exponent
 std::uint64_t power(std::uint64_t exponent) {
-  static constexpr auto kSquares = [] {
-    std::array<std::uint64_t, 64> squares{};
-    std::uint64_t square = kOrderFactor;
-    for (std::uint64_t& entry : squares) {
-      entry = square;
-      square *= square;
+  // For each hexadecimal digit of the exponent, by its position and value.
+  static constexpr auto kPowers = [] {
+    std::array<std::array<std::uint64_t, 16>, 16> powers{};
+    std::uint64_t base = kOrderFactor;
+    for (auto& row : powers) {
+      std::uint64_t product = 1;
+      for (std::uint64_t& entry : row) entry = std::exchange(product, product * base);
+      base = product;
     }
-    return squares;
+    return powers;
   }();
   std::uint64_t result = 1;
-  for (; exponent != 0; exponent &= exponent - 1) {
-    result *= kSquares[static_cast<std::size_t>(std::countr_zero(exponent))];
-  }
+  for (std::size_t i = 0; exponent != 0; exponent /= 16) result *= kPowers[i++][exponent % 16];
   return result;
 }
 
@@ -131,18 +131,6 @@ bool Cursor::previous() {
   leaf_ = &as_leaf(*last.node->children[last.child].node);
   slot_ = leaf_->size - 1u;
   return true;
-}
-
-template <Order kOrder>
-std::uint64_t Tree<kOrder>::key_of(const Cell& cell) {
-  std::array<char, 8> first{};
-  const std::size_t size = std::min(cell.bytes.size(), first.size());
-  std::copy_n(cell.bytes.data(), size, first.data());
-  if (cell.blob != nullptr && size < first.size()) {
-    cell.blob->view().copy(first.data() + size, first.size() - size);
-  }
-  const auto key = std::byteswap(std::bit_cast<std::uint64_t>(first));
-  return kOrder == Order::kHashed || kOrder == Order::kIndex ? key >> 32 : key;
 }
 
 template <Order kOrder>
@@ -325,15 +313,11 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
     sum.digest = before.digest + factor * now.digest + after;
 
     moves_none = moves_none && (now.count == old.count || child + 1 == inner.size);
-    Summary left;
-    for (std::size_t i = 0; i < child; ++i) {
-      if (moves_none) {
-        left.count += inner.children[i].sum.count;
-      } else {
-        left = join(left, inner.children[i].sum);
-      }
-    }
-    before = join(left, before);
+    std::uint64_t count = before.count;
+    for (std::size_t i = 0; i < child; ++i) count += inner.children[i].sum.count;
+    for (std::size_t i = moves_none ? 0 : child; i-- > 0;)
+      before = join(inner.children[i].sum, before);
+    before.count = count;
   } else {
     sum.digest += now.digest - old.digest;
   }
@@ -346,6 +330,10 @@ template <Order kOrder>
 void Tree<kOrder>::erase(const Cursor& at) {
   const bool is_small = at.height_ > 0 && at.leaf_->bytes_of(at.leaf_->size) < kLeafBytes / 3;
   if (!is_small) return edit(at, 1, nullptr, kLeafBytes);
+  const auto [parent, child] = at.path_[at.height_ - 1];
+  const bool may_merge = (child > 0 && can_merge(*parent, child - 1)) ||
+                         (child + 1 < parent->size && can_merge(*parent, child));
+  if (!may_merge && at.leaf_->size > 1) return edit(at, 1, nullptr, kLeafBytes);
   const std::uint64_t index = at.index();
   if (at.leaf_->size == 1) {
     cut(index, index + 1);

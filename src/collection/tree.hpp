@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <bit>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -170,14 +172,15 @@ class Tree {
   // one, and `key` is key_of() the wanted one. REQUIRES: the cells are sorted.
   template <class Compare>
   Cursor find(std::uint64_t key, const Compare& order) const;
-  // The first cell for which matches(cell) is true, or the end.
-  // REQUIRES: the tree is a single leaf or empty.
+  // The first cell from `index` on for which matches(cell) is true, or the end.
   template <class Matches>
-  Cursor find_in_leaf(const Matches& matches) const {
-    Cursor at;
-    if (!root_) return at;
-    at.leaf_ = &as_leaf(*root_);
-    at.slot_ = at.leaf_->find_if(matches);
+  Cursor find_if(const Matches& matches, std::uint64_t index = 0) const {
+    Cursor at = this->at(index);
+    while (!at.at_end()) {
+      at.slot_ = at.leaf_->find_if(matches, at.slot_);
+      if (!at.at_end()) break;
+      at.leave_leaf();
+    }
     return at;
   }
 
@@ -204,7 +207,17 @@ class Tree {
   std::vector<Tree> cut(std::uint64_t begin, std::uint64_t end);
 
   // The first bytes of a cell as a number: 8 bytes, or 4 if they are hashed.
-  static std::uint64_t key_of(const Cell& cell);
+  static std::uint64_t key_of(const Cell& cell) {
+    std::uint64_t first = 0;
+    auto* const bytes = reinterpret_cast<char*>(&first);
+    if (cell.bytes.size() >= sizeof(first)) [[likely]] {
+      std::memcpy(bytes, cell.bytes.data(), sizeof(first));
+    } else {
+      const std::size_t size = cell.bytes.copy(bytes, sizeof(first));
+      if (cell.blob != nullptr) cell.blob->view().copy(bytes + size, sizeof(first) - size);
+    }
+    return std::byteswap(first) >> (kOrder == Order::kHashed || kOrder == Order::kIndex ? 32 : 0);
+  }
 
  private:
   explicit Tree(Ref<Node> root) : root_(std::move(root)) {}
@@ -269,6 +282,14 @@ Cursor Tree<kOrder>::find(std::uint64_t key, const Compare& order) const {
     }
     at.descend(inner, begin);
     node = inner.children[begin].node.get();
+    // The lowest nodes are rarely in the processor's caches. Their bytes are requested together, so
+    // that the binary search does not wait for memory in each step.
+    const std::size_t bytes = inner.level > 2
+                                  ? 0
+                                  : std::min(inner.children[begin].sum.bytes,
+                                             inner.level == 1 ? kLeafBytes : sizeof(Inner));
+    for (std::size_t i = 0; i < bytes; i += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(node) + i);
   }
   at.leaf_ = &as_leaf(*node);
   std::size_t begin = 0;

@@ -7,6 +7,7 @@
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
 #include "frontend/redis_commands.hpp"
+#include "frontend/reply_writer.hpp"
 #include "frontend/text.hpp"
 #include "kv/key_positions.hpp"
 #include "kv/placed_command.hpp"
@@ -84,8 +85,9 @@ void Connection::receive(Instant now, std::string_view bytes) {
   process_input();
 }
 
-void Connection::complete(Instant now, std::uint64_t request, kv::Reply reply,
-                          const replica::Timings& timings, kv::KeyNames keys_read) {
+void Connection::complete(Instant now, replica::Completion&& completion) {
+  auto& [key, reply, timings, keys_read, encoded] = completion;
+  const std::uint64_t request = key.request;
   now_ = now;
   if (overflowed_) return;
   if (wait_ && wait_->request == request && keeps_waiting(reply)) return;
@@ -107,7 +109,9 @@ void Connection::complete(Instant now, std::uint64_t request, kv::Reply reply,
   if (request < rights_changed_at_) reply = check_again(request, std::move(reply), timings);
   count(name, reply, timings);
   note_outcome(replies_.path_of(request), reply, timings);
-  if (subscribing_.empty()) {
+  if (encoded && !reply.is_error()) {
+    replies_.complete(request, std::move(encoded));
+  } else if (subscribing_.empty()) {
     if (replies_.path_of(request) == Path::kLog) count_receivers(reply);
     replies_.complete(request, std::move(reply));
   } else {
@@ -124,22 +128,26 @@ void Connection::complete(Instant now, std::uint64_t request, kv::Reply reply,
 // The limit applies to the lines that wait already, so one long line does not close the connection.
 bool Connection::send_monitor_line(std::string_view line) {
   if (!client_.is_monitor || client_.closing || overflowed_) return false;
-  if (output_.size() > settings_.monitor_bytes_max) return close_as_slow(output_.size()), true;
-  resp::ReplyWriter(output_, client_.protocol).status(line);
+  const std::size_t unread = output_.size() + replies_.reply_bytes();
+  if (unread > settings_.monitor_bytes_max) return close_as_slow(unread), true;
+  std::string message;
+  resp::ReplyWriter(message, client_.protocol).status(line);
+  replies_.put_message(message, output_);
   return true;
 }
 
-// The message can be appended at any time, because `output_` holds only whole replies. Its form is
-// that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
+// The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
 bool Connection::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
   const bool can_be_told = client_.wants_moves && client_.protocol == resp::Protocol::kResp3;
   if (!can_be_told || client_.closing || overflowed_) return false;
-  resp::ReplyWriter writer(output_, client_.protocol);
+  std::string message;
+  resp::ReplyWriter writer(message, client_.protocol);
   writer.push(4);
   writer.bulk("MOVING");
   writer.integer(number);
   writer.integer(seconds);
   client_.wants_no_address ? writer.null() : writer.bulk(address.to_string());
+  replies_.put_message(message, output_);
   return true;
 }
 
@@ -260,7 +268,11 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
   const bool behind_write = replies_.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite);
   // A script in ONCE always counts as a write.
   const bool is_script = (spec.flags & kv::flag::kRunsScript) != 0;
-  const bool may_write = is_script ? !services_.is_read(args) : spec.is_write();
+  const bool may_write = is_script ? !services_.is_read(args) : kv::is_writing_call(spec, args);
+  // In the log, a long read would delay the clients of all nodes.
+  if (behind_write && !may_write && is_long(spec, args)) {
+    return hold(Hold::kUntilAllAnswered), std::nullopt;
+  }
   const Path path = may_write || behind_write ? Path::kLog : Path::kRead;
   if (path == Path::kLog && !may_use_log()) return std::nullopt;
   client_.last_command = spec.name;
@@ -277,10 +289,11 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
     // The command is sent later.
   } else if (path == Path::kLog) {
     note_work(spec, args);
-    services_.submit({client_.id, request}, Write{placed.words()});
+    services_.submit({client_.id, request}, Write{placed.words(), now_});
   } else {
     services_.submit({client_.id, request},
-                     Read{placed.words(), may_be_stale ? client_.max_stale : Duration()});
+                     Read{placed.words(), may_be_stale ? client_.max_stale : Duration(),
+                          long_read_encoder(), now_});
   }
   if (client_.tracking.remembers_keys()) note_read_keys(request, args);
   return request;
@@ -295,9 +308,26 @@ bool Connection::may_use_log() {
   return work_in_log_ <= kv::kWorkAtOnce || hold(Hold::kUntilAllAnswered);
 }
 
+// The estimate does not know the results of this client's pending writes. If they are long or move
+// a value, they may create a large collection.
+bool Connection::is_long(const kv::CommandSpec& spec, kv::Args args) const {
+  if ((spec.flags & kv::flag::kMayTakeLong) == 0) return false;
+  return work_in_log_ + services_.estimate_work(client_.database, args) >= kv::kShortReadWorkMax;
+}
+
+// A key may change while a long read is executed. A client with its own cache would get the
+// invalidation before the reply, and keep the old value for ever. So its reads are executed at
+// once.
+replica::ReplyEncoder Connection::long_read_encoder() const {
+  return client_.tracking.is_on ? nullptr : encoder_for(client_.protocol);
+}
+
 void Connection::note_work(const kv::CommandSpec& spec, kv::Args args) {
   const kv::KeyedCommand inside = kv::keyed_command(spec, args);
-  if (inside.spec == nullptr || (inside.spec->flags & kv::flag::kMayTakeLong) == 0) return;
+  if (inside.spec == nullptr) return;
+  const bool moves_value = inside.spec->keys.last == 2 && inside.spec->group == "generic";
+  if (moves_value) work_in_log_ = std::max(work_in_log_, kv::kShortReadWorkMax);
+  if ((inside.spec->flags & kv::flag::kMayTakeLong) == 0) return;
   work_in_log_ += services_.estimate_work(client_.database, inside.args);
 }
 

@@ -32,7 +32,7 @@ inline constexpr const char* kTooManyClients = "ERR max number of clients reache
 //
 // Order: replies are sent in the order of the requests. A pipeline gives the same results as one
 // command at a time, because all requests that are pending together use the same path:
-//   - A read that follows a pending write also goes through the log.
+//   - A read that follows a pending write also goes through the log. A long one is held instead.
 //   - A write that follows pending reads is held until they are answered.
 //
 // Memory: Settings limits the pending requests, their bytes and the replies. At a limit, parsing
@@ -58,9 +58,10 @@ class Connection {
   // But a client that waits in a command such as BLPOP is probably gone, so it gets nothing more.
   void end_of_input();
   // Sets the reply to the request that was submitted to NodeServices with this number.
-  // `keys_read` are the keys that its scripts have read.
-  void complete(Instant now, std::uint64_t request, kv::Reply reply,
-                const replica::Timings& timings = {}, kv::KeyNames keys_read = {});
+  void complete(Instant now, replica::Completion&& completion);
+  void complete(Instant now, std::uint64_t request, kv::Reply reply) {
+    complete(now, {{client_.id, request}, std::move(reply)});
+  }
   // Sends a line of MONITOR's output to the client. Returns false if the client did not send
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
@@ -152,6 +153,8 @@ class Connection {
   // Returns false if the command is held.
   bool run_command();
   bool may_use_log();
+  bool is_long(const kv::CommandSpec& spec, kv::Args args) const;
+  replica::ReplyEncoder long_read_encoder() const;
   void note_work(const kv::CommandSpec& spec, kv::Args args);
   // Returns the pending request's number, zero if the command was refused, or nullopt if it is
   // held.

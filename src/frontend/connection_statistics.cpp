@@ -4,6 +4,7 @@
 
 #include "frontend/connection.hpp"
 #include "frontend/text.hpp"
+#include "kv/text.hpp"
 #include "kv/transaction.hpp"
 
 namespace holdfast::frontend {
@@ -53,7 +54,7 @@ void Connection::count(std::string_view name, const kv::Reply& reply,
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, now_) : TimeSpent();
   statistics.answered(now_, name, spent.total, reply);
-  const bool is_exec = name == "exec";
+  const bool is_exec = kv::same_word(name, "exec");
   if (!is_measured || !(is_exec || is_notable(statistics.tunables, spent.total))) return;
   Reader in(timings.command);
   std::vector<std::string_view> args;

@@ -94,7 +94,7 @@ bool Connection::try_again(Instant now) {
   wait_->is_trying = wait_->has_tried = true;
   const replica::RequestKey key{client_.id, wait_->request};
   wait_->path == Path::kLog ? services_.submit(key, Write{words})
-                            : services_.submit(key, Read{words});
+                            : services_.submit(key, Read{words, {}, long_read_encoder()});
   return false;
 }
 

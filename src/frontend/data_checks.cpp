@@ -37,11 +37,11 @@ bool names_missing_database(const kv::CommandSpec& spec, kv::Args args, const Se
     return number && *number >= INT32_MIN && *number <= INT32_MAX ? number : std::nullopt;
   };
   const auto is_missing = [&](std::size_t at) { return number_at(at) >= settings.databases; };
-  if (spec.name == "move") return is_missing(2);
-  if (spec.name == "swapdb") {
+  if (kv::same_word(spec.name, "move")) return is_missing(2);
+  if (kv::same_word(spec.name, "swapdb")) {
     return number_at(1) && number_at(2) && (is_missing(1) || is_missing(2));
   }
-  if (spec.name != "copy") return false;
+  if (!kv::same_word(spec.name, "copy")) return false;
   for (std::size_t at = 3; at < args.size(); ++at) {
     if (same_word(args[at], "replace")) continue;
     if (!same_word(args[at], "db") || ++at == args.size() || !number_at(at)) return false;

@@ -22,14 +22,19 @@
 
 namespace holdfast::frontend {
 
+// `at` is a recent time, from which the request's timeout counts. Without it, the node reads its
+// clock, which takes a twentieth of a short command's time.
 struct Write {
   kv::Args args;
+  std::optional<Instant> at = {};
 };
 struct Read {
   kv::Args args;
   // Zero means linearizable. Otherwise the read may use a state that was the newest one at most
   // this long ago.
   Duration max_stale = {};
+  replica::ReplyEncoder encode = nullptr;  // null: the read must not become a replica::LongRead
+  std::optional<Instant> at = {};          // as for Write
 };
 struct MakeSnapshot {};
 // A request of a connection to the replica. The views in it are valid only during submit().

@@ -9,7 +9,7 @@ namespace holdfast::frontend {
 
 std::uint64_t ReplyQueue::expect(Path path, Form form, std::size_t request_bytes,
                                  std::string_view name) {
-  places_.push_back({std::nullopt, path, form, request_bytes, name});
+  places_.emplace_back(std::nullopt, path, form, request_bytes, name);
   ++waiting_[static_cast<std::size_t>(path)];
   request_bytes_ += request_bytes;
   return first_ + places_.size() - 1;
@@ -22,7 +22,7 @@ void ReplyQueue::put(kv::Reply reply, Form form) {
   last_complete_ = first_ + places_.size() - 1;
 }
 
-void ReplyQueue::complete(std::uint64_t request, kv::Reply reply) {
+void ReplyQueue::complete(std::uint64_t request, kv::Reply&& reply) {
   CHECK(request >= first_ && request - first_ < places_.size());
   Place& place = places_[request - first_];
   CHECK(!place.reply.has_value());
@@ -33,6 +33,15 @@ void ReplyQueue::complete(std::uint64_t request, kv::Reply reply) {
   reply_bytes_ += place.bytes;
   last_complete_ = std::max(last_complete_, request);
   recent_reply_bytes_ = std::max(place.bytes, recent_reply_bytes_ - recent_reply_bytes_ / 8);
+}
+
+void ReplyQueue::complete(std::uint64_t request, std::shared_ptr<PageBuffer> encoded) {
+  complete(request, kv::Reply::null());
+  Place& place = places_[request - first_];
+  if (place.form.silent) return;
+  reply_bytes_ += encoded->size();
+  recent_reply_bytes_ = std::max(recent_reply_bytes_, encoded->size());
+  place.encoded = std::move(encoded);
 }
 
 void ReplyQueue::drop_last() {
@@ -57,8 +66,13 @@ void ReplyQueue::put_message(std::string_view message, std::string& out) {
 void ReplyQueue::write_to(std::string& out, std::size_t out_bytes_max) {
   while (!places_.empty() && places_.front().reply && out.size() < out_bytes_max) {
     const Place& place = places_.front();
-    if (!place.form.silent) write_reply(*place.reply, place.form.protocol, out);
-    out += place.messages;
+    if (place.encoded) {
+      reply_bytes_ -= place.encoded->take(out_bytes_max - out.size(), out);
+      if (place.encoded->size() > 0) return;
+    } else if (!place.form.silent) {
+      write_reply(*place.reply, place.form.protocol, out);
+    }
+    if (!place.messages.empty()) out += place.messages;
     reply_bytes_ -= place.bytes;
     places_.pop_front();
     ++first_;

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/page_buffer.hpp"
 #include "kv/reply.hpp"
 #include "resp/reply_writer.hpp"
 
@@ -37,7 +38,8 @@ class ReplyQueue {
   Path path_of(std::uint64_t request) const { return places_[request - first_].path; }
   // Sets the reply to a pending request.
   // REQUIRES: expect() returned this number, and the request has no reply yet.
-  void complete(std::uint64_t request, kv::Reply reply);
+  void complete(std::uint64_t request, kv::Reply&& reply);
+  void complete(std::uint64_t request, std::shared_ptr<PageBuffer> encoded);
 
   // Removes the last request, which gets no reply. REQUIRES: it is pending.
   void drop_last();
@@ -46,7 +48,8 @@ class ReplyQueue {
   // appends it to `out` unless such a reply still waits here.
   void put_message(std::string_view message, std::string& out);
 
-  // Appends the replies that are due to `out`, until it has `out_bytes_max` bytes or more.
+  // Appends the replies that are due to `out`, until it has `out_bytes_max` bytes or more. An
+  // encoded reply may be appended only in part.
   void write_to(std::string& out, std::size_t out_bytes_max);
 
   bool empty() const { return places_.empty(); }
@@ -65,7 +68,8 @@ class ReplyQueue {
     Form form;
     std::size_t bytes = 0;  // of the request while it is pending, then of the reply
     std::string_view name;
-    std::string messages = {};  // see put_message()
+    std::shared_ptr<PageBuffer> encoded = {};  // instead of `reply`
+    std::string messages = {};                 // see put_message()
   };
 
   std::deque<Place> places_;

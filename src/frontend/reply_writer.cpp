@@ -8,7 +8,14 @@ namespace {
 
 using kv::Reply;
 
-void write(const Reply& reply, resp::ReplyWriter& writer) {
+// Calls written() after each item of an aggregate.
+template <class Written>
+void write(const Reply& reply, resp::ReplyWriter& writer, const Written& written) {
+  const auto write_item = [&](const Reply& item) {
+    const auto* bulk = std::get_if<Reply::Bulk>(&item.value);
+    bulk != nullptr ? writer.bulk(bulk->bytes.view()) : write(item, writer, written);
+    written();
+  };
   std::visit(Overload{
                  [&](const Reply::Null&) { writer.null(); },
                  [&](const Reply::NullArray&) { writer.null_array(); },
@@ -25,22 +32,22 @@ void write(const Reply& reply, resp::ReplyWriter& writer) {
                  [&](const Reply::BigNumber& number) { writer.big_number(number.digits); },
                  [&](const Reply::Array& items) {
                    writer.array(items.size());
-                   for (const Reply& item : items) write(item, writer);
+                   for (const Reply& item : items) write_item(item);
                  },
                  [&](const Reply::Map& map) {
                    writer.map(map.items.size() / 2);
-                   for (const Reply& item : map.items) write(item, writer);
+                   for (const Reply& item : map.items) write_item(item);
                  },
                  [&](const Reply::Set& set) {
                    writer.set(set.items.size());
-                   for (const Reply& item : set.items) write(item, writer);
+                   for (const Reply& item : set.items) write_item(item);
                  },
                  [&](const Reply::Pairs& pairs) {
                    const std::size_t size = pairs.items.size();
                    writer.array(writer.resp3() ? size / 2 : size);
                    for (std::size_t i = 0; i < size; ++i) {
                      if (writer.resp3() && i % 2 == 0) writer.array(2);
-                     write(pairs.items[i], writer);
+                     write_item(pairs.items[i]);
                    }
                  },
                  [&](const Reply::Streams& streams) {
@@ -48,16 +55,33 @@ void write(const Reply& reply, resp::ReplyWriter& writer) {
                    writer.resp3() ? writer.map(size) : writer.array(size);
                    for (std::size_t i = 0; i < streams.items.size(); ++i) {
                      if (!writer.resp3() && i % 2 == 0) writer.array(2);
-                     write(streams.items[i], writer);
+                     write_item(streams.items[i]);
                    }
                  },
              },
              reply.value);
 }
 
+template <resp::Protocol kProtocol>
+void encode_long(const Reply& reply, PageBuffer& out) {
+  constexpr std::size_t kPartBytes = 64 << 10;
+  std::string part;
+  part.reserve(2 * kPartBytes);
+  resp::ReplyWriter writer(part, kProtocol);
+  write(reply, writer, [&] {
+    if (part.size() < kPartBytes) return;
+    out.append(part);
+    part.clear();
+  });
+  out.append(part);
+}
+
 std::size_t items_bytes(const std::vector<Reply>& items) {
   std::size_t bytes = 0;
-  for (const Reply& item : items) bytes += reply_bytes(item);
+  for (const Reply& item : items) {
+    const auto* bulk = std::get_if<Reply::Bulk>(&item.value);  // faster than std::visit
+    bytes += bulk != nullptr ? bulk->bytes.own_bytes() + sizeof(Reply) : reply_bytes(item);
+  }
   return bytes;
 }
 
@@ -65,7 +89,12 @@ std::size_t items_bytes(const std::vector<Reply>& items) {
 
 void write_reply(const Reply& reply, resp::Protocol protocol, std::string& out) {
   resp::ReplyWriter writer(out, protocol);
-  write(reply, writer);
+  write(reply, writer, [] {});
+}
+
+replica::ReplyEncoder encoder_for(resp::Protocol protocol) {
+  using enum resp::Protocol;
+  return protocol == kResp3 ? encode_long<kResp3> : encode_long<kResp2>;
 }
 
 std::size_t reply_bytes(const Reply& reply) {

@@ -4,12 +4,15 @@
 #include <string>
 
 #include "kv/reply.hpp"
+#include "replica/types.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {
 
 // Appends the reply to `out`, in the protocol version that the client chose.
 void write_reply(const kv::Reply& reply, resp::Protocol protocol, std::string& out);
+// Returns a function that makes the same bytes for a long read.
+replica::ReplyEncoder encoder_for(resp::Protocol protocol);
 
 // Returns roughly how much memory the reply takes, in bytes.
 std::size_t reply_bytes(const kv::Reply& reply);

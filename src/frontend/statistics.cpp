@@ -5,6 +5,8 @@
 #include <cmath>
 #include <utility>
 
+#include "kv/text.hpp"
+
 namespace holdfast::frontend {
 
 namespace {
@@ -42,7 +44,9 @@ std::uint64_t Statistics::CommandCounters::percentile_us(double share) const {
 
 void Statistics::answered(Instant now, std::string_view name, Duration took,
                           const kv::Reply& reply) {
-  CommandCounters& command = commands_[name];
+  CommandCounters*& known = by_address_[name.data()];
+  if (known == nullptr) known = &commands_[name];
+  CommandCounters& command = *known;
   const auto us = static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0));
   ++command.calls;
   command.microseconds += us;
@@ -51,7 +55,8 @@ void Statistics::answered(Instant now, std::string_view name, Duration took,
     ++command.failed;
     count_error(reply);
   }
-  if (name == "get" || name == "getex" || name == "mget") count_keys(reply);
+  if (kv::same_word(name, "get") || kv::same_word(name, "getex") || kv::same_word(name, "mget"))
+    count_keys(reply);
   ++total_;
   commands_rate_.add(now, 1);
 }
@@ -117,6 +122,7 @@ void Statistics::record_spike(const char* name, std::uint64_t unix_seconds, Dura
 void Statistics::reset(std::uint64_t keys_expired) {
   keys_expired_before_ = keys_expired;
   commands_.clear();
+  by_address_.clear();
   errors_.clear();
   total_ = hits_ = misses_ = bytes_in_ = bytes_out_ = 0;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -131,6 +132,8 @@ class Statistics {
   void record_spike(const char* event, std::uint64_t unix_seconds, Duration time);
 
   std::map<std::string_view, CommandCounters> commands_;
+  // The same by the address of the name, which is faster to find.
+  boost::unordered_flat_map<const void*, CommandCounters*> by_address_;
   std::map<std::string, std::uint64_t> errors_;
   std::map<std::string, Event, std::less<>> latency_;
   std::uint64_t total_ = 0;

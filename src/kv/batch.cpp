@@ -63,11 +63,22 @@ std::optional<Batch> get_raise_rules(Reader& in) {
 
 void put_command(Args args, Writer& out) {
   CHECK(!args.empty() && args.size() <= UINT32_MAX);
-  out.put(static_cast<std::uint32_t>(args.size()));
+  std::size_t size = sizeof(std::uint32_t);
   for (const std::string_view arg : args) {
     CHECK(arg.size() <= UINT32_MAX);
-    out.put_bytes(arg);
+    size += sizeof(std::uint32_t) + arg.size();
   }
+  out.put_filled(size, [&](char* at) {
+    const auto put_size = [&](std::size_t number) {
+      std::memcpy(at, &number, sizeof(std::uint32_t));  // the low bytes come first
+      at += sizeof(std::uint32_t);
+    };
+    put_size(args.size());
+    for (const std::string_view arg : args) {
+      put_size(arg.size());
+      at += arg.copy(at, arg.size());
+    }
+  });
 }
 
 void get_command(Reader& in, std::vector<std::string_view>& args) {
@@ -76,8 +87,11 @@ void get_command(Reader& in, std::vector<std::string_view>& args) {
   // Every argument takes at least four bytes. So a wrong count cannot reserve more memory than a
   // small multiple of what was sent.
   if (count == 0 || count > in.remaining() / sizeof(std::uint32_t)) return in.fail();
-  args.reserve(count);
-  for (std::uint32_t i = 0; i < count && in.ok(); ++i) args.push_back(in.bytes());
+  if (count > args.capacity()) args.reserve(count);
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    const std::string_view arg = in.bytes();
+    args.emplace_back(arg.data(), arg.size());
+  }
 }
 
 void put_batch_head(const CommandBatch& batch, std::size_t commands_bytes, Writer& out) {

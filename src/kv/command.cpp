@@ -1,7 +1,6 @@
 #include "kv/command.hpp"
 
 #include <algorithm>
-#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/check.hpp"
@@ -12,30 +11,55 @@
 namespace holdfast::kv {
 namespace {
 
-const Command* find_row(std::string_view lower_case_name) {
-  static const auto kRows = [] {
-    boost::unordered_flat_map<std::string_view, const Command*, std::hash<std::string_view>> rows;
-    for (const Command& command : command_rows()) rows.emplace(command.spec.name, &command);
-    return rows;
-  }();
-  const auto at = kRows.find(lower_case_name);
-  return at == kRows.end() ? nullptr : at->second;
+// Makes a number of a name, with five bits for each letter or underscore, whatever its case.
+// Numbers are found faster than texts. Returns zero for a word that can't be a name.
+using NameCode = std::pair<std::uint64_t, std::uint64_t>;
+NameCode code_of(std::string_view word) {
+  constexpr std::size_t kLettersMax = 128 / 5;
+  if (word.size() > kLettersMax) return {};
+  std::uint64_t high = 0, low = 0;
+  for (const char c : word) {
+    const int small = c | 0x20;
+    if ((small < 'a' || small > 'z') && c != '_') return {};
+    high = high << 5 | low >> 59;
+    low = low << 5 | static_cast<std::uint64_t>(c & 0x1f);
+  }
+  return {high, low};
+}
+struct NameHash {
+  std::size_t operator()(const NameCode& code) const { return code.first + code.second; }
+};
+template <class Value>
+using ByName = boost::unordered_flat_map<NameCode, Value, NameHash>;
+
+// A command, or a container of subcommands.
+struct FirstWord {
+  const Command* command = nullptr;
+  ByName<const Command*> subcommands;
+};
+
+ByName<FirstWord> index_rows() {
+  ByName<FirstWord> index;
+  for (const Command& command : command_rows()) {
+    const std::string_view name = command.spec.name;
+    const std::size_t bar = name.find('|');
+    const NameCode first = code_of(name.substr(0, bar)), last = code_of(name.substr(bar + 1));
+    CHECK(first != NameCode() && last != NameCode());
+    (command.spec.is_subcommand() ? index[first].subcommands[last] : index[first].command) =
+        &command;
+  }
+  return index;
 }
 
 // Finds a command that a client may send. That excludes the internal ones.
 const Command* find_public(Args args) {
-  const std::string_view name = args[0];
-  if (name.size() > kNameMax || name.find('|') != std::string_view::npos) return nullptr;
-  std::array<char, 2 * kNameMax + 1> buffer;
-  char* end = std::ranges::transform(name, buffer.begin(), lower).out;
-  const auto words = [&] {
-    return std::string_view(buffer.data(), static_cast<std::size_t>(end - buffer.data()));
-  };
-  if (const Command* command = find_row(words())) return command;
-  if (args.size() < 2 || args[1].size() > kNameMax) return nullptr;
-  *end++ = '|';
-  end = std::ranges::transform(args[1], end, lower).out;
-  return find_row(words());
+  static const ByName<FirstWord> kIndex = index_rows();
+  const auto first = kIndex.find(code_of(args[0]));
+  if (first == kIndex.end()) return nullptr;
+  const auto& [command, subcommands] = first->second;
+  if (command != nullptr || args.size() < 2) return command;
+  const auto second = subcommands.find(code_of(args[1]));
+  return second == subcommands.end() ? nullptr : second->second;
 }
 
 ReadContext next_context(Execution& execution) {
@@ -77,14 +101,21 @@ Reply execute(const Command& command, Execution& execution, Args args) {
 }
 
 Reply execute(const Command& command, const Reading& reading, Args args) {
-  const Keyspace& keyspace = reading.databases[reading.database];
+  if (const auto* handler = std::get_if<ScriptHandler>(&command.handler)) {
+    return (*handler)(reading, nullptr, args);
+  }
+  return execute(command, reading.databases[reading.database], reading.rules, reading.context,
+                 args);
+}
+
+Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+              const ReadContext& context, Args args) {
   return std::visit(
       Overload{
           [&](ReadHandler handler) { return handler(keyspace, args); },
-          [&](ContextReadHandler handler) { return handler(keyspace, reading.context, args); },
-          [&](ScriptHandler handler) { return handler(reading, nullptr, args); },
-          [&](RulesReadHandler handler) { return handler(keyspace, reading.rules, args); },
-          [&](WriteHandler) -> Reply {
+          [&](ContextReadHandler handler) { return handler(keyspace, context, args); },
+          [&](RulesReadHandler handler) { return handler(keyspace, rules, args); },
+          [&](auto) -> Reply {
             check_failed("read() was called with a command that writes", command.spec.name);
           },
       },

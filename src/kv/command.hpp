@@ -95,6 +95,8 @@ struct CommandSpec {
 inline constexpr std::size_t kSlotCount = 16384;
 // One call of prefetch() uses at most this many keys and ignores the rest.
 inline constexpr std::size_t kPrefetchMax = 32;
+// Fewer keys than this stay in the processor's caches, so they need not be prefetched.
+inline constexpr std::size_t kPrefetchKeysMin = 1000;
 
 // Finds the row for a client's command, ignoring case. `args` is the whole command, whose second
 // word may name a subcommand. Returns null if there is no such command.

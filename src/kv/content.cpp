@@ -10,12 +10,6 @@ std::string_view name_of(Type type) {
   return kNames[static_cast<std::size_t>(type)];
 }
 
-Type type_of(const Content& content) {
-  constexpr std::array kTypes = {Type::kString, Type::kString,    Type::kList,  Type::kSet,
-                                 Type::kHash,   Type::kSortedSet, Type::kStream};
-  return kTypes[content.index()];
-}
-
 Content make_content(Type type) {
   switch (type) {
     case Type::kString:

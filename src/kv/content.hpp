@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -77,7 +78,12 @@ Content to_content(T value) {
   }
 }
 
-Type type_of(const Content& content);
+inline Type type_of(const Content& content) {
+  static constexpr std::array kTypes = {Type::kString, Type::kString,    Type::kList,  Type::kSet,
+                                        Type::kHash,   Type::kSortedSet, Type::kStream};
+  return kTypes[content.index()];
+}
+
 // An empty value of this type.
 Content make_content(Type type);
 

@@ -10,7 +10,7 @@
 
 namespace holdfast::kv {
 
-Keyspace& Databases::operator[](std::uint32_t number) {
+Keyspace& Databases::find_or_add(std::uint32_t number) {
   CHECK(number < kDatabasesMax);
   const std::uint64_t now_ms = keyspaces_.front().now_ms();
   while (count() <= number) {
@@ -21,7 +21,7 @@ Keyspace& Databases::operator[](std::uint32_t number) {
   return keyspaces_[number];
 }
 
-const Keyspace& Databases::operator[](std::uint32_t number) const {
+const Keyspace& Databases::find(std::uint32_t number) const {
   static const Keyspace kUnused;
   return number < count() ? keyspaces_[number] : kUnused;
 }

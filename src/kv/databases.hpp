@@ -20,9 +20,13 @@ class Databases {
 
   // Creates the keyspace if it does not exist. The reference stays valid, but swap() exchanges what
   // two references show. REQUIRES: number < kDatabasesMax.
-  Keyspace& operator[](std::uint32_t number);
+  Keyspace& operator[](std::uint32_t number) {
+    return number == 0 ? keyspaces_.front() : find_or_add(number);
+  }
   // Returns an empty keyspace if there is none with this number.
-  const Keyspace& operator[](std::uint32_t number) const;
+  const Keyspace& operator[](std::uint32_t number) const {
+    return number == 0 ? keyspaces_.front() : find(number);
+  }
   auto begin() { return keyspaces_.begin(); }
   auto end() { return keyspaces_.end(); }
   auto begin() const { return keyspaces_.begin(); }
@@ -49,6 +53,9 @@ class Databases {
   }
 
  private:
+  Keyspace& find_or_add(std::uint32_t number);
+  const Keyspace& find(std::uint32_t number) const;
+
   std::deque<Keyspace> keyspaces_;  // never empty
   const Notifier* notifier_ = nullptr;
 };

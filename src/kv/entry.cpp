@@ -36,10 +36,13 @@ const Value::Shared& Entry::long_string() const {
 }
 
 Entry* EntryHandle::allocate(std::string_view key, std::size_t capacity) {
-  void* memory = ::operator new(sizeof(Entry) + key.size() + capacity);
-  auto* entry = new (memory)
-      Entry(static_cast<std::uint32_t>(key.size()), static_cast<std::uint16_t>(capacity));
-  std::ranges::copy(key, entry->bytes());
+  const auto size = static_cast<std::uint32_t>(key.size());
+  const auto stored = static_cast<std::uint16_t>(std::min<std::uint32_t>(size, Entry::kLongKey));
+  const std::size_t before_key = stored == Entry::kLongKey ? sizeof(size) : 0;
+  void* memory = ::operator new(sizeof(Entry) + before_key + size + capacity);
+  auto* entry = new (memory) Entry(stored, static_cast<std::uint16_t>(capacity));
+  std::memcpy(entry->bytes(), &size, before_key);
+  std::ranges::copy(key, entry->bytes() + before_key);
   return entry;
 }
 
@@ -105,10 +108,10 @@ char* EntryHandle::resize(std::size_t size, std::size_t capacity) const {
     const EntryHandle replaced(entry_);
     entry_ = allocate_like(*replaced, replaced->key(), std::max(size, capacity));
     const std::string_view kept = replaced->view().substr(0, size);
-    std::ranges::copy(kept, entry_->bytes() + entry_->key_bytes_);
+    std::ranges::copy(kept, entry_->short_string());
     std::get<ShortString>(entry_->content_).size = static_cast<std::uint16_t>(kept.size());
   }
-  char* bytes = entry_->bytes() + entry_->key_bytes_;
+  char* bytes = entry_->short_string();
   auto& text = std::get<ShortString>(entry_->content_);
   if (size > text.size) std::memset(bytes + text.size, 0, size - text.size);
   text.size = static_cast<std::uint16_t>(size);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <span>
 #include <string>
@@ -19,20 +20,27 @@ class Entry {
  private:
   // Comes first, because the other members use the bytes that it leaves free.
   [[no_unique_address]] Content content_;
+  // The length of the key, or kLongKey. Then the length is in the four bytes before the key.
+  std::uint16_t key_bytes_;
 
  public:
   std::uint32_t done_snapshot = 0;  // number of the last snapshot that does not need this entry
   std::uint64_t revision = 0;    // number of the last change, above all earlier changes of any key
   std::uint64_t expires_ms = 0;  // cluster time at which the key expires; zero: never
 
-  std::string_view key() const { return {bytes(), key_bytes_}; }
+  std::string_view key() const {
+    if (key_bytes_ != kLongKey) return {bytes(), key_bytes_};
+    std::uint32_t size;
+    std::memcpy(&size, bytes(), sizeof(size));
+    return {bytes() + sizeof(size), size};
+  }
   Type type() const { return type_of(content_); }
   const Content& content() const { return content_; }
 
   // The value of a string. REQUIRES: type() == Type::kString.
   std::string_view view() const {
     if (const auto* text = std::get_if<ShortString>(&content_)) {
-      return {bytes() + key_bytes_, text->size};
+      return {key().end(), text->size};
     }
     return *long_string();
   }
@@ -48,16 +56,17 @@ class Entry {
  private:
   friend class EntryHandle;
 
-  Entry(std::uint32_t key_bytes, std::uint16_t capacity)
+  static constexpr std::uint16_t kLongKey = UINT16_MAX;
+
+  Entry(std::uint16_t key_bytes, std::uint16_t capacity)
       : content_(ShortString{.capacity = capacity}), key_bytes_(key_bytes) {}
 
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   const Value::Shared& long_string() const;
-
-  std::uint32_t key_bytes_;
+  char* short_string() { return const_cast<char*>(key().end()); }
 };
-static_assert(sizeof(Entry) == 48);
+static_assert(sizeof(Entry) == 40);
 
 // The digest of a key with its value, expiry and revision. The others are the seed for the value,
 // so that two keys can't swap any of them unnoticed.

@@ -70,7 +70,7 @@ Reply found_reply(const SortedSet* set, const GeoQuery& query) {
       if (!items.add(member.name)) break;
       continue;
     }
-    Reply::Array details{Reply::bulk(std::string(member.name))};
+    Reply::Array details{Reply::bulk_of(member.name)};
     if (query.with_distance) details.push_back(distance_reply(member.distance));
     if (query.with_hash) {
       details.push_back(Reply::integer(static_cast<std::int64_t>(member.score)));

@@ -87,9 +87,6 @@ struct Command {
   std::uint32_t rules = 1;  // the first version of the rules that has the command; see kRules
 };
 
-// The length of the longest word in a command's name. Clients may send longer words.
-inline constexpr std::size_t kNameMax = 32;
-
 std::span<const Command> command_rows();  // sorted by name
 // Like find_command(), but also finds the internal commands, which no client can send.
 const Command* find_handler(Args args);
@@ -101,6 +98,9 @@ const Command* find_in_force(const PlacedCommand& command, std::uint32_t rules);
 Reply execute(const Command& command, Execution& execution, Args args);
 // Executes a command as a read. REQUIRES: it has no WriteHandler.
 Reply execute(const Command& command, const Reading& reading, Args args);
+// The same for a command that needs only keys. REQUIRES: it has no ScriptHandler either.
+Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+              const ReadContext& context, Args args);
 // Like execute(), for a client's whole request. Refuses it if it would take too much work, or if
 // earlier requests of the same log entry have taken too much.
 Reply execute_request(const Command& command, Execution& execution, Args args);

@@ -34,7 +34,7 @@ Reply do_hget(const Keyspace& keyspace, Args args) {
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
   const auto field = hash->find(args[2]);
-  return field ? Reply::bulk(std::string(field->value.view())) : Reply::null();
+  return field ? Reply::bulk_of(field->value.view()) : Reply::null();
 }
 
 Reply do_hmget(const Keyspace& keyspace, Args args) {
@@ -102,7 +102,7 @@ Reply do_hrandfield(const Keyspace& keyspace, const ReadContext& context, Args a
     const auto fields = hash->numbered();
     if (!options->count) {
       const std::uint64_t number = Prng(context.seed).below(hash->count());
-      return Reply::bulk(std::string(fields.at(number).name));
+      return Reply::bulk_of(fields.at(number).name);
     }
     pick_random(context.seed, hash->count(), *options->count, [&](std::uint64_t number) {
       const LiveHash::Field field = fields.at(number);

@@ -77,7 +77,7 @@ Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
     if (keys.size() == wanted) break;
     bytes += key.size();
     if (bytes > kReplyBytesMax) return reply_too_long();
-    keys.push_back(Reply::bulk(std::string(key)));
+    keys.push_back(Reply::bulk_of(key));
   }
   return Reply::array(std::move(keys));
 }

@@ -46,6 +46,14 @@ void for_each_key(const CommandSpec& spec, Args args, Visit visit) {
   }
 }
 
+// Whether this call may write. SORT and GEORADIUS only read unless they store their result.
+inline bool is_writing_call(const CommandSpec& spec, Args args) {
+  const auto stores = [](std::string_view word) {
+    return same_word(word, "store") || same_word(word, "storedist");
+  };
+  return spec.is_write() && (!spec.keys.may_store || std::ranges::any_of(args, stores));
+}
+
 // Returns how the command uses the key at this position, in the words of Keys::use.
 inline std::string_view key_use(const CommandSpec& spec, std::size_t position) {
   const std::size_t bar = spec.keys.use.find('|');
@@ -76,7 +84,7 @@ struct KeyedCommand {
   Args args;
 };
 inline KeyedCommand keyed_command(const CommandSpec& spec, Args args) {
-  if (spec.name != "once") return {&spec, args};
+  if (!same_word(spec.name, "once")) return {&spec, args};
   const Args inner = command_in_once(args);
   const CommandSpec* inner_spec = inner.empty() ? nullptr : find_command(inner);
   const bool is_valid = inner_spec != nullptr && arity_matches(*inner_spec, inner.size());

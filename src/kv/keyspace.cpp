@@ -317,10 +317,16 @@ const Entry* Keyspace::find(std::string_view key) const {
   return entry == nullptr || has_expired(*entry) ? nullptr : entry;
 }
 
+Keyspace Keyspace::excerpt(std::span<const Entry* const> entries) const {
+  Keyspace copy;
+  copy.now_ms_ = now_ms_;
+  for (const Entry* entry : entries) copy.excerpt_.insert(EntryHandle(entry->key(), *entry));
+  return copy;
+}
+
 const Entry* Keyspace::find_any(std::uint16_t slot, std::string_view key) const {
-  if (slots_.empty()) return nullptr;
   const HashedKey hashed(key);
-  const Table& part = slots_[slot].entries.part_of(position_of(hashed));
+  const Table& part = slots_.empty() ? excerpt_ : slots_[slot].entries.part_of(position_of(hashed));
   const auto at = part.find(hashed);
   return at == part.end() ? nullptr : &**at;
 }

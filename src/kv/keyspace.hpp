@@ -106,6 +106,9 @@ class Keyspace {
   void prefetch(std::span<const std::string_view> keys) const;
   // Returns null if there is no such key. The entry is valid until the next change.
   const Entry* find(std::string_view key) const;
+  // Returns a keyspace with copies of these entries, which share the memory of their collections.
+  // It supports only find() and now_ms().
+  Keyspace excerpt(std::span<const Entry* const> entries) const;
   // Includes expired keys that have not been removed yet.
   std::size_t size() const { return size_; }
   std::size_t key_bytes() const { return key_bytes_; }  // length of these keys, without values
@@ -258,6 +261,7 @@ class Keyspace {
   void note_removal(std::uint16_t slot, std::uint64_t revision);
 
   std::vector<Slot> slots_;
+  Table excerpt_;  // instead of slots_, which take long to create; see excerpt()
   std::vector<Dropped> dropped_;
   collection::Garbage garbage_;
   std::vector<std::uint16_t> dirty_;

@@ -55,7 +55,7 @@ Reply do_lindex(const Keyspace& keyspace, Args args) {
   const auto number = parse_integer(args[2]);
   if (!number) return not_an_integer();
   const auto index = resolve_index(*number, **list);
-  return index ? Reply::bulk(std::string((*list)->at(*index).view())) : Reply::null();
+  return index ? Reply::bulk_of((*list)->at(*index).view()) : Reply::null();
 }
 
 Reply do_lrange(const Keyspace& keyspace, Args args) {
@@ -185,7 +185,7 @@ Reply do_rpushx(Execution& execution, Args args) {
 Reply peek(const Execution& execution, const List& list, End end) {
   const collection::Text element = list.at(index_of(end, list));
   if (!may_reply_with(element.view(), execution)) return transaction_replies_too_long();
-  return Reply::bulk(std::string(element.view()));
+  return Reply::bulk_of(element.view());
 }
 
 // REQUIRES: the key has a list with at least `count` elements.
@@ -193,7 +193,7 @@ void erase(Keyspace& keyspace, std::string_view key, End end, std::uint64_t coun
   collection::Garbage& garbage = keyspace.garbage();
   edit_typed<List>(keyspace, key, [&](List& list) {
     const std::uint64_t begin = end == End::kFirst ? 0 : list.count() - count;
-    count == 1 ? list.erase(begin) : list.erase(begin, begin + count, garbage);
+    list.erase(begin, begin + count, garbage);
     report(keyspace, end == End::kFirst ? "lpop" : "rpop", key);
     return true;
   });
@@ -247,11 +247,7 @@ Reply do_lmpop(Execution& execution, Args args) {
     if (*list == nullptr) continue;
     Reply popped = pop_many(execution, key, **list, options->end, options->count);
     if (popped.is_error()) return popped;
-    Reply::Array reply;  // an initializer list would copy the elements
-    reply.reserve(2);
-    reply.push_back(Reply::bulk(std::string(key)));
-    reply.push_back(std::move(popped));
-    return Reply::array(std::move(reply));
+    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
   }
   return Reply::null_array();
 }
@@ -383,7 +379,7 @@ constexpr std::array kListRows = with_types(std::array{
            "key element [element ...]",
            "Prepends one or more elements to a list only when the list exists."),
     reads("lrange", 4, kNone, one_key("RO access"), do_lrange, "list", "1.0.0", "key start stop",
-          "Returns a range of elements from a list."),
+          "Returns a range of elements from a list.", Work::kListRange),
     writes("lrem", 4, kFrees, one_key("RW delete"), do_lrem, "list", "1.0.0", "key count element",
            "Removes elements from a list. Deletes the list if the last element was removed.",
            Work::kListSearch),

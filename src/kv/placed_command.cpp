@@ -24,6 +24,7 @@ std::expected<std::uint32_t, Reply> parse_database(std::string_view word, std::u
 }
 
 PlacedCommand::PlacedCommand(Args args) : words(args) {
+  if (args.empty() || !args[0].starts_with('|')) return;
   if (args.size() > 1 && args[0] == kFull) {
     limits.memory_is_full = true;
     words = args = args.subspan(1);

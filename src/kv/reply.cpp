@@ -115,7 +115,7 @@ Reply decode_nested(Reader& in, int depth_left) {
     case Tag::kInteger:
       return Reply::integer(in.i64());
     case Tag::kBulk:
-      return Reply::bulk(std::string(in.bytes()));
+      return Reply::bulk_of(in.bytes());
     case Tag::kArray:
       return Reply::array(get_items(in, depth_left));
     case Tag::kMap:
@@ -164,7 +164,10 @@ std::size_t full_bytes(const Reply& reply) {
   constexpr std::size_t kOverheadBytes = 48;
   const auto of_items = [](const std::vector<Reply>& items) {
     std::size_t bytes = 0;
-    for (const Reply& item : items) bytes += full_bytes(item);
+    for (const Reply& item : items) {
+      const auto* bulk = std::get_if<Reply::Bulk>(&item.value);  // faster than std::visit
+      bytes += bulk != nullptr ? bulk->bytes.size() + kOverheadBytes : full_bytes(item);
+    }
     return bytes;
   };
   const std::size_t bytes =

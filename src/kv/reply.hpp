@@ -95,6 +95,20 @@ struct Reply {
   static Reply error(std::string text) { return {Error{std::move(text)}}; }
   static Reply integer(std::int64_t n) { return {n}; }
   static Reply bulk(std::string bytes) { return bulk(Value(std::move(bytes))); }
+  // The same with a copy of the bytes, which is made in place.
+  static Reply bulk_of(std::string_view bytes) {
+    Reply reply{decltype(value)(std::in_place_type<Bulk>)};
+    std::get<Bulk>(reply.value).bytes.assign(bytes);
+    return reply;
+  }
+  // An array of two items. An initializer list would copy them.
+  static Reply array_of(Reply first, Reply second) {
+    Array items;
+    items.reserve(2);
+    items.push_back(std::move(first));
+    items.push_back(std::move(second));
+    return {std::move(items)};
+  }
   static Reply bulk(Value bytes) { return {Bulk{std::move(bytes)}}; }
   static Reply array(Array items) { return {std::move(items)}; }
   static Reply map(std::vector<Reply> items) { return {Map{std::move(items)}}; }

@@ -89,7 +89,7 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
     for (const std::string_view key : found) {
       bytes += key.size();
       if (bytes > kReplyBytesMax) return reply_too_long();
-      matching.push_back(Reply::bulk(std::string(key)));
+      matching.push_back(Reply::bulk_of(key));
     }
   }
   return Reply::array(std::move(matching));
@@ -104,13 +104,13 @@ Reply do_randomkey(const Keyspace& keyspace, const ReadContext& context, Args) {
   const auto [first, nth] = keyspace.slot_of(prng.below(keyspace.size()));
   if (!context.is_replicated) {
     const Entry* entry = keyspace.nth_of_slot(first, nth);
-    if (entry != nullptr) return Reply::bulk(std::string(entry->key()));
+    if (entry != nullptr) return Reply::bulk_of(entry->key());
   }
   const std::uint64_t position = prng.below(kHashPositions);
   for (std::size_t tried = 0; tried < kSlotCount; ++tried) {
     const auto slot = static_cast<std::uint16_t>((first + tried) % kSlotCount);
     if (const auto drawn = draw_from(keyspace, slot, position, context.seed))
-      return Reply::bulk(std::string(*drawn));
+      return Reply::bulk_of(*drawn);
   }
   return Reply::null();
 }
@@ -128,7 +128,7 @@ Reply do_scan(const Keyspace& keyspace, Args args) {
     if (!options->match(key) || !has_type(keyspace, key, options->type)) continue;
     bytes += key.size();
     if (bytes > kReplyBytesMax) return reply_too_long();
-    keys.push_back(Reply::bulk(std::string(key)));
+    keys.push_back(Reply::bulk_of(key));
   }
   return scan_reply(page.next_cursor(), Reply::array(std::move(keys)));
 }

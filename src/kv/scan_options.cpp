@@ -62,11 +62,7 @@ Reply pattern_too_long() {
 
 Reply scan_reply(std::uint64_t next_cursor, Reply elements) {
   if (elements.is_error()) return elements;
-  Reply::Array reply;  // an initializer list would copy the elements
-  reply.reserve(2);
-  reply.push_back(Reply::bulk(std::to_string(next_cursor)));
-  reply.push_back(std::move(elements));
-  return Reply::array(std::move(reply));
+  return Reply::array_of(Reply::bulk(std::to_string(next_cursor)), std::move(elements));
 }
 
 }  // namespace holdfast::kv

@@ -146,7 +146,7 @@ Reply ScriptCalls::answer(std::string_view own_command, Args args) {
     return clock_reply(
         std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms()));
   }
-  return args.size() == 2 ? Reply::bulk(std::string(args[1])) : Reply::status("PONG");
+  return args.size() == 2 ? Reply::bulk_of(args[1]) : Reply::status("PONG");
 }
 
 std::optional<Reply> ScriptCalls::refuse_for_size(const Command& command, Args args) {

@@ -25,7 +25,7 @@ class ScriptReply final : public script::ReplySink {
 
   void null() override { add(Reply::null()); }
   void integer(std::int64_t value) override { add(Reply::integer(value)); }
-  void bulk(std::string_view bytes) override { add(Reply::bulk(std::string(bytes))); }
+  void bulk(std::string_view bytes) override { add(Reply::bulk_of(bytes)); }
   void status(std::string_view text) override { add(Reply::status(std::string(text))); }
   void error(std::string_view text) override { add(Reply::error(std::string(text))); }
   void array(std::size_t count) override { open(Reply::array({}), count); }

@@ -36,13 +36,42 @@ void visit_all(const Set& set, const Visit& visit) {
   set.visit(0, set.count(), visit);
 }
 
+// Looks up many members in one set. A set with a few strings is searched from its beginning each
+// time, so it gets a temporary hash table.
+class Lookup {
+ public:
+  Lookup(const Set& set, std::uint64_t lookups) : set_(set) {
+    constexpr std::uint64_t kMany = 16;
+    if (set.encoding() != Set::Encoding::kFew || std::min(lookups, set.count()) < kMany) return;
+    table_.reserve(set.count());
+    visit_all(set, [&](std::string_view member) { table_.insert(member); });
+  }
+  bool contains(std::string_view member) const {
+    return table_.empty() ? set_.contains(member) : table_.contains(member);
+  }
+
+ private:
+  const Set& set_;
+  boost::unordered_flat_set<std::string_view, KeyHash> table_;
+};
+
+// For looking up the members of the first set in all others.
+std::vector<Lookup> lookups_in_others(const std::vector<const Set*>& sets) {
+  constexpr std::size_t kTablesMax = 16;  // a command can name a million sets
+  std::vector<Lookup> others;
+  for (const Set* set : std::span(sets).subspan(1)) {
+    others.emplace_back(*set, others.size() < kTablesMax ? sets[0]->count() : 0);
+  }
+  return others;
+}
+
 // Calls visit(member) for each member that all the sets have, until it returns false.
 template <class Visit>
 void visit_intersection(std::vector<const Set*> sets, const Visit& visit) {
   std::ranges::stable_sort(sets, {}, &Set::count);
-  const auto others = std::span(sets).subspan(1);
+  const auto others = lookups_in_others(sets);
   visit_all(*sets[0], [&](std::string_view member) {
-    const auto has_member = [&](const Set* set) { return set->contains(member); };
+    const auto has_member = [&](const Lookup& set) { return set.contains(member); };
     return !std::ranges::all_of(others, has_member) || visit(member);
   });
 }
@@ -50,7 +79,7 @@ void visit_intersection(std::vector<const Set*> sets, const Visit& visit) {
 Set intersection_of(const std::vector<const Set*>& sets) {
   Set result;
   visit_intersection(sets, [&](std::string_view member) {
-    result.add(member);
+    result.add_new(member);
     return true;
   });
   return result;
@@ -81,9 +110,10 @@ Set difference_of(const std::vector<const Set*>& sets) {
     return result;
   }
   Set result;
+  const auto lookups = lookups_in_others(sets);
   visit_all(first, [&](std::string_view member) {
-    const auto has_member = [&](const Set* set) { return set->contains(member); };
-    if (std::ranges::none_of(others, has_member)) result.add(member);
+    const auto has_member = [&](const Lookup& set) { return set.contains(member); };
+    if (std::ranges::none_of(lookups, has_member)) result.add_new(member);
   });
   return result;
 }

@@ -179,6 +179,7 @@ struct Scored {
 
 std::vector<Scored> unite(const Combination& combination) {
   boost::unordered_flat_map<std::string, double> scores;
+  if (!combination.sources.empty()) scores.reserve(combination.sources.back().count());
   for (const Source& source : combination.sources) {
     source.visit([&](std::string_view member, double score) {
       const auto [at, is_new] = scores.try_emplace(std::string(member), score);
@@ -243,7 +244,7 @@ SortedSet combined(Combination combination, Combine how) {
   if (how == Combine::kUnion) {
     std::ranges::stable_sort(combination.sources, {}, &Source::count);
     const Source& largest = combination.sources.back();
-    if (largest.scored != nullptr && largest.weight == 1) {
+    if (largest.scored != nullptr && largest.weight == 1 && largest.count() > SortedSet::kFewMax) {
       copied = largest;
       result = copied.scored->clone();
       combination.sources.pop_back();

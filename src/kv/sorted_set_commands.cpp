@@ -91,7 +91,7 @@ Reply do_zrandmember(const Keyspace& keyspace, const ReadContext& context, Args 
   if (!options->count) {
     if (*set == nullptr) return Reply::null();
     const std::uint64_t rank = Prng(context.seed).below((*set)->count());
-    return Reply::bulk(std::string((*set)->at(rank).name));
+    return Reply::bulk_of((*set)->at(rank).name);
   }
   ReplyItems items;
   pick_random(context.seed, *set == nullptr ? 0 : (*set)->count(), *options->count,
@@ -237,7 +237,7 @@ Reply do_zrem(Execution& execution, Args args) {
 Reply nested_pairs(std::vector<Reply> items) {
   Reply::Array pairs;
   for (std::size_t i = 0; i < items.size(); i += 2) {
-    pairs.push_back(Reply::array({std::move(items[i]), std::move(items[i + 1])}));
+    pairs.push_back(Reply::array_of(std::move(items[i]), std::move(items[i + 1])));
   }
   return Reply::array(std::move(pairs));
 }
@@ -298,7 +298,7 @@ Reply do_zmpop(Execution& execution, Args args) {
     if (*set == nullptr) continue;
     Reply popped = pop_members(execution, key, **set, options->end, options->count, nested_pairs);
     if (popped.is_error()) return popped;
-    return Reply::array({Reply::bulk(std::string(key)), std::move(popped)});
+    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
   }
   return Reply::null_array();
 }
@@ -356,13 +356,13 @@ constexpr std::array kSortedSetRows = with_types(std::array{
           Work::kRandomPicks),
     reads("zrange", -4, kNone, one_key("RO access"), do_zrange, "sorted-set", "1.2.0",
           "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
-          "Returns members in a sorted set within a range of indexes."),
+          "Returns members in a sorted set within a range of indexes.", Work::kSortedRange),
     reads("zrangebylex", -4, kNone, one_key("RO access"), do_zrangebylex, "sorted-set", "2.8.9",
           "key min max [LIMIT offset count]",
-          "Returns members in a sorted set within a lexicographical range."),
+          "Returns members in a sorted set within a lexicographical range.", Work::kSortedRange),
     reads("zrangebyscore", -4, kNone, one_key("RO access"), do_zrangebyscore, "sorted-set", "1.0.5",
           "key min max [WITHSCORES] [LIMIT offset count]",
-          "Returns members in a sorted set within a range of scores."),
+          "Returns members in a sorted set within a range of scores.", Work::kSortedRange),
     writes("zrangestore", -5, kGrows, kStoreFromOne, do_zrangestore, "sorted-set", "6.2.0",
            "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
            "Stores a range of members from a sorted set in a key.", Work::kStoredRange),
@@ -388,13 +388,16 @@ constexpr std::array kSortedSetRows = with_types(std::array{
         "members were removed."),
     reads("zrevrange", -4, kNone, one_key("RO access"), do_zrevrange, "sorted-set", "1.2.0",
           "key start stop [WITHSCORES]",
-          "Returns members in a sorted set within a range of indexes in reverse order."),
+          "Returns members in a sorted set within a range of indexes in reverse order.",
+          Work::kSortedRange),
     reads("zrevrangebylex", -4, kNone, one_key("RO access"), do_zrevrangebylex, "sorted-set",
           "2.8.9", "key max min [LIMIT offset count]",
-          "Returns members in a sorted set within a lexicographical range in reverse order."),
+          "Returns members in a sorted set within a lexicographical range in reverse order.",
+          Work::kSortedRange),
     reads("zrevrangebyscore", -4, kNone, one_key("RO access"), do_zrevrangebyscore, "sorted-set",
           "2.2.0", "key max min [WITHSCORES] [LIMIT offset count]",
-          "Returns members in a sorted set within a range of scores in reverse order."),
+          "Returns members in a sorted set within a range of scores in reverse order.",
+          Work::kSortedRange),
     reads("zrevrank", -3, kFast, one_key("RO access"), do_zrevrank, "sorted-set", "2.0.0",
           "key member [WITHSCORE]",
           "Returns the index of a member in a sorted set ordered by descending scores."),

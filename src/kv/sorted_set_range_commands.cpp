@@ -182,6 +182,18 @@ Reply do_zrangestore(Execution& execution, Args args) {
   return size_reply(count);
 }
 
+std::uint64_t count_for_zrange(const Keyspace& keyspace, Args args) {
+  const std::string_view name = find_command(args)->name;
+  Selection selection;
+  if (name.starts_with("zrev")) selection.is_reversed = true;
+  if (name.ends_with("byscore")) selection.by = RangeBy::kScore;
+  if (name.ends_with("bylex")) selection.by = RangeBy::kName;
+  std::uint64_t count = 0;
+  select_members(keyspace, args.subspan(1), selection,
+                 [&](const SortedSet&, Ranks ranks) { count = ranks.count(); });
+  return count;
+}
+
 std::uint64_t count_for_zrangestore(const Keyspace& keyspace, Args args) {
   Selection selection{.is_stored = true};
   std::uint64_t count = 0;

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
+#include "kv/key_positions.hpp"
 #include "kv/state.hpp"
 #include "kv/text.hpp"
 #include "kv/transaction.hpp"
@@ -65,7 +66,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events) {
                       .keys_read = events.keys_read};
   Reader in(batch.commands);
   for (std::uint32_t i = 0; i < batch.count; ++i) {
-    if (i % kPrefetchMax == 0) prefetch(in, batch.count - i);
+    if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
+      prefetch(in, batch.count - i);
     get_command(in, args);
     CHECK(in.ok());
     // The batch was validated before it was proposed, so another node knows the command. If this
@@ -160,22 +162,32 @@ void StateMachine::apply(Index index, std::string_view payload, ApplyEvents& eve
 }
 
 Reply StateMachine::read(Args args, const ReadContext& context) const {
+  DetachedRead never;
+  return read(args, context, UINT64_MAX, never);
+}
+
+Reply StateMachine::read(Args args, const ReadContext& context, std::uint64_t work_max,
+                         DetachedRead& detached) const {
   CHECK(!args.empty());
   const PlacedCommand placed(args);
   args = placed.words;
   const Command* command = find_handler(args);
   if (command == nullptr) return unknown_command(args);
   if (!arity_matches(command->spec, args.size())) return wrong_arity(command->spec.name);
-  return execute_request(*command,
-                         Reading{.databases = state_->databases,
-                                 .scripts = state_->scripts,
-                                 .libraries = state_->libraries,
-                                 .users = state_->users,
-                                 .rules = state_->rules,
-                                 .database = placed.database,
-                                 .limits = placed.limits,
-                                 .context = context},
-                         args);
+  if (command->spec.keys.may_store && !is_writing_call(command->spec, args)) {
+    const std::string read_only = std::string(command->spec.name) + "_ro";
+    command = find_handler(std::array<std::string_view, 1>{read_only});
+  }
+  const Reading reading{.databases = state_->databases,
+                        .scripts = state_->scripts,
+                        .libraries = state_->libraries,
+                        .users = state_->users,
+                        .rules = state_->rules,
+                        .database = placed.database,
+                        .limits = placed.limits,
+                        .context = context};
+  if (command->work != Work::kNothing) detached = try_detach(*command, reading, args, work_max);
+  return detached ? Reply::null() : execute_request(*command, reading, args);
 }
 
 std::optional<Reply> StateMachine::check_rules(Args args, std::uint32_t coming) const {
@@ -276,7 +288,7 @@ std::uint64_t StateMachine::work_of_last_entry() const {
 std::uint64_t StateMachine::estimate_work(std::uint32_t database, Args args) const {
   const Command* command = find_in_force(PlacedCommand(args), kRules);
   if (command == nullptr) return 0;
-  return work_of(*command, std::as_const(state_->databases)[database], kRules, args);
+  return work_with_reply(*command, std::as_const(state_->databases)[database], args);
 }
 StateMachine::ScriptCounts StateMachine::scripts() const {
   return {.scripts = state_->scripts.size(),

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/command.hpp"
+#include "kv/detached_read.hpp"
 #include "kv/notifier.hpp"
 #include "kv/session.hpp"
 #include "kv/users.hpp"
@@ -101,6 +102,10 @@ class StateMachine {
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
   // force have the command.
   Reply read(Args args, const ReadContext& context = {}) const;
+  // The same, but a read that takes more than `work_max` may be put into `detached` instead of
+  // being executed. The reply is null then.
+  Reply read(Args args, const ReadContext& context, std::uint64_t work_max,
+             DetachedRead& detached) const;
   // Returns an error if the command, or one inside it, needs newer rules than those in force and
   // than `coming`, the rules that the leader is about to put in force. Such a write must not be
   // proposed, because other nodes may not know the command.

@@ -264,7 +264,7 @@ constexpr std::array kStreamRows = with_types(std::array{
     reads("xinfo|groups", 3, kNone, second_key("RO access"), do_xinfo_groups, "stream", "5.0.0",
           "key", "Returns a list of the consumer groups of a stream."),
     reads("xinfo|stream", -3, kNone, second_key("RO access"), do_xinfo_stream, "stream", "5.0.0",
-          "key [FULL [COUNT count]]", "Returns information about a stream."),
+          "key [FULL [COUNT count]]", "Returns information about a stream.", Work::kStreamInfo),
     reads("xlen", 2, kFast, one_key("RO"), do_xlen, "stream", "5.0.0", "key",
           "Return the number of messages in a stream."),
     reads("xpending", -3, kNone, one_key("RO access"), do_xpending, "stream", "5.0.0",
@@ -274,11 +274,12 @@ constexpr std::array kStreamRows = with_types(std::array{
           Work::kIdleEntries),
     reads("xrange", -4, kNone, one_key("RO access"), do_xrange, "stream", "5.0.0",
           "key start end [COUNT count]",
-          "Returns the messages from a stream within a range of IDs."),
+          "Returns the messages from a stream within a range of IDs.", Work::kStreamRange),
     reads("xread", -4, kBlocks | kMovable, streams_from(1), do_xread, "stream", "5.0.0",
           "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
           "Returns messages from multiple streams with IDs greater than the ones requested. Blocks "
-          "until a message is available otherwise."),
+          "until a message is available otherwise.",
+          Work::kNewEntries),
     writes("xreadgroup", -7, kBlocks | kMovable, streams_from(4), do_xreadgroup, "stream", "5.0.0",
            "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] "
            "id [id ...]",
@@ -286,7 +287,8 @@ constexpr std::array kStreamRows = with_types(std::array{
            "until a message is available otherwise."),
     reads("xrevrange", -4, kNone, one_key("RO access"), do_xrevrange, "stream", "5.0.0",
           "key end start [COUNT count]",
-          "Returns the messages from a stream within a range of IDs in reverse order."),
+          "Returns the messages from a stream within a range of IDs in reverse order.",
+          Work::kStreamRange),
     writes("xsetid", -3, kGrows | kFast, one_key("RW update"), do_xsetid, "stream", "5.0.0",
            "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
            "An internal command for replicating stream values."),
@@ -296,6 +298,15 @@ constexpr std::array kStreamRows = with_types(std::array{
 });
 
 }  // namespace
+
+std::uint64_t count_for_xrange(const Keyspace& keyspace, Args args) {
+  const bool is_forward = same_word(args[0], "xrange");
+  const auto ids = parse_id_range(args[is_forward ? 2 : 3], args[is_forward ? 3 : 2]);
+  const Stream* stream = find_typed<Stream>(keyspace, args[1]).value_or(nullptr);
+  if (!ids || stream == nullptr) return 0;
+  const auto count = args.size() > 4 ? parse_unsigned<std::uint64_t>(args.back()) : UINT64_MAX;
+  return std::min(find_entries(*stream, *ids).count, count.value_or(0));
+}
 
 constinit const std::span<const Command> kStreamCommands = kStreamRows;
 

@@ -92,7 +92,7 @@ class FullReply {
     group.visit_pending(
         0, std::min(group.pending(), count_), [&](const ConsumerGroup::Pending& entry) {
           return pending.add(
-              Reply::array({stream_id_reply(entry.id), Reply::bulk(std::string(entry.consumer)),
+              Reply::array({stream_id_reply(entry.id), Reply::bulk_of(entry.consumer),
                             size_reply(entry.delivered_ms), size_reply(entry.deliveries)}));
         });
     ReplyItems consumers;
@@ -101,7 +101,7 @@ class FullReply {
     }
     if (pending.is_too_long() || consumers.is_too_long()) return reply_too_long();
     return MapItems()
-        .add("name", Reply::bulk(std::string(name)))
+        .add("name", Reply::bulk_of(name))
         .add("last-delivered-id", stream_id_reply(group.last_delivered))
         .add("entries-read", number_or_null(group.entries_read))
         .add("lag", number_or_null(lag_of(stream_, group)))
@@ -121,7 +121,7 @@ class FullReply {
           {stream_id_reply(id), size_reply(entry->delivered_ms), size_reply(entry->deliveries)}));
     });
     return MapItems()
-        .add("name", Reply::bulk(std::string(consumer.name)))
+        .add("name", Reply::bulk_of(consumer.name))
         .add("seen-time", size_reply(consumer.seen_ms))
         .add("active-time", time_reply(consumer.active_ms))
         .add("pel-count", size_reply(count))
@@ -193,7 +193,7 @@ Reply do_xinfo_consumers(const Keyspace& keyspace, const ReadContext& context, A
   for (const ConsumerGroup::Consumer& consumer : sorted_consumers(*group)) {
     const bool was_active = consumer.active_ms != 0;
     consumers.push_back(MapItems()
-                            .add("name", Reply::bulk(std::string(consumer.name)))
+                            .add("name", Reply::bulk_of(consumer.name))
                             .add("pending", size_reply(group->pending_of(consumer.name)))
                             .add("idle", size_reply(ms_since(consumer.seen_ms, now_ms)))
                             .add("inactive", was_active

@@ -36,8 +36,8 @@ Reply pending_summary(const ConsumerGroup& group) {
   for (const ConsumerGroup::Consumer& consumer : sorted_consumers(group)) {
     const std::uint64_t count = group.pending_of(consumer.name);
     if (count == 0) continue;
-    consumers.push_back(Reply::array(
-        {Reply::bulk(std::string(consumer.name)), Reply::bulk(std::to_string(count))}));
+    consumers.push_back(
+        Reply::array({Reply::bulk_of(consumer.name), Reply::bulk(std::to_string(count))}));
   }
   return Reply::array({size_reply(group.pending()), pending_id_at(group, 0),
                        pending_id_at(group, group.pending() - 1),
@@ -214,8 +214,7 @@ Reply do_xpending(const Keyspace& keyspace, const ReadContext& context, Args arg
   const auto add = [&](const ConsumerGroup::Pending& pending) {
     if (pending.id > query->ids.last) return false;
     if (!is_idle(pending.delivered_ms, now_ms, query->idle_min_ms)) return true;
-    return entries.add(Reply::array({stream_id_reply(pending.id),
-                                     Reply::bulk(std::string(pending.consumer)),
+    return entries.add(Reply::array({stream_id_reply(pending.id), Reply::bulk_of(pending.consumer),
                                      size_reply(ms_since(pending.delivered_ms, now_ms)),
                                      size_reply(pending.deliveries)})) &&
            --left > 0;

@@ -149,6 +149,17 @@ std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view 
   return parse_stream_id(text);
 }
 
+std::uint64_t count_for_xread(const Keyspace& keyspace, Args args) {
+  const auto reading = parse_stream_reading(args);
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {
+    const Stream* stream = find_typed<Stream>(keyspace, reading->keys[i]).value_or(nullptr);
+    const auto after = parse_read_start(stream, reading->ids[i]);
+    if (stream != nullptr && after) count += entries_after(*stream, *after, reading->count).count;
+  }
+  return count;
+}
+
 // XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key …] id [id …]
 Reply do_xread(const Keyspace& keyspace, Args args) {
   const auto reading = parse_stream_reading(args);

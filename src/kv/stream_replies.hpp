@@ -23,11 +23,12 @@ inline Reply stream_id_reply(collection::StreamId id) {
 // [id, [name, value, name, value …]]
 inline Reply entry_reply(const collection::Stream::Entry& entry) {
   Reply::Array fields;
+  fields.reserve(4);
   entry.fields.visit([&](std::string_view name, std::string_view value) {
-    fields.push_back(Reply::bulk(std::string(name)));
-    fields.push_back(Reply::bulk(std::string(value)));
+    fields.push_back(Reply::bulk_of(name));
+    fields.push_back(Reply::bulk_of(value));
   });
-  return Reply::array({stream_id_reply(entry.id), Reply::array(std::move(fields))});
+  return Reply::array_of(stream_id_reply(entry.id), Reply::array(std::move(fields)));
 }
 
 // An error if the reply is too long.

@@ -17,8 +17,11 @@ inline std::string lower_case(std::string_view text) {
 }
 
 // Compares without regard to case. REQUIRES: `word` is lower case.
-inline bool same_word(std::string_view text, std::string_view word) {
-  return std::ranges::equal(text, word, {}, lower);
+[[gnu::always_inline]] inline bool same_word(std::string_view text, std::string_view word) {
+  if (text.size() != word.size()) return false;
+  std::size_t equal = 0;
+  while (equal < word.size() && lower(text[equal]) == word[equal]) ++equal;
+  return equal == word.size();
 }
 
 // Returns a client's bytes as Redis prints them in errors: up to the first zero byte, with line

@@ -31,7 +31,8 @@ class Value {
   void assign(std::string_view bytes) {
     auto* own = std::get_if<std::string>(&bytes_);
     if (own != nullptr && bytes.size() < kSharedFrom) {
-      own->assign(bytes);
+      own->resize_and_overwrite(
+          bytes.size(), [&](char* to, std::size_t) { return bytes.copy(to, bytes.size()); });
     } else {
       *this = Value(std::string(bytes));
     }

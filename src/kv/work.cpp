@@ -8,6 +8,7 @@
 #include "kv/common_replies.hpp"
 #include "kv/dump.hpp"
 #include "kv/key_positions.hpp"
+#include "kv/range.hpp"
 #include "kv/stream_groups.hpp"
 #include "kv/text.hpp"
 #include "kv/typed.hpp"
@@ -108,6 +109,28 @@ std::uint64_t count_idle_candidates(const Keyspace& keyspace, Args words) {
   return group == nullptr ? 0 : group->pending();
 }
 
+// An upper bound for the elements in the reply. `size` is that of the command's collection.
+std::uint64_t count_replied(Work work, const Keyspace& keyspace, std::uint64_t size, Args words) {
+  const auto number_at = [&](std::size_t at, std::int64_t otherwise) {
+    return at < words.size() ? parse_integer(words[at]).value_or(otherwise) : otherwise;
+  };
+  const auto at_most = [&](std::int64_t count) {
+    return count <= 0 ? size : std::min(size, static_cast<std::uint64_t>(count));
+  };
+  if (work == Work::kListRange) {
+    const auto range = resolve_indexes(number_at(2, 0), number_at(3, 0), size);
+    return range ? range->count : 0;
+  }
+  if (work == Work::kScannedPart) return std::min(size, scan_count(words));
+  if (work == Work::kRandomPicks) return count_picks(keyspace, words);
+  if (work == Work::kSortedRange) return count_for_zrange(keyspace, words);
+  if (work == Work::kStreamRange) return count_for_xrange(keyspace, words);
+  if (work == Work::kNewEntries) return count_for_xread(keyspace, words);
+  if (work == Work::kStreamInfo) return at_most(number_at(5, 1));
+  if (work == Work::kIdleEntries) return at_most(number_at(words.size() > 7 ? 7 : 5, 1));
+  return work == Work::kNamedValues ? size : 0;
+}
+
 // Before kRulesWithWorkLimits, the estimates were cruder.
 std::uint64_t work_by_old_rules(const Command& command, const Keyspace& keyspace, Args words) {
   constexpr std::uint64_t kKeyByteWork = 8;
@@ -120,6 +143,11 @@ std::uint64_t work_by_old_rules(const Command& command, const Keyspace& keyspace
     case Work::kRandomPicks:
     case Work::kArea:
     case Work::kIdleEntries:
+    case Work::kListRange:
+    case Work::kSortedRange:
+    case Work::kStreamRange:
+    case Work::kNewEntries:
+    case Work::kStreamInfo:
       return 0;
     case Work::kPairsOfBytes:
       return work_of_pairs(keyspace, words);
@@ -157,6 +185,11 @@ std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uin
   if (rules < kRulesWithWorkLimits) return work_by_old_rules(command, keyspace, words);
   switch (command.work) {
     case Work::kNothing:
+    case Work::kListRange:
+    case Work::kSortedRange:
+    case Work::kStreamRange:
+    case Work::kNewEntries:
+    case Work::kStreamInfo:
       break;
     case Work::kNamedValues:
       return work_of_values(keyspace, words.subspan(1));
@@ -193,6 +226,22 @@ std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uin
       return kCompareWork * count_idle_candidates(keyspace, words);
   }
   return 0;
+}
+
+std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words) {
+  const std::uint64_t work = work_of(command, keyspace, kRules, words);
+  std::uint64_t size = 0, per_element = 0;
+  for_each_key(command.spec, words, [&](std::size_t at) {
+    const Entry* entry = keyspace.find(words[at]);
+    if (entry == nullptr || entry->type() == Type::kString) return;
+    const std::uint64_t count = count_in(entry->content());
+    const std::uint64_t visit = entry->type() == Type::kStream ? kInsertWork : kVisitWork;
+    size += count;
+    per_element = std::max(per_element, visit + weight_of(entry->content()) / (count + 1));
+  });
+  constexpr std::uint64_t kLittle = kShortReadWorkMax / 16;  // not worth a closer look
+  if (per_element * size <= kLittle) return std::max(work, per_element * size);
+  return std::max(work, per_element * count_replied(command.work, keyspace, size, words));
 }
 
 Reply execute_request(const Command& command, Execution& execution, Args args) {

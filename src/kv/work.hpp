@@ -22,6 +22,10 @@ inline constexpr std::uint64_t kWorkMax = 1 << 30;
 inline constexpr std::uint64_t kEntryWorkMax = 4 * kWorkMax;
 // After this much work for one client, which takes a few milliseconds, the others are served.
 inline constexpr std::uint64_t kWorkAtOnce = kWorkMax / 256;
+// A read that takes more than this, about a millisecond, is a long read; see DetachedRead.
+inline constexpr std::uint64_t kShortReadWorkMax = kWorkMax / 2048;
+// A long read delays no other client, so it may take more than other requests.
+inline constexpr std::uint64_t kLongReadWorkMax = 8 * kWorkMax;
 
 // The data that a command processes besides its arguments and its reply. This is a column of the
 // command table.
@@ -44,17 +48,29 @@ enum class Work {
   kSort,          // the elements of a collection, and the keys that patterns name for them
   kArea,          // the places in and around an area
   kIdleEntries,   // with the option IDLE, all pending entries of a consumer group
+  // These commands process only the elements of their replies; see work_with_reply().
+  kListRange,
+  kSortedRange,
+  kStreamRange,
+  kNewEntries,  // of several streams
+  kStreamInfo,
 };
 
 // Estimates the work of a command. It is zero unless the command may take long although its
 // arguments and its reply are short. REQUIRES: the number of words matches the command's arity.
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words);
+// Like work_of(), but includes the work for a reply with many elements. No rule depends on this
+// estimate.
+std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words);
 
 // These functions count the elements that a command would process. Each is in the file of its
 // command, because it has to parse the options.
 std::uint64_t count_for_geo_search(const Keyspace& keyspace, Args args);
 std::uint64_t count_for_sort(const Keyspace& keyspace, Args args);
+std::uint64_t count_for_xrange(const Keyspace& keyspace, Args args);
+std::uint64_t count_for_xread(const Keyspace& keyspace, Args args);
+std::uint64_t count_for_zrange(const Keyspace& keyspace, Args args);
 std::uint64_t count_for_zrangestore(const Keyspace& keyspace, Args args);
 
 }  // namespace holdfast::kv

@@ -188,11 +188,10 @@ bool Clients::make_room() {
   return false;
 }
 
-void Clients::complete(Instant now, replica::Completion completion) {
+void Clients::complete(Instant now, replica::Completion&& completion) {
   Client* client = find_open(completion.key.client);
   if (client == nullptr) return;
-  client->connection_.complete(now, completion.key.request, std::move(completion.reply),
-                               completion.timings, std::move(completion.keys_read));
+  client->connection_.complete(now, std::move(completion));
   client->touch();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -7,7 +8,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "frontend/connection.hpp"
@@ -73,7 +73,7 @@ class Clients {
   Client* accept(Instant now, std::string address, ClientStream& stream,
                  const std::optional<std::string>& certificate_name = {});
   // Passes the reply to its client, if that is still connected.
-  void complete(Instant now, replica::Completion completion);
+  void complete(Instant now, replica::Completion&& completion);
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
   // connections. Returns the numbers of the clients that were closed since the last call.
   std::vector<std::uint64_t> flush(Instant now);
@@ -145,8 +145,8 @@ class Clients {
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
 
-  std::unordered_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
-  std::vector<Client*> touched_;                                        // see Client::is_touched_
+  boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
+  std::vector<Client*> touched_;       // see Client::is_touched_
   std::vector<std::uint64_t> closed_;  // closed connections that are still in clients_
   // Open connections that had not authenticated at the end of the last turn; the oldest first.
   std::set<std::uint64_t> strangers_;

@@ -63,6 +63,8 @@ class Environment {
   virtual bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) = 0;
   // Runs the jobs in order. Node::snapshot_done() is called for each job that has a result.
   virtual void run(std::vector<replica::SnapshotJob> jobs) = 0;
+  // Executes the read while the node continues. Node::read_done() is called with the result.
+  virtual void run(replica::LongRead read) = 0;
 
   // Keeps connections to these peers, and to no others, from now on. If a peer can't be reached at
   // one of its addresses, the next one is tried. PeerEvents reports when connections are

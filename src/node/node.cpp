@@ -208,6 +208,7 @@ void Node::distribute(replica::Output output) {
   if (output.membership) follow(*output.membership);
   std::ranges::move(output.persist, std::back_inserter(unwritten_));
   if (!output.snapshot_jobs.empty()) environment_.run(std::move(output.snapshot_jobs));
+  for (replica::LongRead& read : output.long_reads) environment_.run(std::move(read));
   if (!output.messages.empty()) environment_.send(std::move(output.messages));
   begin_work();  // to encode a long reply takes as long as to make it
   tell_clients(output);

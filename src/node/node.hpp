@@ -72,6 +72,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   void log_failed(const std::string& reason);
   // See Environment::run().
   void snapshot_done(replica::SnapshotResult result);
+  void read_done(replica::Completion completion) { replica_.read_done(std::move(completion)); }
 
   // Stops the node within a few seconds; see stop.cpp. A second call stops it at once. `reason` is
   // for the log.
@@ -224,6 +225,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn
   bool has_work_ = false;                 // something was submitted while the turn ended
+  Instant submitted_at_;                  // of the last request
   std::optional<Leadership> reported_;    // the last leadership that was logged
   Instant wall_clock_due_;
   // If no leader is known until then, clients that wait in commands such as BLPOP get an error, so

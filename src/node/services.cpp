@@ -8,19 +8,26 @@ namespace holdfast::node {
 
 void Node::submit(replica::RequestKey key, const frontend::Request& request) {
   has_work_ = true;
-  const Instant now = environment_.now();
+  // The replica needs times that don't go back.
+  const auto now = [this](std::optional<Instant> known = {}) {
+    return submitted_at_ = std::max(submitted_at_, known ? *known : environment_.now());
+  };
   std::visit(Overload{
-                 [&](const frontend::Write& write) { replica_.submit_write(now, key, write.args); },
+                 [&](const frontend::Write& write) {
+                   replica_.submit_write(now(write.at), key, write.args);
+                 },
                  [&](const frontend::Read& read) {
-                   replica_.submit_read(now, key, read.args, read.max_stale);
+                   // The age of a stale read must be exact.
+                   const Instant at = read.max_stale > Duration() ? now() : now(read.at);
+                   replica_.submit_read(at, key, read.args, read.max_stale, read.encode);
                  },
                  [&](replica::MemberRequest change) {
                    const wire::Hello* hello = peers_.hello_of(change.node);
                    if (change.directory == 0 && hello != nullptr)
                      change.directory = hello->directory;
-                   replica_.submit_member(now, key, std::move(change));
+                   replica_.submit_member(now(), key, std::move(change));
                  },
-                 [&](const frontend::MakeSnapshot&) { replica_.submit_snapshot(now, key); },
+                 [&](const frontend::MakeSnapshot&) { replica_.submit_snapshot(now(), key); },
                  [&](const replica::FetchRequest& fetch) { replica_.submit_fetch(key, fetch); },
              },
              request);

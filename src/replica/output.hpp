@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/effects.hpp"
+#include "replica/long_read.hpp"
 #include "replica/snapshot_jobs.hpp"
 #include "replica/types.hpp"
 #include "wire/messages.hpp"
@@ -61,7 +62,7 @@ struct Output {
   std::vector<Completion> completions;
   // Only those that Replica::set_interest() asks for. Completions and notices together have the
   // order of the log: a read's reply comes after the notices of all changes that the read has seen,
-  // and before those of all later changes.
+  // and before those of all later changes. Only the reply to a LongRead may come later.
   std::vector<Notice> notices;
   // How often the scripts of this node's clients have called each command. `script_calls` has the
   // calls themselves, if Replica::set_interest() asks for them. Scripts that were executed as reads
@@ -72,6 +73,8 @@ struct Output {
   std::vector<FailedScriptCall> failed_script_calls;  // at most a thousand
   // To be run by the SnapshotWorker in this order; the results go to Replica::snapshot_done().
   std::vector<SnapshotJob> snapshot_jobs;
+  // To be executed in any order; the results go to Replica::read_done().
+  std::vector<LongRead> long_reads;
   // Set in the first turn and whenever the membership changes: the nodes to be connected to.
   std::optional<raft::Membership> membership;
   std::vector<std::string> trace;     // for debug logs

@@ -19,24 +19,35 @@ constexpr std::size_t kOpenRequestsMax = 512;
 // a lost request in time.
 constexpr int kRepeatGrowthMax = 4;
 
+// A long read takes this much memory until it is done, even if its client is gone.
+std::size_t long_read_bytes(const Completion& completion) {
+  constexpr std::size_t kKeyspaceBytes = 3000;
+  return 2 * completion.timings.command.size() + kKeyspaceBytes;
+}
+
 }  // namespace
 
 std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, kv::Args args,
-                                        Duration max_stale) {
+                                        Duration max_stale, ReplyEncoder encode) {
   if (bytes_ >= config_.pending_bytes_max) {
     return kv::Reply::error("TRYAGAIN too many reads are waiting");
   }
-  Read read{.key = key, .command = {}, .deadline = now + config_.request_timeout};
+  const bool is_fresh_enough = fresh_at_ && now - *fresh_at_ < max_stale;
+  // A group has about as many reads as the one before it.
+  if (unrequested_.empty()) unrequested_.reserve(last_group_size_);
+  Read& read = (is_fresh_enough ? ready_ : unrequested_).emplace_back();
+  read.key = key;
+  read.deadline = now + config_.request_timeout;
+  read.encode = encode;
   Writer writer(read.command);
   kv::put_command(args, writer);
   bytes_ += cost(read);
-  const bool is_fresh_enough = fresh_at_ && now - *fresh_at_ < max_stale;
-  (is_fresh_enough ? ready_ : unrequested_).push_back(std::move(read));
   return std::nullopt;
 }
 
 std::uint64_t ReadQueue::next_read_request(Instant now) {
   if (!unrequested_.empty() && groups_.size() < kOpenRequestsMax) {
+    last_group_size_ = unrequested_.size();
     groups_.push_back({.read_id = {}, .asked = {}, .reads = std::exchange(unrequested_, {})});
   } else if (!std::exchange(asks_again_, false) || !awaits_answer()) {
     return 0;
@@ -89,7 +100,7 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
   std::vector<std::string_view> keys;
   std::uint32_t database = 0;  // that of the last read; most clients use the same one
   for (std::size_t i = 0; i < group.reads.size(); ++i) {
-    if (i % kv::kPrefetchMax == 0) {
+    if (i % kv::kPrefetchMax == 0 && state.key_count() >= kv::kPrefetchKeysMin) {
       keys.clear();
       const auto next = std::span(group.reads).subspan(i);
       for (const Read& read : next.first(std::min(next.size(), kv::kPrefetchMax))) {
@@ -107,28 +118,46 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
 
 void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted) {
   constexpr std::uint64_t kNegligibleWork = 4096;
+  if (const auto busy = busy_.find(read.key.client); busy != busy_.end()) {
+    return busy->second.next_reads.push_back(std::move(read));
+  }
   const auto client = work_by_client_.find(read.key.client);
-  if (client != work_by_client_.end() && client->second > kv::kWorkAtOnce) {
+  if (client != work_by_client_.end() && client->second > kv::kShortReadWorkMax) {
     return ready_.push_back(std::move(read));
   }
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
   bytes_ -= cost(read);
-  kv::KeyNames keys_read;
+  Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
-  kv::Reply reply = state.read(args_, {.now_ms = cluster_time_ms_,
-                                       .seed = prng_.next(),
-                                       .work_done = &work,
-                                       .keys_read = notes_keys_ ? &keys_read : nullptr});
+  kv::DetachedRead detached;
+  done.reply =
+      state.read(args_,
+                 {.now_ms = cluster_time_ms_,
+                  .seed = prng_.next(),
+                  .work_done = &work,
+                  .keys_read = notes_keys_ ? &done.keys_read : nullptr},
+                 read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
-  completions_.push_back({read.key,
-                          std::move(reply),
-                          {.asked = read.deadline - config_.request_timeout,
-                           .sent = asked,
-                           .committed = granted,
-                           .command = std::move(read.command)},
-                          std::move(keys_read)});
+  done.timings.asked = read.deadline - config_.request_timeout;
+  done.timings.sent = asked;
+  done.timings.committed = granted;
+  done.timings.command = std::move(read.command);
+  if (!detached) return;
+  bytes_ += long_read_bytes(done);
+  long_reads_.push_back({std::move(detached), read.encode, std::move(done),
+                         busy_[read.key.client].abandon.get_token()});
+  completions_.pop_back();
+}
+
+void ReadQueue::long_read_done(Completion completion) {
+  bytes_ -= long_read_bytes(completion);
+  const auto busy = busy_.extract(completion.key.client);
+  if (!busy) return;  // the client is gone
+  std::vector<Read>& next = busy.mapped().next_reads;
+  ready_.insert(ready_.begin(), std::move_iterator(next.begin()), std::move_iterator(next.end()));
+  completions_.push_back(std::move(completion));
 }
 
 void ReadQueue::refuse_above(Index index, const kv::Reply& refusal) {
@@ -165,6 +194,10 @@ void ReadQueue::forget_client(std::uint64_t client) {
   for (Group& group : groups_) drop_if(group.reads, gone);
   drop_if(unrequested_, gone);
   drop_if(ready_, gone);
+  if (const auto busy = busy_.extract(client)) {
+    busy.mapped().abandon.request_stop();
+    drop_if(busy.mapped().next_reads, gone);
+  }
   drop_empty_groups();
 }
 
@@ -184,6 +217,7 @@ void ReadQueue::drop_if(std::vector<Read>& reads, Condition condition) {
 std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
+  for (const auto& [client, busy] : busy_) size += 1 + busy.next_reads.size();
   return size;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/prng.hpp"
 #include "raft/effects.hpp"
+#include "replica/long_read.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::replica {
@@ -31,8 +32,10 @@ class ReadQueue {
         last_read_id_(prng_.next() / 2) {}
 
   // Returns an error reply if too many reads are waiting. With `max_stale` above zero the read may
-  // see a state that was the newest at most that long ago, which often needs no request.
-  std::optional<kv::Reply> add(Instant now, RequestKey key, kv::Args args, Duration max_stale);
+  // see a state that was the newest at most that long ago, which often needs no request. With
+  // `encode` it may become a LongRead.
+  std::optional<kv::Reply> add(Instant now, RequestKey key, kv::Args args, Duration max_stale,
+                               ReplyEncoder encode = nullptr);
   // The id of a read-index request that the caller must make now; zero if none is needed. While too
   // many requests are open it is zero as well, and the reads that arrive then share the next one.
   std::uint64_t next_read_request(Instant now);
@@ -42,9 +45,12 @@ class ReadQueue {
   void refused(std::uint64_t read_id);
   // Answers the reads whose index is applied. `notes_keys`: see Completion::keys_read.
   // When the reads of a client have taken long, its further ones are postponed to the next call, so
-  // that a pipeline of long reads does not delay the other clients by their sum.
+  // that a pipeline of reads does not delay the other clients by their sum.
   void answer(const kv::StateMachine& state, bool notes_keys);
   bool has_ready() const { return !ready_.empty(); }  // answer() must be called again
+  // A client has one long read at a time. Its further reads wait until that one is done.
+  std::vector<LongRead> take_long_reads() { return std::exchange(long_reads_, {}); }
+  void long_read_done(Completion completion);
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
   // Repeats a request without an answer, and completes reads that have waited too long.
@@ -62,6 +68,12 @@ class ReadQueue {
     RequestKey key;
     std::string command;
     Instant deadline;
+    ReplyEncoder encode;
+  };
+  // A client whose long read is being executed.
+  struct BusyClient {
+    std::stop_source abandon;
+    std::vector<Read> next_reads;
   };
   struct Group {
     std::uint64_t read_id = 0;
@@ -84,7 +96,7 @@ class ReadQueue {
   Prng prng_;
   std::uint64_t last_read_id_;
   std::uint64_t cluster_time_ms_ = 0;                      // of the last group that was answered
-  std::map<std::uint64_t, std::uint64_t> work_by_client_;  // of long reads in this turn
+  std::map<std::uint64_t, std::uint64_t> work_by_client_;  // in this turn
   bool notes_keys_ = false;                                // see answer()
   std::vector<Read> unrequested_;                          // for the next read-index request
   std::vector<Read> ready_;  // may be answered at once: they accept stale data, or were postponed
@@ -93,7 +105,10 @@ class ReadQueue {
   std::deque<Group> groups_;  // oldest first
   Instant asked_at_;          // when the last request was made
   bool asks_again_ = false;   // the last request must be repeated
+  std::size_t last_group_size_ = 0;
   std::size_t bytes_ = 0;
+  std::map<std::uint64_t, BusyClient> busy_;
+  std::vector<LongRead> long_reads_;
   std::vector<Completion> completions_;
   std::vector<std::string_view> args_;  // reused, so that parsing does not allocate
 };

@@ -39,12 +39,12 @@ class OwnResults final : public kv::ApplyEvents {
   }
 
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
-    kv::KeyNames keys = std::exchange(keys_read_, {});
-    if (source != self_) return;
+    if (source != self_) return keys_read_.clear();
     if (std::exchange(has_failed_call_, false) && reply.is_error()) {
       output_.failed_script_calls.back().error = kv::Reply::null();
     }
-    writes_.applied(now_, epoch, seq, std::move(reply), durable_at_, std::move(keys));
+    writes_.applied(now_, epoch, seq, std::move(reply), durable_at_, std::move(keys_read_));
+    keys_read_.clear();
   }
   void gap(NodeId source, Index epoch, std::uint64_t expected) override {
     if (source == self_) writes_.gap(epoch, expected);
@@ -132,22 +132,27 @@ Replica::~Replica() = default;
 
 void Replica::submit_write(Instant now, RequestKey key, kv::Args args) {
   state_->now = now;
-  std::optional<kv::Reply> refusal = state_->refuse_all();
-  if (!refusal) refusal = state_->disk.refuse(args, state_->core.membership());
-  if (!refusal && state_->writes.has_opened()) refusal = state_->check_rules(args);
-  if (!refusal) refusal = state_->writes.add(now, key, args);
-  if (refusal) state_->output.completions.push_back({key, std::move(*refusal)});
+  State& s = *state_;
+  if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(args, s.core.membership())))
+    return;
+  if (s.writes.has_opened() && s.refuses(key, s.check_rules(args))) return;
+  s.refuses(key, s.writes.add(now, key, args));
 }
 
 void Replica::cancel_write(RequestKey key) {
   state_->writes.cancel(key);
 }
 
-void Replica::submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale) {
+void Replica::submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale,
+                          ReplyEncoder encode) {
   state_->now = now;
-  std::optional<kv::Reply> refusal = state_->refuse_all();
-  if (!refusal) refusal = state_->reads.add(now, key, args, max_stale);
-  if (refusal) state_->output.completions.push_back({key, std::move(*refusal)});
+  State& s = *state_;
+  if (s.refuses(key, s.refuse_all())) return;
+  s.refuses(key, s.reads.add(now, key, args, max_stale, encode));
+}
+
+void Replica::read_done(Completion completion) {
+  state_->reads.long_read_done(std::move(completion));
 }
 
 void Replica::set_interest(kv::ApplyEvents::Interest interest) {
@@ -314,6 +319,7 @@ Output Replica::take_output(Instant now) {
   s.send_writes();
   s.run_core();
   s.reads.answer(s.machine, s.interest.changes);
+  s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
   s.members.step(now, s.core);

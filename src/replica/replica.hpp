@@ -53,8 +53,9 @@ class Replica {
   void cancel_write(RequestKey key);
   // Submits a read on any node. The read is linearizable: it sees every write that any node
   // acknowledged before `now`. With `max_stale` above zero it may miss writes that were
-  // acknowledged in the last `max_stale` before `now`.
-  void submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale = {});
+  // acknowledged in the last `max_stale` before `now`. With `encode` it may become a LongRead.
+  void submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale = {},
+                   ReplyEncoder encode = nullptr);
   // See raft::Core::begin_cluster().
   void begin_cluster(Instant now, const raft::Membership& membership);
   // Changes the membership. Completed when the change is committed, or with an error if this node
@@ -85,6 +86,8 @@ class Replica {
   void peer_connected(NodeId peer, std::uint64_t directory);
   // The result of a job in Output::snapshot_jobs. Results must come in the order of the jobs.
   void snapshot_done(Instant now, SnapshotResult result);
+  // The result of one of Output::long_reads.
+  void read_done(Completion completion);
   // All batches of Output::persist up to this ticket are durable.
   void persisted(Instant now, Ticket ticket);
   void set_disk_room(storage::DiskRoom room);

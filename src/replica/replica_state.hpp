@@ -28,6 +28,11 @@ struct Replica::State {
   std::optional<kv::Reply> check_rules(kv::Args args) const {
     return machine.check_rules(args, proposer.known_rules());
   }
+  // Completes the request if there is a refusal.
+  bool refuses(RequestKey key, std::optional<kv::Reply>&& refusal) {
+    if (refusal) output.completions.push_back({key, std::move(*refusal)});
+    return refusal.has_value();
+  }
   void send_writes();
   void request_read_index();
   void run_core();

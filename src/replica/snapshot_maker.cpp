@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kCopiedPerSecond = 64 << 20;
 // A copy that was delayed by long turns catches up by at most this much.
 constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
+// Clients are served after this many bytes, also while the copy catches up.
+constexpr std::size_t kCopiedInTurnMax = 256 << 10;
 constexpr Duration kRetryPause = std::chrono::seconds(5);
 
 Duration time_for(std::size_t bytes) {
@@ -52,8 +54,9 @@ void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& 
   }
   if (is_due(now, core, machine)) begin(core, machine, jobs);
   if (!making_ || is_copied_) return;
-  while (unwritten_bytes_ < config_.state_window_bytes) {
-    if (now < next_chunk_ && !ignores_rate_limit(machine)) return;
+  for (std::size_t copied = 0; unwritten_bytes_ < config_.state_window_bytes;) {
+    const bool must_wait = now < next_chunk_ || copied >= kCopiedInTurnMax;
+    if (must_wait && !ignores_rate_limit(machine)) return;
     std::string chunk = machine.next_state_chunk(config_.state_chunk_bytes);
     // A small chunk may have taken as long as a full one, because parts of the state were skipped.
     const std::size_t bytes = std::max(chunk.size(), config_.state_chunk_bytes);
@@ -65,6 +68,7 @@ void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& 
     }
     unwritten_bytes_ += chunk.size();
     jobs.emplace_back(job::AddChunk{std::move(chunk)});
+    copied += bytes;
   }
 }
 

@@ -3,10 +3,12 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/page_buffer.hpp"
 #include "kv/reply.hpp"
 #include "kv/state_machine.hpp"
 #include "raft/types.hpp"
@@ -31,6 +33,8 @@ struct Config {
   std::size_t pending_bytes_max = 256 << 20;
   std::size_t batch_bytes_max = 1 << 20;  // a larger command gets a batch of its own
   std::size_t window_bytes = 32 << 20;    // writes sent to the leader or proposed, but not applied
+  std::uint64_t short_read_work_max =
+      kv::kShortReadWorkMax;  // a read that takes more is a LongRead
 
   // A snapshot is due when the log since the last one is larger than `snapshot_log_bytes`, and also
   // larger than `snapshot_log_states` times the state.
@@ -77,12 +81,16 @@ struct Timings {
   std::string command = {};  // encoded by kv::put_command()
 };
 
+// Appends a reply in the client's protocol. May be called on any thread.
+using ReplyEncoder = void (*)(const kv::Reply& reply, PageBuffer& out);
+
 // The reply to a request.
 struct Completion {
   RequestKey key;
-  kv::Reply reply;
+  kv::Reply reply = {};
   Timings timings = {};
-  kv::KeyNames keys_read = {};  // by its scripts; see Replica::set_interest()
+  kv::KeyNames keys_read = {};               // by its scripts; see Replica::set_interest()
+  std::shared_ptr<PageBuffer> encoded = {};  // of a LongRead; is sent instead of `reply`
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };

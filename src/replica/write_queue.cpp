@@ -41,7 +41,6 @@ std::string null_command() {
 }  // namespace
 
 std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, kv::Args args) {
-  Write write{.key = key, .command = {}, .deadline = now + config_.request_timeout};
   std::size_t size = 0;
   for (const std::string_view arg : args) size += arg.size();
   if (size > config_.command_bytes_max) {
@@ -51,11 +50,12 @@ std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, kv::Args a
   if (bytes_ + size + kRequestOverheadBytes > config_.pending_bytes_max) {
     return kv::Reply::error("TRYAGAIN too many writes are waiting; the command was not executed");
   }
-  reserve(write.command, size + 4 * (args.size() + 1));
+  Write& write = waiting_.emplace_back();
+  write.key = key;
+  write.deadline = now + config_.request_timeout;
   Writer writer(write.command);
   kv::put_command(args, writer);
   bytes_ += cost(write);
-  waiting_.push_back(std::move(write));
   return std::nullopt;
 }
 
@@ -126,11 +126,13 @@ WriteQueue::Commands WriteQueue::next_commands() const {
 }
 
 const WriteQueue::Write& WriteQueue::send_next(Instant now) {
-  if (sent_ == numbered_.size()) {
+  const bool is_new = sent_ == numbered_.size();
+  if (is_new) {
     numbered_.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
   }
-  Write& write = numbered_[sent_++];
+  Write& write = is_new ? numbered_.back() : numbered_[sent_];
+  ++sent_;
   write.sent = now;
   sent_bytes_ += cost(write);
   return write;
@@ -176,33 +178,34 @@ void WriteQueue::expire(Instant now) {
   }
 }
 
-void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply reply,
-                         Instant durable, kv::KeyNames keys_read) {
+void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&& reply,
+                         Instant durable, kv::KeyNames&& keys_read) {
   if (epoch != epoch_) return;  // a write of an earlier process of this node
   CHECK(!numbered_.empty() && seq == first_seq_);
-  Write write = take_front();
-  finish(write, std::move(reply),
-         {.asked = write.deadline - config_.request_timeout,
-          .sent = write.sent,
-          .durable = durable,
-          .committed = now,
-          .command = std::move(write.command)},
-         std::move(keys_read));
+  Write& write = numbered_.front();
+  const std::size_t bytes = cost(write);
+  if (Completion* done = finish(write, std::move(reply))) {
+    done->timings.asked = write.deadline - config_.request_timeout;
+    done->timings.sent = write.sent;
+    done->timings.durable = durable;
+    done->timings.committed = now;
+    done->timings.command = std::move(write.command);
+    if (!keys_read.empty()) done->keys_read = std::move(keys_read);
+  }
+  pop_front(bytes);
   resend_after_ = config_.resend_interval;
   waiting_since_ = sent_ > 0 ? std::optional(now) : std::nullopt;
 }
 
-WriteQueue::Write WriteQueue::take_front() {
-  Write write = std::move(numbered_.front());
-  bytes_ -= cost(write);
+void WriteQueue::pop_front(std::size_t bytes) {
+  bytes_ -= bytes;
   numbered_.pop_front();
   ++first_seq_;
   if (given_up_ > 0) --given_up_;
   if (sent_ > 0) {
     --sent_;
-    sent_bytes_ -= cost(write);
+    sent_bytes_ -= bytes;
   }
-  return write;
 }
 
 void WriteQueue::gap(Index epoch, std::uint64_t expected) {
@@ -245,7 +248,8 @@ void WriteQueue::skipped(Index epoch, std::uint64_t next_seq) {
   const bool is_closed = epoch != epoch_;
   if (is_closed) renumbering_ = true;
   while (!numbered_.empty() && (is_closed || first_seq_ < next_seq)) {
-    finish(take_front(), unknown_outcome());
+    finish(numbered_.front(), unknown_outcome());
+    pop_front(cost(numbered_.front()));
   }
   send_again();
 }
@@ -259,10 +263,11 @@ void WriteQueue::forget_client(std::uint64_t client) {
   }
 }
 
-void WriteQueue::finish(const Write& write, kv::Reply reply, Timings timings,
-                        kv::KeyNames keys_read) {
-  if (!write.key || write.key->client == 0) return;
-  completions_.push_back({*write.key, std::move(reply), std::move(timings), std::move(keys_read)});
+Completion* WriteQueue::finish(const Write& write, kv::Reply&& reply) {
+  if (!write.key || write.key->client == 0) return nullptr;
+  constexpr std::size_t kReservedMax = 1024;
+  if (completions_.empty()) completions_.reserve(std::min(sent_, kReservedMax));
+  return &completions_.emplace_back(*write.key, std::move(reply));
 }
 
 std::uint64_t WriteQueue::next_client(Index epoch) const {

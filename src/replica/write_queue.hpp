@@ -54,8 +54,8 @@ class WriteQueue {
 
   // Events from the state machine, see kv::ApplyEvents. `durable` is when the entry was durable on
   // this node; zero if unknown.
-  void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply reply, Instant durable = {},
-               kv::KeyNames keys_read = {});
+  void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&& reply, Instant durable = {},
+               kv::KeyNames&& keys_read = {});
   void gap(Index epoch, std::uint64_t expected);
   void opened(std::uint64_t nonce, Index epoch);
   // The state was replaced by a snapshot, in which `epoch` is this node's epoch and `next_seq` its
@@ -98,9 +98,10 @@ class WriteQueue {
   Commands next_commands() const;
   const Write& send_next(Instant now);
   void expire(Instant now);
-  Write take_front();
-  void finish(const Write& write, kv::Reply reply, Timings timings = {},
-              kv::KeyNames keys_read = {});
+  // Removes the first of numbered_, whose cost() was `bytes`.
+  void pop_front(std::size_t bytes);
+  // Returns null if no client waits for the reply.
+  Completion* finish(const Write& write, kv::Reply&& reply);
 
   NodeId self_;
   std::uint64_t nonce_;

@@ -1,5 +1,6 @@
 #include "resp/reply_writer.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <concepts>
@@ -40,13 +41,16 @@ void ReplyWriter::integer(std::int64_t value) {
 }
 
 void ReplyWriter::bulk(std::string_view bytes) {
-  // Without this, `out_` may grow to fit just the bytes, and then be copied again to add the line
-  // end.
   constexpr std::size_t kFrameBytesMax = 32;
-  out_.reserve(out_.size() + bytes.size() + kFrameBytesMax);
-  header('$', bytes.size());
-  out_ += bytes;
-  out_ += "\r\n";
+  const std::size_t begin = out_.size();
+  out_.resize_and_overwrite(begin + bytes.size() + kFrameBytesMax, [&](char* out, std::size_t) {
+    char* at = out + begin;
+    *at++ = '$';
+    at = std::to_chars(at, out + begin + kFrameBytesMax, bytes.size()).ptr;
+    at = std::copy_n("\r\n", 2, at);
+    at += bytes.copy(at, bytes.size());
+    return static_cast<std::size_t>(std::copy_n("\r\n", 2, at) - out);
+  });
 }
 
 void ReplyWriter::null() {

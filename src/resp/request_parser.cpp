@@ -1,6 +1,7 @@
 #include "resp/request_parser.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.hpp"
 #include "base/integer.hpp"
@@ -21,6 +22,20 @@ template <class Container>
 void release_if_large(Container& container, std::size_t kept_max) {
   container.clear();
   if (container.capacity() > kept_max) Container().swap(container);
+}
+
+// Reads a line such as "$12\r\n" with a number from 1 to 9999, and moves `at` behind it. Returns
+// zero for any other bytes. REQUIRES: a zero byte follows the bytes.
+std::size_t take_small_length(const char*& at, char type) {
+  if (at[0] != type || at[1] == '0') return 0;
+  std::size_t length = 0;
+  ++at;
+  for (int digits = 0; digits < 4 && *at >= '0' && *at <= '9'; ++digits) {
+    length = 10 * length + static_cast<std::size_t>(*at++ - '0');
+  }
+  if (at[0] != '\r' || at[1] != '\n') return 0;
+  at += 2;
+  return length;
 }
 
 }  // namespace
@@ -57,7 +72,7 @@ std::span<const std::string_view> RequestParser::args() {
   const std::string_view base =
       inline_ ? std::string_view(inline_text_) : std::string_view(buffer_).substr(begin_);
   views_.clear();
-  for (const Range& range : ranges_) views_.push_back(base.substr(range.offset, range.size));
+  for (const Range& range : ranges_) views_.emplace_back(base.data() + range.offset, range.size);
   return views_;
 }
 
@@ -74,6 +89,8 @@ void RequestParser::forget_command() {
 RequestParser::Step RequestParser::start_command() {
   if (unread().empty()) return Step::kNeedMore;
   if (unread().front() != '*') return read_inline();
+  if (try_read_small_command()) return Step::kCommand;
+  ranges_.clear();
   const auto line = take_length_line("too big mbulk count string");
   if (!line) return Step::kNeedMore;
   const auto count = parse_integer(line->substr(1));
@@ -85,6 +102,31 @@ RequestParser::Step RequestParser::start_command() {
   begin_ = pos_;
   if (*count > limits_.arguments_max) skip_command(Excess::kArguments);
   return Step::kContinue;
+}
+
+// Most commands are small, well-formed and have arrived completely. They are read in one go.
+// Returns false for all others, which are then read step by step.
+bool RequestParser::try_read_small_command() {
+  const char* const begin = buffer_.c_str() + pos_;
+  const char* const end = buffer_.c_str() + buffer_.size();
+  const char* at = begin;
+  const std::size_t count = take_small_length(at, '*');
+  const auto count_max = std::min(limits_.arguments_max, limits_.announced_arguments_max);
+  if (count == 0 || std::cmp_greater(count, count_max) || !limits_.authenticated) return false;
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::size_t size = take_small_length(at, '$');
+    if (size == 0 || std::cmp_less(end - at, size + 2)) return false;
+    if (at[size] != '\r' || at[size + 1] != '\n') return false;
+    ranges_.emplace_back(static_cast<std::size_t>(at - begin), size);
+    at += size + 2;
+  }
+  const auto bytes = static_cast<std::size_t>(at - begin);
+  const std::size_t lowest_limit =
+      std::min({limits_.argument_bytes_max, limits_.command_bytes_max, limits_.line_bytes_max,
+                static_cast<std::size_t>(limits_.bulk_bytes_max)});
+  if (bytes + count * kArgumentOverhead > lowest_limit) return false;
+  begin_ = std::exchange(pos_, pos_ + bytes);
+  return true;
 }
 
 // Makes read_argument() skip the rest of the command. A command keeps its first reason.

@@ -70,6 +70,7 @@ class RequestParser {
 
   void forget_command();
   Step start_command();
+  bool try_read_small_command();
   Step read_inline();
   Step read_argument();
   Step read_bulk_header();

@@ -145,6 +145,17 @@ bool Machine::write_log_now(std::vector<raft::Persist>& batches, Duration patien
   return is_durable;
 }
 
+void Machine::run(replica::LongRead read) {
+  if (!readers_) {
+    readers_.emplace([this](replica::Completion completion) {
+      asio::post(io_, [this, done = std::move(completion)]() mutable {
+        node_.read_done(std::move(done));
+      });
+    });
+  }
+  readers_->run(std::move(read));
+}
+
 void Machine::run_turns_meanwhile() {
   const std::unique_lock lock(node_mutex_, std::try_to_lock);
   while (lock && !node_.exit() && log_.is_written_by_node()) run_turn();

@@ -9,6 +9,7 @@
 #include "server/client_sockets.hpp"
 #include "server/log_thread.hpp"
 #include "server/peer_network.hpp"
+#include "server/read_threads.hpp"
 #include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
 #include "server/waker.hpp"
@@ -19,7 +20,8 @@ namespace holdfast::server {
 // The environment of a node in the server: sockets, threads, signals and clocks.
 //
 // The node's thread runs an event loop. In each turn it handles the events that have arrived, then
-// calls Node::end_turn(). The threads that write the log and the snapshots report to the same loop.
+// calls Node::end_turn(). The threads that write the log and the snapshots, and those that
+// execute long reads, report to the same loop.
 class Machine final : private node::Environment, private LogThread::Events {
  public:
   struct Parts {
@@ -49,6 +51,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   void write_log(std::vector<raft::Persist> batches) override { log_.write(std::move(batches)); }
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
+  void run(replica::LongRead read) override;
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers) override {
     peers_.connect_to(peers);
   }
@@ -91,6 +94,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   Ticket reported_persisted_;  // the newest ticket that was reported to the node
   // These members come last, because their threads use the other members.
   WorkWatch work_watch_;
+  std::optional<ReadThreads> readers_;  // started for the first long read
   SnapshotThread snapshots_;
   LogThread log_;
   std::optional<RemovalWatch> removal_watch_;

@@ -391,7 +391,7 @@ TEST(Raft, Digest_IsComputedOnlyOnRequest) {
 
 TEST(LongWrites, OfOneClient_EnterTheLogOneByOne) {
   Client client;
-  client.send("SORT small\r\nSORT huge\r\nSORT huge\r\n");
+  client.send("SORT k STORE small\r\nSORT k STORE huge\r\nSORT k STORE huge\r\n");
   ASSERT_EQ(client.node.submitted.size(), 2u);
   client.complete(kv::Reply::array({}));
   client.complete(kv::Reply::array({}));

@@ -268,5 +268,50 @@ TEST(Connection, Description_HasOnlyFieldsOfRedis) {
   }
 }
 
+TEST(LongRead, BehindAWrite_WaitsInsteadOfEnteringTheLog) {
+  Client client;
+  client.send("SET k v\r\nSORT huge\r\n");
+  ASSERT_EQ(client.node.submitted.size(), 1u);
+  client.complete(Reply::ok());
+  ASSERT_EQ(client.node.submitted.size(), 1u);
+  EXPECT_FALSE(client.node.submitted[0].is_write);
+}
+
+TEST(LongRead, OfAKeyThatAPendingWriteMayMakeLarge_WaitsToo) {
+  for (const std::string write : {"RENAME k new", "SUNIONSTORE new huge"}) {
+    Client client;
+    client.send(write + "\r\nSMEMBERS new\r\n");
+    EXPECT_EQ(client.node.submitted.size(), 1u) << write;
+  }
+}
+
+TEST(LongRead, OfAClientWithItsOwnCache_IsExecutedAtOnce) {
+  Client client;
+  client.send("HELLO 3\r\nCLIENT TRACKING ON\r\nHGETALL huge\r\n");
+  ASSERT_EQ(client.node.submitted.size(), 1u);
+  EXPECT_EQ(client.node.encode, nullptr);
+}
+
+// Kills: a message that is written into the middle of a reply.
+TEST(LongRead, Reply_IsSentInPartsAndMessagesFollowIt) {
+  Settings settings;
+  settings.output_bytes_pause = 100'000;
+  Client client(settings);
+  client.send("HELLO 3\r\nSMEMBERS huge\r\n");
+  const std::string member(1000, 'm');
+  const auto encoded = std::make_shared<PageBuffer>();
+  client.node.encode(Reply::set(Reply::Array(1000, Reply::bulk(member))), *encoded);
+  client.connection->complete(Instant(),
+                              {.key = {5, client.node.submitted[0].request}, .encoded = encoded});
+  const std::string first = client.connection->take_output();
+  EXPECT_EQ(first.size(), settings.output_bytes_pause);
+  EXPECT_GT(client.connection->memory(), 1'000'000u);
+  client.connection->push(Instant(), std::vector<std::string_view>{"news"});
+  client.connection->resume(Instant());
+  EXPECT_TRUE(first + client.receive() ==
+              "~1000\r\n" + times(1000, "$1000\r\n" + member + "\r\n") + ">1\r\n$4\r\nnews\r\n");
+  EXPECT_LT(client.connection->memory(), 100u);
+}
+
 }  // namespace
 }  // namespace holdfast::frontend

@@ -206,8 +206,8 @@ TEST_F(TrackingClient, Invalidation_ComesAfterTheRepliesThatAreComplete) {
 TEST_F(TrackingClient, Script_OnlyTheKeysThatItHasReadAreRemembered) {
   track();
   client_.call({"EVAL", "return redis.call('get', 'b')", "1", "a"});
-  client_.connection->complete(kNow, client_.node.submitted.front().request, Reply::null(), {},
-                               {"b"});
+  client_.connection->complete(
+      kNow, {{5, client_.node.submitted.front().request}, Reply::null(), {}, {"b"}});
   EXPECT_FALSE(is_remembered("a"));
   EXPECT_TRUE(is_remembered("b"));
 }

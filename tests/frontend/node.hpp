@@ -31,6 +31,7 @@ class FakeNode final : public NodeServices {
                    [&](const Write& write) { record(key.request, true, write.args); },
                    [&](const Read& read) {
                      if (read.max_stale > Duration()) max_stale = read.max_stale;
+                     encode = read.encode;
                      record(key.request, false, read.args);
                    },
                    [&](const replica::MemberRequest& change) {
@@ -119,6 +120,7 @@ class FakeNode final : public NodeServices {
   std::map<NodeId, Address> addresses{
       {NodeId(1), {"one", 7001}}, {NodeId(2), {"two", 7002}}, {NodeId(3), {"three", 7003}}};
   Duration max_stale{};
+  replica::ReplyEncoder encode = nullptr;  // of the last read
   std::deque<Submitted> submitted;
   std::vector<std::uint64_t> cancelled;  // requests
   std::vector<std::pair<std::uint64_t, kv::Reply>> unblocked;
@@ -192,7 +194,7 @@ class Client {
   std::string complete(kv::Reply reply, Instant now = {}, const replica::Timings& timings = {}) {
     const auto request = node.submitted.front().request;
     node.submitted.pop_front();
-    connection->complete(now, request, std::move(reply), timings);
+    connection->complete(now, {{5, request}, std::move(reply), timings});
     return receive();
   }
 

@@ -249,5 +249,15 @@ TEST(Keyspace, DeadlinesClearedDuringASnapshot_CanBeFreedLater) {
   EXPECT_TRUE(dropped[0].slots.empty()) << "the snapshot has taken them";
 }
 
+TEST(EntryLayout, KeyOfAnyLength_IsKeptApartFromItsValue) {
+  for (const std::size_t size : {0u, 65'534u, 65'535u, 65'536u, 200'000u}) {
+    const std::string key(size, 'k');
+    const EntryHandle entry(key, std::string_view("value"));
+    entry.append(" and more");
+    EXPECT_TRUE(entry.clone()->key() == key) << size;
+    EXPECT_EQ(entry.clone()->view(), "value and more");
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::kv

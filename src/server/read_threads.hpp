@@ -1,0 +1,29 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "replica/long_read.hpp"
+
+namespace holdfast::server {
+
+// Executes long reads on threads of a low priority. Reads that take milliseconds have threads of
+// their own, so that they don't wait for those that take seconds.
+class ReadThreads {
+ public:
+  // Called on one of the threads for each read, but not after the destructor has returned.
+  using Report = std::function<void(replica::Completion)>;
+
+  explicit ReadThreads(Report report);
+  // Does not wait for the reads in progress, which can't be interrupted. So threads may still run
+  // when the process ends, and it must not destroy static objects then.
+  ~ReadThreads();
+
+  void run(replica::LongRead read);
+
+ private:
+  struct Pools;
+  std::unique_ptr<Pools> pools_;
+};
+
+}  // namespace holdfast::server
