@@ -94,7 +94,23 @@ bool PeerLinks::introduce(NodeId from, NodeId to) {
   }
   dialled.input([&](Program& program) { program.node()->peer_introduced(hello); });
   dialling.input([&](Program& program) { program.node()->peer_introduced(answer); });
+  if (hello.cluster == 0) repeat_later(hello);
   return true;
+}
+
+// A server has several connections with each peer, so a hello may arrive after a newer one. This
+// matters if its sender has begun a cluster meanwhile, and its receiver has none yet.
+void PeerLinks::repeat_later(const wire::Hello& hello) {
+  constexpr Duration kDelay = std::chrono::milliseconds(5);
+  events_.after(kDelay, kDial, [this, hello] {
+    const node::Node* sender = node_of(process_at_(hello.from));
+    Process& receiver = process_at_(hello.to);
+    if (!is_up(hello.from, hello.to) || sender == nullptr || node_of(receiver) == nullptr) return;
+    const bool is_same_sender = sender->hello_to(hello.to).directory == hello.directory;
+    if (!is_same_sender || node_of(receiver)->hello_to(hello.from).cluster != 0) return;
+    counters_.add("peers: a hello arrived late");
+    receiver.input([&](Program& program) { program.node()->peer_introduced(hello); });
+  });
 }
 
 }  // namespace holdfast::sim

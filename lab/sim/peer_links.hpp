@@ -42,6 +42,7 @@ class PeerLinks {
   void dial_later(Key key);
   void dial(Key key);
   bool introduce(NodeId from, NodeId to);
+  void repeat_later(const wire::Hello& hello);
 
   Events& events_;
   Network& network_;

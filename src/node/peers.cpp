@@ -16,6 +16,15 @@ std::string name_of(NodeId id) {
   return "node " + std::to_string(id.value());
 }
 
+// Each connection has its own hellos, so one from before the sender has begun a cluster may arrive
+// after a later one. If it counted, this node would ignore that cluster's messages for ever. But
+// the sender may also have restarted before it stored the cluster's first entry; then its time is
+// later.
+bool was_overtaken(const wire::Hello& hello, const wire::Hello& known) {
+  return hello.directory == known.directory && hello.cluster == 0 && known.cluster != 0 &&
+         hello.unix_ms <= known.unix_ms;
+}
+
 }  // namespace
 
 void Peers::set_members(const raft::Membership& membership, Index index) {
@@ -207,6 +216,7 @@ bool Peers::has_lost_to(const wire::Hello& hello) {
 
 bool Peers::add(const wire::Hello& hello) {
   const auto [found, is_new] = peers_.try_emplace(hello.from);
+  if (found->second.is_connected && was_overtaken(hello, *found->second.hello)) return false;
   found->second.hello = hello;
   found->second.is_connected = true;
   return is_new;

@@ -257,5 +257,15 @@ TEST(Peers, Addresses_AreTriedFromTheMostLikelyOne) {
               testing::ElementsAre(Address{"peer", 2}, Address{"told", 2}, Address{"new", 2}));
 }
 
+// Kills: a first node that waits for ever, although the others have begun the cluster.
+TEST(Peers, HelloFromBeforeTheClusterArrivesLate_IsIgnored) {
+  Peers third(self(3));
+  third.add(member(1).hello_to(NodeId(3), 1000));
+  third.add(Peers(self(1)).hello_to(NodeId(3), 1000));
+  EXPECT_TRUE(third.accepts_messages_of(NodeId(1)));
+  third.add(Peers(self(1)).hello_to(NodeId(3), 2000));  // after a restart
+  EXPECT_FALSE(third.accepts_messages_of(NodeId(1)));
+}
+
 }  // namespace
 }  // namespace holdfast::node
