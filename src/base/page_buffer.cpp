@@ -19,9 +19,12 @@ PageBuffer::~PageBuffer() {
 void PageBuffer::append(std::string_view bytes) {
   if (end_ + bytes.size() > capacity_) {
     const std::size_t capacity = std::max(kPageStep, std::bit_ceil(end_ + bytes.size()));
-    void* pages = pages_ != nullptr ? ::mremap(pages_, capacity_, capacity, MREMAP_MAYMOVE)
-                                    : ::mmap(nullptr, capacity, PROT_READ | PROT_WRITE,
-                                             MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    // mremap() could choose the address itself, but ThreadSanitizer only notices those of mmap().
+    void* pages =
+        ::mmap(nullptr, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (pages != MAP_FAILED && pages_ != nullptr) {
+      pages = ::mremap(pages_, capacity_, capacity, MREMAP_MAYMOVE | MREMAP_FIXED, pages);
+    }
     if (pages == MAP_FAILED) throw std::bad_alloc();
     pages_ = static_cast<char*>(pages);
     capacity_ = capacity;
