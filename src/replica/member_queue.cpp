@@ -193,6 +193,10 @@ void MemberQueue::add(Instant now, RequestKey key, MemberRequest request) {
 }
 
 void MemberQueue::step(Instant now, raft::Core& core) {
+  rejoining_.clear();
+  for (const Waiting& waiting : waiting_) {
+    if (waiting.request.kind == Kind::kJoin) rejoining_.insert(waiting.request.node);
+  }
   bool may_change = true;
   std::erase_if(waiting_, [&](Waiting& waiting) {
     auto reply = try_to_finish(now, core, waiting, may_change);
@@ -242,6 +246,10 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
   if (!target) return error(target.error());
   if (*target == membership) return std::nullopt;  // the learner is still catching up
   if (member == nullptr && is_folder_unknown(waiting.request, membership)) return std::nullopt;
+  // A voter that wants to join again has lost its data, even if it has answered a moment ago. If
+  // the remaining voters needed it, they could never commit an entry again.
+  const auto has_data = [&](NodeId node) { return !rejoining_.contains(node); };
+  if (waiting.request.kind == Kind::kRemove && !target->has_quorum(has_data)) return std::nullopt;
   const auto changed = core.change_membership(now, *target);
   if (changed) waiting.is_begun = true;
   may_change = false;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,7 @@ class MemberQueue {
 
   const Config& config_;
   std::vector<Waiting> waiting_;
+  std::set<NodeId> rejoining_;  // the nodes of waiting kJoin requests, as of this step
   std::vector<Completion> completions_;
 };
 

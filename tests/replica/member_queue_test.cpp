@@ -129,5 +129,16 @@ TEST_F(MemberQueueTest, EachRequest_HasItsOwnDeadline) {
   EXPECT_EQ(queue_.next_deadline(), first + std::chrono::seconds(1));
 }
 
+// Kills: a cluster that shrinks to two voters, of which one has just set its data aside.
+TEST_F(MemberQueueTest, RemovalWhileANeededVoterWantsToJoinAgain_Waits) {
+  add(1, Kind::kAddLearner, 4);
+  add(2, Kind::kJoin, 1);
+  add(3, Kind::kRemove, 4);
+  EXPECT_TRUE(core_.membership().contains(NodeId(4)));
+  now_ = queue_.next_deadline();  // the request to join is refused
+  run();
+  EXPECT_EQ(answers_.at(3), kv::Reply::ok());
+}
+
 }  // namespace
 }  // namespace holdfast::replica
