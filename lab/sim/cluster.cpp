@@ -198,7 +198,8 @@ Counters Cluster::counters() const {
 
 void Cluster::restored(Process& process, const raft::Restored& restored) {
   monitor_.booted(process.id(), restored);
-  counters_.add(restored.entries.empty() ? "start: empty log" : "start: restored log");
+  counters_.add(restored.last_index() == restored.base.index ? "start: empty log"
+                                                             : "start: restored log");
 }
 
 void Cluster::started(Process&, const std::vector<std::string>& notes) {

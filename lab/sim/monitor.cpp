@@ -45,9 +45,9 @@ void Monitor::booted(NodeId id, const raft::Restored& restored) {
           "a durable vote was forgotten", id);
   Node now;
   now.durable_base = std::max(restored.base.index, restored.snapshot.last.index);
-  for (std::size_t i = now.durable_base.value() - restored.base.index.value();
-       i < restored.entries.size(); ++i) {
-    now.durable_terms.push_back(restored.entries[i].term);
+  const raft::Log log(restored.base, restored.on_disk, restored.entries);
+  for (Index i = now.durable_base.next(); i <= log.last_index(); ++i) {
+    now.durable_terms.push_back(log.term_at(i).value());
   }
   // Only committed entries are checked, since others may have been truncated and overwritten.
   for (Index i = node.durable_base.next(); i.value() <= committed_.size(); ++i) {

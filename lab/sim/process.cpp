@@ -374,7 +374,7 @@ void Process::log_failed(const std::string& reason) {
 void Process::snapshot_done(replica::SnapshotResult result) {
   if (auto* loaded = std::get_if<replica::result::EntriesLoaded>(&result)) {
     // The log on disk must have all entries that the core still needs.
-    CHECK(loaded->entries || loaded->first < program_->core().log().first_index());
+    CHECK(loaded->entries || !program_->core().log().contains(loaded->first));
     if (rng_.chance(disk_speed_.read_failure)) loaded->entries = std::unexpected(read_failure());
   }
   input([result = std::move(result)](Program& program) mutable {

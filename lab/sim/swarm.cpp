@@ -49,6 +49,7 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "members: move, done",
     "trace: raft: installs a snapshot of entry ",
     "trace: raft: loads old entries from disk for node ",
+    "trace: raft: loads old entries from disk to apply them, from index ",
     "trace: raft: made a snapshot of entry ",
     "trace: raft: the leader, node ",
     "trace: raft: this node lacks log entries that it had acknowledged",

@@ -62,8 +62,10 @@ std::string describe(const std::map<NodeId, Address>& first_nodes, const std::st
   return text;
 }
 
-// A value may contain the same bytes as the command. That does no harm.
+// A wrong "yes" does no harm: it costs some clients one more read. So it is also the answer if the
+// entries are on disk, or if a value contains the same bytes as the command.
 bool may_change_users(const raft::Restored& restored) {
+  if (restored.first_in_memory() > restored.snapshot.last.index.next()) return true;
   return std::ranges::any_of(restored.entries, [](const raft::Entry& entry) {
     return entry.payload.view().contains(kv::kSetUser);
   });
@@ -71,8 +73,6 @@ bool may_change_users(const raft::Restored& restored) {
 
 Peers::Self make_self(const Options& options, const Node::Start& start) {
   const raft::Restored& restored = start.restored;
-  const bool has_cluster =
-      !restored.snapshot.membership.members.empty() || !restored.entries.empty();
   const bool is_joining = restored.hard_state.is_joining();
   return {.id = options.id,
           .directory = start.directory,
@@ -80,7 +80,7 @@ Peers::Self make_self(const Options& options, const Node::Start& start) {
           .peer_address = start.peer_address,
           .cluster = options.cluster,
           .first_nodes = describe(first_nodes(options, start), options.cluster_name),
-          .backup = has_cluster ? 0 : start.initial.snapshot.number,
+          .backup = restored.has_cluster() ? 0 : start.initial.snapshot.number,
           .added_at = is_joining ? Index() : restored.hard_state.votes_from.index,
           .is_joining = is_joining,
           .rules = options.replica.rules};
@@ -333,6 +333,12 @@ void Node::report(const replica::Output& output) {
     log(LogLevel::kCritical, "a safety check failed: {}. This node stops; please report this",
         *output.fault);
     return end(Exit::kSafetyFault);
+  }
+  if (output.read_failure) {
+    log(LogLevel::kCritical,
+        "reading the log failed: {}. This node stops. Check the disk, and start the node again",
+        *output.read_failure);
+    return end(Exit::kDiskFailed);
   }
   if (is_outdated_ || replica_.rules() > options_.replica.rules) return end_as_outdated();
   if (replica_.core().has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss();

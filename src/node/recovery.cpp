@@ -20,9 +20,11 @@ std::unexpected<StartError> refuse(const storage::StorageError& error) {
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory) {
   auto folder = storage::DataFolder::open(disk, options.data, {new_directory, options.id});
   if (!folder) return refuse(folder.error());
-  auto stored = replica::open_persistent_state(
-      disk, options.data, {folder->identity(), options.segment_bytes, options.disk_reserve_bytes},
-      options.replica.limits);
+  const storage::WalOptions log{.identity = folder->identity(),
+                                .segment_bytes = options.segment_bytes,
+                                .reserve_bytes = options.disk_reserve_bytes,
+                                .memory_bytes = options.replica.raft.log_memory_bytes};
+  auto stored = replica::open_persistent_state(disk, options.data, log, options.replica.limits);
   if (!stored) return refuse(stored.error());
   return Recovered{std::move(*folder), std::move(*stored)};
 }
@@ -86,10 +88,7 @@ Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_di
   Result opened = open_or_set_aside(disk, options, new_directory);
   if (!opened) return opened;
   const raft::Restored& restored = opened->stored.restored;
-  // Each cluster's log begins with its membership.
-  const bool has_cluster =
-      !restored.snapshot.membership.members.empty() || !restored.entries.empty();
-  if (has_cluster) return opened;
+  if (restored.has_cluster()) return opened;
   if (!options.join.empty()) {
     if (auto joined = join(options, *opened, cluster); !joined) {
       return std::unexpected(joined.error());

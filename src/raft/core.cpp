@@ -18,7 +18,7 @@ Core::Core(Config config, Restored restored, Instant now)
     : config_(std::move(config)),
       prng_(config_.seed),
       hard_state_(restored.hard_state),
-      log_(restored.base, std::move(restored.entries)),
+      log_(restored.base, restored.on_disk, std::move(restored.entries)),
       snapshot_(restored.snapshot.last),
       commit_index_(snapshot_.index),
       handed_out_(snapshot_.index),
@@ -32,7 +32,11 @@ Core::Core(Config config, Restored restored, Instant now)
   } else if (!log_.term_at(log_.base().index)) {
     effects_.dropped.push_back(log_.compact_to(snapshot_.index));
   }
-  for (Index i = snapshot_.index.next(); i <= log_.last_index(); ++i) note_membership(i);
+  for (const auto& [index, entry] : restored.memberships_on_disk) {
+    if (index > snapshot_.index && index <= log_.last_index()) note_membership(index, entry);
+  }
+  Index index = std::max(snapshot_.index.next(), log_.first_in_memory());
+  for (; index <= log_.last_index(); ++index) note_membership(index, log_.at(index));
   // A snapshot can be on disk earlier than the term of its last entry. Then no vote of that term
   // was sent, since the vote would have waited for the term to be on disk.
   if (snapshot_.term > term()) set_term(snapshot_.term, NodeId());
@@ -48,8 +52,7 @@ Core::Core(Config config, Restored restored, Instant now)
 }
 
 // A membership is in force as soon as it is in the log (Raft §6).
-void Core::note_membership(Index index) {
-  const Entry& entry = log_.at(index);
+void Core::note_membership(Index index, const Entry& entry) {
   if (entry.kind != EntryKind::kMembership) return;
   auto membership = decode_membership(entry.payload.view());
   CHECK_MSG(membership.has_value(), "a malformed membership in the log");
@@ -59,8 +62,8 @@ void Core::note_membership(Index index) {
 
 void Core::append_to_log(Entry entry) {
   const std::size_t bytes = entry.payload.size();
+  note_membership(log_.last_index().next(), entry);
   log_.append(std::move(entry));
-  note_membership(log_.last_index());
   durability_.entry_appended(log_.last_index(), bytes);
 }
 
@@ -205,16 +208,63 @@ Effects Core::take_effects(Instant now) {
 void Core::hand_out_committed() {
   std::size_t bytes = 0;
   while (handed_out_ < commit_index_ && bytes < config_.committed_bytes_max) {
-    ++handed_out_;
-    const Entry& entry = log_.at(handed_out_);
-    bytes += entry.payload.size() + sizeof(Entry);
-    effects_.committed.push_back({handed_out_, entry});
+    const std::span<const Entry> next = entries_for(id(), handed_out_.next(), replayed_);
+    if (next.empty()) return;
+    bytes += Log::cost(next.front());
+    effects_.committed.push_back({++handed_out_, next.front()});
   }
+  if (handed_out_.next() >= log_.first_in_memory()) replayed_ = {};
+}
+
+// Returns entries from `first` on. If they are only on disk and not in `loaded`, returns none, and
+// has them loaded. A load is a part of what may be in flight to a peer, so the peer still receives
+// these entries while the next ones are loaded.
+std::span<const Entry> Core::entries_for(NodeId node, Index first, LoadedEntries& loaded) {
+  if (first >= log_.first_in_memory()) return log_.from(first);
+  if (const auto entries = loaded.from(first); !entries.empty()) return entries;
+  if (loaded.requested || first <= unreadable_) return {};
+  const std::string purpose =
+      node == id() ? "to apply them" : "for node " + std::to_string(node.value());
+  trace("loads old entries from disk " + purpose + ", from index " + std::to_string(first.value()) +
+        " on");
+  loaded = {.requested = first};
+  Index last = std::min(log_.last_of_term(first), log_.first_in_memory().prev());
+  // Entries after the commit index could be overwritten while they wait in `replayed_`.
+  if (node == id()) last = std::min(last, commit_index_);
+  effects_.loads.push_back({.peer = node,
+                            .first = first,
+                            .last = last,
+                            .term = *log_.term_at(first),
+                            .bytes_max = config_.window_bytes / 4});
+  return {};
+}
+
+// The result may be late. This node may lead in a newer term by now, and another leader may have
+// overwritten the entries in between. If the log still has the last of them, it has all of them
+// (Raft §5.3).
+bool Core::entries_loaded(NodeId node, Position first, std::vector<Entry> entries) {
+  const Index last = entries.empty() ? first.index : first.index.plus(entries.size()).prev();
+  if (!log_.contains({last, first.term})) {
+    entries.clear();
+  } else if (entries.empty()) {
+    if (first.index > handed_out_) return false;
+    unreadable_ = std::max(unreadable_, first.index);
+    // If the newest snapshot has these entries, the peer can get it at once.
+    if (unreadable_ <= snapshot_.index) compact(snapshot_.index);
+  }
+  const auto keep = [&](LoadedEntries& loaded) {
+    if (loaded.requested == first.index)
+      loaded = {.first = first.index, .entries = std::move(entries)};
+  };
+  if (node == id()) keep(replayed_);
+  auto* leader = std::get_if<Leader>(&role_);
+  if (leader && leader->peers.contains(node)) keep(leader->peers.at(node).loaded);
+  return true;
 }
 
 Instant Core::next_deadline() const {
   if (fault_) return Instant::max();
-  return handed_out_ < commit_index_ ? Instant() : tick_due();
+  return handed_out_ < commit_index_ && !replayed_.requested ? Instant() : tick_due();
 }
 
 Instant Core::tick_due() const {
@@ -238,7 +288,7 @@ void Core::trace(std::string line) {
 void Core::check_invariants() const {
   CHECK(commit_index_ <= log_.last_index());
   CHECK(handed_out_ <= commit_index_);
-  CHECK(log_.first_in_memory() <= handed_out_.next());
+  CHECK(log_.first_in_memory() <= std::max(durable_index(), log_.base().index).next());
   CHECK(log_.last_term() <= term());
   CHECK(verified_ <= log_.last_index());
   durability_.check_invariants(log_);

@@ -43,7 +43,7 @@ enum class Refusal : std::uint8_t {
 //  4. A message is held back only while its ticket is not durable.
 //  5. The log begins at or before the snapshot's last entry, and that entry is committed.
 //  6. A leader has a Progress only for members.
-//  7. Only entries that were handed out and are durable are evicted from memory.
+//  7. Only durable entries are evicted from memory.
 class Core {
  public:
   // Starts from what the disk has kept. A log that does not contain the snapshot's last entry is
@@ -95,8 +95,9 @@ class Core {
   // acknowledgement in both cases.
   bool install(Instant now, const SnapshotMeta& snapshot);
   // The result of one of Effects::loads, which began with entry `first`. The next take_effects()
-  // sends these entries to the peer. `entries` is empty if the disk could not read them.
-  void entries_loaded(NodeId peer, Index first, std::vector<Entry> entries);
+  // sends these entries to the peer, or hands them out. `entries` is empty if the disk could not
+  // read them. Returns false if the node must stop, because it has yet to apply these entries.
+  bool entries_loaded(NodeId peer, Position first, std::vector<Entry> entries);
   // The disk could not read entries that the log has. The caller must make a snapshot and then call
   // compact(), which drops these entries, so that peers which need them get the snapshot.
   bool has_unreadable_entries() const { return unreadable_ > log_.base().index; }
@@ -173,7 +174,7 @@ class Core {
   template <class Visitor>
   void describe(Visitor& visit) const {
     visit(hard_state_, log_, unreadable_, snapshot_, memberships_, commit_index_, handed_out_,
-          role_, election_deadline_, promised_until_, verified_, durability_, removed_,
+          replayed_, role_, election_deadline_, promised_until_, verified_, durability_, removed_,
           has_forgotten_, fault_);
   }
 
@@ -234,13 +235,14 @@ class Core {
   bool answer_old_term(NodeId from, const Message& message);
   void set_term(Term term, NodeId voted_for);
   void hand_out_committed();
+  std::span<const Entry> entries_for(NodeId node, Index first, LoadedEntries& loaded);
   // Sends the message when the newest term and vote are on disk, since each message names the term.
   void send(NodeId to, Message message);
   void send(NodeId to, Message message, Ticket needs);
   void trace(std::string line);
   void commit_to(Index index);
   void append_to_log(Entry entry);
-  void note_membership(Index index);
+  void note_membership(Index index, const Entry& entry);
   bool is_quorum_alone() const;
 
   // election.cpp
@@ -271,7 +273,6 @@ class Core {
   bool maybe_step_down_as_stuck(Instant now);
   void replicate(Instant now);
   void send_entries(Instant now, NodeId to, Progress& peer);
-  void load_entries(NodeId to, Progress& peer);
   void broadcast_heartbeat(Instant now);
   void begin_round(Instant now);
   void ask_for_reads(Instant now);
@@ -311,7 +312,8 @@ class Core {
   Position snapshot_;  // the last entry of the newest snapshot on disk
   MembershipLog memberships_;
   Index commit_index_;
-  Index handed_out_;  // take_effects() has returned the committed entries up to here
+  Index handed_out_;        // take_effects() has returned the committed entries up to here
+  LoadedEntries replayed_;  // after a restart: the next entries to hand out
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;
   Instant election_deadline_;
   Instant promised_until_;  // lease reads: this node votes for nobody before this time

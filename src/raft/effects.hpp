@@ -43,9 +43,10 @@ struct ReadGranted {
   std::uint64_t time_ms = 0;
 };
 
-// Old entries that a leader has only on disk, and must send to `peer`. The caller loads them from
-// the log, and gives them to Core::entries_loaded(). They are committed and durable. On disk there
-// may be other entries at these indexes that were overwritten; those have other terms.
+// Entries that are only on disk. A leader must send them to `peer`; if `peer` is the node itself,
+// it has restarted and must apply them. The caller loads them from the log, and gives them to
+// Core::entries_loaded(). They are durable. On disk there may be other entries at these indexes
+// that were overwritten; those have other terms.
 struct LoadEntries {
   NodeId peer;
   Index first;

@@ -83,8 +83,8 @@ bool Core::maybe_step_down_as_stuck(Instant now) {
   }
   const Duration waited = now - leader.committed_at;
   if (waited < kNothingCommittedMax || leader.peers.empty()) return false;
-  if (waited < kNothingCommittedMax + travel_time(payload_bytes(log_.from(commit_index_.next()))))
-    return false;
+  const auto waiting = log_.from(std::max(commit_index_.next(), log_.first_in_memory()));
+  if (waited < kNothingCommittedMax + travel_time(payload_bytes(waiting))) return false;
   effects_.warnings.emplace_back(
       "no majority has stored a log entry for 10 s, although the nodes answer heartbeats: this "
       "leader steps down. Check the disks, and whether large packets reach the other nodes");
@@ -150,10 +150,8 @@ void Core::send_entries(Instant now, NodeId to, Progress& peer) {
   if (!log_.term_at(peer.next().prev())) return peer.needs_snapshot(log_.base().index);
   if (peer.next() >= log_.first_in_memory()) peer.loaded = {};
   while ((peer.next() <= log_.last_index() || peer.wants_answer()) && peer.may_send(config_)) {
-    const bool is_in_memory = peer.next() >= log_.first_in_memory();
-    const std::span<const Entry> entries =
-        is_in_memory ? log_.from(peer.next()) : peer.loaded.from(peer.next());
-    if (!is_in_memory && entries.empty()) return load_entries(to, peer);
+    const std::span<const Entry> entries = entries_for(to, peer.next(), peer.loaded);
+    if (entries.empty() && peer.next() <= log_.last_index()) return;
     AppendRequest request{.term = term(),
                           .prev_index = peer.next().prev(),
                           .prev_term = *log_.term_at(peer.next().prev()),
@@ -172,37 +170,6 @@ void Core::send_entries(Instant now, NodeId to, Progress& peer) {
     send(to, std::move(request));
     peer.sent(last, bytes, now);
   }
-}
-
-// Loads a part of what may be in flight to the peer. So the peer still receives these entries while
-// the next ones are loaded.
-void Core::load_entries(NodeId to, Progress& peer) {
-  const Index first = peer.next();
-  if (peer.loaded.requested || first <= unreadable_) return;
-  trace("loads old entries from disk for node " + std::to_string(to.value()) + ", from index " +
-        std::to_string(first.value()) + " on");
-  peer.loaded = {.requested = first};
-  effects_.loads.push_back(
-      {.peer = to,
-       .first = first,
-       .last = std::min(log_.last_of_term(first), log_.first_in_memory().prev()),
-       .term = *log_.term_at(first),
-       .bytes_max = config_.window_bytes / 4});
-}
-
-// The result may be late: the peer may need other entries by now, or this node may lead in a newer
-// term. That does no harm, because committed entries never change.
-void Core::entries_loaded(NodeId node, Index first, std::vector<Entry> entries) {
-  if (entries.empty()) {
-    unreadable_ = std::max(unreadable_, first);
-    // If the newest snapshot has these entries, the peer can get it at once.
-    if (unreadable_ <= snapshot_.index) compact(snapshot_.index);
-  }
-  auto* leader = std::get_if<Leader>(&role_);
-  if (!leader) return;
-  const auto peer = leader->peers.find(node);
-  if (peer == leader->peers.end() || peer->second.loaded.requested != first) return;
-  peer->second.loaded = {.first = first, .entries = std::move(entries)};
 }
 
 void Core::on(Instant now, NodeId from, const AppendResponse& response) {

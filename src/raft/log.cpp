@@ -10,14 +10,20 @@
 namespace holdfast::raft {
 
 namespace {
-constexpr std::size_t kGroupBytes = 1 << 20;  // of evicted entries; see Log::bytes()
 // An eviction moves all entries that stay in memory. To make this cheap, it waits until it can
 // evict about one entry in eight.
 constexpr std::size_t kEvictedPart = 8;
 }  // namespace
 
-Log::Log(Position base, std::vector<Entry> entries)
+Log::Log(Position base, std::span<const EntriesOnDisk> evicted, std::vector<Entry> entries)
     : base_(base), first_in_memory_(base.index.next()) {
+  for (const auto& [last, bytes] : evicted) {
+    CHECK(last.index >= first_in_memory_ && last.term >= last_term());
+    if (runs_.empty() || last.term > last_term()) runs_.push_back({last.term, first_in_memory_});
+    evicted_.push_back({first_in_memory_, bytes});
+    evicted_bytes_ += bytes;
+    first_in_memory_ = last.index.next();
+  }
   for (Entry& entry : entries) append(std::move(entry));
 }
 
@@ -70,7 +76,12 @@ void Log::append(Entry entry) {
 }
 
 void Log::truncate_from(Index index) {
-  for (const Entry& entry : from(index)) memory_bytes_ -= cost(entry);
+  CHECK(index > base_.index);
+  for (const Entry& entry : from(std::max(index, first_in_memory_))) memory_bytes_ -= cost(entry);
+  for (; !evicted_.empty() && evicted_.back().first >= index; evicted_.pop_back()) {
+    evicted_bytes_ -= evicted_.back().bytes;
+  }
+  first_in_memory_ = std::min(first_in_memory_, index);
   entries_.resize(index.value() - first_in_memory_.value());
   while (!runs_.empty() && runs_.back().first >= index) runs_.pop_back();
 }
@@ -81,7 +92,7 @@ std::vector<Entry> Log::evict(Index last, std::size_t bytes_max) {
   if (evictable < entries_.size() / kEvictedPart) return {};
   std::size_t count = 0;
   for (; count < evictable && memory_bytes_ > bytes_max; ++count) {
-    if (count == 0 || evicted_.back().bytes >= kGroupBytes) {
+    if (count == 0 || evicted_.back().bytes >= EntriesOnDisk::kBytesMax) {
       evicted_.push_back({first_in_memory_.plus(count)});
     }
     const std::size_t bytes = cost(entries_[count]);

@@ -3,6 +3,7 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "raft/messages.hpp"
@@ -17,7 +18,9 @@ namespace holdfast::raft {
 // entries in memory.
 class Log {
  public:
-  explicit Log(Position base = {}, std::vector<Entry> entries = {});
+  explicit Log(Position base = {}, std::vector<Entry> entries = {})
+      : Log(base, {}, std::move(entries)) {}
+  Log(Position base, std::span<const EntriesOnDisk> evicted, std::vector<Entry> entries);
 
   Position base() const { return base_; }
   Index first_index() const { return base_.index.next(); }
@@ -29,6 +32,9 @@ class Log {
   // Returns nullopt if the index is after the end or before the base, or if it is the base and its
   // term is not known. Index 0 has term 0; it is the base of a log that still has its first entry.
   std::optional<Term> term_at(Index index) const;
+  bool contains(Position entry) const {
+    return entry.index > base_.index && term_at(entry.index) == entry.term;
+  }
   // The last entry of the same term as this one. REQUIRES: the log has this entry.
   Index last_of_term(Index index) const;
   // REQUIRES: these entries are in memory.
@@ -44,7 +50,7 @@ class Log {
   static std::size_t cost(const Entry& entry) { return entry.payload.size() + sizeof(Entry); }
 
   void append(Entry entry);
-  // REQUIRES: `index` is not evicted.
+  // REQUIRES: `index` is after the base.
   void truncate_from(Index index);
   // Evicts the oldest entries, up to `last` at most, if all entries in memory take clearly more
   // than `bytes_max` bytes. Returns the evicted ones, as compact_to() does.

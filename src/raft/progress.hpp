@@ -9,7 +9,7 @@
 
 namespace holdfast::raft {
 
-// Old entries that the leader has loaded from its disk to send them to one peer.
+// Old entries that a node has loaded from its disk, to send them to one peer or to apply them.
 struct LoadedEntries {
   Index first = {};  // the index of entries[0]
   std::vector<Entry> entries = {};

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -74,13 +75,35 @@ struct SnapshotMeta {
   bool operator==(const SnapshotMeta&) const = default;
 };
 
+// Consecutive entries of one term that are only on disk.
+struct EntriesOnDisk {
+  static constexpr std::size_t kBytesMax = 1 << 20;  // no further entry is added beyond this size
+
+  Position last;
+  std::size_t bytes = 0;  // see Log::cost()
+};
+
 // The state that a node has read from its disk at the start. The core begins with it.
+//
+// The log consists of `on_disk` and then `entries`, without a gap after `base`. It may be larger
+// than the data, so a node keeps only its end in memory, and loads the rest when it applies it.
 struct Restored {
   HardState hard_state;
   // The newest snapshot, if there is one. If its membership is empty, Config::voters are used.
   SnapshotMeta snapshot = {};
-  Position base = {};          // the entry before the log's first; not after the snapshot's last
-  std::vector<Entry> entries;  // those after `base`, without a gap
+  Position base = {};  // the entry before the log's first; not after the snapshot's last
+  std::vector<EntriesOnDisk> on_disk = {};
+  std::map<Index, Entry> memberships_on_disk = {};  // the membership entries in `on_disk`
+  std::vector<Entry> entries;
+
+  Index first_in_memory() const {
+    return (on_disk.empty() ? base : on_disk.back().last).index.next();
+  }
+  Index last_index() const { return first_in_memory().plus(entries.size()).prev(); }
+  // Whether the node belongs to a cluster. The log of each cluster begins with its membership.
+  bool has_cluster() const {
+    return !snapshot.membership.members.empty() || last_index() > base.index;
+  }
 };
 
 // The additional time that `bytes` may take on the network before they count as lost. Assumes a
@@ -134,8 +157,8 @@ struct Config {
   std::size_t log_tail_bytes = 16 << 20;
 
   // How much of the log stays in memory. Older entries are only on disk, and a leader must load
-  // them for a follower that needs them (Effects::loads). Entries that are not durable or not
-  // committed yet always stay in memory.
+  // them for a follower that needs them (Effects::loads). New entries stay in memory until they
+  // are durable and committed.
   std::size_t log_memory_bytes = 8 << 20;
 
   std::uint64_t seed = 1;  // for the random part of the timeouts

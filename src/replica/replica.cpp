@@ -406,6 +406,9 @@ void Replica::State::run_core() {
     work_in_turn += machine.work_of_last_entry();
   }
   committed.erase(committed.begin(), committed.begin() + static_cast<std::ptrdiff_t>(done));
+  // The disk may be faster than the state machine, and would then fill the memory with the log.
+  if (committed.empty() && next_load)
+    output.snapshot_jobs.emplace_back(*std::exchange(next_load, {}));
 }
 
 void Replica::State::take_effects() {
@@ -430,7 +433,13 @@ void Replica::State::take_effects() {
     if (entries.size() <= kFreedAtOnceMax) continue;
     output.snapshot_jobs.emplace_back(job::Free{std::move(entries)});
   }
-  std::ranges::copy(effects.loads, std::back_inserter(output.snapshot_jobs));
+  for (const raft::LoadEntries& load : effects.loads) {
+    if (load.peer == core.id()) {
+      next_load = load;
+    } else {
+      output.snapshot_jobs.emplace_back(load);
+    }
+  }
 }
 
 void Replica::State::apply(const raft::Committed& next) {

@@ -73,11 +73,12 @@ struct Replica::State {
   Leadership leadership;                                // as of the last notice_leader()
   std::optional<raft::Membership> membership_reported;  // the last Output::membership
   Index membership_index_reported;
-  const bool was_added;                    // to a cluster that existed before this node
-  bool is_joining = false;                 // this node was added, but is no full member yet
-  std::vector<raft::Committed> committed;  // not applied yet
-  std::uint64_t work_in_turn = 0;          // of the applied entries; see kv/work.hpp
-  std::uint64_t keys_expired = 0;          // see Status::keys_expired
+  const bool was_added;                        // to a cluster that existed before this node
+  bool is_joining = false;                     // this node was added, but is no full member yet
+  std::vector<raft::Committed> committed;      // not applied yet
+  std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
+  std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/work.hpp
+  std::uint64_t keys_expired = 0;              // see Status::keys_expired
 };
 
 }  // namespace holdfast::replica

@@ -122,7 +122,7 @@ struct FetchResult {
 };
 struct EntriesLoaded {
   NodeId peer;
-  Index first;  // of the requested entries
+  raft::Position first;  // of the requested entries
   storage::IoResult<std::vector<raft::Entry>> entries;
 };
 }  // namespace result

@@ -130,7 +130,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::Fetch& fetch) {
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::LoadEntries& load) {
-  return result::EntriesLoaded{load.peer, load.first, log_.read(load)};
+  return result::EntriesLoaded{load.peer, {load.first, load.term}, log_.read(load)};
 }
 
 SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& reason) {

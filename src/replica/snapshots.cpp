@@ -86,15 +86,20 @@ void Snapshots::read(Instant now, result::ChunkRead& chunk) {
 }
 
 void Snapshots::loaded(result::EntriesLoaded& loaded) {
-  const bool is_dropped = loaded.first <= core_.log().base().index;  // since it was requested
-  if (!loaded.entries && !is_dropped) {
-    output_.warnings.push_back("this node can't read old entries of its log (" +
-                               loaded.entries.error().message() + "), so node " +
-                               std::to_string(loaded.peer.value()) +
+  if (loaded.entries) {
+    core_.entries_loaded(loaded.peer, loaded.first, std::move(*loaded.entries));
+    return;
+  }
+  // The entries may have been dropped or overwritten since they were requested.
+  const bool are_in_log = core_.log().contains(loaded.first);
+  const std::string reason = loaded.entries.error().message();
+  if (!core_.entries_loaded(loaded.peer, loaded.first, {})) {
+    output_.read_failure = reason;
+  } else if (are_in_log) {
+    output_.warnings.push_back("this node can't read old entries of its log (" + reason +
+                               "), so node " + std::to_string(loaded.peer.value()) +
                                " gets a snapshot instead. Check the disk");
   }
-  core_.entries_loaded(loaded.peer, loaded.first,
-                       std::move(loaded.entries).value_or(std::vector<raft::Entry>()));
 }
 
 void Snapshots::replace_newest(const std::string& reason) {

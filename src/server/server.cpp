@@ -77,8 +77,9 @@ Exit recover_and_serve(node::Options& options, Rejoin& rejoin) {
   for (const std::string& note : recovered->stored.notes) spdlog::warn("{}", note);
   const raft::Restored& restored = recovered->stored.restored;
   spdlog::info("recovered: {} log entries after entry {}, a snapshot up to entry {}, term {}",
-               restored.entries.size(), restored.base.index.value(),
-               restored.snapshot.last.index.value(), restored.hard_state.term.value());
+               restored.last_index().value() - restored.base.index.value(),
+               restored.base.index.value(), restored.snapshot.last.index.value(),
+               restored.hard_state.term.value());
   return serve(options, std::move(*recovered), rejoin);
 }
 

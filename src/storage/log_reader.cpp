@@ -1,19 +1,17 @@
 #include "storage/log_reader.hpp"
 
-#include <memory>
+#include <optional>
 #include <ranges>
 #include <utility>
 
 #include "raft/log.hpp"
 #include "storage/scan.hpp"
-#include "storage/segment.hpp"
+#include "storage/segment_reader.hpp"
 
 namespace holdfast::storage {
 namespace {
 
 using Place = LogReader::Place;
-
-constexpr std::size_t kChunkBytes = 2 << 20;  // most records are shorter
 
 std::unexpected<IoError> unreadable(const std::string& path, std::string reason) {
   return std::unexpected(IoError{IoError::Kind::kIo, path, "read", std::move(reason)});
@@ -27,7 +25,7 @@ IoResult<SegmentHeader> read_header(File& file, const std::string& path) {
   return *header;
 }
 
-// Walks over the records of a log, from one segment to the next. Reads the files in chunks.
+// Walks over the records of a log, from one segment to the next.
 class Records {
  public:
   Records(Disk& disk, const std::string& dir, Place begin) : disk_(disk), dir_(dir), at_(begin) {}
@@ -43,33 +41,24 @@ class Records {
   Disk& disk_;
   const std::string& dir_;
   Place at_;
-  std::unique_ptr<File> file_;  // the segment at `at_`; null if it is not open yet
+  std::optional<SegmentReader> segment_;  // the one at `at_`, if it is open
   std::string path_;
-  std::uint64_t seed_ = 0;
-  std::string chunk_;
-  std::uint64_t chunk_at_ = 0;  // offset of the chunk in the file
 };
 
 IoResult<RecordView> Records::next() {
-  if (!file_) {
+  if (!segment_) {
     if (auto done = open_segment(); !done) return std::unexpected(done.error());
   }
-  auto record = read_record(chunk_, at_.offset, seed_, chunk_at_);
-  // If the record is not in the chunk, or not all of it, the next chunk begins with it.
-  for (std::size_t size = kChunkBytes; !record; size *= 2) {
-    auto chunk = file_->read(at_.offset, size);
-    if (!chunk) return std::unexpected(chunk.error());
-    chunk_ = std::move(*chunk);
-    chunk_at_ = at_.offset;
-    record = read_record(chunk_, at_.offset, seed_, chunk_at_);
-    if (!record && chunk_.size() < size) {
-      return unreadable(path_, "there is no valid record at offset " + std::to_string(at_.offset));
-    }
+  const auto read = segment_->record_at(at_.offset);
+  if (!read) return std::unexpected(read.error());
+  const std::optional<RecordView>& record = *read;
+  if (!record) {
+    return unreadable(path_, "there is no valid record at offset " + std::to_string(at_.offset));
   }
   at_.offset = record->end;
   if (RecordType(record->type) == RecordType::kSeal) {
     at_ = {at_.sequence + 1, kHeaderBytes};
-    file_.reset();
+    segment_.reset();
   }
   return *record;
 }
@@ -80,10 +69,7 @@ IoResult<void> Records::open_segment() {
   if (!file) return std::unexpected(file.error());
   const auto header = read_header(**file, path_);
   if (!header) return std::unexpected(header.error());
-  file_ = std::move(*file);
-  seed_ = segment_seed(header->identity, header->sequence);
-  chunk_.clear();
-  chunk_at_ = 0;
+  segment_.emplace(std::move(*file), *header);
   return {};
 }
 

@@ -29,7 +29,7 @@ class LogReader {
 
   // Returns the wanted entries, or as many of the first ones as make up about `bytes_max` bytes; at
   // least one. Fails if the first one can't be read, for example because the Wal has dropped it.
-  // REQUIRES: the entries are durable and committed.
+  // REQUIRES: the entries are durable.
   [[nodiscard]] IoResult<std::vector<raft::Entry>> read(const raft::LoadEntries& wanted);
 
  private:

@@ -1,11 +1,11 @@
 #include "storage/scan.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstring>
+#include <utility>
 
 #include "base/overload.hpp"
 #include "base/planted.hpp"
+#include "storage/segment_reader.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -28,18 +28,11 @@ std::string describe(const Identity& identity) {
          std::to_string(identity.directory);
 }
 
-// Returns the offset after the last byte that is not zero. A segment may end with many zeros. They
-// are compared in blocks, because looking at each byte would slow down the start.
-std::uint64_t used_end(std::string_view bytes) {
-  static constexpr std::array<char, 4096> kZeros{};
-  std::size_t end = bytes.size();
-  while (end >= kZeros.size() &&
-         std::memcmp(bytes.data() + end - kZeros.size(), kZeros.data(), kZeros.size()) == 0) {
-    end -= kZeros.size();
-  }
-  const auto last = bytes.substr(0, end).find_last_not_of('\0');
-  return last == std::string_view::npos ? 0 : last + 1;
-}
+struct SegmentFile {
+  std::unique_ptr<File> file;
+  std::uint64_t size = 0;
+  std::string header;  // not decoded yet
+};
 
 // Reads a log once, segment by segment.
 class Scanner {
@@ -55,15 +48,14 @@ class Scanner {
   Outcome scan_segment(std::size_t i);
   Outcome check_header(const SegmentHeader& header, std::uint64_t sequence,
                        std::uint64_t file_bytes);
-  Outcome walk_sealed(std::string_view bytes, std::uint64_t end, bool next_is_last);
-  Outcome walk_last(std::string_view bytes);
+  Outcome walk_sealed(SegmentReader& segment, std::uint64_t end, bool next_is_last);
+  Outcome walk_last(SegmentReader& segment);
   Outcome follow_seal(const RecordView& seal);
-  Outcome classify_tail(std::string_view bytes);
+  Outcome classify_tail(SegmentReader& segment);
   Outcome accept(const RecordView& record);
-  std::expected<std::string, StorageError> load(const std::string& path, bool header_only);
+  IoResult<SegmentFile> open(const std::string& path);
 
   std::string path_of(std::uint64_t sequence) const { return dir_ + "/" + segment_name(sequence); }
-  std::uint64_t seed() const { return segment_seed(end_.header.identity, end_.header.sequence); }
 
   Disk& disk_;
   const std::string dir_;
@@ -78,7 +70,11 @@ std::expected<LogEnd, StorageError> Scanner::run() {
   if (auto done = list_segments(); !done) return std::unexpected(done.error());
   if (auto done = set_aside_empty_last(); !done) return std::unexpected(done.error());
   for (std::size_t i = 0; i < sequences_.size(); ++i) {
-    if (auto done = scan_segment(i); !done) return std::unexpected(done.error());
+    const auto done = scan_segment(i);
+    if (done) continue;
+    // A running server may have removed the segment in the meantime, and shortens it in steps.
+    const auto there = disk_.open(end_.path, OpenMode::kRead);
+    return std::unexpected(there ? done.error() : StorageError(there.error()));
   }
   return std::move(end_);
 }
@@ -104,12 +100,12 @@ Outcome Scanner::list_segments() {
 Outcome Scanner::set_aside_empty_last() {
   if (sequences_.size() < 2) return {};
   const std::string path = path_of(sequences_.back());
-  const auto header = load(path, true);
-  if (!header) return std::unexpected(header.error());
-  if (used_end(*header) != 0) return {};
-  const auto bytes = load(path, false);
-  if (!bytes) return std::unexpected(bytes.error());
-  if (used_end(*bytes) != 0) return {};
+  auto last = open(path);
+  if (!last) return std::unexpected(last.error());
+  if (last->header.find_first_not_of('\0') != std::string::npos) return {};
+  const auto rest = SegmentReader(std::move(last->file), {.file_bytes = last->size}).tail_from(0);
+  if (!rest) return std::unexpected(rest.error());
+  if (rest->used_end != 0) return {};
   end_.empty_path = path;
   sequences_.pop_back();
   return {};
@@ -120,23 +116,23 @@ Outcome Scanner::scan_segment(std::size_t i) {
   const bool last = i + 1 == sequences_.size();
   if (i > 0) end_.previous_path = end_.path;
   end_.path = path_of(sequence);
-  const auto bytes = load(end_.path, false);
-  if (!bytes) return std::unexpected(bytes.error());
-  auto header = decode_header(*bytes);
+  auto opened = open(end_.path);
+  if (!opened) return std::unexpected(opened.error());
+  auto header = decode_header(opened->header);
   if (!header) return damaged(end_.path, 0, header.error());
-  if (auto done = check_header(*header, sequence, bytes->size()); !done) return done;
+  if (auto done = check_header(*header, sequence, opened->size); !done) return done;
   end_.header = *header;
   visitor_.segment(end_.path, *header);
-  const auto segment = std::string_view(*bytes).substr(0, header->file_bytes);
+  SegmentReader segment(std::move(opened->file), *header);
   if (last) return walk_last(segment);
 
   const std::string next_path = path_of(sequence + 1);
   if (sequences_[i + 1] != sequence + 1) {
     return missing(next_path, "is missing: the log has segments before and after it");
   }
-  const auto next_bytes = load(next_path, true);
-  if (!next_bytes) return std::unexpected(next_bytes.error());
-  const auto next = decode_header(*next_bytes);
+  const auto next_file = open(next_path);
+  if (!next_file) return std::unexpected(next_file.error());
+  const auto next = decode_header(next_file->header);
   if (!next) return damaged(next_path, 0, next.error());
   return walk_sealed(segment, next->previous_end, i + 2 == sequences_.size());
 }
@@ -156,10 +152,6 @@ Outcome Scanner::check_header(const SegmentHeader& header, std::uint64_t sequenc
                        " and must have been renamed or copied");
   }
   if (file_bytes < header.file_bytes) {
-    // A running server may have removed the segment in the meantime, and shortens it in steps.
-    if (auto there = disk_.open(end_.path, OpenMode::kRead); !there) {
-      return std::unexpected(there.error());
-    }
     return damaged(end_.path, file_bytes,
                    "the file was created with " + std::to_string(header.file_bytes) +
                        " bytes but ends here, which no crash can cause");
@@ -177,17 +169,21 @@ Outcome Scanner::check_header(const SegmentHeader& header, std::uint64_t sequenc
 // Reads a segment that is not the last one. The next segment's header says where the records of
 // this one end, and was written after they were durable. So every record up to that offset must be
 // valid. Bytes after the seal were never a part of the log.
-Outcome Scanner::walk_sealed(std::string_view bytes, std::uint64_t end, bool next_is_last) {
+Outcome Scanner::walk_sealed(SegmentReader& segment, std::uint64_t end, bool next_is_last) {
   std::uint64_t at = kHeaderBytes;
   while (at < end) {
-    const auto record = read_record(bytes, at, seed());
+    const auto read = segment.record_at(at);
+    if (!read) return std::unexpected(read.error());
+    const std::optional<RecordView>& record = *read;
     if (!record || record->end > end || RecordType(record->type) == RecordType::kSeal) {
       return damaged(end_.path, at, "a record that was durable is damaged");
     }
     if (auto done = accept(*record); !done) return done;
     at = record->end;
   }
-  const auto seal = read_record(bytes, at, seed());
+  const auto read = segment.record_at(at);
+  if (!read) return std::unexpected(read.error());
+  const std::optional<RecordView>& seal = *read;
   unsealed_ = !seal || at != end || RecordType(seal->type) != RecordType::kSeal;
   if (unsealed_ && !next_is_last) {
     return damaged(end_.path, at, "the segment's seal is damaged");
@@ -196,10 +192,12 @@ Outcome Scanner::walk_sealed(std::string_view bytes, std::uint64_t end, bool nex
   return {};
 }
 
-Outcome Scanner::walk_last(std::string_view bytes) {
+Outcome Scanner::walk_last(SegmentReader& segment) {
   std::uint64_t& at = end_.offset;
   for (;;) {
-    const auto record = read_record(bytes, at, seed());
+    const auto read = segment.record_at(at);
+    if (!read) return std::unexpected(read.error());
+    const std::optional<RecordView>& record = *read;
     if (!record) break;
     if (RecordType(record->type) == RecordType::kSeal) return follow_seal(*record);
     if (auto done = accept(*record); !done) return done;
@@ -211,7 +209,7 @@ Outcome Scanner::walk_last(std::string_view bytes) {
   if (unsealed_ && end_.has_records) {
     return damaged(end_.previous_path, end_.previous_end, "the segment's seal is damaged");
   }
-  return classify_tail(bytes);
+  return classify_tail(segment);
 }
 
 // The last segment in the list is sealed, so there must be another one.
@@ -234,17 +232,16 @@ Outcome Scanner::follow_seal(const RecordView& seal) {
 // Decides about bytes after the last valid record. Usually they are a group that a crash
 // interrupted. It was never acknowledged and may be removed. But if a later record says that this
 // offset was already durable, an acknowledged record is damaged.
-Outcome Scanner::classify_tail(std::string_view bytes) {
-  const auto used = used_end(bytes);
-  if (used <= end_.offset) return {};
-  const bool torn = proven_durable_after(bytes, end_.offset, seed()) <= end_.offset;
-  if (torn || planted(Bug::kRotCutAsTorn)) {
-    end_.torn_end = used;
+Outcome Scanner::classify_tail(SegmentReader& segment) {
+  const auto tail = segment.tail_from(end_.offset);
+  if (!tail) return std::unexpected(tail.error());
+  if (tail->proven <= end_.offset || planted(Bug::kRotCutAsTorn)) {
+    end_.torn_end = tail->used_end;
     return {};
   }
   // A running server may have written this record in the meantime, so look again.
-  const auto again = load(end_.path, false);
-  if (again && read_record(*again, end_.offset, seed())) return walk_last(*again);
+  const auto again = segment.record_at(end_.offset);
+  if (again && *again) return walk_last(segment);
   return damaged(end_.path, end_.offset,
                  "a record that was durable is damaged: later records prove it");
 }
@@ -272,14 +269,14 @@ Outcome Scanner::accept(const RecordView& record) {
   return {};
 }
 
-std::expected<std::string, StorageError> Scanner::load(const std::string& path, bool header_only) {
+IoResult<SegmentFile> Scanner::open(const std::string& path) {
   auto file = disk_.open(path, OpenMode::kRead);
   if (!file) return std::unexpected(file.error());
-  auto size = header_only ? IoResult<std::uint64_t>(kHeaderBytes) : (*file)->size();
+  const auto size = (*file)->size();
   if (!size) return std::unexpected(size.error());
-  auto bytes = (*file)->read(0, static_cast<std::size_t>(*size));
-  if (!bytes) return std::unexpected(bytes.error());
-  return std::move(*bytes);
+  auto header = (*file)->read(0, kHeaderBytes);
+  if (!header) return std::unexpected(header.error());
+  return SegmentFile{std::move(*file), *size, std::move(*header)};
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ std::uint64_t padded(std::uint64_t size) {
 }
 
 std::optional<RecordHead> read_head(std::string_view segment, std::uint64_t offset,
-                                    std::uint64_t seed, std::uint64_t skipped = 0) {
+                                    std::uint64_t seed, std::uint64_t skipped) {
   const std::uint64_t at = offset - skipped;
   if (segment.size() < kRecordHeadBytes || at > segment.size() - kRecordHeadBytes) return {};
   const auto raw = segment.substr(at, kRecordHeadBytes);
@@ -43,7 +43,7 @@ std::optional<RecordHead> read_head(std::string_view segment, std::uint64_t offs
   head.type = reader.u8();
   const bool reserved_is_zero = reader.u8() == 0 && reader.u16() == 0;
   head.synced_through = reader.u64();
-  // The cheap checks come first, because proven_durable_after() does them at every eighth byte.
+  // The cheap checks come first, because proven_durable() does them at every eighth byte.
   if (head.type == 0 || !reserved_is_zero || head.synced_through > offset) return {};
   if (head_checksum != checksum(raw.substr(8), seed + offset)) return {};
   return head;
@@ -286,11 +286,15 @@ std::optional<EntriesRecord> decode_entries_from(Index index, const RecordView& 
   return std::get<EntriesRecord>(std::move(*content));
 }
 
-std::uint64_t proven_durable_after(std::string_view segment, std::uint64_t from,
-                                   std::uint64_t seed) {
+std::uint64_t record_bytes(std::string_view bytes, std::uint64_t offset, std::uint64_t seed) {
+  const auto head = read_head(bytes, offset, seed, offset);
+  return head ? kRecordHeadBytes + padded(head->length) : 0;
+}
+
+std::uint64_t proven_durable(std::string_view bytes, std::uint64_t offset, std::uint64_t seed) {
   std::uint64_t proven = 0;
-  for (auto at = padded(from); at + kRecordHeadBytes <= segment.size(); at += kRecordAlignment) {
-    if (const auto head = read_head(segment, at, seed)) {
+  for (std::size_t at = 0; at + kRecordHeadBytes <= bytes.size(); at += kRecordAlignment) {
+    if (const auto head = read_head(bytes, offset + at, seed, offset)) {
       proven = std::max(proven, head->synced_through);
     }
   }

@@ -116,16 +116,17 @@ struct RecordView {
 // `segment` may be a part of the file that begins at offset `skipped` and ends anywhere.
 std::optional<RecordView> read_record(std::string_view segment, std::uint64_t offset,
                                       std::uint64_t seed, std::uint64_t skipped = 0);
+// Returns the size of the record at `offset`, or 0 if its head is invalid. `bytes` begin there.
+std::uint64_t record_bytes(std::string_view bytes, std::uint64_t offset, std::uint64_t seed);
 // Returns nothing if this version of Holdfast can't read the type or the body of the record.
 std::optional<Record> decode(const RecordView& record);
 // Returns the record's entries if at least one of them has this index or a higher one. To skip a
 // record takes little time, because its entries are not decoded.
 std::optional<EntriesRecord> decode_entries_from(Index index, const RecordView& record);
 
-// Returns the largest `synced_through` of all valid record heads at or after `from`, or 0 if there
-// are none. Their bodies may be damaged. Looks at every offset at which a record may begin, because
-// the lengths in damaged records can't be trusted.
-std::uint64_t proven_durable_after(std::string_view segment, std::uint64_t from,
-                                   std::uint64_t seed);
+// Returns the largest `synced_through` of all valid record heads in `bytes`, or 0 if there are
+// none. Their bodies may be damaged. Looks at every offset at which a record may begin, because the
+// lengths in damaged records can't be trusted. `bytes` begin at `offset`, which is aligned.
+std::uint64_t proven_durable(std::string_view bytes, std::uint64_t offset, std::uint64_t seed);
 
 }  // namespace holdfast::storage

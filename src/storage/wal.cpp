@@ -1,11 +1,13 @@
 #include "storage/wal.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "base/reserve.hpp"
+#include "raft/log.hpp"
 #include "storage/recovery.hpp"
 
 namespace holdfast::storage {
@@ -23,29 +25,73 @@ constexpr std::size_t kSmallGroup = 64 << 10;
 
 constexpr std::size_t kDropsAtOnce = 4;  // segments per sync(); more would delay the next group
 
-// Collects the entries that are in the log after all its records.
+// Collects the entries that are in the log after all its records. Only the last `bytes_max` bytes
+// of them stay in memory.
 class Collector final : public LogVisitor {
  public:
+  explicit Collector(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+
   void segment(const std::string&, const SegmentHeader& header) override {
-    if (!std::exchange(begun_, true)) first_ = header.start.next;
+    if (!std::exchange(begun_, true)) begin_after(header.start.next.prev());
   }
   void record(ScannedRecord record) override {
-    if (const auto* reset = std::get_if<ResetRecord>(&record.content)) {
-      entries_.clear();
-      first_ = reset->last.index.next();
-    }
+    if (const auto* reset = std::get_if<ResetRecord>(&record.content))
+      begin_after(reset->last.index);
     auto* replacing = std::get_if<EntriesRecord>(&record.content);
     if (replacing == nullptr) return;
-    first_ = std::min(first_, replacing->first);
-    entries_.resize(replacing->first.value() - first_.value());
-    std::ranges::move(replacing->entries, std::back_inserter(entries_));
+    truncate_after(replacing->first.prev());
+    for (raft::Entry& entry : replacing->entries) {
+      bytes_ += raft::Log::cost(entry);
+      tail_.push_back(std::move(entry));
+    }
+    while (bytes_ > bytes_max_) evict_oldest();
   }
-  std::vector<raft::Entry> take() { return std::move(entries_); }
+  raft::Restored take(const LogState& state) {
+    log_.hard_state = state.summary().hard_state;
+    log_.base = state.base();
+    std::ranges::move(tail_, std::back_inserter(log_.entries));
+    return std::move(log_);
+  }
 
  private:
+  void begin_after(Index base) {
+    log_ = {};
+    log_.base.index = base;
+    tail_.clear();
+    bytes_ = 0;
+  }
+  void truncate_after(Index last) {
+    if (last <= log_.base.index) return begin_after(last);
+    while (!tail_.empty() && log_.first_in_memory().plus(tail_.size()) > last.next()) {
+      bytes_ -= raft::Log::cost(tail_.back());
+      tail_.pop_back();
+    }
+    if (last >= log_.first_in_memory()) return;
+    const auto group =
+        std::ranges::find_if(log_.on_disk, [&](const auto& g) { return g.last.index >= last; });
+    group->last.index = last;
+    log_.on_disk.erase(group + 1, log_.on_disk.end());
+    std::erase_if(log_.memberships_on_disk, [&](const auto& entry) { return entry.first > last; });
+  }
+  void evict_oldest() {
+    const raft::Entry& entry = tail_.front();
+    const Index index = log_.first_in_memory();
+    auto& groups = log_.on_disk;
+    const bool fits = !groups.empty() && groups.back().last.term == entry.term &&
+                      groups.back().bytes < raft::EntriesOnDisk::kBytesMax;
+    if (!fits) groups.emplace_back();
+    groups.back().last = {index, entry.term};
+    groups.back().bytes += raft::Log::cost(entry);
+    bytes_ -= raft::Log::cost(entry);
+    if (entry.kind == raft::EntryKind::kMembership) log_.memberships_on_disk.emplace(index, entry);
+    tail_.pop_front();
+  }
+
+  const std::size_t bytes_max_;
   bool begun_ = false;
-  Index first_;  // index of the first entry in entries_
-  std::vector<raft::Entry> entries_;
+  raft::Restored log_;            // without the entries of tail_
+  std::deque<raft::Entry> tail_;  // the entries from log_.first_in_memory() on
+  std::size_t bytes_ = 0;         // of tail_
 };
 
 IoResult<void> sync_group(File& file) {
@@ -67,7 +113,7 @@ std::size_t payload_bytes(const std::vector<raft::Persist>& batches) {
 
 std::expected<Wal::Opened, StorageError> Wal::open(Disk& disk, const std::string& dir,
                                                    WalOptions options) {
-  Collector collector;
+  Collector collector(options.memory_bytes);
   const auto end = read_log(disk, dir, collector, options.identity);
   if (!end) return std::unexpected(end.error());
   std::vector<std::string> notes;
@@ -76,11 +122,7 @@ std::expected<Wal::Opened, StorageError> Wal::open(Disk& disk, const std::string
 
   Wal wal(disk, dir, options, std::move(*file), *end);
   if (end->has_records && (!end->marked || end->torn_end != 0)) wal.mark();
-  return Opened{std::move(wal),
-                raft::Restored{.hard_state = end->state.summary().hard_state,
-                               .base = end->state.base(),
-                               .entries = collector.take()},
-                std::move(notes)};
+  return Opened{std::move(wal), collector.take(end->state), std::move(notes)};
 }
 
 Wal::Wal(Disk& disk, const std::string& dir, WalOptions options, std::unique_ptr<File> file,

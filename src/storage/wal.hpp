@@ -19,6 +19,7 @@ struct WalOptions {
   Identity identity;                       // of the data folder
   std::uint64_t segment_bytes = 64 << 20;  // a larger group gets a segment of its own
   std::uint64_t reserve_bytes = 0;         // see DiskReserve
+  std::size_t memory_bytes = SIZE_MAX;  // open() leaves older entries on disk; see raft::Restored
 };
 
 // The write-ahead log of a node. It writes the term, the vote and the entries as one stream of

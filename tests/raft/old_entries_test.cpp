@@ -82,7 +82,7 @@ TEST_F(OldEntries, AreLoadedOnceAndSent) {
   EXPECT_EQ(effects.loads[0].last, Index(4));
   EXPECT_EQ(effects.loads[0].term, kTerm);
   EXPECT_TRUE(turn().loads.empty());
-  core->entries_loaded(kSlow, Index(2), commands("abc"));
+  core->entries_loaded(kSlow, {Index(2), kTerm}, commands("abc"));
   EXPECT_EQ(sent_to_slow(), "abc");
 }
 
@@ -90,13 +90,13 @@ TEST_F(OldEntries, AreLoadedOnceAndSent) {
 TEST_F(OldEntries, LoadedTooLate_AreNotSent) {
   turn();
   receive(kSlow, AppendResponse{.term = kTerm, .accepted = true, .match = Index(4)});
-  core->entries_loaded(kSlow, Index(2), commands("abc"));
+  core->entries_loaded(kSlow, {Index(2), kTerm}, commands("abc"));
   EXPECT_EQ(sent_to_slow(), "");
 }
 
 TEST_F(OldEntries, Unreadable_ThePeerNeedsTheNextSnapshot) {
   turn();
-  core->entries_loaded(kSlow, Index(2), {});
+  core->entries_loaded(kSlow, {Index(2), kTerm}, {});
   EXPECT_TRUE(core->has_unreadable_entries());
   EXPECT_TRUE(turn().loads.empty());
   EXPECT_TRUE(core->peers_behind_log().empty());
@@ -109,7 +109,7 @@ TEST_F(OldEntries, UnreadableButInTheNewestSnapshot_ThePeerGetsItAtOnce) {
   core->compact(Index(4));  // keeps these entries, because they are so few
   ASSERT_TRUE(core->peers_behind_log().empty());
   turn();
-  core->entries_loaded(kSlow, Index(2), {});
+  core->entries_loaded(kSlow, {Index(2), kTerm}, {});
   EXPECT_FALSE(core->has_unreadable_entries());
   EXPECT_EQ(core->peers_behind_log(), std::vector{kSlow});
 }
@@ -123,7 +123,7 @@ class OldEntriesDropped : public OldEntries {
 TEST_F(OldEntriesDropped, WhileTheyAreLoaded_AreNotUnreadable) {
   turn();
   core->compact(Index(4));
-  core->entries_loaded(kSlow, Index(2), {});
+  core->entries_loaded(kSlow, {Index(2), kTerm}, {});
   EXPECT_FALSE(core->has_unreadable_entries());
   EXPECT_EQ(core->peers_behind_log(), std::vector{kSlow});
 }

@@ -350,7 +350,7 @@ void Script::load_from_disk(Node& subject) {
       entries.push_back(disk.entries.at(i.value() - disk.base.index.value() - 1));
       if (entries.back().term != load.term) fail("an entry on disk has another term");
     }
-    subject.core->entries_loaded(load.peer, load.first, std::move(entries));
+    subject.core->entries_loaded(load.peer, {load.first, load.term}, std::move(entries));
   }
 }
 

@@ -40,6 +40,12 @@ TEST(LaggingFollower, LacksFarMoreThanIsInMemory_GetsTheLogAndNoSnapshot) {
   const auto counters = cluster.counters();
   EXPECT_TRUE(counters.counts().contains("trace: raft: loads old entries from disk for node "));
   EXPECT_FALSE(counters.counts().contains("trace: raft: installs a snapshot of entry "));
+
+  // A restart needs no more memory.
+  cluster.crash(follower, true);
+  cluster.start(follower);
+  EXPECT_LE(cluster.process(follower).program()->core().log().memory_bytes(), kLogMemory);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.has_converged(); }, 30s));
 }
 
 }  // namespace
