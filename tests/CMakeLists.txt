@@ -20,7 +20,7 @@ holdfast_test(scenarios sim)
 holdfast_test(commands commands)
 holdfast_test(node     node)
 holdfast_test(server   server)
-holdfast_test(cli      cli)
+holdfast_test(cli      cli sim)
 holdfast_test(e2e      cli lincheck)
 
 # Tests of the tools that scripts/bench uses.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/prng.hpp"
+#include "raft/log.hpp"
 #include "replica/persistent_state.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/snapshot_draft.hpp"
@@ -22,14 +23,17 @@ class IgnoredReplies final : public kv::ApplyEvents {
   void opened(NodeId, std::uint64_t, Index) override {}
 };
 
-// Applies the log to the state of the snapshot. Returns where the log ends.
-raft::SnapshotMeta apply_log(const raft::Restored& restored, kv::StateMachine& state) {
+// Applies the log to the state of the snapshot, as far as this version knows its rules. Returns
+// the last entry that was applied.
+raft::SnapshotMeta apply_log(raft::Restored restored, kv::StateMachine& state) {
   IgnoredReplies ignored;
   raft::SnapshotMeta end = restored.snapshot;
-  Index index = restored.base.index;
-  for (const raft::Entry& entry : restored.entries) {
-    ++index;
-    if (index <= restored.snapshot.last.index) continue;
+  const raft::Log log(restored.base, std::move(restored.entries));
+  // The node crashed after it had received the snapshot, and before it had dropped its old log.
+  if (log.term_at(end.last.index) != end.last.term) return end;
+  for (const raft::Entry& entry : log.from(end.last.index.next())) {
+    if (state.rules() > kv::kRules) break;
+    const Index index = end.last.index.next();
     if (entry.kind == raft::EntryKind::kMembership) {
       end.membership =
           raft::decode_membership(entry.payload.view()).value_or(std::move(end.membership));
@@ -69,7 +73,13 @@ std::expected<BackupSummary, Error> back_up_folder(storage::Disk& disk, const st
   auto stored = replica::open_persistent_state(disk, folder, {.identity = **identity}, {});
   if (!stored) return std::unexpected(stored.error());
   kv::StateMachine state = std::move(stored->initial.state).value_or(kv::StateMachine());
-  const raft::SnapshotMeta end = apply_log(stored->restored, state);
+  const raft::SnapshotMeta end = apply_log(std::move(stored->restored), state);
+  if (state.rules() > kv::kRules) {
+    return std::unexpected(Error{
+        Error::Kind::kForeign,
+        folder +
+            " was written by a newer version of Holdfast. Make the backup with that version."});
+  }
   if (!end.last.index) return std::unexpected(Error{Error::Kind::kIo, folder + " has no data yet"});
   if (const auto written = write(disk, path, end, state); !written) {
     return std::unexpected(Error(written.error()));
