@@ -269,6 +269,9 @@ void Cluster::must_join(Process& process) {
 
 void Cluster::ended(Process& process, node::Exit exit, const std::string& reason) {
   const NodeId id = process.id();
+  if (reason.contains("which is outdated") && !wrong_disks_.contains(id)) {
+    throw Monitor::Violation("a node takes its newest data folder for an outdated one");
+  }
   if (exit == node::Exit::kClean) {
     counters_.add("stop: clean");
     report_action("stopped", id);

@@ -172,6 +172,9 @@ void Cluster::check_damage(Process& process) const {
 // when it notices that.
 void Cluster::check_forgotten(Process& process) const {
   const node::Node* node = process.program()->node();
+  if (process.program()->core().is_contradicted()) {
+    throw Monitor::Violation("a leader contradicts entries that a follower has committed");
+  }
   if (node == nullptr || !process.program()->core().has_forgotten()) return;
   if (!recovering_.contains(process.id())) {
     throw Monitor::Violation("a node lacks log entries that it had acknowledged");

@@ -55,7 +55,7 @@ class NodeProgram final : public Program {
 class AlreadyAdded final : public node::ClusterToJoin {
  public:
   explicit AlreadyAdded(const std::optional<raft::HardState>& state) : state_(state) {}
-  std::expected<void, std::string> wait_for_leader() override { return {}; }
+  std::expected<void, std::string> find() override { return {}; }
   std::expected<raft::HardState, std::string> add(const Address&, std::uint64_t) override {
     if (!state_) return std::unexpected("no member has added this node");
     return *state_;

@@ -24,9 +24,9 @@ struct BackupSettings {
 };
 
 std::string describe(const std::string& file, const BackupSummary& backup) {
-  return fmt::format("{}: {} keys and {} sessions, {} bytes, up to log entry {}", file,
+  return fmt::format("{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}", file,
                      backup.state.keys, backup.state.sessions, backup.file_bytes,
-                     backup.file.meta.last.index.value());
+                     backup.file.meta.last.index.value(), backup.file.meta.last.term.value());
 }
 
 int back_up(const BackupSettings& settings) {

@@ -25,7 +25,8 @@ void Node::follow(const raft::Membership& membership) {
         members);
   }
   const bool was_in_cluster = peers_.cluster() != 0;
-  peers_.set_members(membership, replica_.core().membership_index());
+  const Index index = replica_.core().membership_index();
+  peers_.set_members(membership, index, replica_.core().log().term_at(index).value_or(Term()));
   // The peers must learn that this node belongs to the cluster now. They get a hello only at the
   // beginning of a connection, so all connections are opened again.
   if (!was_in_cluster && peers_.cluster() != 0) environment_.connect_to({});
@@ -55,6 +56,10 @@ void Node::bootstrap() {
       return;
     }
   }
+  if (may_have_grown() && now < started_ + kTimeForMembersToConnect) {
+    bootstrap_at_ = started_ + kTimeForMembersToConnect;
+    return;
+  }
   if (bootstrap.founder() != options_.id) return;
   const raft::Membership membership = bootstrap.membership(prng_.next() | 1);
   log(LogLevel::kInfo, "a new cluster begins: {}", raft::to_string(membership));
@@ -62,6 +67,15 @@ void Node::bootstrap() {
   replica_.begin_cluster(now, membership);
   follow(membership);
   has_work_ = true;
+}
+
+// A node that once began a cluster alone has no other first node that could tell it that its disk
+// was replaced. So it gives the members that may have joined it time to connect. A node that has no
+// --id and that other machines can't reach is not meant to get members, and starts at once.
+bool Node::may_have_grown() const {
+  const bool is_empty = !replica_.core().snapshot().index;
+  return first_nodes_.size() == 1 && is_empty &&
+         (options_.id_is_given || !options_.peer_listen.is_loopback());
 }
 
 void Node::report_missing(const std::vector<NodeId>& missing) {
@@ -105,7 +119,8 @@ bool Node::must_give_way_to(const wire::Hello& hello) {
 std::optional<std::string> Node::objection_to(const wire::Hello& hello,
                                               const wire::Hello* connected) {
   auto objection = peers_.objection_to(hello, connected);
-  if (objection && (peers_.excludes_this_node(hello) || must_give_way_to(hello))) {
+  if (objection && (peers_.excludes_this_node(hello) || peers_.has_forgotten_sender(hello) ||
+                    must_give_way_to(hello))) {
     excluded_by_ = hello;
   }
   if (objection && peers_.is_outdated_for(hello)) is_outdated_ = true;
@@ -114,12 +129,24 @@ std::optional<std::string> Node::objection_to(const wire::Hello& hello,
 
 void Node::end_as_excluded(const wire::Hello& hello) {
   if (peers_.cluster() != 0 && hello.cluster != peers_.cluster()) return end_as_superseded(hello);
+  if (peers_.has_forgotten_sender(hello)) {
+    if (!options_.join.empty()) return end_after_data_loss(&hello);
+    log(LogLevel::kCritical,
+        "node {} at {} was added to this cluster, but {} does not know that. If this disk was put "
+        "back to an earlier state, start this node with --join {}. If that node has joined a copy "
+        "of "
+        "this one, stop it, and start this node again",
+        hello.from.value(), hello.peer_address, options_.data, hello.client_address);
+    return end(Exit::kDamaged);
+  }
   if (peers_.cluster() != 0) {
     log(LogLevel::kCritical,
-        "node {} says that another data folder has taken the place of {}, which is outdated. Move "
-        "it away, or start the node that has the newer one",
-        hello.from.value(), options_.data);
-    return end(Exit::kDamaged);
+        "node {} says that another data folder has taken the place of {}, which is outdated. {}",
+        hello.from.value(), options_.data,
+        options_.repair ? "It is set aside, and this node joins the cluster again"
+                        : "Start the node that has the newer one. If that is lost, start this node "
+                          "with --repair");
+    return options_.repair ? end_to_rejoin(true, &hello) : end(Exit::kDamaged);
   }
   const raft::Position votes_from = replica_.core().votes_from();
   const bool was_removed = hello.receiver_directory == 0 && votes_from != raft::HardState::kJoining;
@@ -135,8 +162,7 @@ void Node::end_as_excluded(const wire::Hello& hello) {
       "the cluster exists already, and {} does not have the data of this node: the disk was "
       "replaced, or the data was lost. This node joins the cluster again",
       options_.data);
-  if (const auto address = Address::parse(hello.client_address)) rejoin_ = {*address};
-  end(Exit::kFailed);
+  end_to_rejoin(false, &hello);
 }
 
 void Node::end_as_superseded(const wire::Hello& hello) {
@@ -145,19 +171,41 @@ void Node::end_as_superseded(const wire::Hello& hello) {
       "never had a majority, so it has acknowledged no write. {} is set aside, and this node joins "
       "the other cluster",
       options_.data);
-  if (const auto address = Address::parse(hello.client_address)) rejoin_ = {*address, true};
-  end(Exit::kFailed);
+  end_to_rejoin(true, &hello);
 }
 
-void Node::end_after_data_loss() {
+void Node::end_after_data_loss(const wire::Hello* hello) {
   log(LogLevel::kError,
       "{} lacks log entries that this node had acknowledged: its disk was put back to an earlier "
       "state, or has lost data. The folder is set aside, and this node joins the cluster again",
       options_.data);
-  if (const auto address = peers_.client_address(replica_.core().leader())) {
-    rejoin_ = {*address, true};
-  }
-  end(Exit::kDamaged);
+  end_to_rejoin(true, hello);
+}
+
+// If this node only stopped, it would not know after a restart what was committed. The leader would
+// then overwrite what may be the last copy of these writes.
+void Node::end_as_contradicted() {
+  log(LogLevel::kCritical,
+      "acknowledged writes are lost: the leader, node {}, lacks committed log entries. Probably "
+      "the "
+      "disk of another node was put back to an earlier state. {} has these writes. It is set "
+      "aside, "
+      "and this node joins the cluster again. See docs/operating.md, \"A disk that was put back\"",
+      replica_.core().leader().value(), options_.data);
+  end_to_rejoin(true);
+}
+
+// `hello` is that of a member whose connection was refused, if there is one.
+void Node::end_to_rejoin(bool sets_data_aside, const wire::Hello* hello) {
+  std::vector<Address> members;
+  const auto add = [&](const wire::Hello* known) {
+    if (known == nullptr) return;
+    if (const auto address = Address::parse(known->client_address)) members.push_back(*address);
+  };
+  add(hello);
+  for (const auto& [peer, addresses] : peers_.addresses()) add(peers_.hello_of(peer));
+  if (!members.empty()) rejoin_ = {std::move(members), sets_data_aside};
+  end(sets_data_aside ? Exit::kDamaged : Exit::kFailed);
 }
 
 void Node::end_as_outdated() {
@@ -196,8 +244,7 @@ void Node::end_as_damaged() {
   log(LogLevel::kCritical,
       "the data of this node is damaged: {} is set aside, and this node joins the cluster again",
       options_.data);
-  if (const auto address = address_to_move_to()) rejoin_ = {*address, true};
-  end(Exit::kDamaged);
+  end_to_rejoin(true);
 }
 
 }  // namespace holdfast::node

@@ -8,7 +8,6 @@
 #include "base/overload.hpp"
 #include "base/planted.hpp"
 #include "frontend/text.hpp"
-#include "kv/transaction.hpp"
 
 namespace holdfast::node {
 
@@ -42,6 +41,8 @@ replica::Config make_config(const Options& options, std::uint64_t seed) {
   replica::Config config = options.replica;
   config.raft.id = options.id;
   config.raft.seed = seed;
+  // The operator expects other members; see Peers::has_forgotten_sender().
+  if (!options.join.empty()) config.raft.only_voter_wait = kTimeForMembersToConnect;
   config.value_bytes_max = static_cast<std::uint32_t>(options.value_bytes_max);
   config.command_bytes_max = options.value_bytes_max + options.value_bytes_max / 2;
   return config;
@@ -62,15 +63,6 @@ std::string describe(const std::map<NodeId, Address>& first_nodes, const std::st
   return text;
 }
 
-// A wrong "yes" does no harm: it costs some clients one more read. So it is also the answer if the
-// entries are on disk, or if a value contains the same bytes as the command.
-bool may_change_users(const raft::Restored& restored) {
-  if (restored.first_in_memory() > restored.snapshot.last.index.next()) return true;
-  return std::ranges::any_of(restored.entries, [](const raft::Entry& entry) {
-    return entry.payload.view().contains(kv::kSetUser);
-  });
-}
-
 Peers::Self make_self(const Options& options, const Node::Start& start) {
   const raft::Restored& restored = start.restored;
   const bool is_joining = restored.hard_state.is_joining();
@@ -82,6 +74,7 @@ Peers::Self make_self(const Options& options, const Node::Start& start) {
           .first_nodes = describe(first_nodes(options, start), options.cluster_name),
           .backup = restored.has_cluster() ? 0 : start.initial.snapshot.number,
           .added_at = is_joining ? Index() : restored.hard_state.votes_from.index,
+          .added_term = is_joining ? Term() : restored.hard_state.votes_from.term,
           .is_joining = is_joining,
           .rules = options.replica.rules};
 }
@@ -94,7 +87,7 @@ Node::Node(const Options& options, Start start, Environment& environment)
       settings_(make_settings(options)),
       client_address_(start.client_address),
       started_(environment.now()),
-      log_changes_users_(may_change_users(start.restored)),
+      log_changes_users_(start.initial.log_changes_users),
       peers_(make_self(options, start)),
       replica_(make_config(options, Prng(start.seed).next()), std::move(start.restored), start.seed,
                started_, std::move(start.initial)),
@@ -342,6 +335,7 @@ void Node::report(const replica::Output& output) {
   }
   if (is_outdated_ || replica_.rules() > options_.replica.rules) return end_as_outdated();
   if (replica_.core().has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss();
+  if (replica_.core().is_contradicted()) return end_as_contradicted();
   if (can_replace_damaged_data()) return end_as_damaged();
   // A damaged node refuses clients. It should not lead, because MOVED sends clients to the leader.
   for (const NodeId healthy : replica_.healthy_nodes()) {

@@ -88,7 +88,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   // a cluster while the others began another one. The node must then be started again and join the
   // cluster.
   struct Rejoin {
-    Address member;                // a member's client address, for --join
+    std::vector<Address> members;  // their client addresses, for --join
     bool sets_data_aside = false;  // the data folder must be set aside first
   };
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
@@ -130,12 +130,15 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   // identity.cpp
   void follow(const raft::Membership& membership);
   void bootstrap();
+  bool may_have_grown() const;
   void report_missing(const std::vector<NodeId>& missing);
   bool is_settled() const;
   bool must_give_way_to(const wire::Hello& hello);
   void end_as_excluded(const wire::Hello& hello);
   void end_as_superseded(const wire::Hello& hello);
-  void end_after_data_loss();
+  void end_after_data_loss(const wire::Hello* hello = nullptr);
+  void end_as_contradicted();
+  void end_to_rejoin(bool sets_data_aside, const wire::Hello* hello = nullptr);
   void end_as_outdated();
   bool can_replace_damaged_data() const;
   void end_as_damaged();
@@ -214,7 +217,7 @@ class Node final : public PeerEvents, private frontend::NodeServices {
   std::map<NodeId, Address> first_nodes_;
   std::optional<std::vector<NodeId>> reported_missing_;
   Prng prng_;
-  // When the cluster may begin although nodes are missing; Instant::max() if it must wait for them.
+  // When the cluster may begin if no further node connects; Instant::max() if it must wait for one.
   Instant bootstrap_at_ = Instant::max();
   // The hello of a member that does not expect this node's data folder, or of another cluster that
   // this node must join.

@@ -25,9 +25,16 @@ bool was_overtaken(const wire::Hello& hello, const wire::Hello& known) {
          hello.unix_ms <= known.unix_ms;
 }
 
+// Whether a membership knows nothing of a node that was added at this committed entry. A higher
+// index is not enough: a leader that was cut off may have appended that membership to its own log.
+bool is_older(raft::Position membership, raft::Position added) {
+  return membership.index < added.index || (membership.term && membership.term < added.term);
+}
+
 }  // namespace
 
-void Peers::set_members(const raft::Membership& membership, Index index) {
+void Peers::set_members(const raft::Membership& membership, Index index, Term term) {
+  membership_term_ = term;
   membership_ = membership;
   membership_index_ = membership.members.empty() ? Index() : index;
   for (Peer& peer : peers_ | std::views::values) peer.member_address.reset();
@@ -53,8 +60,10 @@ wire::Hello Peers::hello_to(NodeId peer, std::uint64_t unix_ms) const {
   hello.cluster = cluster();
   hello.directory = self_.directory;
   hello.added_at = self_.added_at;
+  hello.added_term = self_.added_term;
   hello.receiver_directory = member == nullptr ? 0 : member->directory;
   hello.membership_index = membership_index_;
+  hello.membership_term = membership_term_;
   hello.client_address = self_.client_address.to_string();
   hello.peer_address = self_.peer_address.to_string();
   hello.unix_ms = unix_ms;
@@ -110,6 +119,7 @@ std::optional<std::string> Peers::objection_to_data(const wire::Hello& hello) co
   }
   if (planted(Bug::kLostDataIgnored)) return std::nullopt;
   if (excludes_this_node(hello)) return "it expects another data folder of this node";
+  if (has_forgotten_sender(hello)) return "this node has forgotten that it was added";
   if (cluster() == 0) {
     if (hello.receiver_directory == self_.directory) return std::nullopt;
     return self_.backup != 0 ? "it belongs to a cluster that exists already, and this node was "
@@ -162,7 +172,8 @@ std::uint32_t Peers::known_rules() const {
 bool Peers::has_expected_folder(const wire::Hello& hello) const {
   // The peer was added after the newest membership that this node knows, so nothing is known about
   // its folder.
-  if (hello.added_at > membership_index_) return true;
+  if (is_older({membership_index_, membership_term_}, {hello.added_at, hello.added_term}))
+    return true;
   const raft::Member* member = membership_.find(hello.from);
   const bool is_any = member == nullptr || member->directory == 0;
   return is_any ? hello.cluster != 0 : member->directory == hello.directory;
@@ -177,10 +188,21 @@ bool Peers::excludes_this_node(const wire::Hello& hello) const {
       cluster() != 0 ? hello.cluster == cluster() : self_.backup == 0 || was_absent;
   if (hello.cluster == 0 || hello.to != self_.id || !is_concerned) return false;
   if (self_.is_joining) return true;
-  if (!hello.membership_index || hello.membership_index < self_.added_at) return false;
+  const raft::Position theirs{hello.membership_index, hello.membership_term};
+  if (!theirs.index || is_older(theirs, {self_.added_at, self_.added_term})) return false;
   if (hello.receiver_directory == self_.directory) return false;
   // A removed member may have kept its data, and may be added again.
   return cluster() == 0 || hello.receiver_directory != 0;
+}
+
+// No entry is committed without the only voter. So it knows of each member that was added, unless a
+// later membership has removed that member.
+bool Peers::has_forgotten_sender(const wire::Hello& hello) const {
+  if (cluster() == 0 || hello.cluster != cluster() || hello.to != self_.id) return false;
+  const bool is_only_voter = membership_.has_quorum([&](NodeId id) {
+    return id == self_.id && membership_.find(id)->directory == self_.directory;
+  });
+  return is_only_voter && hello.added_at > membership_index_ && !membership_.contains(hello.from);
 }
 
 // After a restore, a majority of the first nodes is enough to begin a cluster, so two nodes may
@@ -242,7 +264,20 @@ bool Peers::accepts_messages_of(NodeId peer) const {
   return !is_of_other_cluster && has_expected_folder(*hello);
 }
 
+// Whether --cluster has new addresses for all members. The machines may have been copied for the
+// move, and the originals may still run at the old addresses.
+bool Peers::has_cluster_moved() const {
+  const auto has_new_address = [this](const raft::Member& member) {
+    const auto given = self_.cluster.find(member.id);
+    if (given == self_.cluster.end() || given->second.to_string() == member.address) return false;
+    return member.id != self_.id || given->second == self_.peer_address;
+  };
+  return membership_.contains(self_.id) &&
+         std::ranges::all_of(membership_.members, has_new_address);
+}
+
 std::map<NodeId, std::vector<Address>> Peers::addresses() const {
+  const bool has_moved = has_cluster_moved();
   std::map<NodeId, std::vector<Address>> all;
   for (const auto& [id, peer] : peers_) {
     std::vector<Address>& addresses = all[id];
@@ -250,7 +285,7 @@ std::map<NodeId, std::vector<Address>> Peers::addresses() const {
       const bool is_new = address && std::ranges::find(addresses, *address) == addresses.end();
       if (is_new) addresses.push_back(*address);
     };
-    add(peer.member_address);
+    if (!has_moved) add(peer.member_address);
     if (peer.hello) add(Address::parse(peer.hello->peer_address));
     // After a move of the whole cluster, only --cluster has the new addresses.
     if (const auto given = self_.cluster.find(id); given != self_.cluster.end()) add(given->second);

@@ -8,11 +8,15 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "base/time.hpp"
 #include "kv/batch.hpp"
 #include "raft/membership.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::node {
+
+// Members that run try to connect to each other at least this often, if the machines are up.
+inline constexpr Duration kTimeForMembersToConnect = std::chrono::seconds(2);
 
 // The other nodes: their addresses, and whether this node accepts their connections and messages.
 //
@@ -39,15 +43,16 @@ class Peers {
     std::string first_nodes;
     std::uint64_t backup = 0;          // see wire::Hello
     Index added_at;                    // see wire::Hello
+    Term added_term;                   // see wire::Hello
     bool is_joining = false;           // see HardState::is_joining()
     std::uint32_t rules = kv::kRules;  // see wire::Hello
   };
 
   explicit Peers(Self self) : self_(std::move(self)) {}
 
-  // Sets the members of the cluster. `index` is that of the membership's log entry. Former members
+  // Sets the members of the cluster. `index` and `term` are those of its log entry. Former members
   // become non-members, or are forgotten if they are not connected.
-  void set_members(const raft::Membership& membership, Index index);
+  void set_members(const raft::Membership& membership, Index index, Term term = {});
   // The id of the cluster that this node belongs to; zero if there is none yet.
   std::uint64_t cluster() const { return membership_.cluster; }
 
@@ -59,6 +64,9 @@ class Peers {
   // Whether this hello proves that the sender's cluster expects another data folder of this node,
   // or none. This node can't take part in the cluster then.
   bool excludes_this_node(const wire::Hello& hello) const;
+  // Whether this hello proves that this node's disk was put back to a time when the node was the
+  // only voter. It would elect itself, beside the leader of the other members.
+  bool has_forgotten_sender(const wire::Hello& hello) const;
   // Whether this hello, and earlier ones, prove that this node's cluster never came into being,
   // because the nodes have begun another one, which expects this node. This node must then give up
   // its log and join the sender's cluster. REQUIRES: this node's log has no later membership than
@@ -96,12 +104,14 @@ class Peers {
   std::optional<std::string> objection_to_data(const wire::Hello& hello) const;
   std::optional<std::string> objection_to_first_node(const wire::Hello& hello) const;
   std::optional<std::string> objection_to_rules(const wire::Hello& hello) const;
+  bool has_cluster_moved() const;
   // Whether the peer has the data folder with which it became a member.
   bool has_expected_folder(const wire::Hello& hello) const;
 
   Self self_;
   raft::Membership membership_;
   Index membership_index_;
+  Term membership_term_;
   std::uint32_t rules_in_force_ = 0;
   std::map<NodeId, Peer> peers_;
   // Members of this node's cluster whose data folders belong to another cluster for good.

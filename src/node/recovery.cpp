@@ -29,18 +29,29 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
   return Recovered{std::move(*folder), std::move(*stored)};
 }
 
-// With --repair, damaged data is moved aside, and the node goes on with an empty folder.
-Result open_or_set_aside(storage::Disk& disk, const Options& options, std::uint64_t new_directory) {
-  Result opened = open_folder(disk, options, new_directory);
-  if (!options.repair || opened || opened.error().code != Exit::kDamaged) return opened;
+// Moves the data aside, and goes on with an empty folder. `note` is for the operator; the new place
+// of the data is appended to it. REQUIRES: the folder is not open.
+Result open_emptied(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                    const std::string& note) {
   const auto moved = storage::DataFolder::set_aside(disk, options.data);
   if (!moved) return refuse(moved.error());
-  Result reopened = open_folder(disk, options, new_directory);
-  if (!reopened) return reopened;
-  reopened->stored.notes.push_back(opened.error().message);
-  if (*moved)
-    reopened->stored.notes.push_back("--repair: moved the damaged data to " + (*moved)->path);
+  Result opened = open_folder(disk, options, new_directory);
+  if (opened && *moved) opened->stored.notes.push_back(note + (*moved)->path);
+  return opened;
+}
+
+Result open_or_repair(storage::Disk& disk, const Options& options, std::uint64_t new_directory) {
+  Result opened = open_folder(disk, options, new_directory);
+  if (!options.repair || opened || opened.error().code != Exit::kDamaged) return opened;
+  Result reopened =
+      open_emptied(disk, options, new_directory, "--repair: moved the damaged data to ");
+  if (reopened)
+    reopened->stored.notes.insert(reopened->stored.notes.begin(), opened.error().message);
   return reopened;
+}
+
+std::unexpected<StartError> no_cluster(const std::string& reason) {
+  return refuse(Exit::kFailed, "can't join the cluster: " + reason);
 }
 
 // Whether a node whose disk has the state `stored` may start with the state `next`, which it got
@@ -63,37 +74,39 @@ std::expected<void, StartError> store(Recovered& recovered, const raft::HardStat
 // The node may be killed after the members have added it, but before it has stored the log position
 // from which on it may vote. So it first stores that it is joining. After a restart it then asks
 // the members again.
-std::expected<void, StartError> join(const Options& options, Recovered& recovered,
-                                     ClusterToJoin& cluster) {
-  const auto no_cluster = [](const std::string& reason) {
-    return refuse(Exit::kFailed, "can't join the cluster: " + reason);
-  };
-  if (const auto found = cluster.wait_for_leader(); !found) return no_cluster(found.error());
+Result join(const Options& options, Recovered recovered, ClusterToJoin& cluster) {
   raft::HardState joining = recovered.stored.restored.hard_state;
   joining.votes_from = raft::HardState::kJoining;
-  if (auto stored = store(recovered, joining); !stored) return stored;
+  if (auto stored = store(recovered, joining); !stored) return std::unexpected(stored.error());
   const auto state = cluster.add(advertised_peer_address(options, options.peer_listen),
                                  recovered.folder.identity().directory);
   if (!state) return no_cluster(state.error());
   if (!may_follow(*state, joining)) {
     return no_cluster("the leader that added this node was replaced; start it again");
   }
-  return store(recovered, *state);
+  if (auto stored = store(recovered, *state); !stored) return std::unexpected(stored.error());
+  return recovered;
 }
 
 }  // namespace
 
 Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
                ClusterToJoin& cluster) {
-  Result opened = open_or_set_aside(disk, options, new_directory);
+  Result opened = open_or_repair(disk, options, new_directory);
   if (!opened) return opened;
   const raft::Restored& restored = opened->stored.restored;
   if (restored.has_cluster()) return opened;
   if (!options.join.empty()) {
-    if (auto joined = join(options, *opened, cluster); !joined) {
-      return std::unexpected(joined.error());
-    }
-    return opened;
+    if (const auto found = cluster.find(); !found) return no_cluster(found.error());
+    // The backup may be of another history than the cluster's log, with equal indexes and terms.
+    const bool has_backup = restored.snapshot.last.index && !restored.hard_state.votes_from.index;
+    if (!has_backup) return join(options, std::move(*opened), cluster);
+    opened = std::unexpected(StartError());  // closes the folder
+    Result emptied = open_emptied(disk, options, new_directory,
+                                  "this node joins a running cluster and gets its data from there: "
+                                  "moved the restored backup to ");
+    if (!emptied) return emptied;
+    return join(options, std::move(*emptied), cluster);
   }
   const bool was_added = static_cast<bool>(restored.hard_state.votes_from.index);
   if (was_added) return opened;

@@ -31,7 +31,8 @@ struct StartError {
 class ClusterToJoin {
  public:
   virtual ~ClusterToJoin() = default;
-  virtual std::expected<void, std::string> wait_for_leader() = 0;
+  // Waits until it is certain that the cluster exists. From then on, the node never begins one.
+  virtual std::expected<void, std::string> find() = 0;
   // Has the node added with this address and data folder. Returns the term and vote that it must
   // start with.
   virtual std::expected<raft::HardState, std::string> add(const Address& peer_address,
@@ -40,7 +41,7 @@ class ClusterToJoin {
 
 // Opens the node's data folder, or creates it with the random id `new_directory`, and reads the
 // node's state. A node that joins a cluster is added to it before this function returns. With
-// --repair, a damaged folder is moved aside first.
+// --repair, a damaged folder is moved aside first, and so is a restored backup if the node joins.
 [[nodiscard]] std::expected<Recovered, StartError> recover(storage::Disk& disk,
                                                            const Options& options,
                                                            std::uint64_t new_directory,

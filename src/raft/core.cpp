@@ -48,7 +48,8 @@ Core::Core(Config config, Restored restored, Instant now)
   const bool has_run_before = term() > Term() && !planted(Bug::kLeaseForgotten);
   if (config_.lease_reads && has_run_before) promised_until_ = now + config_.election_timeout_min;
   // No other node can lead. But a leader that has removed itself may still rely on the promise.
-  if (is_quorum_alone()) election_deadline_ = std::max(now, promised_until_);
+  if (is_quorum_alone())
+    election_deadline_ = std::max(now + config_.only_voter_wait, promised_until_);
 }
 
 // A membership is in force as soon as it is in the log (Raft §6).

@@ -161,6 +161,9 @@ class Core {
   // disk was put back to an earlier state, or has lost what it had confirmed. The node must not go
   // on with this log.
   bool has_forgotten() const { return has_forgotten_; }
+  // The leader lacks entries that are committed here, which Raft rules out (§5.4.3). So a node
+  // whose disk was put back has helped to elect it. This node can't follow it with this log.
+  bool is_contradicted() const { return is_contradicted_; }
   // Set when there is evidence that Raft's safety is broken, such as two leaders in one term. The
   // core then does nothing more. The caller must stop the node, and a person must look at it.
   const std::optional<std::string>& fault() const { return fault_; }
@@ -175,7 +178,7 @@ class Core {
   void describe(Visitor& visit) const {
     visit(hard_state_, log_, unreadable_, snapshot_, memberships_, commit_index_, handed_out_,
           replayed_, role_, election_deadline_, promised_until_, verified_, durability_, removed_,
-          has_forgotten_, fault_);
+          has_forgotten_, is_contradicted_, fault_);
   }
 
  private:
@@ -321,6 +324,7 @@ class Core {
   Durability durability_;
   bool removed_ = false;
   bool has_forgotten_ = false;
+  bool is_contradicted_ = false;
   std::optional<std::string> fault_;
   Effects effects_;
 };

@@ -21,11 +21,19 @@ bool well_formed(const AppendRequest& request) {
   return floor <= request.term && request.prev_index.value() < (std::uint64_t{1} << 62);
 }
 
-// Whether the request has another entry at the index of `base`, which is committed here.
-bool contradicts(const AppendRequest& request, Position base) {
-  if (request.prev_index >= base.index) return false;
-  const std::uint64_t offset = base.index.value() - request.prev_index.value() - 1;
-  return offset < request.entries.size() && request.entries[offset].term != base.term;
+// Whether the request shows that its sender has other entries than those of `log` up to `commit`.
+bool contradicts(const AppendRequest& request, const Log& log, Index commit) {
+  const auto differs = [&](Index index, Term term) {
+    const auto own = log.term_at(index);
+    return own ? *own != term : term > log.base().term;  // terms never fall in a log
+  };
+  Index index = request.prev_index;
+  if (index <= commit && differs(index, request.prev_term)) return true;
+  for (const Entry& entry : request.entries) {
+    if (++index > commit) break;
+    if (differs(index, entry.term)) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -47,29 +55,26 @@ bool Core::follow(Instant now, NodeId leader) {
 void Core::on(Instant now, NodeId from, const AppendRequest& request) {
   if (!well_formed(request)) return trace("dropped a malformed AppendRequest");
   if (!follow(now, from)) return;
+  if (contradicts(request, log_, commit_index_)) {
+    is_contradicted_ = true;
+    return trace("dropped an AppendRequest that contradicts committed entries");
+  }
   if (is_disk_behind() && !request.entries.empty()) return;  // the leader sends them again
   // Entries before the base of our log are committed, and therefore equal to the leader's.
   const bool fits = log_.term_at(request.prev_index) == request.prev_term ||
                     request.prev_index < log_.base().index ||
                     (planted(Bug::kLogsMerged) && request.prev_index <= log_.last_index());
   if (!fits) return refuse_append(from, request.prev_index);
-  if (contradicts(request, log_.base()))
-    return trace("dropped an AppendRequest that contradicts committed entries");
   // Entries are removed only if they conflict with the request. A late and shorter request must not
   // remove the entries after its own.
   Index index = request.prev_index;
   for (const Entry& entry : request.entries) {
     ++index;
-    if (index <= log_.base().index) continue;
+    if (index <= commit_index_) continue;
     const auto present = log_.term_at(index);
     if (present == entry.term && !planted(Bug::kStaleAppendTruncates)) continue;
     if (present && planted(Bug::kConflictKept)) continue;
-    if (present) {
-      if (index <= commit_index_) {
-        return trace("refused to overwrite committed entry " + std::to_string(index.value()));
-      }
-      truncate_from(index);
-    }
+    if (present) truncate_from(index);
     append_to_log(entry);
   }
   verified_ = planted(Bug::kStaleAppendTruncates) ? index : std::max(verified_, index);

@@ -130,6 +130,8 @@ struct Config {
   // campaign.
   Duration peer_lost_wait_min = std::chrono::milliseconds(2);
   Duration peer_lost_wait_max = std::chrono::milliseconds(15);
+  // How long the only voter waits after its start, before it elects itself.
+  Duration only_voter_wait = {};
 
   // Reads by lease (Thesis §6.4.1). With each answer to a heartbeat a node promises not to vote for
   // election_timeout_min, even if it restarts. While a majority has promised this, the leader

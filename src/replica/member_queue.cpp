@@ -153,7 +153,8 @@ std::expected<Membership, std::string> target_of(const MemberRequest& request,
     case Kind::kMove:
       if (member == nullptr) return std::unexpected(name_of(request.node) + " is no member");
       if (auto objection = check_address(request, membership)) {
-        return std::unexpected(*objection);
+        return std::unexpected(*objection +
+                               ": move that node first, if necessary to an unused address");
       }
       member->address = request.address;
       return membership;
@@ -237,6 +238,9 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
                         : timeout_reply(core, waiting);
   }
   if (is_id_in_use) return std::nullopt;
+  // A node that once joined as a learner asks for that again after it has lost its disk. If it was
+  // promoted since, the cluster would silently have one voter less.
+  if (member != nullptr && (member->votes || member->joins)) waiting.request.stays_learner = false;
   if (!is_settled || !may_change || waiting.proof.index) return std::nullopt;
   if (waiting.is_begun && is_addition(waiting.request) &&
       !membership.contains(waiting.request.node)) {
@@ -253,8 +257,9 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
   const auto changed = core.change_membership(now, *target);
   if (changed) waiting.is_begun = true;
   may_change = false;
-  if (!changed && changed.error() == raft::Refusal::kLosesQuorum) return loses_quorum(*target);
-  return std::nullopt;
+  if (changed || changed.error() != raft::Refusal::kLosesQuorum) return std::nullopt;
+  if (waiting.request.kind != Kind::kJoin) return loses_quorum(*target);
+  return kv::Reply::error("TRYAGAIN no majority answers among the other voters");
 }
 
 kv::Reply MemberQueue::timeout_reply(const raft::Core& core, const Waiting& waiting) const {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/transaction.hpp"
 #include "storage/recovery.hpp"
 
 namespace holdfast::replica {
@@ -14,17 +15,21 @@ std::expected<PersistentState, Error> open_log_and_snapshots(storage::Disk& disk
                                                              const std::string& dir,
                                                              const storage::WalOptions& options,
                                                              const kv::Limits& limits) {
-  auto opened = storage::Wal::open(disk, dir, options);
+  InitialState initial;
+  auto opened = storage::Wal::open(disk, dir, options, [&](const raft::Entry& entry) {
+    // A value may contain the same bytes as the command.
+    if (entry.payload.view().contains(kv::kSetUser)) initial.log_changes_users = true;
+  });
   if (!opened) return std::unexpected(opened.error());
   auto store = storage::SnapshotStore::open(disk, dir);
   if (!store) return std::unexpected(store.error());
   SnapshotWorker worker(disk, dir, std::move(*store), limits);
   auto newest = worker.load_newest();
   if (!newest) return std::unexpected(newest.error());
-  InitialState initial;
   if (*newest) {
     opened->restored.snapshot = std::move((*newest)->meta);
-    initial = {.state = std::move((*newest)->state), .snapshot = (*newest)->id};
+    initial.state = std::move((*newest)->state);
+    initial.snapshot = (*newest)->id;
   }
   const raft::Position last = opened->restored.snapshot.last;
   if (const auto whole = storage::check_no_gap(dir, last, opened->restored); !whole) {

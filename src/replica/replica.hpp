@@ -21,6 +21,7 @@ namespace holdfast::replica {
 struct InitialState {
   std::optional<kv::StateMachine> state = {};  // built from `snapshot`; nothing if there is none
   storage::SnapshotId snapshot = {};           // the newest one on disk; number zero if none
+  bool log_changes_users = false;              // may also be true if the log does not
 };
 
 // The logic of one node: the Raft core, the state machine, and the client requests that wait for

@@ -41,9 +41,9 @@ std::optional<raft::HardState> parse_start(const resp::Value& reply) {
 
 }  // namespace
 
-std::expected<void, std::string> wait_for_leader(const Options& options) {
+std::expected<void, JoinError> wait_for_leader(const Options& options) {
   const auto access = own_access(options);
-  if (!access) return std::unexpected(access.error());
+  if (!access) return std::unexpected(JoinError{.text = access.error()});
   LeaderCall call(options.join, *access, deadline_after(kTimeToJoin));
   std::string reported;
   call.set_wait_callback([&](const Address*) {
@@ -53,15 +53,15 @@ std::expected<void, std::string> wait_for_leader(const Options& options) {
     return true;
   });
   const auto leader = call.find_leader();
-  if (!leader) return std::unexpected(leader.error().text);
+  if (!leader) return std::unexpected(leader.error());
   return {};
 }
 
-std::expected<raft::HardState, std::string> join_cluster(const Options& options,
-                                                         const Address& peer_address,
-                                                         std::uint64_t directory) {
+std::expected<raft::HardState, JoinError> join_cluster(const Options& options,
+                                                       const Address& peer_address,
+                                                       std::uint64_t directory) {
   const auto access = own_access(options);
-  if (!access) return std::unexpected(access.error());
+  if (!access) return std::unexpected(JoinError{.text = access.error()});
   const std::string id = std::to_string(options.id.value());
   std::vector<std::string> command{"RAFT", "JOIN", id, peer_address.to_string(),
                                    std::to_string(directory)};
@@ -70,9 +70,10 @@ std::expected<raft::HardState, std::string> join_cluster(const Options& options,
                peer_address.to_string());
   LeaderCall call(options.join, *access, deadline_after(kTimeToJoin));
   const auto reply = call.run(command);
-  if (!reply) return std::unexpected(reply.error().text);
+  if (!reply) return std::unexpected(reply.error());
   const auto start = parse_start(*reply);
-  if (!start) return std::unexpected("the leader sent an unexpected reply to RAFT JOIN");
+  if (!start)
+    return std::unexpected(JoinError{.text = "the leader sent an unexpected reply to RAFT JOIN"});
   spdlog::info("added to the cluster, in term {}", start->term.value());
   return *start;
 }
@@ -96,6 +97,25 @@ bool was_removed(const Options& options, raft::Position added_at, const std::sto
     return member.number("id") == options.id.value();
   };
   return members && std::ranges::none_of(*members, is_this);
+}
+
+std::expected<void, std::string> Members::find() {
+  if (has_met_member_) return {};
+  if (const auto found = wait_for_leader(options_); !found) return fail(found.error());
+  return {};
+}
+
+std::expected<raft::HardState, std::string> Members::add(const Address& peer_address,
+                                                         std::uint64_t directory) {
+  if (const auto found = wait_for_leader(options_); !found) return fail(found.error());
+  const auto state = join_cluster(options_, peer_address, directory);
+  if (!state) return fail(state.error());
+  return *state;
+}
+
+std::unexpected<std::string> Members::fail(const JoinError& error) {
+  has_timed_out_ = error.kind != JoinError::Kind::kRefused;
+  return std::unexpected(error.text);
 }
 
 }  // namespace holdfast::server

@@ -5,15 +5,17 @@
 #include <stop_token>
 #include <string>
 
+#include "client/leader_call.hpp"
 #include "node/recovery.hpp"
 #include "raft/types.hpp"
 
 namespace holdfast::server {
 
 using node::Options;
+using JoinError = client::LeaderCall::Error;
 
 // Waits until the members named by --join know a leader. Logs why they don't.
-[[nodiscard]] std::expected<void, std::string> wait_for_leader(const Options& options);
+[[nodiscard]] std::expected<void, JoinError> wait_for_leader(const Options& options);
 
 // Asks the cluster to add this node, which has an empty data folder. The node becomes a learner,
 // and then a voter when it has caught up, unless --join-as learner is given. Returns the term and
@@ -29,9 +31,9 @@ using node::Options;
 //     leader. So no other candidate of this term, or of an earlier one, gets its vote.
 //  3. The node never votes for a candidate whose log ends before the addition
 //     (HardState::votes_from), because such a log may lack entries that the node had acknowledged.
-[[nodiscard]] std::expected<raft::HardState, std::string> join_cluster(const Options& options,
-                                                                       const Address& peer_address,
-                                                                       std::uint64_t directory);
+[[nodiscard]] std::expected<raft::HardState, JoinError> join_cluster(const Options& options,
+                                                                     const Address& peer_address,
+                                                                     std::uint64_t directory);
 
 // Whether this node, which was added at this log position (HardState::votes_from), has been removed
 // since. Returns false if no leader that knows the answer can be reached. Takes a few seconds at
@@ -42,17 +44,21 @@ using node::Options;
 // The members named by --join, for node::recover().
 class Members final : public node::ClusterToJoin {
  public:
-  explicit Members(const Options& options) : options_(options) {}
-  std::expected<void, std::string> wait_for_leader() override {
-    return server::wait_for_leader(options_);
-  }
+  // `has_met_member`: a member has told this node to join again.
+  Members(const Options& options, bool has_met_member)
+      : options_(options), has_met_member_(has_met_member) {}
+  std::expected<void, std::string> find() override;
   std::expected<raft::HardState, std::string> add(const Address& peer_address,
-                                                  std::uint64_t directory) override {
-    return join_cluster(options_, peer_address, directory);
-  }
+                                                  std::uint64_t directory) override;
+  // Whether a call has failed because no leader answered in time, so that a later one may succeed.
+  bool has_timed_out() const { return has_timed_out_; }
 
  private:
+  std::unexpected<std::string> fail(const JoinError& error);
+
   const Options& options_;
+  const bool has_met_member_;
+  bool has_timed_out_ = false;
 };
 
 }  // namespace holdfast::server

@@ -66,10 +66,25 @@ Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
   return code;
 }
 
-Exit recover_and_serve(node::Options& options, Rejoin& rejoin) {
+// A node that was told to join again knows that its cluster exists, so it does not give up.
+std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
+                                                         node::Options& options, bool joins_again) {
+  for (;;) {
+    Members members(options, joins_again);
+    auto recovered = node::recover(disk, options, random_number(), members);
+    if (recovered || !joins_again || !members.has_timed_out()) return recovered;
+    spdlog::error(
+        "{}. This node keeps trying. It needs a majority of the voters that have their data: start "
+        "them, or see docs/operating.md, \"When a majority is gone for good\"",
+        recovered.error().message);
+    // The members that this node has heard from may be down. Others will connect to it.
+    if (!options.cluster.empty()) options.join.clear();
+  }
+}
+
+Exit recover_and_serve(node::Options& options, bool joins_again, Rejoin& rejoin) {
   storage::PosixDisk disk;
-  Members members(options);
-  auto recovered = node::recover(disk, options, random_number(), members);
+  auto recovered = recover(disk, options, joins_again);
   if (!recovered) {
     spdlog::critical("{}", recovered.error().message);
     return recovered.error().code;
@@ -95,11 +110,13 @@ Exit run_server(node::Options options) {
   // merges all of them at once. After a million keys had expired, that caused a pause of 40 ms.
   ::mallopt(M_MXFAST, 0);
   spdlog::info("Holdfast node {}, data in {}", options.id.value(), options.data);
-  for (;;) {
+  const std::vector<Address> given = options.join;
+  for (bool joins_again = false;; joins_again = true) {
     Rejoin rejoin;
-    const Exit code = recover_and_serve(options, rejoin);
+    const Exit code = recover_and_serve(options, joins_again, rejoin);
     if (!rejoin) return code;
-    options.join = {rejoin->member};
+    options.join = rejoin->members;
+    options.join.insert(options.join.end(), given.begin(), given.end());
     if (!rejoin->sets_data_aside) continue;
     storage::PosixDisk disk;
     if (const auto moved = storage::DataFolder::set_aside(disk, options.data); !moved) {

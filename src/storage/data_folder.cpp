@@ -153,8 +153,9 @@ Outcome create(Disk& disk, const std::string& dir, const Identity& identity) {
 }
 
 Outcome expect_empty(Disk& disk, const std::string& dir) {
-  const auto names = disk.list(dir);
+  auto names = disk.list(dir);
   if (!names) return std::unexpected(names.error());
+  std::erase(*names, "lost+found");  // a new file system has it
   if (names->empty()) return {};
   return refuse(Kind::kForeign, dir + " is not empty: it contains " + names->front() +
                                     ". Name an empty folder, or one that does not exist yet.");

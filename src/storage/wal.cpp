@@ -29,7 +29,8 @@ constexpr std::size_t kDropsAtOnce = 4;  // segments per sync(); more would dela
 // of them stay in memory.
 class Collector final : public LogVisitor {
  public:
-  explicit Collector(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  Collector(std::size_t bytes_max, const Wal::EntryVisitor& visit)
+      : bytes_max_(bytes_max), visit_(visit) {}
 
   void segment(const std::string&, const SegmentHeader& header) override {
     if (!std::exchange(begun_, true)) begin_after(header.start.next.prev());
@@ -41,6 +42,7 @@ class Collector final : public LogVisitor {
     if (replacing == nullptr) return;
     truncate_after(replacing->first.prev());
     for (raft::Entry& entry : replacing->entries) {
+      if (visit_) visit_(entry);
       bytes_ += raft::Log::cost(entry);
       tail_.push_back(std::move(entry));
     }
@@ -88,6 +90,7 @@ class Collector final : public LogVisitor {
   }
 
   const std::size_t bytes_max_;
+  const Wal::EntryVisitor& visit_;
   bool begun_ = false;
   raft::Restored log_;            // without the entries of tail_
   std::deque<raft::Entry> tail_;  // the entries from log_.first_in_memory() on
@@ -112,8 +115,8 @@ std::size_t payload_bytes(const std::vector<raft::Persist>& batches) {
 }  // namespace
 
 std::expected<Wal::Opened, StorageError> Wal::open(Disk& disk, const std::string& dir,
-                                                   WalOptions options) {
-  Collector collector(options.memory_bytes);
+                                                   WalOptions options, const EntryVisitor& visit) {
+  Collector collector(options.memory_bytes, visit);
   const auto end = read_log(disk, dir, collector, options.identity);
   if (!end) return std::unexpected(end.error());
   std::vector<std::string> notes;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,11 +39,13 @@ struct WalOptions {
 class Wal {
  public:
   struct Opened;
+  using EntryVisitor = std::function<void(const raft::Entry&)>;
 
   // Opens DIR/log, which DataFolder::open() has created, and repairs what a crash may leave.
-  // Everything in `restored` is durable when it returns.
+  // Everything in `restored` is durable when it returns. `visit` sees each entry that is read.
   [[nodiscard]] static std::expected<Opened, StorageError> open(Disk& disk, const std::string& dir,
-                                                                WalOptions options);
+                                                                WalOptions options,
+                                                                const EntryVisitor& visit = {});
 
   // Queues a batch, without any I/O. REQUIRES: the batch keeps the rules of LogState.
   [[nodiscard]] IoResult<void> append(raft::Persist batch);

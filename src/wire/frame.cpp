@@ -99,6 +99,8 @@ std::string encode(const Hello& hello) {
   fields.put_bytes(hello.first_nodes);
   fields.put(hello.backup);
   fields.put(std::uint8_t{hello.is_settled});
+  fields.put(hello.added_term);
+  fields.put(hello.membership_term);
   CHECK(content.size() <= kHelloBytesMax);
 
   std::string bytes;
@@ -173,6 +175,10 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
   hello.first_nodes = fields.bytes();
   hello.backup = fields.u64();
   hello.is_settled = fields.u8() != 0;
+  if (!fields.finished()) {
+    hello.added_term = fields.id<Term>();
+    hello.membership_term = fields.id<Term>();
+  }
   // A newer version of Holdfast may have added fields at the end.
   if (!fields.ok()) return std::unexpected(FrameError::kMalformed);
   consume(kHelloHead + length);

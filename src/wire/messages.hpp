@@ -45,6 +45,10 @@ struct Hello {
   // The first entry of the cluster is committed, and on the disk of `from`. So the cluster exists
   // for good, and the data folder of `from` belongs to it for good.
   bool is_settled = false;
+  // The terms of the entries at `added_at` and `membership_index`. Zero if `from` runs an earlier
+  // version, which does not send them.
+  Term added_term;
+  Term membership_term;
 
   bool operator==(const Hello&) const = default;
 };

@@ -1,4 +1,5 @@
 // Tests nodes that join a running cluster, that lose their data, and that are removed.
+#include <csignal>
 #include <fstream>
 
 #include "e2e/program.hpp"
@@ -14,6 +15,8 @@ using testing::HasSubstr;
 
 class Join : public testing::Test {
  protected:
+  explicit Join(int first_nodes = 3) : cluster_({}, first_nodes) {}
+
   cli::ChildServers& servers() { return cluster_.servers(); }
 
   std::string join_option() {
@@ -41,6 +44,21 @@ class Join : public testing::Test {
   }
   // A voter that is neither the leader nor node 1, to which the tests send their requests.
   int victim() { return cluster_.wait_for_leader() == 2 ? 3 : 2; }
+  void wait_for_value(int id, const std::string& value) {
+    wait_until("node " + std::to_string(id) + " to have: " + value, 60s, [&] {
+      return cluster_.ask(id, {"GET", "k"}) == value;
+    });
+  }
+  // Stops the node, and copies its data folder, as a snapshot of its volume does.
+  void copy_disk(int id) {
+    servers().kill9(id);
+    fs::copy(servers().data_folder(id), servers().folder() / "copy", fs::copy_options::recursive);
+  }
+  void put_disk_back(int id) {
+    servers().kill9(id);
+    fs::remove_all(servers().data_folder(id));
+    fs::rename(servers().folder() / "copy", servers().data_folder(id));
+  }
 
   Servers cluster_;
 };
@@ -153,6 +171,99 @@ TEST_F(Join, DamagedLog_IsMovedAsideByRepair) {
   servers().start(id, {join_option(), "--repair"});
   wait_until("it to serve", 30s, [&] { return cluster_.ask(id, {"GET", "k"}) == "v"; });
   EXPECT_FALSE(fs::exists(servers().data_folder(id) / "damaged-2"));
+}
+
+TEST_F(Join, VoterWithAnEmptyDiskThatAsksToBeALearner_IsAVoterAgain) {
+  ASSERT_TRUE(cluster_.clerk().put("k", "v"));
+  const int id = victim();
+  servers().kill9(id);
+  fs::remove_all(servers().data_folder(id));
+  servers().start(id, {join_option(), "--join-as=learner"});
+  wait_for_value(id, "v");
+  wait_for_standing(id, "voter");
+}
+
+// The log of the cluster may have an entry with the index and term at which the backup ends.
+TEST_F(Join, RestoredNode_GetsTheDataOfTheClusterInstead) {
+  Servers other;
+  ASSERT_TRUE(other.clerk().put("k", "of the backup"));
+  const std::string backup = other.servers().folder() / "backup";
+  expect_exit(run("backup " + backup + other.endpoints()), 0, " of term ");
+  auto clerk = cluster_.clerk();
+  ASSERT_TRUE(clerk.put("k", "v"));
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(clerk.append("other", "x"));
+  const int id = servers().add();
+  const fs::path data = servers().data_folder(id);
+  fs::create_directories(data / "lost+found");
+  expect_exit(run("restore " + backup + " --id 4 --data " + data.string()), 0, "1 keys");
+  servers().start(id, {join_option()});
+  wait_for_value(id, "v");
+  EXPECT_THAT(log_of(id), HasSubstr("moved the restored backup to "));
+  cluster_.wait_until_equal();
+}
+
+TEST_F(Join, OutdatedFolder_IsMovedAsideByRepair) {
+  ASSERT_TRUE(cluster_.clerk().put("k", "v"));
+  cluster_.wait_until_equal();
+  const int id = victim();
+  copy_disk(id);
+  fs::remove_all(servers().data_folder(id));
+  servers().start(id);
+  wait_for_value(id, "v");
+  put_disk_back(id);
+  servers().start(id);
+  EXPECT_EQ(servers().wait_for_exit(id), 3);
+  servers().start(id, {join_option(), "--repair"});
+  wait_for_value(id, "v");
+}
+
+// Nodes 1 and 2 acknowledge a write. Node 1 forgets it, and it and node 3 elect a leader.
+TEST_F(Join, LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside) {
+  ASSERT_TRUE(cluster_.clerk().put("k", "old"));
+  cluster_.wait_until_equal();
+  servers().kill9(3);
+  copy_disk(1);
+  servers().start(1);
+  ASSERT_TRUE(cluster_.clerk().put("k", "acknowledged"));
+  cluster_.wait_until_equal();
+  const std::uint64_t term = cluster_.status(2).number("term");
+  servers().signal(2, SIGSTOP);
+  put_disk_back(1);
+  // Node 1 may have forgotten a term, too. A second leader in that term would stop node 2.
+  do {
+    for (const int id : {1, 3}) servers().kill9(id);
+    for (const int id : {1, 3}) servers().start(id);
+    wait_for_value(1, "old");
+  } while (cluster_.status(1).number("term") <= term);
+  servers().signal(2, SIGCONT);
+  wait_for_value(2, "old");
+  EXPECT_THAT(log_of(2), HasSubstr("acknowledged writes are lost"));
+  const std::string backup = servers().folder() / "backup";
+  const std::string aside = servers().data_folder(2) / "damaged-1";
+  expect_exit(run("backup " + backup + " --data " + aside), 0, "1 keys");
+  expect_exit(run("export " + backup), 0, "acknowledged");
+}
+
+class JoinOneNode : public Join {
+ protected:
+  JoinOneNode() : Join(1) {}
+};
+
+// Kills: the first node elects itself, and tells the others that they were removed.
+TEST_F(JoinOneNode, DiskPutBackToWhenTheNodeWasAlone_ItJoinsTheOthers) {
+  ASSERT_TRUE(cluster_.clerk().put("k", "old"));
+  copy_disk(1);
+  servers().start(1);
+  for (const int id : {servers().add(), servers().add()}) {
+    servers().start(id, {join_option()});
+    wait_for_standing(id, "voter");
+  }
+  ASSERT_TRUE(cluster_.clerk().put("k", "new"));
+  cluster_.wait_until_equal();
+  for (const int id : {2, 3}) servers().kill9(id);
+  put_disk_back(1);
+  for (const int id : {1, 2, 3}) servers().start(id, {join_option()});
+  for (const int id : {1, 2, 3}) wait_for_value(id, "new");
 }
 
 }  // namespace

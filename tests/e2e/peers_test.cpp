@@ -80,6 +80,8 @@ class Peers : public testing::Test {
   static std::string message() {
     raft::AppendRequest append;
     append.term = Term(kLaterTerm);
+    append.prev_index = Index(1000);  // beyond the log, so that it contradicts no committed entry
+    append.prev_term = append.term;
     append.entries.push_back({append.term, raft::EntryKind::kCommand, Payload("payload")});
     return wire::encode(wire::PeerMessage(raft::Message(append))).flatten();
   }

@@ -267,5 +267,45 @@ TEST(Peers, HelloFromBeforeTheClusterArrivesLate_IsIgnored) {
   EXPECT_FALSE(third.accepts_messages_of(NodeId(1)));
 }
 
+// Kills: a copy of a cluster that connects to the original.
+TEST(Peers, NodeWithANewAddress_LooksForTheOthersOnlyAtTheirNewOnes) {
+  Peers one = with(self(1), [](auto& s) {
+    for (auto& [id, address] : s.cluster) address.host = "new";
+    s.peer_address.host = "new";
+  });
+  one.set_members(three(), Index(1));
+  EXPECT_THAT(one.addresses().at(NodeId(2)), testing::ElementsAre(Address{"new", 2}));
+}
+
+TEST(Peers, UnknownMember_ProvesALossOfDataOnlyToTheOnlyVoter) {
+  wire::Hello hello = member(4).hello_to(NodeId(1), 0);
+  hello.added_at = Index(5);
+  raft::Membership alone = three();
+  alone.members.resize(1);
+  EXPECT_TRUE(member(1, alone).has_forgotten_sender(hello));
+  EXPECT_FALSE(member(1).has_forgotten_sender(hello)) << "the others may have added node 4";
+  EXPECT_FALSE(member(1, alone, Index(6)).has_forgotten_sender(hello)) << "node 4 was removed";
+  alone.members[0].directory = 1;
+  EXPECT_FALSE(member(1, alone).has_forgotten_sender(hello))
+      << "node 1 replays the log on a new disk";
+}
+
+// Node 1 was cut off as the leader of term 1, and appended entries up to a membership at index 30.
+// Meanwhile node 2 lost its disk, and was added again at index 10, in term 2.
+TEST(Peers, MembershipOfADeposedLeader_DoesNotExcludeANewFolder) {
+  Peers one(self(1));
+  one.set_members(three(), Index(30), Term(1));
+  Peers two = with(self(2), [](auto& s) {
+    s.directory = 202;
+    s.added_at = Index(10);
+    s.added_term = Term(2);
+  });
+  two.set_members(with_folder_of_2(202), Index(10), Term(2));
+  EXPECT_EQ(objection(one, 1, two), "");
+  EXPECT_EQ(objection(two, 2, one), "");
+  one.set_members(with_folder_of_2(302), Index(30), Term(2));
+  EXPECT_TRUE(two.excludes_this_node(one.hello_to(NodeId(2), 0)));
+}
+
 }  // namespace
 }  // namespace holdfast::node

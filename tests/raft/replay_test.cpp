@@ -128,5 +128,13 @@ TEST_F(Replay, EntriesOverwrittenWhileTheyAreLoaded_AreNotSentInALaterTerm) {
   EXPECT_EQ(effects.loads.size(), 1u);
 }
 
+TEST_F(Replay, LeaderWithAnotherEntryThanACommittedOne_IsNoticed) {
+  append(2, 4, "", 2);
+  append(3, 2, "x", 2);
+  EXPECT_FALSE(core->is_contradicted());
+  EXPECT_TRUE(append(4, 1, "y", 0).messages.empty());
+  EXPECT_TRUE(core->is_contradicted());
+}
+
 }  // namespace
 }  // namespace holdfast::raft

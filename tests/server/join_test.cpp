@@ -103,7 +103,7 @@ TEST(JoinCluster, Reply_IsTheStateThatTheNodeStartsWith) {
   const Options options = joining({follower.address(), leader.address()});
   ASSERT_TRUE(wait_for_leader(options));
   const auto state = join_cluster(options, kOwnAddress, 4711);
-  ASSERT_TRUE(state) << state.error();
+  ASSERT_TRUE(state) << state.error().text;
   EXPECT_EQ(state->term, Term(7));
   EXPECT_EQ(state->voted_for, NodeId(2));
   EXPECT_EQ(state->votes_from, (raft::Position{Index(30), Term(7)}));

@@ -27,7 +27,8 @@ class PeerNode : public node::PeerEvents {
                .peer_address = address,
                .cluster = {},
                .first_nodes = {},
-               .added_at = {}}) {
+               .added_at = {},
+               .added_term = {}}) {
     members_.cluster = cluster;
     members_.members.push_back({.id = self});
     peers.set_members(members_, Index(1));

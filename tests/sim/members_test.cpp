@@ -277,5 +277,26 @@ TEST(LostLeader, IsReplacedSoonerAfterAKill) {
   }
 }
 
+TEST(GrownCluster, FirstNodeWithAnEmptyDiskAndItsFirstOptions_BeginsNoSecondCluster) {
+  const ClusterOptions options = kv_cluster(1, 1, 2);
+  Counters counters;
+  Cluster cluster(options);
+  Operator operators(cluster, Rng(1), counters);
+  const auto join = [&](NodeId id) {
+    operators.join(id, request(MemberRequest::Kind::kPromote, id));
+  };
+  cluster.on_must_join(join);
+  cluster.start_all();
+  join(NodeId(2));
+  join(NodeId(3));
+  ASSERT_TRUE(
+      cluster.run_until([&] { return operators.is_idle() && cluster.has_converged(); }, 20s));
+  cluster.lose_data(NodeId(1));
+  cluster.run_for(10s);
+  cluster.process(NodeId(1)).start(options.start, 1);
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.has_data(NodeId(1)) && cluster.has_converged(); }, 20s));
+}
+
 }  // namespace
 }  // namespace holdfast::sim

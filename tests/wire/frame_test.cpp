@@ -28,6 +28,8 @@ Hello hello() {
   hello.first_nodes = "1 2 3";
   hello.backup = 12;
   hello.is_settled = true;
+  hello.added_term = Term(6);
+  hello.membership_term = Term(7);
   return hello;
 }
 
