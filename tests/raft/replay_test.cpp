@@ -131,6 +131,7 @@ TEST_F(Replay, EntriesOverwrittenWhileTheyAreLoaded_AreNotSentInALaterTerm) {
 TEST_F(Replay, LeaderWithAnotherEntryThanACommittedOne_IsNoticed) {
   append(2, 4, "", 2);
   append(3, 2, "x", 2);
+  EXPECT_EQ(turn().messages.size(), 1u);  // the acknowledgement, once the entry is on disk
   EXPECT_FALSE(core->is_contradicted());
   EXPECT_TRUE(append(4, 1, "y", 0).messages.empty());
   EXPECT_TRUE(core->is_contradicted());
