@@ -14,7 +14,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "cli/local_cluster.hpp"
+#include "cli/demo/local_cluster.hpp"
 #include "client/connection.hpp"
 
 namespace {

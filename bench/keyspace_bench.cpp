@@ -9,7 +9,7 @@
 
 #include "base/check.hpp"
 #include "base/prng.hpp"
-#include "kv/keyspace.hpp"
+#include "kv/store/keyspace.hpp"
 
 namespace holdfast::kv {
 namespace {

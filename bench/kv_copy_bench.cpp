@@ -11,8 +11,8 @@
 
 #include "base/check.hpp"
 #include "base/prng.hpp"
-#include "kv/state_builder.hpp"
-#include "kv/state_machine.hpp"
+#include "kv/machine/state_builder.hpp"
+#include "kv/machine/state_machine.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -5,7 +5,7 @@
 #include <benchmark/benchmark.h>
 #include <filesystem>
 
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 #include "raft/effects.hpp"
 #include "resp/reply_writer.hpp"
 #include "resp/request_parser.hpp"

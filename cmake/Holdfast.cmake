@@ -7,10 +7,6 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-# Most of the compiler's time goes into headers, so the files of a folder are compiled together. No
-# two of them may define the same private name.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 24 CACHE STRING "Files that are compiled together; 0: a whole folder")
-
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
 option(HOLDFAST_FUZZ "Build the programs of fuzz/; needs clang" OFF)
@@ -52,8 +48,11 @@ endif()
 
 # holdfast_module(NAME [LAB] DEPENDS folders… LINK libraries…)
 #
-# Defines the library holdfast::NAME with the files src/NAME/*.cpp, or lab/NAME/*.cpp with LAB. A
+# Defines the library holdfast::NAME with the files in and below src/NAME, or lab/NAME with LAB. A
 # folder with headers only becomes an interface library.
+#
+# Most of the compiler's time goes into headers, so the files of a folder are compiled together, in
+# every preset. No two of them may define the same private name.
 function(holdfast_module name)
   cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
@@ -61,10 +60,15 @@ function(holdfast_module name)
   if(ARG_LAB)
     set(root ${CMAKE_SOURCE_DIR}/lab)
   endif()
-  file(GLOB sources CONFIGURE_DEPENDS ${root}/${name}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${root}/${name}/*.cpp)
   if(sources)
     add_library(holdfast_${name} STATIC ${sources})
-    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD ON)
+    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+    foreach(source IN LISTS sources)
+      cmake_path(GET source PARENT_PATH folder)
+      cmake_path(GET folder FILENAME group)
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    endforeach()
     set(scope PUBLIC)
     target_link_libraries(holdfast_${name} PRIVATE holdfast_flags)
   else()
@@ -124,13 +128,13 @@ endfunction()
 
 # holdfast_test(FOLDER [ALONE] modules…)
 #
-# Defines the program test_FOLDER with the files tests/FOLDER/*.cpp, and registers each of its tests
+# Defines the program test_FOLDER with the files in and below tests/FOLDER, and registers its tests
 # with CTest. ALONE compiles each file by itself.
 function(holdfast_test name)
   cmake_parse_arguments(ARG "ALONE" "" "" ${ARGN})
   set(modules ${ARG_UNPARSED_ARGUMENTS})
   list(TRANSFORM modules PREPEND holdfast::)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp)
   if(NOT sources)
     return()
   endif()

@@ -10,8 +10,8 @@
 #include "base/check.hpp"
 #include "frontend/node.hpp"
 #include "kv/machine.hpp"
-#include "kv/state_builder.hpp"
-#include "kv/transaction.hpp"
+#include "kv/machine/state_builder.hpp"
+#include "kv/machine/transaction.hpp"
 #include "resp/reply_parser.hpp"
 
 namespace holdfast {

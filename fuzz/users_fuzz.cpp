@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/check.hpp"
-#include "kv/users.hpp"
+#include "kv/acl/users.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "base/check.hpp"
-#include "cli/rdb_file.hpp"
-#include "kv/dump.hpp"
-#include "kv/rdb_value.hpp"
+#include "cli/backup/rdb_file.hpp"
+#include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_value.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/state_machine.hpp"
+#include "kv/machine/state_machine.hpp"
 #include "sim/counters.hpp"
 
 namespace holdfast::sim {

@@ -6,8 +6,8 @@
 #include <ostream>
 
 #include "base/overload.hpp"
-#include "kv/placed_command.hpp"
-#include "kv/users.hpp"
+#include "kv/acl/users.hpp"
+#include "kv/core/placed_command.hpp"
 
 namespace holdfast::cli {
 

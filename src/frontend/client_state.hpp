@@ -10,7 +10,7 @@
 #include "frontend/subscriptions.hpp"
 #include "frontend/tracking.hpp"
 #include "frontend/transaction.hpp"
-#include "kv/user.hpp"
+#include "kv/acl/user.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {

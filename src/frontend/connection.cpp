@@ -9,8 +9,8 @@
 #include "frontend/redis_commands.hpp"
 #include "frontend/reply_writer.hpp"
 #include "frontend/text.hpp"
-#include "kv/key_positions.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/core/placed_command.hpp"
 
 namespace holdfast::frontend {
 

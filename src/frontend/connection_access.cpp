@@ -5,10 +5,10 @@
 #include "frontend/connection.hpp"
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
-#include "kv/key_positions.hpp"
-#include "kv/placed_command.hpp"
-#include "kv/rights.hpp"
-#include "kv/text.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/core/placed_command.hpp"
+#include "kv/core/text.hpp"
+#include "kv/machine/rights.hpp"
 
 namespace holdfast::frontend {
 

@@ -8,7 +8,7 @@
 #include "frontend/connection.hpp"
 #include "frontend/reply_writer.hpp"
 #include "frontend/text.hpp"
-#include "kv/key_positions.hpp"
+#include "kv/core/key_positions.hpp"
 
 namespace holdfast::frontend {
 

@@ -4,8 +4,8 @@
 
 #include "frontend/connection.hpp"
 #include "frontend/text.hpp"
-#include "kv/text.hpp"
-#include "kv/transaction.hpp"
+#include "kv/core/text.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
 

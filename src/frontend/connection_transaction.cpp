@@ -8,15 +8,15 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "frontend/commands/handlers.hpp"
 #include "frontend/connection.hpp"
 #include "frontend/data_checks.hpp"
-#include "frontend/handlers.hpp"
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
-#include "kv/common_replies.hpp"
-#include "kv/full_memory.hpp"
-#include "kv/key_positions.hpp"
-#include "kv/transaction.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/machine/full_memory.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
 

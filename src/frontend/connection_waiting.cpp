@@ -1,5 +1,5 @@
-// Commands whose reply can take long: BLPOP and the like (see kv/waiting.hpp), WAIT and WAITAOF,
-// and all commands during CLIENT PAUSE.
+// Commands whose reply can take long: BLPOP and the like (see kv/machine/waiting.hpp), WAIT and
+// WAITAOF, and all commands during CLIENT PAUSE.
 
 #include <algorithm>
 #include <utility>
@@ -7,8 +7,8 @@
 #include "base/integer.hpp"
 #include "frontend/connection.hpp"
 #include "frontend/text.hpp"
-#include "kv/key_positions.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/core/placed_command.hpp"
 
 namespace holdfast::frontend {
 

@@ -4,9 +4,9 @@
 #include "frontend/cluster_view.hpp"
 #include "frontend/local_command.hpp"
 #include "frontend/text.hpp"
-#include "kv/common_replies.hpp"
-#include "kv/full_memory.hpp"
-#include "kv/key_positions.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/machine/full_memory.hpp"
 
 namespace holdfast::frontend {
 
@@ -64,7 +64,7 @@ bool is_over_maxmemory(const NodeServices& services) {
 std::optional<kv::Reply> refuse_data_command(const kv::CommandSpec& spec, kv::Args args,
                                              const ClientState& client, const Settings& settings,
                                              const NodeServices& services) {
-  // Names that begin with '|' are for the nodes' own commands (kv/transaction.hpp).
+  // Names that begin with '|' are for the nodes' own commands (kv/machine/transaction.hpp).
   const kv::Args once = kv::command_in_once(args);
   if (!once.empty() && once[0].starts_with('|')) return kv::unknown_command(once);
   if (!once.empty() && kv::find_command(once) == nullptr && find_local(once[0]) != nullptr) {

@@ -5,8 +5,8 @@
 #include "frontend/client_state.hpp"
 #include "frontend/node_services.hpp"
 #include "frontend/settings.hpp"
-#include "kv/command.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/core/command.hpp"
+#include "kv/core/placed_command.hpp"
 #include "resp/request_parser.hpp"
 
 namespace holdfast::frontend {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "frontend/handlers.hpp"
+#include "frontend/commands/handlers.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {

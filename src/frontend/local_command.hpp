@@ -8,7 +8,7 @@
 #include "frontend/client_state.hpp"
 #include "frontend/node_services.hpp"
 #include "frontend/settings.hpp"
-#include "kv/command.hpp"
+#include "kv/core/command.hpp"
 
 namespace holdfast::frontend {
 

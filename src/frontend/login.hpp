@@ -7,7 +7,7 @@
 #include "frontend/client_state.hpp"
 #include "frontend/node_services.hpp"
 #include "frontend/settings.hpp"
-#include "kv/users.hpp"
+#include "kv/acl/users.hpp"
 
 // Which user a client is, and by which password it becomes one.
 

@@ -18,7 +18,7 @@
 #include "frontend/subscriptions.hpp"
 #include "frontend/tracking.hpp"
 #include "frontend/waiters.hpp"
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 #include "replica/replica.hpp"
 
 namespace holdfast::frontend {

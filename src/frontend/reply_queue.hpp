@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/page_buffer.hpp"
-#include "kv/reply.hpp"
+#include "kv/core/reply.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <string>
 
-#include "kv/reply.hpp"
+#include "kv/core/reply.hpp"
 #include "replica/types.hpp"
 #include "resp/reply_writer.hpp"
 

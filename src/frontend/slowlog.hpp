@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 
 namespace holdfast::frontend {
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <utility>
 
-#include "kv/text.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::frontend {
 

@@ -11,7 +11,7 @@
 #include "base/time.hpp"
 #include "frontend/acl_log.hpp"
 #include "frontend/slowlog.hpp"
-#include "kv/reply.hpp"
+#include "kv/core/reply.hpp"
 
 namespace holdfast::frontend {
 

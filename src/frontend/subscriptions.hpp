@@ -10,7 +10,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "kv/glob.hpp"
+#include "kv/core/glob.hpp"
 
 namespace holdfast::frontend {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "kv/text.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::frontend {
 

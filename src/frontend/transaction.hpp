@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 
 namespace holdfast::frontend {
 

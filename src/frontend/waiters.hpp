@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/waiting.hpp"
+#include "kv/machine/waiting.hpp"
 
 namespace holdfast::frontend {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/prng.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/core/placed_command.hpp"
 #include "node/clients.hpp"
 #include "node/environment.hpp"
 #include "node/options.hpp"

@@ -9,7 +9,7 @@
 
 #include "base/address.hpp"
 #include "base/time.hpp"
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 #include "raft/membership.hpp"
 #include "wire/messages.hpp"
 

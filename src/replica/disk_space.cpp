@@ -5,7 +5,7 @@
 #include <string>
 #include <tuple>
 
-#include "kv/transaction.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::replica {
 

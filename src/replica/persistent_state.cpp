@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "kv/transaction.hpp"
+#include "kv/machine/transaction.hpp"
 #include "storage/recovery.hpp"
 
 namespace holdfast::replica {

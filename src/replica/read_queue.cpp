@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
-#include "kv/placed_command.hpp"
+#include "kv/core/placed_command.hpp"
 
 namespace holdfast::replica {
 

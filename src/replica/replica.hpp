@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/command.hpp"
+#include "kv/core/command.hpp"
 #include "raft/core.hpp"
 #include "replica/member_queue.hpp"
 #include "replica/output.hpp"
@@ -137,7 +137,7 @@ class Replica {
   bool is_read(kv::Args args) const;
   bool has_no_writes_flag(kv::Args args) const;
   std::uint64_t estimate_work(std::uint32_t database, kv::Args args) const;
-  // See kv/waiting.hpp.
+  // See kv/machine/waiting.hpp.
   std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const;
   std::uint64_t available(const kv::Awaited& awaited) const;
   // The users as of the last applied entry.

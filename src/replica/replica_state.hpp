@@ -86,7 +86,7 @@ struct Replica::State {
   bool is_joining = false;                     // this node was added, but is no full member yet
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
-  std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/work.hpp
+  std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/machine/work.hpp
   std::uint64_t keys_expired = 0;              // see Status::keys_expired
 };
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
-#include "kv/state_machine.hpp"
+#include "kv/machine/state_machine.hpp"
 #include "raft/effects.hpp"
 #include "replica/types.hpp"
 #include "storage/snapshot_store.hpp"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/snapshot_chunk.hpp"
-#include "kv/state_builder.hpp"
+#include "kv/machine/state_builder.hpp"
+#include "kv/store/snapshot_chunk.hpp"
 #include "storage/snapshot_read.hpp"
 
 namespace holdfast::replica {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "kv/session.hpp"
+#include "kv/store/session.hpp"
 #include "replica/snapshot_jobs.hpp"
 #include "storage/log_reader.hpp"
 

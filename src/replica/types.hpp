@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/page_buffer.hpp"
-#include "kv/reply.hpp"
-#include "kv/state_machine.hpp"
+#include "kv/core/reply.hpp"
+#include "kv/machine/state_machine.hpp"
 #include "raft/types.hpp"
 
 namespace holdfast::replica {

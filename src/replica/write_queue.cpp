@@ -7,7 +7,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "base/reserve.hpp"
-#include "kv/transaction.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::replica {
 

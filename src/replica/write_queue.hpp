@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 #include "replica/extension.hpp"
 #include "replica/types.hpp"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/prng.hpp"
-#include "kv/scripts.hpp"
+#include "kv/machine/scripts.hpp"
 #include "node/recovery.hpp"
 #include "server/cgroup.hpp"
 #include "server/entry_watch.hpp"

@@ -4,7 +4,7 @@
 
 #include <sstream>
 
-#include "kv/batch.hpp"
+#include "kv/core/batch.hpp"
 
 namespace holdfast::cli {
 namespace {

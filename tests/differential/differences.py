@@ -199,7 +199,7 @@ DIFFERENCES = [
     ({"object"}, encodings_of_one_type, "in Redis, the encoding depends on how the value was made, and on the version"),
 ]
 
-# Redis 8 and Valkey 9 agree against Redis 7.0 in these cases. tests/kv/newer_redis_test.cpp has the right replies.
+# Redis 8 and Valkey 9 agree against Redis 7.0 in these cases. tests/kv/commands/newer_redis_test.cpp has the right replies.
 WITH_OLD_REDIS = DIFFERENCES + [
     (WITH_SCORES, same_numbers, "it prints scores with more digits"),
     ({"eval", "eval_ro", "evalsha", "evalsha_ro"}, lambda r, h: both_are_keys(r, h) and same_numbers(r, h),

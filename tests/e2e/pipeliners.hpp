@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/address.hpp"
-#include "cli/local_cluster.hpp"
+#include "cli/demo/local_cluster.hpp"
 
 namespace holdfast::e2e {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/local_cluster.hpp"
+#include "cli/demo/local_cluster.hpp"
 #include "client/clerk.hpp"
 #include "client/connection.hpp"
 

@@ -9,7 +9,7 @@
 
 #include "base/overload.hpp"
 #include "frontend/connection.hpp"
-#include "kv/databases.hpp"
+#include "kv/store/databases.hpp"
 
 namespace holdfast::frontend {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "frontend/node.hpp"
-#include "kv/transaction.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
 namespace {

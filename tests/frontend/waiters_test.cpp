@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "kv/content.hpp"
+#include "kv/store/content.hpp"
 
 namespace holdfast::frontend {
 namespace {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "kv/notifier.hpp"
-#include "kv/transaction.hpp"
-#include "machine.hpp"
+#include "kv/machine.hpp"
+#include "kv/machine/transaction.hpp"
+#include "kv/store/notifier.hpp"
 
 namespace holdfast::kv {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/command.hpp"
-#include "kv/state_machine.hpp"
+#include "kv/core/command.hpp"
+#include "kv/machine/state_machine.hpp"
 
 namespace holdfast::kv {
 

@@ -1,11 +1,11 @@
-#include "snapshots.hpp"
+#include "kv/snapshots.hpp"
 
 #include <array>
 #include <utility>
 
 #include "base/prng.hpp"
-#include "kv/placed_command.hpp"
-#include "machine.hpp"
+#include "kv/core/placed_command.hpp"
+#include "kv/machine.hpp"
 #include "script/sha1.hpp"
 
 namespace holdfast::kv {

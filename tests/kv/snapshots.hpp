@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/state_builder.hpp"
-#include "kv/state_machine.hpp"
+#include "kv/machine/state_builder.hpp"
+#include "kv/machine/state_machine.hpp"
 
 namespace holdfast::kv {
 

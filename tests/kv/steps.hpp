@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kv/machine.hpp"
-#include "kv/transaction.hpp"
+#include "kv/machine/transaction.hpp"
 
 // For tests of transactions and scripts that meet limits.
 

@@ -1,0 +1,297 @@
+// ACL: users and their rights. SETUSER and DELUSER go through the log, so all nodes have the same
+// users.
+
+#include <openssl/rand.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/check.hpp"
+#include "base/integer.hpp"
+#include "frontend/commands/handlers.hpp"
+#include "frontend/login.hpp"
+#include "frontend/redis_commands.hpp"
+#include "frontend/text.hpp"
+#include "kv/machine/transaction.hpp"
+
+namespace holdfast::frontend {
+
+namespace {
+
+using kv::Reply;
+using kv::RuleError;
+
+Reply wrong_arguments(const char* subcommand) {
+  return Reply::error("ERR unknown subcommand or wrong number of arguments for '" +
+                      std::string(subcommand) + "'. Try ACL HELP.");
+}
+
+std::string joined(const std::vector<std::string>& words) {
+  std::string text;
+  for (const std::string& word : words) text += (text.empty() ? "" : " ") + word;
+  return text;
+}
+
+Reply list_of(const std::vector<std::string>& texts) {
+  Reply::Array items;
+  for (const std::string& text : texts) items.push_back(Reply::bulk(text));
+  return Reply::array(std::move(items));
+}
+
+// All users, sorted by name.
+std::vector<std::string> user_names(const kv::Users& users) {
+  std::vector<std::string> names{std::string(kv::kDefaultUser)};
+  for (const auto& [name, user] : users.all()) {
+    if (name != kv::kDefaultUser) names.push_back(name);
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
+// Rules that come from a Redis may name commands that Holdfast does not have. They have no effect
+// until it has them.
+bool is_known_command(std::string_view name) {
+  if (find_spec(name) != nullptr) return true;
+  const std::size_t bar = name.find('|');
+  if (bar == std::string_view::npos) return !find_redis_command(name).empty();
+  return !find_redis_command(name.substr(0, bar), name.substr(bar + 1)).empty();
+}
+
+bool has_subcommands(std::string_view name) {
+  if (const kv::CommandSpec* spec = find_spec(name)) return !subcommands(*spec).empty();
+  static const std::vector<std::string_view> kMissing = missing_redis_commands();
+  const std::string prefix = std::string(name) + '|';
+  return std::ranges::any_of(kMissing,
+                             [&](std::string_view known) { return known.starts_with(prefix); });
+}
+
+// See kv::CommandNameCheck.
+std::optional<RuleError> check_name(bool allows, std::string_view name) {
+  if (is_known_command(name)) return std::nullopt;
+  const std::size_t bar = name.rfind('|');
+  const std::string_view command = name.substr(0, bar);
+  if (!is_known_command(command)) return RuleError::kUnknownCommand;
+  const bool is_container = has_subcommands(command);
+  if (is_container && name.ends_with("|help")) return std::nullopt;
+  if (!allows) return RuleError::kUnknownCommand;
+  if (command.contains('|')) return RuleError::kArgumentOfSubcommand;
+  if (name.ends_with('|')) return RuleError::kSyntax;
+  return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
+}
+
+// kv::Selector also asks about the categories of Redis that Holdfast does not have, such as @json.
+// Replicas refuse those before kv::kRulesAtRealSize, whereas they accept the name of any command.
+std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
+  return name.starts_with('@') ? std::nullopt : check_name(allows, name);
+}
+
+// A selector such as "(+get ~a)" may come in several arguments: "(+get" and "~a)".
+std::expected<std::vector<std::string>, Reply> join_selectors(kv::Args args) {
+  std::vector<std::string> rules;
+  std::optional<std::string_view> open;  // the first argument of an incomplete selector
+  for (const std::string_view arg : args) {
+    if (open) {
+      rules.back() += " " + std::string(arg);
+    } else {
+      rules.emplace_back(arg);
+      if (arg.starts_with('(')) open = arg;
+    }
+    if (arg.ends_with(')')) open.reset();
+  }
+  if (!open) return rules;
+  return std::unexpected(
+      Reply::error("ERR Unmatched parenthesis in acl selector starting at " + quoted(*open) + "."));
+}
+
+// The log and the state have only the hashes of passwords.
+std::string with_hash(const std::string& rule) {
+  const bool adds = rule.starts_with('>');
+  if (!adds && !rule.starts_with('<')) return rule;
+  return (adds ? "#" : "!") + password_hash(std::string_view(rule).substr(1));
+}
+
+std::vector<Reply> describe_rights(const kv::Selector& selector) {
+  return {Reply::bulk("commands"), Reply::bulk(joined(selector.commands())),
+          Reply::bulk("keys"),     Reply::bulk(joined(selector.keys())),
+          Reply::bulk("channels"), Reply::bulk(joined(selector.channels()))};
+}
+
+// With three decimals.
+std::string seconds_since(Instant then, Instant now) {
+  const std::int64_t ms = std::max<std::int64_t>((now - then).count() / 1000, 0);
+  const std::string decimals = std::to_string(1000 + ms % 1000).substr(1);
+  return std::to_string(ms / 1000) + "." + decimals;
+}
+
+std::optional<Reply> refuse_without_rules(const LocalCall& call) {
+  if (call.services.status().rules_for_writes >= kv::kRulesWithUsers) return std::nullopt;
+  return kv::not_in_force(call.args);
+}
+
+}  // namespace
+
+// ACL SETUSER name [rule …]
+std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) {
+  const std::string_view name = call.args[2];
+  if (name.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) != std::string_view::npos) {
+    return Reply::error("ERR Usernames can't contain spaces or null characters");
+  }
+  if (auto refusal = refuse_without_rules(call)) return refusal;
+  const auto rules = join_selectors(call.args.subspan(3));
+  if (!rules) return rules.error();
+  // The replicas don't check the names of commands, because they may know different ones.
+  kv::User user = find_user(name, call.settings, call.services).value_or(kv::User());
+  const std::string default_password = default_password_rule(call.settings);
+  const bool has_new_rules = call.services.status().rules_for_writes >= kv::kRulesAtRealSize;
+  const kv::CommandNameCheck check = has_new_rules ? check_name_or_category : check_name;
+  std::vector<std::string> hashed;
+  for (const std::string& rule : *rules) {
+    hashed.push_back(with_hash(rule));
+    if (const auto error = user.apply(hashed.back(), check)) {
+      return kv::refused_rule(rule, *error);
+    }
+  }
+  std::vector<std::string_view> write{kv::kSetUser, name, default_password};
+  write.insert(write.end(), hashed.begin(), hashed.end());
+  call.services.submit({call.client.id, request}, Write{write});
+  return std::nullopt;
+}
+
+// ACL DELUSER name …
+std::optional<Reply> submit_acl_deluser(LocalCall& call, std::uint64_t request) {
+  const kv::Args names = call.args.subspan(2);
+  if (std::ranges::find(names, kv::kDefaultUser) != names.end()) {
+    return Reply::error("ERR The 'default' user cannot be removed");
+  }
+  if (auto refusal = refuse_without_rules(call)) return refusal;
+  std::vector<std::string_view> write{kv::kDeleteUsers};
+  write.insert(write.end(), names.begin(), names.end());
+  call.services.submit({call.client.id, request}, Write{write});
+  return std::nullopt;
+}
+
+Reply do_acl_getuser(LocalCall& call) {
+  const auto user = find_user(call.args[2], call.settings, call.services);
+  if (!user) return Reply::null();
+  std::vector<Reply> flags;
+  for (const std::string& flag : user->flags()) flags.push_back(Reply::bulk(flag));
+  std::vector<Reply> fields{Reply::bulk("flags"), Reply::set(std::move(flags)),
+                            Reply::bulk("passwords"), list_of(user->password_hashes())};
+  std::ranges::move(describe_rights(user->selectors().front()), std::back_inserter(fields));
+  Reply::Array others;
+  for (const kv::Selector& selector : user->selectors().subspan(1)) {
+    others.push_back(Reply::map(describe_rights(selector)));
+  }
+  fields.push_back(Reply::bulk("selectors"));
+  fields.push_back(Reply::array(std::move(others)));
+  return Reply::map(std::move(fields));
+}
+
+Reply do_acl_list(LocalCall& call) {
+  std::vector<std::string> lines;
+  for (const std::string& name : user_names(call.services.users())) {
+    const auto user = find_user(name, call.settings, call.services);
+    lines.push_back("user " + name + " " + joined(user->rules()));
+  }
+  return list_of(lines);
+}
+
+Reply do_acl_users(LocalCall& call) {
+  return list_of(user_names(call.services.users()));
+}
+
+Reply do_acl_whoami(LocalCall& call) {
+  return Reply::bulk(call.client.user);
+}
+
+// ACL CAT [category]
+Reply do_acl_cat(LocalCall& call) {
+  if (call.args.size() > 3) return wrong_arguments("CAT");
+  Reply::Array names;
+  if (call.args.size() == 2) {
+    for (const std::string_view name : kv::category_names()) {
+      names.push_back(Reply::bulk(std::string(name)));
+    }
+    return Reply::array(std::move(names));
+  }
+  const auto category = kv::find_category(call.args[2]);
+  if (!category) return Reply::error("ERR Unknown category " + quoted(call.args[2]));
+  for (const kv::CommandSpec* spec : all_specs()) {
+    const bool is_listed = (kv::categories_of(*spec) & *category) != 0;
+    if (is_listed) names.push_back(Reply::bulk(std::string(spec->name)));
+  }
+  return Reply::array(std::move(names));
+}
+
+// ACL GENPASS [bits]
+Reply do_acl_genpass(LocalCall& call) {
+  constexpr std::int64_t kBitsMax = 4096;
+  if (call.args.size() > 3) return wrong_arguments("GENPASS");
+  const auto bits = call.args.size() == 3 ? parse_integer(call.args[2]) : 256;
+  if (!bits) return not_an_integer();
+  if (*bits <= 0 || *bits > kBitsMax) {
+    return Reply::error(
+        "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
+        "number up to 4096");
+  }
+  std::array<unsigned char, kBitsMax / 8> random;
+  CHECK_MSG(RAND_bytes(random.data(), static_cast<int>(random.size())) == 1, "no random numbers");
+  return Reply::bulk(hex(random).substr(0, static_cast<std::size_t>(*bits + 3) / 4));
+}
+
+// ACL LOG [count | RESET]
+Reply do_acl_log(LocalCall& call) {
+  constexpr std::int64_t kShownByDefault = 10;
+  if (call.args.size() > 3) return wrong_arguments("LOG");
+  AclLog& log = call.services.statistics().acl_log;
+  if (call.args.size() == 3 && same_word(call.args[2], "reset")) return log.clear(), Reply::ok();
+  const auto count = call.args.size() == 3 ? parse_integer(call.args[2]) : kShownByDefault;
+  if (!count) return not_an_integer();
+  Reply::Array shown;
+  for (const AclLog::Entry& entry : log.entries()) {
+    if (static_cast<std::int64_t>(shown.size()) >= *count) break;
+    shown.push_back(
+        Reply::map({Reply::bulk("count"), number_reply(entry.count), Reply::bulk("reason"),
+                    Reply::bulk(std::string(entry.reason)), Reply::bulk("context"),
+                    Reply::bulk(std::string(entry.context)), Reply::bulk("object"),
+                    Reply::bulk(entry.object), Reply::bulk("username"), Reply::bulk(entry.user),
+                    Reply::bulk("age-seconds"), Reply::bulk(seconds_since(entry.at, call.now)),
+                    Reply::bulk("client-info"), Reply::bulk(entry.client)}));
+  }
+  return Reply::array(std::move(shown));
+}
+
+// ACL DRYRUN user command [argument …]
+Reply do_acl_dryrun(LocalCall& call) {
+  const auto user = find_user(call.args[2], call.settings, call.services);
+  if (!user) return Reply::error("ERR User " + quoted(call.args[2]) + " not found");
+  const kv::Args command = call.args.subspan(3);
+  const kv::CommandSpec* spec = find_spec(command);
+  if (spec == nullptr) return Reply::error("ERR Command " + quoted(command[0]) + " not found");
+  if (!kv::arity_matches(*spec, command.size())) return kv::wrong_arity(spec->name);
+  const auto denial = user->check(*spec, command);
+  if (!denial) return Reply::ok();
+  const std::string text = "This user has no permissions to ";
+  switch (denial->reason) {
+    case kv::Denial::Reason::kCommand:
+      return Reply::bulk(text + "run the " + quoted(denial->object) + " command");
+    case kv::Denial::Reason::kKey:
+      return Reply::bulk(text + "access the " + quoted(denial->object) + " key");
+    case kv::Denial::Reason::kChannel:
+      break;
+  }
+  return Reply::bulk(text + "access the " + quoted(denial->object) + " channel");
+}
+
+// Users are durable as soon as ACL SETUSER has answered.
+Reply do_acl_save(LocalCall&) {
+  return Reply::ok();
+}
+
+Reply do_acl_load(LocalCall&) {
+  return Reply::error(
+      "ERR There is no ACL file: the users are part of the replicated data. ACL SETUSER changes "
+      "them on all nodes");
+}
+
+}  // namespace holdfast::frontend

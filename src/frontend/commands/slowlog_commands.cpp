@@ -1,0 +1,150 @@
+// SLOWLOG and LATENCY: which requests were slow, and in which phase.
+
+#include <algorithm>
+
+#include "base/integer.hpp"
+#include "frontend/commands/handlers.hpp"
+#include "frontend/text.hpp"
+
+namespace holdfast::frontend {
+
+namespace {
+
+using kv::Reply;
+
+// Clients expect exactly the six fields that Redis sends. If the times of the phases are wanted,
+// they are therefore an additional last argument, where Redis puts remarks such as "... (10 more
+// arguments)".
+Reply describe(const SlowLog::Entry& entry, bool with_phases) {
+  Reply::Array args;
+  for (const std::string& arg : entry.args) args.push_back(Reply::bulk(arg));
+  if (with_phases) args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
+  return Reply::array({number_reply(entry.id), number_reply(entry.unix_seconds),
+                       Reply::integer(entry.spent.total.count()), Reply::array(std::move(args)),
+                       Reply::bulk(entry.address), Reply::bulk(entry.client_name)});
+}
+
+Reply describe(const std::string& name, const Statistics::Event& event) {
+  const Statistics::Spike& last = event.history.back();
+  return Reply::array({Reply::bulk(name), number_reply(last.unix_seconds),
+                       number_reply(last.milliseconds), number_reply(event.milliseconds_max)});
+}
+
+Reply histogram_of(const Statistics::CommandCounters& command) {
+  std::vector<Reply> buckets;
+  std::uint64_t so_far = 0;
+  for (std::size_t i = 0; i < command.by_time.size(); ++i) {
+    if (command.by_time[i] == 0) continue;
+    so_far += command.by_time[i];
+    buckets.push_back(number_reply(std::uint64_t{1} << i));
+    buckets.push_back(number_reply(so_far));
+  }
+  return Reply::map({Reply::bulk("calls"), number_reply(command.calls),
+                     Reply::bulk("histogram_usec"), Reply::map(std::move(buckets))});
+}
+
+}  // namespace
+
+// SLOWLOG GET [count [PHASES]]: returns 10 entries by default, and all entries if `count` is -1.
+Reply do_slowlog_get(LocalCall& call) {
+  const bool with_phases = call.args.size() == 4 && same_word(call.args[3], "phases");
+  if (call.args.size() > 3 && !with_phases) return kv::wrong_arity("slowlog|get");
+  std::int64_t count = 10;
+  if (call.args.size() > 2) {
+    const auto asked = parse_integer(call.args[2]);
+    if (!asked || *asked < -1) {
+      return Reply::error("ERR count should be greater than or equal to -1");
+    }
+    count = *asked;
+  }
+  const auto& entries = call.services.statistics().slowlog.entries();
+  const std::size_t end =
+      count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
+  Reply::Array shown;
+  for (std::size_t i = 0; i < end; ++i) shown.push_back(describe(entries[i], with_phases));
+  return Reply::array(std::move(shown));
+}
+
+Reply do_slowlog_len(LocalCall& call) {
+  return number_reply(call.services.statistics().slowlog.entries().size());
+}
+
+Reply do_slowlog_reset(LocalCall& call) {
+  call.services.statistics().slowlog.clear();
+  return Reply::ok();
+}
+
+Reply do_latency_latest(LocalCall& call) {
+  Reply::Array events;
+  for (const auto& [name, event] : call.services.statistics().latency()) {
+    events.push_back(describe(name, event));
+  }
+  return Reply::array(std::move(events));
+}
+
+Reply do_latency_history(LocalCall& call) {
+  const auto& events = call.services.statistics().latency();
+  const auto event = events.find(call.args[2]);
+  Reply::Array spikes;
+  if (event == events.end()) return Reply::array({});
+  for (const Statistics::Spike& spike : event->second.history) {
+    spikes.push_back(
+        Reply::array({number_reply(spike.unix_seconds), number_reply(spike.milliseconds)}));
+  }
+  return Reply::array(std::move(spikes));
+}
+
+// LATENCY RESET [event …]
+Reply do_latency_reset(LocalCall& call) {
+  auto& events = call.services.statistics().latency();
+  std::int64_t count = 0;
+  if (call.args.size() == 2) {
+    count = static_cast<std::int64_t>(events.size());
+    events.clear();
+  }
+  for (const std::string_view name : call.args.subspan(2)) {
+    const auto event = events.find(name);
+    if (event == events.end()) continue;
+    events.erase(event);
+    ++count;
+  }
+  return Reply::integer(count);
+}
+
+// LATENCY HISTOGRAM [command …]: returns pairs of a time in microseconds, and the number of calls
+// that took at most this time. A container such as CLIENT stands for all its subcommands.
+Reply do_latency_histogram(LocalCall& call) {
+  const kv::Args wanted = call.args.subspan(2);
+  std::vector<Reply> items;
+  for (const auto& [name, command] : call.services.statistics().commands()) {
+    const std::string_view container = name.substr(0, name.find('|'));
+    const bool is_wanted = wanted.empty() || std::ranges::any_of(wanted, [&](std::string_view w) {
+                             return same_word(w, name) || same_word(w, container);
+                           });
+    if (!is_wanted || command.calls == 0) continue;
+    items.push_back(Reply::bulk(std::string(name)));
+    items.push_back(histogram_of(command));
+  }
+  return Reply::map(std::move(items));
+}
+
+Reply do_latency_doctor(LocalCall& call) {
+  const Statistics& statistics = call.services.statistics();
+  if (statistics.tunables.latency_threshold_ms == 0) {
+    return Reply::verbatim(
+        "Latency monitoring is off. CONFIG SET latency-monitor-threshold <milliseconds> turns it "
+        "on.\n");
+  }
+  std::string text;
+  for (const auto& [name, event] : call.services.statistics().latency()) {
+    text += name + ": " + std::to_string(event.history.size()) + " times over the threshold, " +
+            std::to_string(event.milliseconds_max) + " ms at most\n";
+  }
+  if (text.empty()) return Reply::verbatim("Nothing took longer than the threshold.\n");
+  return Reply::verbatim(
+      text +
+      "'waiting' is long if this node or the leader is busy, 'disk' if this node's disk is slow, "
+      "'quorum' if the network or the other nodes' disks are slow, 'apply' for large commands.\n");
+}
+
+}  // namespace holdfast::frontend

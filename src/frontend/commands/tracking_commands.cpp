@@ -1,0 +1,185 @@
+// CLIENT TRACKING and its relatives, with the error texts of Redis.
+
+#include "base/integer.hpp"
+#include "frontend/commands/handlers.hpp"
+#include "frontend/text.hpp"
+
+namespace holdfast::frontend {
+
+namespace {
+
+using kv::Reply;
+
+std::optional<Reply> parse_redirect(const LocalCall& call, std::string_view word,
+                                    TrackingMode& mode) {
+  if (mode.redirect != 0) {
+    return Reply::error("ERR A client can only redirect to a single other client");
+  }
+  const auto id = parse_integer(word);
+  if (!id) return not_an_integer();
+  mode.redirect = static_cast<std::uint64_t>(*id);
+  if (*id == 0 || call.services.has_client(mode.redirect)) return std::nullopt;
+  return Reply::error("ERR The client ID you want redirect to does not exist");
+}
+
+// Prefixes are in `prefixes` and not in `mode`, because their order decides which error is
+// reported.
+std::optional<Reply> parse_options(const LocalCall& call, TrackingMode& mode,
+                                   std::vector<std::string>& prefixes) {
+  const kv::Args args = call.args;
+  for (std::size_t at = 3; at < args.size(); ++at) {
+    const bool has_value = at + 1 < args.size();
+    if (same_word(args[at], "redirect") && has_value) {
+      if (auto error = parse_redirect(call, args[++at], mode)) return error;
+    } else if (same_word(args[at], "prefix") && has_value) {
+      prefixes.emplace_back(args[++at]);
+    } else if (same_word(args[at], "bcast")) {
+      mode.broadcasts = true;
+    } else if (same_word(args[at], "optin")) {
+      mode.opts_in = true;
+    } else if (same_word(args[at], "optout")) {
+      mode.opts_out = true;
+    } else if (same_word(args[at], "noloop")) {
+      mode.no_loop = true;
+    } else {
+      return syntax_error();
+    }
+  }
+  return std::nullopt;
+}
+
+// Checks whether the options fit each other and the mode that the client is in.
+std::optional<Reply> refuse(const TrackingMode& old, const TrackingMode& mode, bool has_prefixes) {
+  const std::string before_switching =
+      " before disabling tracking for this client, and then re-enabling it with a different mode.";
+  if (has_prefixes && !mode.broadcasts) {
+    return Reply::error("ERR PREFIX option requires BCAST mode to be enabled");
+  }
+  if (old.is_on && old.broadcasts != mode.broadcasts) {
+    return Reply::error("ERR You can't switch BCAST mode on/off" + before_switching);
+  }
+  if (mode.broadcasts && (mode.opts_in || mode.opts_out)) {
+    return Reply::error("ERR OPTIN and OPTOUT are not compatible with BCAST");
+  }
+  if (mode.opts_in && mode.opts_out) {
+    return Reply::error("ERR You can't specify both OPTIN mode and OPTOUT mode");
+  }
+  if ((mode.opts_in && old.opts_out) || (mode.opts_out && old.opts_in)) {
+    return Reply::error("ERR You can't switch OPTIN/OPTOUT mode" + before_switching);
+  }
+  return std::nullopt;
+}
+
+Reply overlap(const std::string& prefix, const char* which, const std::string& other) {
+  return Reply::error("ERR Prefix '" + prefix + "' overlaps with " + which + " prefix '" + other +
+                      "'. Prefixes for a single client must not overlap.");
+}
+
+// Each change of a key is compared with all prefixes, and each new prefix with all others.
+std::optional<Reply> refuse_many(const std::set<std::string>& old,
+                                 const std::vector<std::string>& prefixes) {
+  constexpr std::size_t kBytesMax = 64 << 10;
+  constexpr std::size_t kOverhead = 64;  // of each prefix
+  std::size_t bytes = 0;
+  for (const std::string& prefix : old) bytes += kOverhead + prefix.size();
+  for (const std::string& prefix : prefixes) bytes += kOverhead + prefix.size();
+  if (bytes <= kBytesMax) return std::nullopt;
+  return Reply::error("ERR the prefixes of a client can take at most 64 KiB, and 64 bytes each");
+}
+
+// If two prefixes overlapped, the client would be told twice about some keys.
+std::optional<Reply> refuse_overlap(const std::set<std::string>& old,
+                                    const std::vector<std::string>& prefixes) {
+  const auto overlaps = [](const std::string& a, const std::string& b) {
+    return a.starts_with(b) || b.starts_with(a);
+  };
+  for (std::size_t i = 0; i < prefixes.size(); ++i) {
+    for (const std::string& other : old) {
+      if (overlaps(prefixes[i], other)) return overlap(prefixes[i], "an existing", other);
+    }
+    for (std::size_t j = i + 1; j < prefixes.size(); ++j) {
+      if (overlaps(prefixes[i], prefixes[j])) {
+        return overlap(prefixes[i], "another provided", prefixes[j]);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+// CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
+Reply do_client_tracking(LocalCall& call) {
+  TrackingMode& old = call.client.tracking;
+  TrackingMode mode;
+  mode.is_on = true;
+  std::vector<std::string> prefixes;
+  if (auto error = parse_options(call, mode, prefixes)) return std::move(*error);
+  if (same_word(call.args[2], "off")) {
+    call.services.tracking().stop(call.client.id, old);
+    old = {};
+    return Reply::ok();
+  }
+  if (!same_word(call.args[2], "on")) return syntax_error();
+  if (auto error = refuse(old, mode, !prefixes.empty())) return std::move(*error);
+  if (mode.broadcasts) {
+    if (prefixes.empty()) prefixes.emplace_back();
+    if (auto error = refuse_many(old.prefixes, prefixes)) return std::move(*error);
+    if (auto error = refuse_overlap(old.prefixes, prefixes)) return std::move(*error);
+    mode.prefixes = old.prefixes;
+    mode.prefixes.insert(prefixes.begin(), prefixes.end());
+  }
+  old = std::move(mode);
+  call.services.tracking().start(call.client.id, old);
+  return Reply::ok();
+}
+
+// CLIENT CACHING YES|NO
+Reply do_client_caching(LocalCall& call) {
+  TrackingMode& mode = call.client.tracking;
+  if (!mode.is_on) {
+    return Reply::error(
+        "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
+        "OPTOUT mode enabled");
+  }
+  const bool yes = same_word(call.args[2], "yes");
+  if (!yes && !same_word(call.args[2], "no")) return syntax_error();
+  if (yes && !mode.opts_in) {
+    return Reply::error(
+        "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.");
+  }
+  if (!yes && !mode.opts_out) {
+    return Reply::error(
+        "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
+  }
+  mode.caching_given = true;
+  return Reply::ok();
+}
+
+// Replies 0 if tracking is on without a redirection.
+Reply do_client_getredir(LocalCall& call) {
+  const TrackingMode& mode = call.client.tracking;
+  return mode.is_on ? number_reply(mode.redirect) : Reply::integer(-1);
+}
+
+Reply do_client_trackinginfo(LocalCall& call) {
+  const TrackingMode& mode = call.client.tracking;
+  std::vector<Reply> flags{Reply::bulk(mode.is_on ? "on" : "off")};
+  const auto add = [&flags](bool is_set, const char* flag) {
+    if (is_set) flags.push_back(Reply::bulk(flag));
+  };
+  add(mode.broadcasts, "bcast");
+  add(mode.opts_in, "optin");
+  add(mode.opts_in && mode.caching_given, "caching-yes");
+  add(mode.opts_out, "optout");
+  add(mode.opts_out && mode.caching_given, "caching-no");
+  add(mode.no_loop, "noloop");
+  add(mode.has_broken_redirect, "broken_redirect");
+  Reply::Array prefixes;
+  for (const std::string& prefix : mode.prefixes) prefixes.push_back(Reply::bulk(prefix));
+  return Reply::map({Reply::bulk("flags"), Reply::set(std::move(flags)), Reply::bulk("redirect"),
+                     do_client_getredir(call), Reply::bulk("prefixes"),
+                     Reply::array(std::move(prefixes))});
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "kv/acl/selector.hpp"
+
+namespace holdfast::kv {
+
+// The user of clients that have not named another one. It can't be deleted.
+inline constexpr std::string_view kDefaultUser = "default";
+
+// A user with its passwords and rights, as ACL SETUSER describes it. A new user can't log in and
+// has no rights.
+//
+// Only the SHA-256 hashes of passwords are known here, as 64 hexadecimal digits.
+class User {
+ public:
+  // The user `default` before ACL SETUSER changes it, but without a password: it has all rights.
+  static User first_default();
+
+  // Applies a rule of ACL SETUSER. If it is refused, nothing changes. For `check_name`, see
+  // Selector::apply().
+  [[nodiscard]] std::optional<RuleError> apply(std::string_view rule,
+                                               CommandNameCheck check_name = nullptr);
+
+  bool is_on() const { return is_on_; }
+  bool needs_no_password() const { return needs_no_password_; }
+  // Whether a client may log in as this user with the password that has this hash.
+  bool accepts(std::string_view password_hash) const;
+
+  // Returns nullopt if the user may execute the command. If arguments are missing, the keys and
+  // channels among those that are there are checked.
+  std::optional<Denial> check(const CommandSpec& spec, Args args) const;
+  // Whether the user may be subscribed to the channel, or to the pattern if `is_pattern`.
+  bool may_use_channel(std::string_view channel, bool is_pattern) const;
+  // True if check() always returns nullopt.
+  bool has_all_rights() const;
+
+  std::vector<std::string> flags() const;  // as in ACL GETUSER
+  const std::vector<std::string>& password_hashes() const { return password_hashes_; }
+  // The first selector has the rules that are not in parentheses.
+  std::span<const Selector> selectors() const { return selectors_; }
+  // The rules in the form of ACL LIST. Applied to a new user, they make an equal one.
+  std::vector<std::string> rules() const;
+
+  // The log entry that created the user. A user that was deleted and created again is another one.
+  Index created_at;
+
+ private:
+  std::optional<RuleError> change_password(std::string_view rule);
+  std::optional<RuleError> add_selector(std::string_view rules, CommandNameCheck check_name);
+
+  bool is_on_ = false;
+  bool needs_no_password_ = false;
+  // "sanitize-payload", "skip-sanitize-payload" or nothing. RESTORE always checks its payload, so
+  // this has no effect. Tools may look for it in ACL LIST.
+  std::string payload_flag_;
+  std::vector<std::string> password_hashes_;
+  std::vector<Selector> selectors_ = std::vector<Selector>(1);
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "kv/acl/user.hpp"
+#include "kv/core/reply.hpp"
+
+namespace holdfast::kv {
+
+inline constexpr std::uint32_t kRulesWithUsers = 4;  // see kRules
+
+// The users of the cluster, which are part of the replicated state. The user `default` is missing
+// until ACL SETUSER changes it. Until then, it has all rights, and each node has its own setting
+// for its password (--password).
+class Users {
+ public:
+  // Returns null if there is no such user.
+  const User* find(std::string_view name) const;
+  const std::map<std::string, User, std::less<>>& all() const { return users_; }
+  // The log entry that changed a user last; zero if none has.
+  Index changed_at() const { return changed_at_; }
+
+  // Applies rules of ACL SETUSER to a user, all of them or none, and creates it if it is missing.
+  // If `default` is missing, it first gets `default_password`, which is "nopass" or "#hash".
+  // Returns the reply.
+  Reply set(Index index, std::string_view name, std::string_view default_password, Args rules);
+  // Returns whether there was such a user.
+  bool erase(Index index, std::string_view name);
+
+  // For snapshots and digests. restore() returns false if the bytes are malformed.
+  std::string encoded() const;
+  bool restore(std::string_view encoded);
+
+ private:
+  std::map<std::string, User, std::less<>> users_;
+  Index changed_at_;
+};
+
+// The reply to ACL SETUSER if this rule is refused.
+Reply refused_rule(std::string_view rule, RuleError error);
+
+// Returns the words of a command as operators may see them, in logs for example: in ACL SETUSER, in
+// the log entry that it makes, and in CONFIG SET, passwords and their hashes are replaced by
+// "(redacted)".
+std::vector<std::string_view> without_passwords(Args args);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,139 @@
+#include <algorithm>
+#include <optional>
+
+#include "kv/core/common_replies.hpp"
+#include "kv/core/text.hpp"
+#include "kv/store/expiry.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+struct Conditions {
+  bool nx = false;
+  bool xx = false;
+  bool gt = false;
+  bool lt = false;
+};
+
+// Like Redis, removes line breaks at the end of the option.
+Reply unsupported(std::string_view option) {
+  option = option.substr(0, option.find('\0'));
+  option = option.substr(0, option.find_last_not_of("\r\n") + 1);
+  return Reply::error("ERR Unsupported option " + printable(option, option.size()));
+}
+
+std::optional<Reply> parse_conditions(Args words, Conditions& out) {
+  for (const std::string_view word : words) {
+    bool* condition = same_word(word, "nx")   ? &out.nx
+                      : same_word(word, "xx") ? &out.xx
+                      : same_word(word, "gt") ? &out.gt
+                      : same_word(word, "lt") ? &out.lt
+                                              : nullptr;
+    if (condition == nullptr) {
+      return unsupported(word);
+    }
+    *condition = true;
+  }
+  if (out.nx && (out.xx || out.gt || out.lt)) {
+    return Reply::error("ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if (out.gt && out.lt) {
+    return Reply::error("ERR GT and LT options at the same time are not compatible");
+  }
+  return std::nullopt;
+}
+
+// A key without an expiry counts as expiring later than any other.
+bool allows(const Conditions& conditions, std::uint64_t old_ms, std::int64_t new_ms) {
+  const bool is_earlier = old_ms == 0 || new_ms < static_cast<std::int64_t>(old_ms);
+  const bool is_later = old_ms != 0 && new_ms > static_cast<std::int64_t>(old_ms);
+  return !(conditions.nx && old_ms != 0) && !(conditions.xx && old_ms == 0) &&
+         !(conditions.gt && !is_later) && !(conditions.lt && !is_earlier);
+}
+
+Reply expire(Execution& execution, Args args, ExpiryForm form, std::string_view command) {
+  Conditions conditions;
+  if (auto error = parse_conditions(args.subspan(3), conditions)) return std::move(*error);
+  const auto ms = parse_expiry(args[2], form, command);
+  if (!ms) return ms.error();
+  const Entry* entry = execution.keyspace().find(args[1]);
+  if (entry == nullptr || !allows(conditions, entry->expires_ms, *ms)) return Reply::integer(0);
+  if (*ms <= static_cast<std::int64_t>(execution.keyspace().now_ms())) {
+    delete_key(execution.keyspace(), args[1]);
+  } else {
+    execution.keyspace().set_expiry(args[1], static_cast<std::uint64_t>(*ms));
+    execution.keyspace().report(EventClass::kGeneric, "expire", args[1]);
+  }
+  return Reply::integer(1);
+}
+
+std::uint64_t rounded_seconds(std::uint64_t ms) {
+  return (ms + 500) / 1000;
+}
+
+// Returns the milliseconds until the key expires. The result is zero if that time has passed but
+// the log entry that removes the key has not been applied yet. Until then, all reads find the key.
+std::uint64_t left_ms(const Keyspace& keyspace, const ReadContext& context,
+                      std::uint64_t expires_ms) {
+  return expires_ms - std::min(expires_ms, std::max(keyspace.now_ms(), context.now_ms));
+}
+
+// Replies -2 if there is no such key, and -1 if the key has no expiry.
+template <class FromExpiry>
+Reply reply_for_expiry(const Keyspace& keyspace, std::string_view key,
+                       const FromExpiry& from_expiry) {
+  const Entry* entry = keyspace.find(key);
+  if (entry == nullptr) return Reply::integer(-2);
+  if (entry->expires_ms == 0) return Reply::integer(-1);
+  return size_reply(from_expiry(entry->expires_ms));
+}
+
+}  // namespace
+
+Reply do_expire(Execution& execution, Args args) {
+  return expire(execution, args, {.in_seconds = true, .from_ms = execution.keyspace().now_ms()},
+                "expire");
+}
+
+Reply do_expireat(Execution& execution, Args args) {
+  return expire(execution, args, {.in_seconds = true}, "expireat");
+}
+
+Reply do_pexpire(Execution& execution, Args args) {
+  return expire(execution, args, {.from_ms = execution.keyspace().now_ms()}, "pexpire");
+}
+
+Reply do_pexpireat(Execution& execution, Args args) {
+  return expire(execution, args, {}, "pexpireat");
+}
+
+Reply do_persist(Execution& execution, Args args) {
+  const Entry* entry = execution.keyspace().find(args[1]);
+  const bool expires = entry != nullptr && entry->expires_ms != 0;
+  if (!expires) return Reply::integer(0);
+  execution.keyspace().set_expiry(args[1], 0);
+  execution.keyspace().report(EventClass::kGeneric, "persist", args[1]);
+  return Reply::integer(1);
+}
+
+Reply do_expiretime(const Keyspace& keyspace, Args args) {
+  return reply_for_expiry(keyspace, args[1], rounded_seconds);
+}
+
+Reply do_pexpiretime(const Keyspace& keyspace, Args args) {
+  return reply_for_expiry(keyspace, args[1], [](std::uint64_t expires_ms) { return expires_ms; });
+}
+
+Reply do_ttl(const Keyspace& keyspace, const ReadContext& context, Args args) {
+  return reply_for_expiry(keyspace, args[1], [&](std::uint64_t expires_ms) {
+    return rounded_seconds(left_ms(keyspace, context, expires_ms));
+  });
+}
+
+Reply do_pttl(const Keyspace& keyspace, const ReadContext& context, Args args) {
+  return reply_for_expiry(keyspace, args[1], [&](std::uint64_t expires_ms) {
+    return left_ms(keyspace, context, expires_ms);
+  });
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,432 @@
+#include <algorithm>
+#include <cstdlib>
+#include <expected>
+#include <optional>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "kv/commands/pop_options.hpp"
+#include "kv/commands/rows.hpp"
+#include "kv/core/range.hpp"
+#include "kv/core/reply_items.hpp"
+#include "kv/core/text.hpp"
+#include "kv/store/typed.hpp"
+
+// Those that wait are in waiting_commands.cpp.
+
+namespace holdfast::kv {
+namespace {
+
+using collection::Direction;
+using collection::List;
+
+void report(const Keyspace& keyspace, std::string_view event, std::string_view key) {
+  keyspace.report(EventClass::kList, event, key);
+}
+
+// The element that a client means by this index. Negative indexes count from the end.
+std::optional<std::uint64_t> resolve_index(std::int64_t index, const List& list) {
+  const auto count = static_cast<std::int64_t>(list.count());
+  if (index < 0) index += count;
+  if (index < 0 || index >= count) return std::nullopt;
+  return static_cast<std::uint64_t>(index);
+}
+
+// The number of elements that a client means by this count or length.
+std::uint64_t all_if_zero(std::int64_t count) {
+  return count == 0 ? UINT64_MAX : static_cast<std::uint64_t>(std::abs(count));
+}
+
+// REQUIRES: the list is not empty.
+std::uint64_t index_of(End end, const List& list) {
+  return end == End::kFirst ? 0 : list.count() - 1;
+}
+
+Reply do_llen(const Keyspace& keyspace, Args args) {
+  const auto list = find_typed<List>(keyspace, args[1]);
+  if (!list) return list.error();
+  return size_reply(*list == nullptr ? 0 : (*list)->count());
+}
+
+Reply do_lindex(const Keyspace& keyspace, Args args) {
+  const auto list = find_typed<List>(keyspace, args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return Reply::null();
+  const auto number = parse_integer(args[2]);
+  if (!number) return not_an_integer();
+  const auto index = resolve_index(*number, **list);
+  return index ? Reply::bulk_of((*list)->at(*index).view()) : Reply::null();
+}
+
+Reply do_lrange(const Keyspace& keyspace, Args args) {
+  const auto first = parse_integer(args[2]);
+  const auto last = parse_integer(args[3]);
+  if (!first || !last) return not_an_integer();
+  const auto list = find_typed<List>(keyspace, args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return Reply::array({});
+  ReplyItems elements;
+  if (const auto range = resolve_indexes(*first, *last, (*list)->count())) {
+    (*list)->visit(range->first, range->count, Direction::kForward,
+                   [&](std::string_view element) { return elements.add(element); });
+  }
+  return elements.take(Reply::array);
+}
+
+struct PositionOptions {
+  std::int64_t rank = 1;               // of the first match to return; negative: from the end
+  std::optional<std::uint64_t> count;  // matches to return, as an array; nullopt: one, as a number
+  std::uint64_t searched_max = UINT64_MAX;  // elements to compare
+};
+
+std::expected<PositionOptions, Reply> parse_position_options(Args words) {
+  PositionOptions options;
+  for (std::size_t i = 0; i < words.size(); i += 2) {
+    const bool is_rank = same_word(words[i], "rank");
+    const bool is_count = same_word(words[i], "count");
+    const bool is_known = is_rank || is_count || same_word(words[i], "maxlen");
+    if (!is_known || i + 1 == words.size()) return std::unexpected(syntax_error());
+    const auto number = parse_integer(words[i + 1]);
+    if (is_rank) {
+      if (!number) return std::unexpected(not_an_integer());
+      if (*number == INT64_MIN) return std::unexpected(cannot_be_negated());
+      if (*number == 0) {
+        return std::unexpected(Reply::error(
+            "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
+            "use negative to start from the end of the list"));
+      }
+      options.rank = *number;
+    } else if (!number || *number < 0) {
+      return std::unexpected(
+          Reply::error(is_count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative"));
+    } else if (is_count) {
+      options.count = all_if_zero(*number);
+    } else {
+      options.searched_max = all_if_zero(*number);
+    }
+  }
+  return options;
+}
+
+std::vector<std::uint64_t> find_positions(const List& list, std::string_view element,
+                                          const PositionOptions& options, std::uint64_t& compared) {
+  const bool is_forward = options.rank > 0;
+  std::uint64_t index = is_forward ? 0 : list.count() - 1;
+  std::uint64_t left = std::min(list.count(), options.searched_max);
+  std::int64_t matches_to_skip = std::abs(options.rank) - 1;
+  std::vector<std::uint64_t> positions;
+  while (left > 0) {
+    const auto found =
+        list.find(element, index, left, is_forward ? Direction::kForward : Direction::kBackward);
+    const std::uint64_t passed = !found ? left : (is_forward ? *found - index : index - *found) + 1;
+    compared += passed;
+    if (!found) break;
+    if (matches_to_skip-- <= 0) positions.push_back(*found);
+    if (positions.size() == options.count.value_or(1)) break;
+    left -= passed;
+    index = is_forward ? *found + 1 : *found - 1;
+  }
+  return positions;
+}
+
+// LPOS key element [RANK rank] [COUNT count] [MAXLEN length]
+Reply do_lpos(const Keyspace& keyspace, Args args) {
+  const auto options = parse_position_options(args.subspan(3));
+  if (!options) return options.error();
+  const auto list = find_typed<List>(keyspace, args[1]);
+  if (!list) return list.error();
+  std::vector<std::uint64_t> positions;
+  std::uint64_t compared = 0;
+  if (*list != nullptr) positions = find_positions(**list, args[2], *options, compared);
+  keyspace.note_work(compared * (kListElementWork + args[2].size() / 64));
+  if (!options->count) return positions.empty() ? Reply::null() : size_reply(positions[0]);
+  Reply::Array reply;
+  reply.reserve(positions.size());
+  for (const std::uint64_t position : positions) reply.push_back(size_reply(position));
+  return Reply::array(std::move(reply));
+}
+
+// Adds the values one after another, and replies with the new length.
+// REQUIRES: the key is missing or has a list.
+Reply push(Keyspace& keyspace, std::string_view key, Args values, End end) {
+  std::uint64_t count = 0;
+  edit_typed<List>(keyspace, key, [&](List& list) {
+    for (const std::string_view value : values) {
+      end == End::kFirst ? list.push_front(value) : list.push_back(value);
+    }
+    count = list.count();
+    return true;
+  });
+  report(keyspace, end == End::kFirst ? "lpush" : "rpush", key);
+  return size_reply(count);
+}
+
+Reply push(Execution& execution, Args args, End end) {
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  return list ? push(execution.keyspace(), args[1], args.subspan(2), end) : list.error();
+}
+
+Reply push_if_exists(Execution& execution, Args args, End end) {
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  return list && *list == nullptr ? Reply::integer(0) : push(execution, args, end);
+}
+
+Reply do_lpush(Execution& execution, Args args) {
+  return push(execution, args, End::kFirst);
+}
+Reply do_lpushx(Execution& execution, Args args) {
+  return push_if_exists(execution, args, End::kFirst);
+}
+Reply do_rpush(Execution& execution, Args args) {
+  return push(execution, args, End::kLast);
+}
+Reply do_rpushx(Execution& execution, Args args) {
+  return push_if_exists(execution, args, End::kLast);
+}
+
+// Returns the element that is popped next, or an error if a reply must not be that long.
+// REQUIRES: the list is not empty.
+Reply peek(const Execution& execution, const List& list, End end) {
+  const collection::Text element = list.at(index_of(end, list));
+  if (!may_reply_with(element.view(), execution)) return transaction_replies_too_long();
+  return Reply::bulk_of(element.view());
+}
+
+// REQUIRES: the key has a list with at least `count` elements.
+void erase(Keyspace& keyspace, std::string_view key, End end, std::uint64_t count) {
+  collection::Garbage& garbage = keyspace.garbage();
+  edit_typed<List>(keyspace, key, [&](List& list) {
+    const std::uint64_t begin = end == End::kFirst ? 0 : list.count() - count;
+    list.erase(begin, begin + count, garbage);
+    report(keyspace, end == End::kFirst ? "lpop" : "rpop", key);
+    return true;
+  });
+}
+
+Reply pop_one(Execution& execution, std::string_view key, const List& list, End end) {
+  Reply element = peek(execution, list, end);
+  if (!element.is_error()) erase(execution.keyspace(), key, end, 1);
+  return element;
+}
+
+Reply pop_many(Execution& execution, std::string_view key, const List& list, End end,
+               std::uint64_t count) {
+  count = std::min(count, list.count());
+  if (count == 0) return Reply::array({});
+  ReplyItems elements(execution);
+  list.visit(index_of(end, list), count,
+             end == End::kFirst ? Direction::kForward : Direction::kBackward,
+             [&](std::string_view element) { return elements.add(element); });
+  if (!elements.is_too_long()) erase(execution.keyspace(), key, end, count);
+  return elements.take(Reply::array);
+}
+
+// <LPOP | RPOP> key [count]
+Reply pop(Execution& execution, Args args, End end) {
+  if (args.size() > 3) return wrong_arity(end == End::kFirst ? "lpop" : "rpop");
+  const bool has_count = args.size() == 3;
+  const auto count = has_count ? parse_integer(args[2]) : std::nullopt;
+  if (has_count && count.value_or(-1) < 0) return must_be_positive();
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return has_count ? Reply::null_array() : Reply::null();
+  if (!has_count) return pop_one(execution, args[1], **list, end);
+  return pop_many(execution, args[1], **list, end, static_cast<std::uint64_t>(*count));
+}
+
+Reply do_lpop(Execution& execution, Args args) {
+  return pop(execution, args, End::kFirst);
+}
+Reply do_rpop(Execution& execution, Args args) {
+  return pop(execution, args, End::kLast);
+}
+
+// LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]
+Reply do_lmpop(Execution& execution, Args args) {
+  const auto options = parse_pop_options(args.subspan(1), kListEnds);
+  if (!options) return options.error();
+  for (const std::string_view key : options->keys) {
+    const auto list = find_typed<List>(execution.keyspace(), key);
+    if (!list) return list.error();
+    if (*list == nullptr) continue;
+    Reply popped = pop_many(execution, key, **list, options->end, options->count);
+    if (popped.is_error()) return popped;
+    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
+  }
+  return Reply::null_array();
+}
+
+// Redis reports the push first, so it is executed first. The result is the same, also within a
+// single list.
+Reply move(Execution& execution, Args keys, End from, End to) {
+  Keyspace& keyspace = execution.keyspace();
+  const auto source = find_typed<List>(keyspace, keys[0]);
+  if (!source) return source.error();
+  if (*source == nullptr) return Reply::null();
+  if (const auto target = find_typed<List>(keyspace, keys[1]); !target) return target.error();
+  Reply moved = peek(execution, **source, from);
+  if (moved.is_error()) return moved;
+  const std::string_view value = std::get<Reply::Bulk>(moved.value).bytes.view();
+  push(keyspace, keys[1], {&value, 1}, to);
+  erase(keyspace, keys[0], from, 1);
+  return moved;
+}
+
+// LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>
+Reply do_lmove(Execution& execution, Args args) {
+  const auto from = parse_end(args[3], kListEnds);
+  const auto to = parse_end(args[4], kListEnds);
+  return from && to ? move(execution, args.subspan(1), *from, *to) : syntax_error();
+}
+Reply do_rpoplpush(Execution& execution, Args args) {
+  return move(execution, args.subspan(1), End::kLast, End::kFirst);
+}
+
+// LINSERT key <BEFORE | AFTER> pivot element
+Reply do_linsert(Execution& execution, Args args) {
+  const bool is_after = same_word(args[2], "after");
+  if (!is_after && !same_word(args[2], "before")) return syntax_error();
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return Reply::integer(0);
+  const std::uint64_t count = (*list)->count();
+  const auto pivot = (*list)->find(args[3], 0, count, Direction::kForward);
+  if (!pivot) return Reply::integer(-1);
+  edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
+    changed.insert(*pivot + (is_after ? 1 : 0), args[4]);
+    return true;
+  });
+  report(execution.keyspace(), "linsert", args[1]);
+  return size_reply(count + 1);
+}
+
+// LREM key count element. Erases the first elements that are equal, with a negative count the last
+// ones, and with zero all.
+Reply do_lrem(Execution& execution, Args args) {
+  const auto number = parse_integer(args[2]);
+  if (!number) return not_an_integer();
+  if (*number == INT64_MIN) return cannot_be_negated();
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  if (!list) return list.error();
+  const Direction direction = *number < 0 ? Direction::kBackward : Direction::kForward;
+  std::uint64_t erased = 0;
+  edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
+    erased = changed.erase_equal(args[3], all_if_zero(*number), direction);
+    if (erased > 0) report(execution.keyspace(), "lrem", args[1]);
+    return erased > 0;
+  });
+  return size_reply(erased);
+}
+
+Reply do_lset(Execution& execution, Args args) {
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return no_such_key();
+  const auto number = parse_integer(args[2]);
+  if (!number) return not_an_integer();
+  const auto index = resolve_index(*number, **list);
+  if (!index) return Reply::error("ERR index out of range");
+  edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
+    changed.set(*index, args[3]);
+    return true;
+  });
+  report(execution.keyspace(), "lset", args[1]);
+  return Reply::ok();
+}
+
+Reply do_ltrim(Execution& execution, Args args) {
+  const auto first = parse_integer(args[2]);
+  const auto last = parse_integer(args[3]);
+  if (!first || !last) return not_an_integer();
+  const auto list = find_typed<List>(execution.keyspace(), args[1]);
+  if (!list) return list.error();
+  if (*list == nullptr) return Reply::ok();
+  collection::Garbage& garbage = execution.keyspace().garbage();
+  edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
+    const std::uint64_t count = changed.count();
+    const Range kept = resolve_indexes(*first, *last, count).value_or(Range());
+    changed.erase(kept.first + kept.count, count, garbage);
+    changed.erase(0, kept.first, garbage);
+    report(execution.keyspace(), "ltrim", args[1]);
+    return kept.count < count;
+  });
+  return Reply::ok();
+}
+
+constexpr std::array kListRows = with_types(std::array{
+    reads("lindex", 3, kNone, one_key("RO access"), do_lindex, "list", "1.0.0", "key index",
+          "Returns an element from a list by its index."),
+    writes("linsert", 5, kGrows, one_key("RW insert"), do_linsert, "list", "2.2.0",
+           "key <BEFORE | AFTER> pivot element",
+           "Inserts an element before or after another element in a list.", Work::kListSearch),
+    reads("llen", 2, kFast, one_key("RO"), do_llen, "list", "1.0.0", "key",
+          "Returns the length of a list."),
+    writes("lmove", 5, kGrows, kSourceAndDestination, do_lmove, "list", "6.2.0",
+           "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
+           "Returns an element after popping it from one list and pushing it to another. Deletes "
+           "the list if the last element was moved."),
+    writes("lmpop", -4, kFrees | kMovable, counted_keys("RW access delete", 1), do_lmpop, "list",
+           "7.0.0", "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+           "Returns multiple elements from a list after removing them. Deletes the list if the "
+           "last element was popped."),
+    writes("lpop", -2, kFrees | kFast, one_key("RW access delete"), do_lpop, "list", "1.0.0",
+           "key [count]",
+           "Returns the first elements in a list after removing it. Deletes the list if the last "
+           "element was popped."),
+    reads("lpos", -3, kNone, one_key("RO access"), do_lpos, "list", "6.0.6",
+          "key element [RANK rank] [COUNT count] [MAXLEN length]",
+          "Returns the index of matching elements in a list.", Work::kListSearch),
+    writes("lpush", -3, kGrows | kFast, one_key("RW insert"), do_lpush, "list", "1.0.0",
+           "key element [element ...]",
+           "Prepends one or more elements to a list. Creates the key if it doesn't exist."),
+    writes("lpushx", -3, kGrows | kFast, one_key("RW insert"), do_lpushx, "list", "2.2.0",
+           "key element [element ...]",
+           "Prepends one or more elements to a list only when the list exists."),
+    reads("lrange", 4, kNone, one_key("RO access"), do_lrange, "list", "1.0.0", "key start stop",
+          "Returns a range of elements from a list.", Work::kListRange),
+    writes("lrem", 4, kFrees, one_key("RW delete"), do_lrem, "list", "1.0.0", "key count element",
+           "Removes elements from a list. Deletes the list if the last element was removed.",
+           Work::kListSearch),
+    writes("lset", 4, kGrows, one_key("RW update"), do_lset, "list", "1.0.0", "key index element",
+           "Sets the value of an element in a list by its index."),
+    writes("ltrim", 4, kFrees, one_key("RW delete"), do_ltrim, "list", "1.0.0", "key start stop",
+           "Removes elements from both ends a list. Deletes the list if all elements were "
+           "trimmed."),
+    writes("rpop", -2, kFrees | kFast, one_key("RW access delete"), do_rpop, "list", "1.0.0",
+           "key [count]",
+           "Returns and removes the last elements of a list. Deletes the list if the last element "
+           "was popped."),
+    writes("rpoplpush", 3, kGrows, kSourceAndDestination, do_rpoplpush, "list", "1.2.0",
+           "source destination",
+           "Returns the last element of a list after removing and pushing it to another list. "
+           "Deletes the list if the last element was popped."),
+    writes("rpush", -3, kGrows | kFast, one_key("RW insert"), do_rpush, "list", "1.0.0",
+           "key element [element ...]",
+           "Appends one or more elements to a list. Creates the key if it doesn't exist."),
+    writes("rpushx", -3, kGrows | kFast, one_key("RW insert"), do_rpushx, "list", "2.2.0",
+           "key element [element ...]", "Appends an element to a list only when the list exists."),
+});
+
+}  // namespace
+
+// LINSERT and LREM often find their element near the end at which they begin. So this looks
+// at a part of a long list, which takes little time compared with a search of the whole.
+std::uint64_t count_for_list_search(const Keyspace& keyspace, Args args) {
+  constexpr std::uint64_t kShortCount = 256, kPartDivisor = 8, kBytesOfElement = 256;
+  const List* list = find_typed<List>(keyspace, args[1]).value_or(nullptr);
+  if (list == nullptr) return 0;
+  const std::uint64_t count = list->count();
+  const std::uint64_t all = std::max(count, list->weight() / kBytesOfElement);
+  const bool removes = same_word(args[0], "lrem");
+  const bool is_backward = removes && args[2] == "-1";
+  const bool wants_one = !removes || args[2] == "1" || is_backward;
+  if (count <= kShortCount || !wants_one) return all;
+  const std::uint64_t begin = is_backward ? count - 1 : 0;
+  const auto found = list->find(args[3], begin, count / kPartDivisor,
+                                is_backward ? Direction::kBackward : Direction::kForward);
+  return found ? 2 * (is_backward ? begin - *found : *found) : all;
+}
+
+constinit const std::span<const Command> kListCommands = kListRows;
+
+}  // namespace holdfast::kv

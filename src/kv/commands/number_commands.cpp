@@ -1,0 +1,74 @@
+#include <cmath>
+#include <optional>
+
+#include "base/integer.hpp"
+#include "kv/core/floats.hpp"
+#include "kv/store/typed.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// Sets the value, keeps the expiry, and reports the change as `event`. Returns an error reply if
+// the value is too long.
+std::optional<Reply> replace(Execution& execution, std::string_view key, const Entry* old,
+                             std::string_view value, std::string_view event) {
+  if (value.size() > execution.value_bytes_max) return too_long(execution);
+  execution.keyspace().set(key, value, old == nullptr ? 0 : old->expires_ms);
+  execution.keyspace().report(EventClass::kString, event, key);
+  return std::nullopt;
+}
+
+Reply add(Execution& execution, std::string_view key, std::int64_t delta) {
+  const auto found = find_string(execution.keyspace(), key);
+  if (!found) return found.error();
+  const Entry* old = *found;
+  const auto value = old == nullptr ? std::optional<std::int64_t>(0) : parse_integer(old->view());
+  if (!value) return not_an_integer();
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*value, delta, &sum)) {
+    return Reply::error("ERR increment or decrement would overflow");
+  }
+  if (auto refusal = replace(execution, key, old, IntegerText(sum).view(), "incrby"))
+    return std::move(*refusal);
+  return Reply::integer(sum);
+}
+
+}  // namespace
+
+Reply do_decr(Execution& execution, Args args) {
+  return add(execution, args[1], -1);
+}
+
+Reply do_decrby(Execution& execution, Args args) {
+  const auto delta = parse_integer(args[2]);
+  if (!delta) return not_an_integer();
+  if (*delta == INT64_MIN) return Reply::error("ERR decrement would overflow");
+  return add(execution, args[1], -*delta);
+}
+
+Reply do_incr(Execution& execution, Args args) {
+  return add(execution, args[1], 1);
+}
+
+Reply do_incrby(Execution& execution, Args args) {
+  const auto delta = parse_integer(args[2]);
+  return delta ? add(execution, args[1], *delta) : not_an_integer();
+}
+
+Reply do_incrbyfloat(Execution& execution, Args args) {
+  const auto found = find_string(execution.keyspace(), args[1]);
+  if (!found) return found.error();
+  const Entry* old = *found;
+  const auto value = old == nullptr ? std::optional(0.0L) : parse_long_double(old->view());
+  const auto delta = parse_long_double(args[2]);
+  if (!value || !delta) return not_a_float();
+  const long double sum = *value + *delta;
+  if (!std::isfinite(sum)) return Reply::error("ERR increment would produce NaN or Infinity");
+  const std::string text = long_double_text(sum);
+  if (!may_reply_with(text, execution)) return transaction_replies_too_long();
+  if (auto refusal = replace(execution, args[1], old, text, "incrbyfloat"))
+    return std::move(*refusal);
+  return Reply::bulk(text);
+}
+
+}  // namespace holdfast::kv

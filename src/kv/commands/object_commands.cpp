@@ -1,0 +1,134 @@
+#include <algorithm>
+
+#include "base/integer.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/text.hpp"
+#include "kv/rdb/listpack.hpp"
+
+// OBJECT and MEMORY: what Redis reports about the storage of a value, as far as it applies here.
+
+namespace holdfast::kv {
+namespace {
+
+// Redis stores strings up to this length in the same memory block as their object.
+constexpr std::size_t kEmbeddedMax = 44;
+
+// Redis stores small collections as listpacks. These are the limits in its default settings.
+constexpr std::uint64_t kListpackCountMax = 128;
+constexpr std::size_t kListpackTextMax = 64;
+constexpr std::size_t kListpackBytesMax = 8 << 10;  // of a list
+
+const char* encoding_of(std::string_view value) {
+  if (parse_integer(value)) return "int";
+  return value.size() <= kEmbeddedMax ? "embstr" : "raw";
+}
+
+const char* encoding_of(const collection::List& list) {
+  std::size_t bytes = Listpack::kEmptyBytes;
+  list.visit(0, list.count(), collection::Direction::kForward, [&](std::string_view element) {
+    bytes += Listpack::bytes_of(element);
+    return bytes <= kListpackBytesMax;
+  });
+  return bytes <= kListpackBytesMax ? "listpack" : "quicklist";
+}
+
+const char* encoding_of(const collection::Set& set) {
+  using Encoding = collection::Set::Encoding;
+  if (set.encoding() == Encoding::kIntegers) return "intset";
+  bool is_listpack = set.encoding() == Encoding::kFew;
+  set.visit(0, is_listpack ? set.count() : 0, [&](std::string_view member) {
+    is_listpack = is_listpack && member.size() <= kListpackTextMax;
+  });
+  return is_listpack ? "listpack" : "hashtable";
+}
+
+const char* encoding_of(const collection::Hash& hash) {
+  bool is_listpack = hash.has_few();
+  hash.visit(0, is_listpack ? hash.count() : 0, [&](const collection::Hash::Field& field) {
+    const std::size_t longest = std::max(field.name.size(), field.value.view().size());
+    is_listpack = is_listpack && longest <= kListpackTextMax;
+  });
+  return is_listpack ? "listpack" : "hashtable";
+}
+
+const char* encoding_of(const collection::SortedSet& set) {
+  bool is_listpack = set.count() <= kListpackCountMax;
+  set.visit(0, is_listpack ? set.count() : 0, collection::Direction::kForward,
+            [&](const collection::SortedSet::Member& member) {
+              is_listpack = is_listpack && member.name.size() <= kListpackTextMax;
+            });
+  return is_listpack ? "listpack" : "skiplist";
+}
+
+const char* encoding_of(const Entry& entry) {
+  const Content& content = entry.content();
+  switch (entry.type()) {
+    case Type::kString:
+      return encoding_of(entry.view());
+    case Type::kList:
+      return encoding_of(*find_in<collection::List>(content));
+    case Type::kSet:
+      return encoding_of(*find_in<collection::Set>(content));
+    case Type::kSortedSet:
+      return encoding_of(*find_in<collection::SortedSet>(content));
+    case Type::kHash:
+      return encoding_of(*find_in<collection::Hash>(content));
+    case Type::kStream:
+      return "stream";
+  }
+  return "";
+}
+
+// Replies null if there is no such key.
+template <class MakeReply>
+Reply reply_for(const Keyspace& keyspace, std::string_view key, const MakeReply& make_reply) {
+  const Entry* entry = keyspace.find(key);
+  return entry == nullptr ? Reply::null() : make_reply(*entry);
+}
+
+}  // namespace
+
+// Reports the encoding that Redis would use for a value that was written at once.
+Reply do_object_encoding(const Keyspace& keyspace, Args args) {
+  return reply_for(keyspace, args[2],
+                   [](const Entry& entry) { return Reply::bulk(encoding_of(entry)); });
+}
+
+Reply do_object_freq(const Keyspace& keyspace, Args args) {
+  return reply_for(keyspace, args[2], [](const Entry&) {
+    return Reply::error(
+        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
+        "that when switching between policies at runtime LRU and LFU data will take some time to "
+        "adjust.");
+  });
+}
+
+// The time of the last access is not recorded.
+Reply do_object_idletime(const Keyspace& keyspace, Args args) {
+  return reply_for(keyspace, args[2], [](const Entry&) { return Reply::integer(0); });
+}
+
+Reply do_object_refcount(const Keyspace& keyspace, Args args) {
+  return reply_for(keyspace, args[2], [](const Entry&) { return Reply::integer(1); });
+}
+
+// MEMORY USAGE key [SAMPLES count]. In a log entry, all replicas must reply the same. So the reply
+// must not depend on a compiler's sizeof, and not on the nodes of a collection's tree either.
+Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args args) {
+  constexpr std::size_t kOverheadBytes = 56;  // of a key, for its entry and the pointer to it
+  constexpr std::size_t kElementBytes = 32;   // a guess
+  for (std::size_t i = 3; i < args.size(); i += 2) {
+    if (!same_word(args[i], "samples") || i + 1 == args.size()) return syntax_error();
+    const auto samples = parse_integer(args[i + 1]);
+    if (!samples) return not_an_integer();
+    if (*samples < 0) return syntax_error();
+  }
+  return reply_for(keyspace, args[2], [&](const Entry& entry) {
+    const bool is_guessed = context.is_replicated && entry.type() != Type::kString;
+    const std::size_t bytes =
+        is_guessed ? kElementBytes * count_in(entry.content()) : entry.value_bytes();
+    return size_reply(kOverheadBytes + entry.key().size() + bytes);
+  });
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,166 @@
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <vector>
+
+#include "base/checksum.hpp"
+#include "base/prng.hpp"
+#include "kv/commands/scan_options.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/glob.hpp"
+#include "kv/core/text.hpp"
+
+// KEYS, RANDOMKEY and SCAN.
+//
+// SCAN returns the slots in order, and the keys of a slot in the order of their hash positions. A
+// cursor consists of the slot and the hash position at which the next page begins. This does not
+// depend on the layout of the tables. So a key that exists during the whole scan is returned
+// exactly once, whatever else is added or removed. Keys with the same hash position are always on
+// the same page.
+//
+// Clients keep cursors in doubles, and Lua prints these with 14 digits. So a cursor has only the
+// first 24 bits of the hash position, and keys that share these bits are on the same page, too.
+
+namespace holdfast::kv {
+namespace {
+
+constexpr std::uint64_t kHashPositions = std::uint64_t{1} << kHashPositionBits;
+constexpr std::uint64_t kCursorGrain = kHashPositions >> 24;
+
+// `type` is empty if any type is wanted. An unknown type has no keys.
+bool has_type(const Keyspace& keyspace, std::string_view key, std::string_view type) {
+  return type.empty() || same_word(type, name_of(keyspace.find(key)->type()));
+}
+
+class Page {
+ public:
+  Page(const Keyspace& keyspace, std::uint32_t rules, std::uint64_t cursor, std::size_t count)
+      : grain_(rules >= kRulesAtRealSize ? kCursorGrain : 1), next_(place_of(cursor)) {
+    keys_.reserve(std::min<std::size_t>(count, 32));
+    for (std::size_t visited = 0; slot() < kSlotCount && visited < count;) {
+      if (keyspace.size_of_slot(static_cast<std::uint16_t>(slot())) == 0) {
+        next_ = (slot() + 1) * kHashPositions;
+      } else {
+        visited += add_from_slot(keyspace, count - visited);
+      }
+    }
+  }
+
+  const std::vector<PositionedKey>& keys() const { return keys_; }
+  // Zero if there are no more keys.
+  std::uint64_t next_cursor() const { return slot() < kSlotCount ? next_ / grain_ : 0; }
+
+ private:
+  std::uint64_t slot() const { return next_ / kHashPositions; }
+
+  // A scan that began under older rules has a cursor with the whole hash position, and goes on from
+  // there. Such a cursor looks like a short one only in the first 2^-24 of the key space.
+  std::uint64_t place_of(std::uint64_t cursor) const {
+    return cursor < kSlotCount * kHashPositions / grain_ ? cursor * grain_ : cursor;
+  }
+
+  // Adds about `count` keys, or the rest of the slot. Returns how many count as visited.
+  std::size_t add_from_slot(const Keyspace& keyspace, std::size_t count) {
+    const auto number = static_cast<std::uint16_t>(slot());
+    const std::uint64_t first = next_ % kHashPositions;
+    const std::size_t old_size = keys_.size();
+    // With short cursors, one more key shows where the next page begins.
+    for (std::size_t wanted = grain_ == 1 ? count : count + 1;; wanted *= 2) {
+      const auto step = keyspace.add_keys(number, first, wanted, keys_);
+      if (grain_ == 1 || !step.next) {
+        next_ = number * kHashPositions + step.next.value_or(kHashPositions);
+        return step.count;
+      }
+      const std::uint64_t end = (*step.next - 1) / grain_ * grain_;
+      while (keys_.size() > old_size && keys_.back().position >= end) keys_.pop_back();
+      if (end > first) {
+        next_ = number * kHashPositions + end;
+        return count;
+      }
+    }
+  }
+
+  std::uint64_t grain_;  // the number of hash positions that share a cursor
+  std::uint64_t next_;   // the slot and the whole hash position
+  std::vector<PositionedKey> keys_;
+};
+
+// Chooses a key of the slot: one of the few that follow `position`, or any if the slot has only a
+// few. Returns nullopt if the slot has no key that has not expired.
+std::optional<std::string_view> draw_from(const Keyspace& keyspace, std::uint16_t slot,
+                                          std::uint64_t position, std::uint64_t seed) {
+  constexpr std::size_t kFew = 16;
+  const std::size_t size = keyspace.size_of_slot(slot);
+  if (size == 0) return std::nullopt;
+  if (size <= kFew) position = 0;
+  std::vector<PositionedKey> keys = keyspace.keys_from(slot, position, kFew);
+  if (keys.size() < kFew && position > 0) {
+    std::ranges::move(keyspace.keys_from(slot, 0, kFew - keys.size()), std::back_inserter(keys));
+  }
+  if (keys.empty()) return std::nullopt;
+  const auto number_of = [&](const PositionedKey& key) { return checksum(key.key, seed); };
+  return std::ranges::min(keys, {}, number_of).key;
+}
+
+}  // namespace
+
+Reply do_keys(const Keyspace& keyspace, Args args) {
+  const auto pattern = Glob::parse(args[1], Case::kExact);
+  if (!pattern) return pattern_too_long();
+  Reply::Array matching;
+  std::vector<std::string_view> found;
+  std::size_t bytes = 0;
+  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+    found.clear();
+    keyspace.for_each_in_slot(slot, [&](const Entry& entry) {
+      if (pattern->matches(entry.key())) found.push_back(entry.key());
+    });
+    std::ranges::sort(found);
+    for (const std::string_view key : found) {
+      bytes += key.size();
+      if (bytes > kReplyBytesMax) return reply_too_long();
+      matching.push_back(Reply::bulk_of(key));
+    }
+  }
+  return Reply::array(std::move(matching));
+}
+
+// Finds a slot by counting keys. If all keys of that slot have expired, uses the next slot that has
+// a key. For a command in a log entry, all replicas must choose the same key. The index of a key
+// within its slot is not used then, because it depends on the layout of the table.
+Reply do_randomkey(const Keyspace& keyspace, const ReadContext& context, Args) {
+  if (keyspace.size() == 0) return Reply::null();
+  Prng prng(context.seed);
+  const auto [first, nth] = keyspace.slot_of(prng.below(keyspace.size()));
+  if (!context.is_replicated) {
+    const Entry* entry = keyspace.nth_of_slot(first, nth);
+    if (entry != nullptr) return Reply::bulk_of(entry->key());
+  }
+  const std::uint64_t position = prng.below(kHashPositions);
+  for (std::size_t tried = 0; tried < kSlotCount; ++tried) {
+    const auto slot = static_cast<std::uint16_t>((first + tried) % kSlotCount);
+    if (const auto drawn = draw_from(keyspace, slot, position, context.seed))
+      return Reply::bulk_of(*drawn);
+  }
+  return Reply::null();
+}
+
+Reply do_scan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  const auto cursor = parse_cursor(args[1], rules);
+  if (!cursor) return invalid_cursor();
+  const auto options = parse_scan_options(args.subspan(2), ScanOf::kKeys);
+  if (!options) return options.error();
+  const Page page(keyspace, rules, *cursor, options->count);
+  Reply::Array keys;
+  keys.reserve(page.keys().size());
+  std::size_t bytes = 0;
+  for (const auto& [position, key, has_expired] : page.keys()) {
+    if (!options->match(key) || !has_type(keyspace, key, options->type)) continue;
+    bytes += key.size();
+    if (bytes > kReplyBytesMax) return reply_too_long();
+    keys.push_back(Reply::bulk_of(key));
+  }
+  return scan_reply(page.next_cursor(), Reply::array(std::move(keys)));
+}
+
+}  // namespace holdfast::kv

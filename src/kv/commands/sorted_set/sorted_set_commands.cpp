@@ -1,0 +1,429 @@
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <optional>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "kv/commands/pop_options.hpp"
+#include "kv/commands/random_picks.hpp"
+#include "kv/commands/rows.hpp"
+#include "kv/commands/scan_options.hpp"
+#include "kv/commands/sorted_set/sorted_set_handlers.hpp"
+#include "kv/core/floats.hpp"
+#include "kv/core/reply_items.hpp"
+#include "kv/core/text.hpp"
+#include "kv/store/typed.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+using collection::Direction;
+using collection::SortedSet;
+
+void report_sorted_set(const Keyspace& keyspace, std::string_view event, std::string_view key) {
+  keyspace.report(EventClass::kSortedSet, event, key);
+}
+
+// A missing key or member has no score.
+std::expected<std::optional<double>, Reply> find_score(const Keyspace& keyspace,
+                                                       std::string_view key,
+                                                       std::string_view member) {
+  const auto set = find_typed<SortedSet>(keyspace, key);
+  if (!set) return std::unexpected(set.error());
+  return *set == nullptr ? std::nullopt : (*set)->score(member);
+}
+
+Reply score_or_null(const std::optional<double>& score) {
+  return score ? Reply::number(*score) : Reply::null();
+}
+
+Reply do_zcard(const Keyspace& keyspace, Args args) {
+  const auto set = find_typed<SortedSet>(keyspace, args[1]);
+  if (!set) return set.error();
+  return size_reply(*set == nullptr ? 0 : (*set)->count());
+}
+
+Reply do_zscore(const Keyspace& keyspace, Args args) {
+  const auto score = find_score(keyspace, args[1], args[2]);
+  return score ? score_or_null(*score) : score.error();
+}
+
+Reply do_zmscore(const Keyspace& keyspace, Args args) {
+  const auto set = find_typed<SortedSet>(keyspace, args[1]);
+  if (!set) return set.error();
+  Reply::Array scores;
+  for (const std::string_view member : args.subspan(2)) {
+    scores.push_back(score_or_null(*set == nullptr ? std::nullopt : (*set)->score(member)));
+  }
+  return Reply::array(std::move(scores));
+}
+
+// ZRANK key member [WITHSCORE]
+Reply rank_reply(const Keyspace& keyspace, Args args, std::string_view command, Direction order) {
+  if (args.size() > 4) return wrong_arity(command);
+  const bool with_score = args.size() == 4;
+  if (with_score && !same_word(args[3], "withscore")) return syntax_error();
+  const auto set = find_typed<SortedSet>(keyspace, args[1]);
+  if (!set) return set.error();
+  const auto rank = *set == nullptr ? std::nullopt : (*set)->rank(args[2]);
+  if (!rank) return with_score ? Reply::null_array() : Reply::null();
+  Reply shown = size_reply(order == Direction::kForward ? *rank : (*set)->count() - 1 - *rank);
+  if (!with_score) return shown;
+  return Reply::array({std::move(shown), Reply::number((*set)->at(*rank).score)});
+}
+
+Reply do_zrank(const Keyspace& keyspace, Args args) {
+  return rank_reply(keyspace, args, "zrank", Direction::kForward);
+}
+
+Reply do_zrevrank(const Keyspace& keyspace, Args args) {
+  return rank_reply(keyspace, args, "zrevrank", Direction::kBackward);
+}
+
+// ZRANDMEMBER key [count [WITHSCORES]]
+Reply do_zrandmember(const Keyspace& keyspace, const ReadContext& context, Args args) {
+  const auto options = parse_random_options(args, "withscores");
+  if (!options) return options.error();
+  const auto set = find_typed<SortedSet>(keyspace, args[1]);
+  if (!set) return set.error();
+  if (!options->count) {
+    if (*set == nullptr) return Reply::null();
+    const std::uint64_t rank = Prng(context.seed).below((*set)->count());
+    return Reply::bulk_of((*set)->at(rank).name);
+  }
+  ReplyItems items;
+  pick_random(context.seed, *set == nullptr ? 0 : (*set)->count(), *options->count,
+              [&](std::uint64_t rank) {
+                const SortedSet::Member member = (*set)->at(rank);
+                return items.add(member.name) && (!options->with_values || items.add(member.score));
+              });
+  return items.take(options->with_values ? Reply::pairs : Reply::array);
+}
+
+// ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
+Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  const auto cursor = parse_cursor(args[2], rules);
+  if (!cursor) return invalid_cursor();
+  const auto set = find_typed<SortedSet>(keyspace, args[1]);
+  if (!set) return set.error();
+  if (*set == nullptr) return scan_reply(0, Reply::array({}));
+  const auto options = parse_scan_options(
+      args.subspan(3), rules >= kRulesCloserToRedis ? ScanOf::kScoredMembers : ScanOf::kMembers);
+  if (!options) return options.error();
+  ReplyItems items;
+  const std::uint64_t next =
+      (*set)->scan(*cursor, options->count, [&](const SortedSet::Member& member) {
+        if (!options->match(member.name)) return;
+        items.add(member.name);
+        if (!options->no_values) items.add(score_text(member.score, rules).view());
+      });
+  return scan_reply(next, items.take(Reply::array));
+}
+
+struct AddOptions {
+  bool nx = false;
+  bool xx = false;
+  bool gt = false;
+  bool lt = false;
+  bool counts_changes = false;  // CH
+  bool increments = false;      // INCR
+  Args pairs;                   // score, member, score, member …
+
+  bool allows(const std::optional<double>& old, double score) const {
+    if (!old) return !xx;
+    return !nx && !(gt && score <= *old) && !(lt && score >= *old);
+  }
+};
+
+std::expected<AddOptions, Reply> parse_add_options(Args words, bool increments) {
+  AddOptions options;
+  options.increments = increments;
+  const auto refuse = [](std::string_view text) {
+    return std::unexpected(Reply::error("ERR " + std::string(text)));
+  };
+  for (; !words.empty(); words = words.subspan(1)) {
+    bool* option = same_word(words[0], "nx")     ? &options.nx
+                   : same_word(words[0], "xx")   ? &options.xx
+                   : same_word(words[0], "gt")   ? &options.gt
+                   : same_word(words[0], "lt")   ? &options.lt
+                   : same_word(words[0], "ch")   ? &options.counts_changes
+                   : same_word(words[0], "incr") ? &options.increments
+                                                 : nullptr;
+    if (option == nullptr) break;
+    *option = true;
+  }
+  options.pairs = words;
+  if (words.empty() || words.size() % 2 != 0) return std::unexpected(syntax_error());
+  if (options.nx && options.xx) {
+    return refuse("XX and NX options at the same time are not compatible");
+  }
+  if (static_cast<int>(options.gt) + options.lt + options.nx > 1) {
+    return refuse("GT, LT, and/or NX options at the same time are not compatible");
+  }
+  if (options.increments && words.size() > 2) {
+    return refuse("INCR option supports a single increment-element pair");
+  }
+  return options;
+}
+
+// ZADD … INCR and ZINCRBY. Replies with the new score, or null if the options don't allow it.
+Reply increment_score(Execution& execution, std::string_view key, const AddOptions& options,
+                      double delta) {
+  Keyspace& keyspace = execution.keyspace();
+  const std::string_view member = options.pairs[1];
+  const auto old = find_score(keyspace, key, member);
+  if (!old) return old.error();
+  const double score = old->value_or(0) + delta;
+  if (std::isnan(score)) return Reply::error("ERR resulting score is not a number (NaN)");
+  if (!options.allows(*old, score)) return Reply::null();
+  if (*old != score) {
+    edit_typed<SortedSet>(keyspace, key, [&](SortedSet& set) {
+      set.set(member, score);
+      return true;
+    });
+    report_sorted_set(keyspace, "zincr", key);
+  }
+  // A sorted set has no negative zero, but Redis replies with the one that a new member was given.
+  if (!*old && execution.rules >= kRulesAtRealSize) return Reply::number(delta);
+  return Reply::number(score == 0 ? 0 : score);
+}
+
+// ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …]
+Reply add_members(Execution& execution, Args args, bool increments) {
+  const auto options = parse_add_options(args.subspan(2), increments);
+  if (!options) return options.error();
+  const Args pairs = options->pairs;
+  std::vector<double> scores;
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    const auto score = parse_double(pairs[i]);
+    if (!score) return not_a_float();
+    scores.push_back(*score);
+  }
+  if (options->increments) return increment_score(execution, args[1], *options, scores[0]);
+  Keyspace& keyspace = execution.keyspace();
+  if (const auto old = find_typed<SortedSet>(keyspace, args[1]); !old) return old.error();
+  std::int64_t added = 0;
+  std::int64_t changed = 0;
+  edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& set) {
+    for (std::size_t i = 0; i < scores.size(); ++i) {
+      const std::string_view member = pairs[2 * i + 1];
+      const auto old = set.score(member);
+      if (old == scores[i] || !options->allows(old, scores[i])) continue;
+      ++(set.set(member, scores[i]) ? added : changed);
+    }
+    return added + changed > 0;
+  });
+  if (added + changed > 0) report_sorted_set(keyspace, "zadd", args[1]);
+  return Reply::integer(options->counts_changes ? added + changed : added);
+}
+
+Reply do_zincrby(Execution& execution, Args args) {
+  return add_members(execution, args, true);
+}
+
+Reply do_zrem(Execution& execution, Args args) {
+  Keyspace& keyspace = execution.keyspace();
+  if (const auto set = find_typed<SortedSet>(keyspace, args[1]); !set) return set.error();
+  std::int64_t erased = 0;
+  edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& set) {
+    for (const std::string_view member : args.subspan(2)) erased += set.erase(member) ? 1 : 0;
+    if (erased > 0) report_sorted_set(keyspace, "zrem", args[1]);
+    return erased > 0;
+  });
+  return Reply::integer(erased);
+}
+
+// [member, score, member, score …] becomes [[member, score], [member, score] …].
+Reply nested_pairs(std::vector<Reply> items) {
+  Reply::Array pairs;
+  for (std::size_t i = 0; i < items.size(); i += 2) {
+    pairs.push_back(Reply::array_of(std::move(items[i]), std::move(items[i + 1])));
+  }
+  return Reply::array(std::move(pairs));
+}
+
+// Removes up to `count` members from one end, and replies with them and their scores. `make` gives
+// the reply its form; see ReplyItems::take().
+Reply pop_members(Execution& execution, std::string_view key, const SortedSet& set, End end,
+                  std::uint64_t count, Reply (*make)(std::vector<Reply>)) {
+  Keyspace& keyspace = execution.keyspace();
+  const std::uint64_t size = set.count();
+  count = std::min(count, size);
+  const bool is_min = end == End::kFirst;
+  ReplyItems items(execution);
+  set.visit(is_min ? 0 : size - 1, count, is_min ? Direction::kForward : Direction::kBackward,
+            [&](const SortedSet::Member& member) {
+              return items.add(member.name) && items.add(member.score);
+            });
+  if (count > 0 && !items.is_too_long()) {
+    edit_typed<SortedSet>(keyspace, key, [&](SortedSet& changed) {
+      const std::uint64_t begin = is_min ? 0 : size - count;
+      changed.erase(begin, begin + count, keyspace.garbage());
+      report_sorted_set(keyspace, is_min ? "zpopmin" : "zpopmax", key);
+      return true;
+    });
+  }
+  return items.take(make);
+}
+
+// ZPOPMIN key [count]
+Reply pop_min_or_max(Execution& execution, Args args, End end) {
+  if (args.size() > 3) return syntax_error();
+  const bool has_count = args.size() == 3;
+  const auto count = has_count ? parse_integer(args[2]) : 1;
+  if (!count || *count < 0) return Reply::error("ERR value is out of range, must be positive");
+  const auto set = find_typed<SortedSet>(execution.keyspace(), args[1]);
+  if (!set) return set.error();
+  if (*set == nullptr) return Reply::array({});
+  return pop_members(execution, args[1], **set, end, static_cast<std::uint64_t>(*count),
+                     has_count ? Reply::pairs : Reply::array);
+}
+
+Reply do_zpopmin(Execution& execution, Args args) {
+  return pop_min_or_max(execution, args, End::kFirst);
+}
+
+Reply do_zpopmax(Execution& execution, Args args) {
+  return pop_min_or_max(execution, args, End::kLast);
+}
+
+// ZMPOP numkeys key [key …] <MIN | MAX> [COUNT count]. Replies [key, [[member, score] …]], or null
+// if no key exists.
+Reply do_zmpop(Execution& execution, Args args) {
+  const auto options = parse_pop_options(args.subspan(1), kSortedSetEnds);
+  if (!options) return options.error();
+  for (const std::string_view key : options->keys) {
+    const auto set = find_typed<SortedSet>(execution.keyspace(), key);
+    if (!set) return set.error();
+    if (*set == nullptr) continue;
+    Reply popped = pop_members(execution, key, **set, options->end, options->count, nested_pairs);
+    if (popped.is_error()) return popped;
+    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
+  }
+  return Reply::null_array();
+}
+
+constexpr Keys kStoreCounted{1, 1, 1, "OW update|RO access", 2};
+constexpr Keys kStoreFromOne{1, 2, 1, "OW update|RO access"};
+
+constexpr std::array kSortedSetRows = with_types(std::array{
+    writes("zadd", -4, kGrows | kFast, one_key("RW update"), do_zadd, "sorted-set", "1.2.0",
+           "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+           "Adds one or more members to a sorted set, or updates their scores. Creates the key if "
+           "it doesn't exist."),
+    reads("zcard", 2, kFast, one_key("RO"), do_zcard, "sorted-set", "1.2.0", "key",
+          "Returns the number of members in a sorted set."),
+    reads("zcount", 4, kFast, one_key("RO access"), do_zcount, "sorted-set", "2.0.0", "key min max",
+          "Returns the count of members in a sorted set that have scores within a range."),
+    reads("zdiff", -3, kMovable, counted_keys("RO access", 1), do_zdiff, "sorted-set", "6.2.0",
+          "numkeys key [key ...] [WITHSCORES]",
+          "Returns the difference between multiple sorted sets.", Work::kDifference),
+    writes("zdiffstore", -4, kGrows | kMovable, kStoreCounted, do_zdiffstore, "sorted-set", "6.2.0",
+           "destination numkeys key [key ...]",
+           "Stores the difference of multiple sorted sets in a key.", Work::kDifference),
+    writes("zincrby", 4, kGrows | kFast, one_key("RW access update"), do_zincrby, "sorted-set",
+           "1.2.0", "key increment member", "Increments the score of a member in a sorted set."),
+    reads("zinter", -3, kMovable, counted_keys("RO access", 1), do_zinter, "sorted-set", "6.2.0",
+          "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
+          "[WITHSCORES]",
+          "Returns the intersect of multiple sorted sets.", Work::kIntersection),
+    reads("zintercard", -3, kMovable, counted_keys("RO access", 1), do_zintercard, "sorted-set",
+          "7.0.0", "numkeys key [key ...] [LIMIT limit]",
+          "Returns the number of members of the intersect of multiple sorted sets.",
+          Work::kIntersection),
+    writes("zinterstore", -4, kGrows | kMovable, kStoreCounted, do_zinterstore, "sorted-set",
+           "2.0.0",
+           "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
+           "| MAX>]",
+           "Stores the intersect of multiple sorted sets in a key.", Work::kIntersection),
+    reads("zlexcount", 4, kFast, one_key("RO access"), do_zlexcount, "sorted-set", "2.8.9",
+          "key min max",
+          "Returns the number of members in a sorted set within a lexicographical range."),
+    writes("zmpop", -4, kFrees | kMovable, counted_keys("RW access delete", 1), do_zmpop,
+           "sorted-set", "7.0.0", "numkeys key [key ...] <MIN | MAX> [COUNT count]",
+           "Returns the highest- or lowest-scoring members from one or more sorted sets after "
+           "removing them."),
+    reads("zmscore", -3, kFast, one_key("RO access"), do_zmscore, "sorted-set", "6.2.0",
+          "key member [member ...]", "Returns the score of one or more members in a sorted set."),
+    writes("zpopmax", -2, kFrees | kFast, one_key("RW access delete"), do_zpopmax, "sorted-set",
+           "5.0.0", "key [count]",
+           "Returns the highest-scoring members from a sorted set after removing them."),
+    writes("zpopmin", -2, kFrees | kFast, one_key("RW access delete"), do_zpopmin, "sorted-set",
+           "5.0.0", "key [count]",
+           "Returns the lowest-scoring members from a sorted set after removing them."),
+    reads("zrandmember", -2, kNone, one_key("RO access"), do_zrandmember, "sorted-set", "6.2.0",
+          "key [count [WITHSCORES]]", "Returns one or more random members from a sorted set.",
+          Work::kRandomPicks),
+    reads("zrange", -4, kNone, one_key("RO access"), do_zrange, "sorted-set", "1.2.0",
+          "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
+          "Returns members in a sorted set within a range of indexes.", Work::kSortedRange),
+    reads("zrangebylex", -4, kNone, one_key("RO access"), do_zrangebylex, "sorted-set", "2.8.9",
+          "key min max [LIMIT offset count]",
+          "Returns members in a sorted set within a lexicographical range.", Work::kSortedRange),
+    reads("zrangebyscore", -4, kNone, one_key("RO access"), do_zrangebyscore, "sorted-set", "1.0.5",
+          "key min max [WITHSCORES] [LIMIT offset count]",
+          "Returns members in a sorted set within a range of scores.", Work::kSortedRange),
+    writes("zrangestore", -5, kGrows, kStoreFromOne, do_zrangestore, "sorted-set", "6.2.0",
+           "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+           "Stores a range of members from a sorted set in a key.", Work::kStoredRange),
+    reads("zrank", -3, kFast, one_key("RO access"), do_zrank, "sorted-set", "2.0.0",
+          "key member [WITHSCORE]",
+          "Returns the index of a member in a sorted set ordered by ascending scores."),
+    writes("zrem", -3, kFrees | kFast, one_key("RW delete"), do_zrem, "sorted-set", "1.2.0",
+           "key member [member ...]",
+           "Removes one or more members from a sorted set. Deletes the sorted set if all members "
+           "were removed."),
+    writes("zremrangebylex", 4, kFrees, one_key("RW delete"), do_zremrangebylex, "sorted-set",
+           "2.8.9", "key min max",
+           "Removes members in a sorted set within a lexicographical range. Deletes the sorted set "
+           "if all members were removed."),
+    writes("zremrangebyrank", 4, kFrees, one_key("RW delete"), do_zremrangebyrank, "sorted-set",
+           "2.0.0", "key start stop",
+           "Removes members in a sorted set within a range of indexes. Deletes the sorted set if "
+           "all members were removed."),
+    writes(
+        "zremrangebyscore", 4, kFrees, one_key("RW delete"), do_zremrangebyscore, "sorted-set",
+        "1.2.0", "key min max",
+        "Removes members in a sorted set within a range of scores. Deletes the sorted set if all "
+        "members were removed."),
+    reads("zrevrange", -4, kNone, one_key("RO access"), do_zrevrange, "sorted-set", "1.2.0",
+          "key start stop [WITHSCORES]",
+          "Returns members in a sorted set within a range of indexes in reverse order.",
+          Work::kSortedRange),
+    reads("zrevrangebylex", -4, kNone, one_key("RO access"), do_zrevrangebylex, "sorted-set",
+          "2.8.9", "key max min [LIMIT offset count]",
+          "Returns members in a sorted set within a lexicographical range in reverse order.",
+          Work::kSortedRange),
+    reads("zrevrangebyscore", -4, kNone, one_key("RO access"), do_zrevrangebyscore, "sorted-set",
+          "2.2.0", "key max min [WITHSCORES] [LIMIT offset count]",
+          "Returns members in a sorted set within a range of scores in reverse order.",
+          Work::kSortedRange),
+    reads("zrevrank", -3, kFast, one_key("RO access"), do_zrevrank, "sorted-set", "2.0.0",
+          "key member [WITHSCORE]",
+          "Returns the index of a member in a sorted set ordered by descending scores."),
+    reads("zscan", -3, kNone, one_key("RO access"), do_zscan, "sorted-set", "2.8.0",
+          "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+          "Iterates over members and scores of a sorted set.", Work::kScannedPart),
+    reads("zscore", 3, kFast, one_key("RO access"), do_zscore, "sorted-set", "1.2.0", "key member",
+          "Returns the score of a member in a sorted set."),
+    reads("zunion", -3, kMovable, counted_keys("RO access", 1), do_zunion, "sorted-set", "6.2.0",
+          "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
+          "[WITHSCORES]",
+          "Returns the union of multiple sorted sets.", Work::kUnion),
+    writes("zunionstore", -4, kGrows | kMovable, kStoreCounted, do_zunionstore, "sorted-set",
+           "2.0.0",
+           "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
+           "| MAX>]",
+           "Stores the union of multiple sorted sets in a key.", Work::kUnion),
+});
+
+}  // namespace
+
+Reply do_zadd(Execution& execution, Args args) {
+  return add_members(execution, args, false);
+}
+
+constinit const std::span<const Command> kSortedSetCommands = kSortedSetRows;
+
+}  // namespace holdfast::kv

@@ -1,0 +1,72 @@
+#include "kv/commands/step.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "kv/core/common_replies.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// `maxmemory` tells how small the machine is, so it also bounds the memory of a script.
+std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
+  constexpr std::uint64_t kLeastBytes = 256 << 20;
+  if (!budget.is_set()) return limits.script_memory_bytes;
+  return std::min(limits.script_memory_bytes, std::max(budget.maxmemory, kLeastBytes));
+}
+
+std::string how_to_raise(std::string_view setting) {
+  return "CONFIG SET " + std::string(setting) + " raises the limit";
+}
+
+}  // namespace
+
+Step::Step(const RequestLimits& limits, const Growth& growth)
+    : limits_(limits),
+      work_left_(limits.work()),
+      script_memory_bytes_(memory_for_scripts(limits, growth.budget())),
+      growth_(growth) {}
+
+Reply Step::refusal(Limit limit, bool is_transaction) const {
+  const std::string it = is_transaction ? "the transaction" : "the script";
+  const std::string reply_bytes = std::to_string(limits_.reply_bytes) + " bytes.";
+  std::string cause, remedy = how_to_raise(kReplySetting);
+  switch (limit) {
+    case Limit::kWork:
+      cause = "ERR " + it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
+      remedy = how_to_raise(kWorkSetting);
+      break;
+    case Limit::kReplies:
+      cause = "ERR the replies of " + it + " exceed " + reply_bytes;
+      break;
+    case Limit::kOneReply:
+      cause = "ERR a reply of " + it + " exceeds " + std::to_string(kReplyBytesMax) + " bytes.";
+      remedy = "No setting raises this limit: read the data in parts";
+      break;
+    case Limit::kMessages:
+      cause = "ERR the messages of " + it + " exceed " + reply_bytes;
+      break;
+    case Limit::kScriptMemory:
+      cause = "ERR " + it + " needs more than " + std::to_string(script_memory_bytes_) +
+              " bytes of memory in Lua.";
+      remedy = how_to_raise(
+          script_memory_bytes_ < limits_.script_memory_bytes ? "maxmemory" : kScriptMemorySetting);
+      break;
+    case Limit::kValueSize:
+      cause = "ERR string exceeds maximum allowed size in " + it + ".";
+      remedy = "--max-value-bytes raises the limit";
+      break;
+    case Limit::kOfCommand:
+      cause = error_ + ", in " + it + ".";
+      remedy = "No setting raises this limit";
+      break;
+    case Limit::kMemory:
+      cause = std::get<Reply::Error>(out_of_memory().value).text;
+      remedy = how_to_raise("maxmemory");
+      break;
+  }
+  const std::string text = cause + " Nothing of it was executed. " + remedy;
+  return is_transaction ? discarded_because_of(text) : Reply::error(text);
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,167 @@
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "kv/commands/stream/stream_arguments.hpp"
+#include "kv/commands/stream/stream_groups.hpp"
+#include "kv/commands/stream/stream_handlers.hpp"
+#include "kv/commands/stream/stream_replies.hpp"
+#include "kv/commands/stream/stream_trimming.hpp"
+#include "kv/store/typed.hpp"
+
+// XDEL, and the commands that also look at the consumer groups.
+
+namespace holdfast::kv {
+namespace {
+
+using collection::ConsumerGroup;
+using collection::Stream;
+using collection::StreamId;
+
+// The replies of XDELEX and XACKDEL for each id.
+enum class Outcome : std::int8_t { kNotFound = -1, kDeleted = 1, kStillNeeded = 2 };
+
+// [KEEPREF | DELREF | ACKED] IDS numids id [id …]
+struct Deletion {
+  Pending pending = Pending::kKeep;
+  std::vector<StreamId> ids = {};
+};
+
+Reply wrong_number_of_ids() {
+  return Reply::error("ERR The `numids` parameter must match the number of arguments");
+}
+
+// The options may have any order. If IDS is repeated, the last one counts.
+std::expected<Deletion, Reply> parse_in_any_order(Args words) {
+  std::optional<Pending> pending;
+  Args id_words;
+  while (!words.empty()) {
+    if (const auto named = parse_pending(words[0]); named && !pending) {
+      pending = named;
+      words = words.subspan(1);
+      continue;
+    }
+    if (!same_word(words[0], "ids") || words.size() < 2) return std::unexpected(syntax_error());
+    const auto count =
+        static_cast<std::size_t>(std::max<std::int64_t>(parse_integer(words[1]).value_or(0), 0));
+    if (count == 0) {
+      return std::unexpected(Reply::error("ERR Number of IDs must be a positive integer"));
+    }
+    if (count > words.size() - 2) return std::unexpected(wrong_number_of_ids());
+    id_words = words.subspan(2, count);
+    words = words.subspan(2 + count);
+  }
+  if (id_words.empty()) return std::unexpected(Reply::error("ERR IDS option is required"));
+  auto ids = parse_stream_ids(id_words);
+  if (!ids) return std::unexpected(invalid_stream_id());
+  return Deletion{pending.value_or(Pending::kKeep), std::move(*ids)};
+}
+
+std::expected<Deletion, Reply> parse_deletion(Args words, std::uint32_t rules) {
+  if (rules >= kRulesAtRealSize) return parse_in_any_order(words);
+  Deletion deletion;
+  while (!words.empty() && !same_word(words[0], "ids")) {
+    const auto pending = parse_pending(words[0]);
+    if (!pending) return std::unexpected(syntax_error());
+    deletion.pending = *pending;
+    words = words.subspan(1);
+  }
+  if (words.size() < 3) return std::unexpected(syntax_error());
+  const auto count = parse_unsigned<std::size_t>(words[1]);
+  if (count != words.size() - 2) return std::unexpected(wrong_number_of_ids());
+  auto ids = parse_stream_ids(words.subspan(2));
+  if (!ids) return std::unexpected(invalid_stream_id());
+  deletion.ids = std::move(*ids);
+  return deletion;
+}
+
+// Whether a group has the entry pending, or has not got it yet.
+bool is_needed(const Stream& stream, StreamId id) {
+  return std::ranges::any_of(stream.groups, [&](const auto& named) {
+    const ConsumerGroup& group = named.second;
+    return id > group.last_delivered || group.find_pending(id);
+  });
+}
+
+Outcome erase(Stream& stream, StreamId id, Pending pending, std::uint32_t rules) {
+  if (pending == Pending::kDelete) {
+    for (auto& [name, group] : stream.groups) group.erase_pending(id);
+  }
+  if (pending == Pending::kPrevent && (rules >= kRulesAtRealSize || stream.find_entry(id)) &&
+      is_needed(stream, id)) {
+    return Outcome::kStillNeeded;
+  }
+  return stream.erase(id) ? Outcome::kDeleted : Outcome::kNotFound;
+}
+
+// Calls erase(stream, id) for each id, and replies with the outcomes.
+template <class Erase>
+Reply erase_all(Keyspace& keyspace, std::string_view key, const std::vector<StreamId>& ids,
+                const Erase& erase) {
+  std::vector<Outcome> outcomes;
+  edit_typed<Stream>(keyspace, key, [&](Stream& stream) {
+    for (const StreamId id : ids) outcomes.push_back(erase(stream, id));
+    return true;
+  });
+  if (std::ranges::find(outcomes, Outcome::kDeleted) != outcomes.end()) {
+    keyspace.report(EventClass::kStream, "xdel", key);
+  }
+  Reply::Array replies;
+  for (const Outcome outcome : outcomes) {
+    replies.push_back(Reply::integer(static_cast<std::int64_t>(outcome)));
+  }
+  return Reply::array(std::move(replies));
+}
+
+Reply none_found(const Deletion& deletion) {
+  return Reply::array(Reply::Array(deletion.ids.size(), Reply::integer(-1)));
+}
+
+}  // namespace
+
+// XDEL key id [id …]
+Reply do_xdel(Execution& execution, Args args) {
+  const auto stream = find_typed<Stream>(execution.keyspace(), args[1]);
+  if (!stream) return stream.error();
+  if (*stream == nullptr) return Reply::integer(0);
+  const auto ids = parse_stream_ids(args.subspan(2));
+  if (!ids) return invalid_stream_id();
+  std::int64_t deleted = 0;
+  edit_typed<Stream>(execution.keyspace(), args[1], [&](Stream& changed) {
+    for (const StreamId id : *ids) deleted += changed.erase(id) ? 1 : 0;
+    return deleted > 0;
+  });
+  if (deleted > 0) execution.keyspace().report(EventClass::kStream, "xdel", args[1]);
+  return Reply::integer(deleted);
+}
+
+// XDELEX key [KEEPREF | DELREF | ACKED] IDS numids id [id …]
+Reply do_xdelex(Execution& execution, Args args) {
+  const auto deletion = parse_deletion(args.subspan(2), execution.rules);
+  if (!deletion) return deletion.error();
+  const auto stream = find_typed<Stream>(execution.keyspace(), args[1]);
+  if (!stream) return stream.error();
+  if (*stream == nullptr) return none_found(*deletion);
+  return erase_all(execution.keyspace(), args[1], deletion->ids, [&](Stream& changed, StreamId id) {
+    return erase(changed, id, deletion->pending, execution.rules);
+  });
+}
+
+// XACKDEL key group [KEEPREF | DELREF | ACKED] IDS numids id [id …]
+Reply do_xackdel(Execution& execution, Args args) {
+  const auto deletion = parse_deletion(args.subspan(3), execution.rules);
+  if (!deletion) return deletion.error();
+  const auto stream = find_typed<Stream>(execution.keyspace(), args[1]);
+  if (!stream) return stream.error();
+  if (find_group(*stream, args[2]) == nullptr) return none_found(*deletion);
+  return erase_all(execution.keyspace(), args[1], deletion->ids, [&](Stream& changed, StreamId id) {
+    ConsumerGroup& group = changed.groups.find(args[2])->second;
+    if (!group.erase_pending(id)) return Outcome::kNotFound;
+    const Outcome outcome = erase(changed, id, deletion->pending, execution.rules);
+    return outcome == Outcome::kNotFound ? Outcome::kDeleted : outcome;
+  });
+}
+
+}  // namespace holdfast::kv

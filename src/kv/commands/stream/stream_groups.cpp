@@ -1,0 +1,83 @@
+#include "kv/commands/stream/stream_groups.hpp"
+
+// Redis counts the entries that a group has read, and estimates this number if it has lost count.
+// Clients see the result in XINFO GROUPS, so these functions do the same as Redis, although a
+// Stream could count its entries exactly.
+
+namespace holdfast::kv {
+namespace {
+
+using collection::ConsumerGroup;
+using collection::Stream;
+using collection::StreamId;
+
+// Whether an entry between the oldest one and the newest one was deleted.
+bool has_gap(const Stream& stream) {
+  return stream.count() > 0 && stream.max_deleted_id != StreamId() &&
+         stream.max_deleted_id >= stream.at(0).id;
+}
+
+bool has_gap_from(const Stream& stream, StreamId id) {
+  return has_gap(stream) && stream.max_deleted_id >= id;
+}
+
+// Whether entries that the group has not got may have been trimmed. REQUIRES: there is an entry.
+bool is_before_first(const Stream& stream, const ConsumerGroup& group) {
+  return group.last_delivered < stream.at(0).id;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> added_up_to(const Stream& stream, StreamId id, std::uint32_t rules) {
+  if (stream.entries_added == 0) return 0;
+  if (id == stream.last_id) return stream.entries_added;
+  if (id > stream.last_id) return std::nullopt;
+  if (stream.count() == 0) return stream.entries_added;
+  if (rules >= kRulesAtRealSize && id != StreamId() && id < stream.max_deleted_id) {
+    return std::nullopt;
+  }
+  const StreamId first = stream.at(0).id;
+  if (has_gap(stream) || id > first) return std::nullopt;
+  return stream.entries_added - stream.count() + (id == first ? 1 : 0);
+}
+
+std::vector<ConsumerGroup::Consumer> sorted_consumers(const ConsumerGroup& group) {
+  std::vector<ConsumerGroup::Consumer> consumers;
+  group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
+    consumers.push_back(consumer);
+  });
+  std::ranges::sort(consumers, {}, &ConsumerGroup::Consumer::name);
+  return consumers;
+}
+
+void advance_group(const Stream& stream, ConsumerGroup& group, StreamId id, std::uint32_t rules) {
+  if (id <= group.last_delivered) return;
+  const bool skips_entries =
+      rules >= kRulesAtRealSize
+          ? is_before_first(stream, group) || has_gap_from(stream, group.last_delivered)
+          : has_gap_from(stream, id);
+  if (group.entries_read && !skips_entries) {
+    ++*group.entries_read;
+  } else {
+    group.entries_read = added_up_to(stream, id, rules);
+  }
+  group.last_delivered = id;
+}
+
+std::optional<std::int64_t> lag_of(const Stream& stream, const ConsumerGroup& group,
+                                   std::uint32_t rules) {
+  if (stream.entries_added == 0) return 0;
+  if (rules >= kRulesAtRealSize) {
+    if (stream.count() == 0) return 0;
+    if (is_before_first(stream, group) && !has_gap(stream)) {
+      return static_cast<std::int64_t>(stream.count());
+    }
+  }
+  const bool is_counted = group.entries_read && !has_gap_from(stream, group.last_delivered);
+  const auto read =
+      is_counted ? group.entries_read : added_up_to(stream, group.last_delivered, rules);
+  if (!read) return std::nullopt;
+  return static_cast<std::int64_t>(stream.entries_added) - static_cast<std::int64_t>(*read);
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,235 @@
+#include <algorithm>
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <utility>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "kv/commands/stream/stream_arguments.hpp"
+#include "kv/commands/stream/stream_groups.hpp"
+#include "kv/commands/stream/stream_handlers.hpp"
+#include "kv/commands/stream/stream_reading.hpp"
+#include "kv/commands/stream/stream_replies.hpp"
+#include "kv/store/typed.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+using collection::ConsumerGroup;
+using collection::Direction;
+using collection::Stream;
+using collection::StreamId;
+
+std::expected<std::uint64_t, Reply> parse_block(std::string_view text) {
+  const auto ms = parse_integer(text);
+  if (!ms) {
+    return std::unexpected(Reply::error("ERR timeout is not an integer or out of range"));
+  }
+  if (*ms < 0) return std::unexpected(Reply::error("ERR timeout is negative"));
+  return static_cast<std::uint64_t>(*ms);
+}
+
+Reply only_for_groups(std::string_view option) {
+  return Reply::error("ERR The " + std::string(option) +
+                      " option is only supported by XREADGROUP. You called XREAD instead.");
+}
+
+Reply meaningless_id() {
+  return Reply::error(
+      "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
+      "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID "
+      "would just return an empty result set.");
+}
+
+// At most `count` entries with higher ids than this one, by their indexes.
+Range entries_after(const Stream& stream, StreamId id, std::uint64_t count) {
+  if (id >= stream.last_id) return {};
+  const Range range = find_entries(stream, {id_after(id)});
+  return {range.first, std::min(range.count, count)};
+}
+
+// The entries that XREADGROUP delivers from one stream.
+struct Delivery {
+  std::string_view key;
+  Range new_entries = {};
+  std::vector<StreamId> repeated = {};  // those that the consumer has got before
+};
+
+// Replies with entries that are pending for the consumer, and adds them to `repeated`. If an entry
+// was deleted from the stream, the consumer only gets its id.
+Reply pending_entries(const Stream& stream, const ConsumerGroup& group,
+                      const StreamReading& reading, StreamId after, ReplyItems items,
+                      std::vector<StreamId>& repeated) {
+  if (after == collection::kHighestId) return Reply::array({});
+  const std::uint64_t first = group.pending_below(reading.consumer, id_after(after));
+  const std::uint64_t count = group.pending_of(reading.consumer) - first;
+  group.visit_pending_of(reading.consumer, first, std::min(count, reading.count), [&](StreamId id) {
+    const auto entry = stream.find_entry(id);
+    if (!entry) return items.add(Reply::array({stream_id_reply(id), Reply::null_array()}));
+    repeated.push_back(id);
+    return items.add(entry_reply(*entry));
+  });
+  return items.take(Reply::array);
+}
+
+// Updates the group and its pending entries.
+void deliver(const Delivery& delivery, const StreamReading& reading, const Keyspace& keyspace,
+             std::uint32_t rules, Stream& stream) {
+  const std::string_view consumer = reading.consumer;
+  const std::uint64_t now_ms = keyspace.now_ms();
+  ConsumerGroup& group = stream.groups.find(*reading.group)->second;
+  const bool gets_pending = !reading.no_ack && delivery.new_entries.count > 0;
+  if (note_consumer(group, consumer, now_ms, gets_pending)) {
+    keyspace.report(EventClass::kStream, "xgroup-createconsumer", delivery.key);
+  }
+  stream.visit(delivery.new_entries.first, delivery.new_entries.count, Direction::kForward,
+               [&](const Stream::Entry& entry) {
+                 advance_group(stream, group, entry.id, rules);
+                 if (!reading.no_ack) group.set_pending({entry.id, consumer, now_ms, 1});
+               });
+  for (const StreamId id : delivery.repeated) {
+    const std::uint64_t deliveries = group.find_pending(id)->deliveries;
+    group.set_pending({id, consumer, now_ms, deliveries + 1});
+  }
+}
+
+}  // namespace
+
+std::expected<StreamReading, Reply> parse_stream_reading(Args args) {
+  const bool may_have_group = same_word(args[0], "xreadgroup");
+  StreamReading reading;
+  for (Args rest = args.subspan(1); !rest.empty(); rest = rest.subspan(1)) {
+    const std::string_view option = rest[0];
+    if (same_word(option, "noack")) {
+      if (!may_have_group) return std::unexpected(only_for_groups("NOACK"));
+      reading.no_ack = true;
+    } else if (rest.size() == 1) {
+      return std::unexpected(syntax_error());
+    } else if (same_word(option, "streams")) {
+      const std::size_t count = rest.size() / 2;
+      if (rest.size() % 2 == 0) {
+        return std::unexpected(Reply::error("ERR Unbalanced '" + lower_case(args[0]) +
+                                            "' list of streams: for each stream key an ID or '" +
+                                            (may_have_group ? ">" : "$") + "' must be specified."));
+      }
+      reading.keys = rest.subspan(1, count);
+      reading.ids = rest.subspan(1 + count);
+      break;
+    } else if (same_word(option, "block")) {
+      const auto block_ms = parse_block(rest[1]);
+      if (!block_ms) return std::unexpected(block_ms.error());
+      reading.block_ms = *block_ms;
+      rest = rest.subspan(1);
+    } else if (same_word(option, "count")) {
+      const auto count = parse_integer(rest[1]);
+      if (!count) return std::unexpected(not_an_integer());
+      reading.count = *count <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(*count);
+      rest = rest.subspan(1);
+    } else if (same_word(option, "group") && rest.size() > 2) {
+      if (!may_have_group) return std::unexpected(only_for_groups("GROUP"));
+      reading.group = rest[1];
+      reading.consumer = rest[2];
+      rest = rest.subspan(2);
+    } else {
+      return std::unexpected(syntax_error());
+    }
+  }
+  if (reading.keys.empty()) return std::unexpected(syntax_error());
+  if (may_have_group && !reading.group) {
+    return std::unexpected(Reply::error("ERR Missing GROUP option for XREADGROUP"));
+  }
+  return reading;
+}
+
+std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view text) {
+  if (text == "$") return stream == nullptr ? StreamId() : stream->last_id;
+  if (text == "+") {
+    const bool is_empty = stream == nullptr || stream->count() == 0;
+    return is_empty ? StreamId() : id_before(stream->at(stream->count() - 1).id);
+  }
+  return parse_stream_id(text);
+}
+
+std::uint64_t count_for_xread(const Keyspace& keyspace, Args args) {
+  const auto reading = parse_stream_reading(args);
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {
+    const Stream* stream = find_typed<Stream>(keyspace, reading->keys[i]).value_or(nullptr);
+    const auto after = parse_read_start(stream, reading->ids[i]);
+    if (stream != nullptr && after) count += entries_after(*stream, *after, reading->count).count;
+  }
+  return count;
+}
+
+// XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key …] id [id …]
+Reply do_xread(const Keyspace& keyspace, Args args) {
+  const auto reading = parse_stream_reading(args);
+  if (!reading) return reading.error();
+  ReplyItems streams;
+  for (std::size_t i = 0; i < reading->keys.size(); ++i) {
+    const auto stream = find_typed<Stream>(keyspace, reading->keys[i]);
+    if (!stream) return stream.error();
+    if (reading->ids[i] == ">") {
+      return Reply::error(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
+    }
+    const auto after = parse_read_start(*stream, reading->ids[i]);
+    if (!after) return invalid_stream_id();
+    if (*stream == nullptr) continue;
+    const Range range = entries_after(**stream, *after, reading->count);
+    if (range.count == 0) continue;
+    Reply entries = entries_reply(**stream, range, Direction::kForward);
+    if (entries.is_error()) return entries;
+    streams.add(reading->keys[i]);
+    if (!streams.add(std::move(entries))) return streams.error();
+  }
+  return streams.is_empty() ? Reply::null_array() : streams.take(Reply::streams);
+}
+
+// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key …]
+// id [id …]. First builds the reply, since an error must not change anything.
+Reply do_xreadgroup(Execution& execution, Args args) {
+  const auto reading = parse_stream_reading(args);
+  if (!reading) return reading.error();
+  if (auto error = refuse_consumer_name(execution, reading->consumer)) return std::move(*error);
+  Keyspace& keyspace = execution.keyspace();
+  ReplyItems streams(execution);
+  std::vector<Delivery> deliveries;
+  boost::unordered_flat_set<std::string_view> read;  // streams whose new entries are delivered
+  for (std::size_t i = 0; i < reading->keys.size(); ++i) {
+    const std::string_view key = reading->keys[i];
+    const auto stream = find_typed<Stream>(keyspace, key);
+    if (!stream) return stream.error();
+    const ConsumerGroup* group = find_group(*stream, *reading->group);
+    if (group == nullptr) {
+      return no_such_group(key, *reading->group, " in XREADGROUP with GROUP option");
+    }
+    Delivery& delivery = deliveries.emplace_back(key);
+    Reply entries;
+    if (reading->ids[i] == ">") {
+      if (!read.insert(key).second) continue;
+      delivery.new_entries = entries_after(**stream, group->last_delivered, reading->count);
+      if (delivery.new_entries.count == 0) continue;
+      entries =
+          entries_reply(**stream, delivery.new_entries, Direction::kForward, ReplyItems(execution));
+    } else {
+      if (reading->ids[i] == "$") return meaningless_id();
+      const auto after = parse_stream_id(reading->ids[i]);
+      if (!after) return invalid_stream_id();
+      entries = pending_entries(**stream, *group, *reading, *after, ReplyItems(execution),
+                                delivery.repeated);
+    }
+    if (entries.is_error()) return entries;
+    streams.add(key);
+    if (!streams.add(std::move(entries))) return streams.error();
+  }
+  for (const Delivery& delivery : deliveries) {
+    edit_typed<Stream>(keyspace, delivery.key, [&](Stream& stream) {
+      deliver(delivery, *reading, keyspace, execution.rules, stream);
+      return true;
+    });
+  }
+  return streams.is_empty() ? Reply::null_array() : streams.take(Reply::streams);
+}
+
+}  // namespace holdfast::kv

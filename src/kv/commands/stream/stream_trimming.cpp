@@ -1,0 +1,220 @@
+#include "kv/commands/stream/stream_trimming.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "kv/commands/stream/stream_arguments.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/text.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+using collection::ConsumerGroup;
+using collection::Garbage;
+using collection::Stream;
+using collection::StreamId;
+
+// Redis stores a stream in nodes of at most this many entries and bytes. After "~", it removes only
+// whole nodes, and by default at most a hundred of them.
+constexpr std::uint64_t kNodeEntries = 100;
+constexpr std::uint64_t kNodeBytes = 4096;
+constexpr std::uint64_t kDefaultLimit = 100 * kNodeEntries;
+
+// Returns how many of the `count` oldest entries fill whole nodes.
+//
+// Clients and their tests expect that "~" leaves as many entries as in Redis. It would not be
+// slower to remove exactly the surplus. A node of Redis begins at every hundredth entry that is
+// added to a stream. If an earlier command has cut the first node, the rest of it can be removed.
+// Large entries end a node earlier. Only the entries decide this, and not the leaves in which they
+// are stored, because a replica that has loaded a snapshot has other leaves.
+std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uint32_t rules) {
+  if (count == stream.count()) return count;
+  const std::uint64_t removed =
+      rules >= kRulesCloserToRedis ? stream.entries_added - stream.count() : 0;
+  const std::uint64_t rest = std::min(count, (removed + count) % kNodeEntries);
+  const bool fills_node =
+      rules >= kRulesAtRealSize && stream.bytes_of(count - rest, rest) >= kNodeBytes;
+  return fills_node ? count : count - rest;
+}
+
+// The indexes of the pending entries of a group that lie among the `count` oldest entries of the
+// stream. Some of them may name entries that were deleted. REQUIRES: count > 0.
+Range pending_among(const Stream& stream, const ConsumerGroup& group, std::uint64_t count) {
+  const std::uint64_t first = group.pending_below(stream.at(0).id);
+  const StreamId last = stream.at(count - 1).id;
+  return {first, group.pending_below(last) + (group.find_pending(last) ? 1 : 0) - first};
+}
+
+std::uint64_t count_pending_among(const Stream& stream, std::uint64_t count) {
+  std::uint64_t sum = 0;
+  for (const auto& [name, group] : stream.groups) sum += pending_among(stream, group, count).count;
+  return sum;
+}
+
+// Erases the `count` oldest entries from all groups in which they are pending.
+void forget_pending(Stream& stream, std::uint64_t count) {
+  std::vector<StreamId> ids;
+  for (auto& [name, group] : stream.groups) {
+    const Range range = pending_among(stream, group, count);
+    ids.clear();
+    group.visit_pending(range.first, range.count, [&](const ConsumerGroup::Pending& pending) {
+      if (stream.find_entry(pending.id)) ids.push_back(pending.id);
+    });
+    for (const StreamId id : ids) group.erase_pending(id);
+  }
+}
+
+// Removes up to `count` entries that are not pending from the `candidates` oldest ones. Returns
+// their number.
+std::uint64_t trim_acknowledged(Stream& stream, std::uint64_t candidates, std::uint64_t count,
+                                Garbage& garbage) {
+  count = std::min(count, candidates);
+  if (count == 0) return 0;
+  if (count_pending_among(stream, count) == 0) {
+    stream.trim(0, count, garbage);
+    return count;
+  }
+  std::vector<StreamId> pending_ids;
+  for (const auto& [name, group] : stream.groups) {
+    const Range range = pending_among(stream, group, candidates);
+    const auto merged = static_cast<std::ptrdiff_t>(pending_ids.size());
+    group.visit_pending(range.first, range.count, [&](const ConsumerGroup::Pending& pending) {
+      pending_ids.push_back(pending.id);
+    });
+    std::ranges::inplace_merge(pending_ids, pending_ids.begin() + merged);
+  }
+  std::vector<Range> runs;
+  std::uint64_t index = 0, found = 0;
+  auto next_pending = pending_ids.begin();
+  stream.visit(0, candidates, collection::Direction::kForward, [&](const Stream::Entry& entry) {
+    while (next_pending != pending_ids.end() && *next_pending < entry.id) ++next_pending;
+    if (next_pending == pending_ids.end() || *next_pending != entry.id) {
+      if (runs.empty() || runs.back().first + runs.back().count < index) runs.push_back({index, 0});
+      ++runs.back().count;
+      ++found;
+    }
+    ++index;
+    return found < count;
+  });
+  for (; !runs.empty(); runs.pop_back()) stream.trim(runs.back().first, runs.back().count, garbage);
+  return found;
+}
+
+}  // namespace
+
+std::optional<Pending> parse_pending(std::string_view word) {
+  if (same_word(word, "keepref")) return Pending::kKeep;
+  if (same_word(word, "delref")) return Pending::kDelete;
+  if (same_word(word, "acked")) return Pending::kPrevent;
+  return std::nullopt;
+}
+
+std::expected<bool, Reply> Trimming::parse_option(Args& words) {
+  if (const auto pending = parse_pending(words[0]); pending && rules_ >= kRulesAtRealSize) {
+    if (pending_) return false;
+    pending_ = pending;
+    words = words.subspan(1);
+    return true;
+  }
+  if (words.size() < 2) return false;
+  if (same_word(words[0], "maxlen") || same_word(words[0], "minid")) {
+    const By by = same_word(words[0], "maxlen") ? By::kLength : By::kId;
+    if (auto error = parse_threshold(words, by)) return std::unexpected(std::move(*error));
+    return true;
+  }
+  if (!same_word(words[0], "limit")) return false;
+  const auto limit = parse_integer(words[1]);
+  if (!limit) return std::unexpected(not_an_integer());
+  if (*limit < 0) return std::unexpected(Reply::error("ERR The LIMIT argument must be >= 0."));
+  limit_ = static_cast<std::uint64_t>(*limit);
+  words = words.subspan(2);
+  return true;
+}
+
+std::optional<Reply> Trimming::parse_threshold(Args& words, By by) {
+  if (by_ != By::kNothing) {
+    return Reply::error(
+        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+  }
+  words = words.subspan(1);
+  is_approximate_ = words.size() > 1 && words[0] == "~";
+  if (is_approximate_ || (words.size() > 1 && words[0] == "=")) words = words.subspan(1);
+  if (by == By::kLength) {
+    const auto length = parse_integer(words[0]);
+    if (!length) return not_an_integer();
+    if (*length < 0) return Reply::error("ERR The MAXLEN argument must be >= 0.");
+    length_max_ = static_cast<std::uint64_t>(*length);
+  } else {
+    const auto id = parse_stream_id(words[0]);
+    if (!id) return invalid_stream_id();
+    first_id_ = *id;
+  }
+  by_ = by;
+  words = words.subspan(1);
+  return std::nullopt;
+}
+
+std::optional<Reply> Trimming::refuse(bool is_required) const {
+  if (by_ == By::kNothing && limit_.value_or(0) > 0) {
+    return Reply::error(
+        "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
+  }
+  if (by_ == By::kNothing && is_required) {
+    return Reply::error("ERR syntax error, XTRIM must be called with a trimming strategy");
+  }
+  if (limit_ && !is_approximate_) {
+    return Reply::error("ERR syntax error, LIMIT cannot be used without the special ~ option");
+  }
+  return std::nullopt;
+}
+
+std::uint64_t Trimming::count(const Stream& stream) const {
+  std::uint64_t surplus = 0;
+  if (by_ == By::kLength) surplus = stream.count() - std::min(stream.count(), length_max_);
+  if (by_ == By::kId) surplus = stream.count_below(first_id_);
+  if (!is_approximate_) return surplus;
+  const std::uint64_t limit = limit_.value_or(kDefaultLimit);
+  const std::uint64_t allowed = limit == 0 ? stream.count() : std::min(stream.count(), limit);
+  // With DELREF and ACKED, Redis looks at single entries, and only the limit counts in nodes.
+  if (pending_.value_or(Pending::kKeep) != Pending::kKeep) {
+    return std::min(surplus, in_whole_nodes(stream, allowed, rules_));
+  }
+  return in_whole_nodes(stream, std::min(surplus, allowed), rules_);
+}
+
+std::uint64_t Trimming::count_candidates(const Stream& stream) const {
+  std::uint64_t candidates = by_ == By::kId ? stream.count_below(first_id_) : stream.count();
+  for (const auto& [name, group] : stream.groups) {
+    const Range delivered = find_entries(stream, {StreamId(), group.last_delivered});
+    candidates = std::min<std::uint64_t>(candidates, delivered.count);
+  }
+  return candidates;
+}
+
+std::uint64_t Trimming::trim(Stream& stream, Garbage& garbage) const {
+  const std::uint64_t surplus = count(stream);
+  if (surplus == 0) return 0;
+  if (pending_ == Pending::kPrevent) {
+    return trim_acknowledged(stream, count_candidates(stream), surplus, garbage);
+  }
+  if (pending_ == Pending::kDelete) forget_pending(stream, surplus);
+  stream.trim(0, surplus, garbage);
+  return surplus;
+}
+
+std::uint64_t Trimming::count_lookups(const Stream& stream) const {
+  if (pending_.value_or(Pending::kKeep) == Pending::kKeep || stream.count() == 0) return 0;
+  // XADD adds an entry before it trims.
+  const std::uint64_t surplus = std::min(count(stream) + 1, stream.count());
+  const std::uint64_t pending = count_pending_among(stream, surplus);
+  if (pending_ == Pending::kDelete || pending == 0) return stream.groups.size() + pending;
+  // ACKED passes over entries, which is much faster than to look them up.
+  constexpr std::uint64_t kVisitsInLookup = 8;
+  return stream.groups.size() + std::min(pending, surplus) +
+         (surplus + count_pending_among(stream, stream.count())) / kVisitsInLookup;
+}
+
+}  // namespace holdfast::kv

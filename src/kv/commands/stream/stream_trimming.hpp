@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string_view>
+
+#include "collection/stream.hpp"
+#include "kv/core/batch.hpp"
+#include "kv/core/reply.hpp"
+
+namespace holdfast::kv {
+
+// How the deletion of an entry treats the consumer groups in which it is pending.
+enum class Pending : std::uint8_t {
+  kKeep,
+  kDelete,
+  kPrevent,  // an entry that a group has not acknowledged is not deleted
+};
+// Reads KEEPREF, DELREF or ACKED.
+std::optional<Pending> parse_pending(std::string_view word);
+
+// The options [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] of XADD
+// and XTRIM.
+class Trimming {
+ public:
+  explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // those in force; see kRules
+
+  // Reads one option from the beginning of `words` and removes it there. Returns false if there is
+  // none.
+  std::expected<bool, Reply> parse_option(Args& words);
+  // Returns an error if the options contradict each other.
+  std::optional<Reply> refuse(bool is_required) const;
+
+  // Removes entries, the oldest ones first. Returns their number.
+  std::uint64_t trim(collection::Stream& stream, collection::Garbage& garbage) const;
+  // An upper bound for the look-ups in consumer groups that trim() needs.
+  std::uint64_t count_lookups(const collection::Stream& stream) const;
+
+ private:
+  enum class By : std::uint8_t { kNothing, kLength, kId };
+
+  std::optional<Reply> parse_threshold(Args& words, By by);
+  // The number of entries to remove if no group needs any of them.
+  std::uint64_t count(const collection::Stream& stream) const;
+  // The number of the oldest entries among which ACKED may choose.
+  std::uint64_t count_candidates(const collection::Stream& stream) const;
+
+  std::uint32_t rules_;
+  By by_ = By::kNothing;
+  bool is_approximate_ = false;
+  std::uint64_t length_max_ = 0;
+  collection::StreamId first_id_;  // the lowest id that may stay
+  std::optional<std::uint64_t> limit_;
+  std::optional<Pending> pending_;
+};
+
+}  // namespace holdfast::kv

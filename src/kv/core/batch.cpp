@@ -1,0 +1,176 @@
+#include "kv/core/batch.hpp"
+
+#include "base/check.hpp"
+#include "base/overload.hpp"
+#include "kv/machine/transaction.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+constexpr std::uint8_t kEntryVersion = 2;
+
+enum class BatchKind : std::uint8_t {
+  kCommands = 1,
+  kOpen = 2,
+  kRules = 3,
+  kCommandsWithBudget = 4
+};
+
+constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
+
+// Returns true if `bytes` holds exactly `count` commands, all known and with a valid number of
+// arguments.
+bool commands_are_valid(std::string_view bytes, std::uint32_t count) {
+  Reader in(bytes);
+  std::vector<std::string_view> args;
+  for (std::uint32_t i = 0; i < count; ++i) {
+    get_command(in, args);
+    if (!in.ok() || !is_executable(args)) return false;
+  }
+  return in.finished();
+}
+
+std::optional<Batch> get_command_batch(Reader& in, bool has_budget) {
+  CommandBatch batch;
+  batch.source = in.id<NodeId>();
+  batch.epoch = in.id<Index>();
+  batch.first_seq = in.u64();
+  batch.value_bytes_max = in.u32();
+  if (has_budget) batch.memory = {.maxmemory = in.u64(), .footprint_max = in.u64()};
+  batch.count = in.u32();
+  batch.commands = in.bytes();
+  const bool numbered = batch.source && batch.epoch && batch.first_seq != 0 &&
+                        batch.first_seq <= kSeqMax && batch.count != 0;
+  if (!in.ok() || !numbered) {
+    in.fail();
+    return std::nullopt;
+  }
+  return batch;
+}
+
+std::optional<Batch> get_open_epoch(Reader& in) {
+  OpenEpoch batch;
+  batch.source = in.id<NodeId>();
+  batch.nonce = in.u64();
+  if (!in.ok() || !batch.source) {
+    in.fail();
+    return std::nullopt;
+  }
+  return batch;
+}
+
+std::optional<Batch> get_raise_rules(Reader& in) {
+  const RaiseRules batch{.version = in.u32()};
+  if (!in.ok()) return std::nullopt;
+  return batch;
+}
+
+}  // namespace
+
+void put_command(Args args, Writer& out) {
+  CHECK(!args.empty() && args.size() <= UINT32_MAX);
+  std::size_t size = sizeof(std::uint32_t);
+  for (const std::string_view arg : args) {
+    CHECK(arg.size() <= UINT32_MAX);
+    size += sizeof(std::uint32_t) + arg.size();
+  }
+  out.put_filled(size, [&](char* at) {
+    const auto put_size = [&](std::size_t number) {
+      std::memcpy(at, &number, sizeof(std::uint32_t));  // the low bytes come first
+      at += sizeof(std::uint32_t);
+    };
+    put_size(args.size());
+    for (const std::string_view arg : args) {
+      put_size(arg.size());
+      at += arg.copy(at, arg.size());
+    }
+  });
+}
+
+void get_command(Reader& in, std::vector<std::string_view>& args) {
+  args.clear();
+  const auto count = in.u32();
+  // Every argument takes at least four bytes. So a wrong count cannot reserve more memory than a
+  // small multiple of what was sent.
+  if (count == 0 || count > in.remaining() / sizeof(std::uint32_t)) return in.fail();
+  if (count > args.capacity()) args.reserve(count);
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    const std::string_view arg = in.bytes();
+    args.emplace_back(arg.data(), arg.size());
+  }
+}
+
+void put_batch_head(const CommandBatch& batch, std::size_t commands_bytes, Writer& out) {
+  CHECK(commands_bytes <= UINT32_MAX);
+  out.put(static_cast<std::uint8_t>(batch.memory ? BatchKind::kCommandsWithBudget
+                                                 : BatchKind::kCommands));
+  out.put(batch.source);
+  out.put(batch.epoch);
+  out.put(batch.first_seq);
+  out.put(batch.value_bytes_max);
+  if (batch.memory) {
+    out.put(batch.memory->maxmemory);
+    out.put(batch.memory->footprint_max);
+  }
+  out.put(batch.count);
+  out.put(static_cast<std::uint32_t>(commands_bytes));
+}
+
+void put_batch(const Batch& batch, Writer& out) {
+  std::visit(Overload{
+                 [&](const CommandBatch& b) {
+                   put_batch_head(b, b.commands.size(), out);
+                   out.put_raw(b.commands);
+                 },
+                 [&](const OpenEpoch& b) {
+                   out.put(static_cast<std::uint8_t>(BatchKind::kOpen));
+                   out.put(b.source);
+                   out.put(b.nonce);
+                 },
+                 [&](const RaiseRules& b) {
+                   out.put(static_cast<std::uint8_t>(BatchKind::kRules));
+                   out.put(b.version);
+                 },
+             },
+             batch);
+}
+
+std::optional<Batch> get_batch(Reader& in) {
+  auto batch = get_validated_batch(in);
+  const auto* commands = batch ? std::get_if<CommandBatch>(&*batch) : nullptr;
+  if (commands != nullptr && !commands_are_valid(commands->commands, commands->count)) {
+    in.fail();
+    return std::nullopt;
+  }
+  return batch;
+}
+
+std::optional<Batch> get_validated_batch(Reader& in) {
+  switch (static_cast<BatchKind>(in.u8())) {
+    case BatchKind::kCommands:
+      return get_command_batch(in, false);
+    case BatchKind::kCommandsWithBudget:
+      return get_command_batch(in, true);
+    case BatchKind::kOpen:
+      return get_open_epoch(in);
+    case BatchKind::kRules:
+      return get_raise_rules(in);
+  }
+  in.fail();
+  return std::nullopt;
+}
+
+void put_entry_header(const EntryHeader& header, Writer& out) {
+  out.put(kEntryVersion);
+  out.put(header.cluster_ms);
+  out.put(header.leaderless_ms);
+}
+
+std::optional<EntryHeader> get_entry_header(Reader& in) {
+  if (in.u8() != kEntryVersion) in.fail();
+  const EntryHeader header{.cluster_ms = in.u64(), .leaderless_ms = in.u64()};
+  if (!in.ok()) return std::nullopt;
+  return header;
+}
+
+}  // namespace holdfast::kv

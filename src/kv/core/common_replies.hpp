@@ -1,0 +1,92 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "kv/commands/handlers.hpp"
+
+// Replies that several commands share, with the texts of Redis 7.
+
+namespace holdfast::kv {
+
+// The longest reply of commands such as MGET. Replies are built in memory, so a command that names
+// one large key a million times must not exhaust it.
+inline constexpr std::size_t kReplyBytesMax = 512 << 20;
+
+// The limit for all replies of a transaction before kRulesAtRealSize; see RequestLimits.
+inline constexpr std::size_t kTransactionReplyBytesMax = 64 << 20;
+
+inline Reply syntax_error() {
+  return Reply::error("ERR syntax error");
+}
+inline Reply wrong_type() {
+  return Reply::error("WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+inline Reply not_an_integer() {
+  return Reply::error("ERR value is not an integer or out of range");
+}
+inline Reply must_be_positive() {
+  return Reply::error("ERR value is out of range, must be positive");
+}
+// For numbers whose sign has a meaning. The lowest integer has no positive counterpart.
+inline Reply cannot_be_negated() {
+  return Reply::error(
+      "ERR value is out of range, value must between -9223372036854775807 and "
+      "9223372036854775807");
+}
+inline Reply not_a_bit_offset() {
+  return Reply::error("ERR bit offset is not an integer or out of range");
+}
+inline Reply no_such_database() {
+  return Reply::error("ERR DB index is out of range");
+}
+inline Reply no_such_key() {
+  return Reply::error("ERR no such key");
+}
+inline Reply out_of_memory() {
+  return Reply::error("OOM command not allowed when used memory > 'maxmemory'.");
+}
+// The reply to EXEC if nothing was executed because of this error.
+inline Reply discarded_because_of(const std::string& error) {
+  return Reply::error("EXECABORT Transaction discarded because of: " + error);
+}
+// Must be called if --max-value-bytes refuses a string that Redis accepts by default.
+inline void stop_for_value_size(const Execution& execution) {
+  if (execution.step != nullptr) execution.step->stop(Limit::kValueSize);
+}
+// `size` is needed only if it may be above the limit of Redis.
+inline Reply too_long(const Execution& execution, std::uint64_t size = 0) {
+  constexpr std::uint64_t kRedisBytesMax = 512 << 20;
+  if (size <= kRedisBytesMax) stop_for_value_size(execution);
+  return Reply::error("ERR string exceeds maximum allowed size (" +
+                      std::to_string(execution.value_bytes_max) + " bytes)");
+}
+inline Reply reply_too_long() {
+  return Reply::error("ERR reply exceeds maximum allowed size (" + std::to_string(kReplyBytesMax) +
+                      " bytes)");
+}
+inline Reply transaction_replies_too_long() {
+  return Reply::error("ERR the replies of the transaction would exceed " +
+                      std::to_string(kTransactionReplyBytesMax) +
+                      " bytes; this command of it was not executed");
+}
+
+inline Reply size_reply(std::size_t n) {
+  return Reply::integer(static_cast<std::int64_t>(n));
+}
+inline Reply flag_reply(bool value) {
+  return Reply::integer(value ? 1 : 0);
+}
+inline Reply value_or_null(const Entry* entry) {
+  return entry == nullptr ? Reply::null() : Reply::bulk(entry->value());
+}
+inline std::string_view view_or_empty(const Entry* entry) {
+  return entry == nullptr ? std::string_view() : entry->view();
+}
+// Whether a write command may reply with this value.
+inline bool may_reply_with(std::string_view value, const Execution& execution) {
+  return value.size() <= execution.replied_bytes_max;
+}
+
+}  // namespace holdfast::kv

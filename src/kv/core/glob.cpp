@@ -1,0 +1,93 @@
+#include "kv/core/glob.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "kv/core/text.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+char take(std::string_view& rest) {
+  const char c = rest.front();
+  rest.remove_prefix(1);
+  return c;
+}
+
+}  // namespace
+
+std::optional<Glob> Glob::parse(std::string_view pattern, Case letters) {
+  if (pattern.size() > kBytesMax) return std::nullopt;
+  if (letters == Case::kExact) return Glob(pattern);
+  std::string lower_case(pattern);
+  std::ranges::transform(lower_case, lower_case.begin(), lower);
+  Glob glob(lower_case);
+  for (char c = 'A'; c <= 'Z'; ++c) {
+    std::copy_n(&glob.listed_[glob.row_of(lower(c))], glob.words_, &glob.listed_[glob.row_of(c)]);
+  }
+  return glob;
+}
+
+Glob::Glob(std::string_view pattern)
+    : words_(pattern.size() / kWordBits + 1), listed_(256 * words_) {
+  while (!pattern.empty()) {
+    if (pattern.front() == '*') {
+      mark(stars_.data());
+      take(pattern);
+    } else {
+      add_element(pattern);
+      ++size_;
+    }
+  }
+}
+
+void Glob::add_element(std::string_view& rest) {
+  const char first = take(rest);
+  if (first == '?') return mark(inverted_.data());
+  if (first == '[') return add_class(rest);
+  list(first == '\\' && !rest.empty() ? take(rest) : first);
+}
+
+// Adds a class whose '[' has been removed. As in Redis, its ']' may be missing.
+void Glob::add_class(std::string_view& rest) {
+  if (rest.starts_with('^')) {
+    mark(inverted_.data());
+    take(rest);
+  }
+  while (!rest.empty() && rest.front() != ']') {
+    if (rest.front() == '\\' && rest.size() >= 2) {
+      take(rest);
+      list(take(rest));
+    } else if (rest.size() >= 3 && rest[1] == '-') {
+      const int last = std::max(rest[0], rest[2]);
+      for (int c = std::min(rest[0], rest[2]); c <= last; ++c) list(static_cast<char>(c));
+      rest.remove_prefix(3);
+    } else {
+      list(take(rest));
+    }
+  }
+  if (!rest.empty()) take(rest);
+}
+
+bool Glob::matches(std::string_view text) const {
+  const std::size_t last = size_ / kWordBits;
+  const Word all = Word{1} << size_ % kWordBits;  // in the last word: all elements match
+  Bits matched{1};                                // zero elements match the empty text
+  for (const char c : text) {
+    const Word* const listed = &listed_[row_of(c)];
+    Word any = 0;
+    Word carry = 0;
+    for (std::size_t i = 0; i <= last; ++i) {
+      const Word advancing = matched[i] & (listed[i] ^ inverted_[i]);
+      matched[i] = advancing << 1 | carry | (matched[i] & stars_[i]);
+      carry = advancing >> (kWordBits - 1);
+      any |= matched[i];
+    }
+    if (any == 0) return false;
+    // A '*' at the end matches the rest.
+    if ((matched[last] & stars_[last] & all) != 0) return true;
+  }
+  return (matched[last] & all) != 0;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,138 @@
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "kv/core/value.hpp"
+
+namespace holdfast::kv {
+
+// The reply of a command, independent of the protocol's version. resp::ReplyWriter sends it as
+// RESP2 or RESP3, and sessions record it.
+struct Reply {
+  struct Null {
+    bool operator==(const Null&) const = default;
+  };
+  struct NullArray {  // differs from Null in RESP2 only
+    bool operator==(const NullArray&) const = default;
+  };
+  struct Status {  // "+OK"
+    std::string text;
+    bool operator==(const Status&) const = default;
+  };
+  struct Error {  // "-ERR …": an upper-case prefix, a space, a text
+    std::string text;
+    bool operator==(const Error&) const = default;
+  };
+  struct Bulk {
+    Value bytes;
+    bool operator==(const Bulk&) const = default;
+  };
+  using Array = std::vector<Reply>;
+  struct Map {  // key, value, key, value …; a flat array in RESP2
+    std::vector<Reply> items;
+    bool operator==(const Map&) const = default;
+  };
+  struct Set {  // an array in RESP2
+    std::vector<Reply> items;
+    bool operator==(const Set&) const = default;
+  };
+  // first, second, first, second …; an array of arrays with two items each, and in RESP2 a flat one
+  struct Pairs {
+    std::vector<Reply> items;
+    bool operator==(const Pairs&) const = default;
+  };
+  // key, value, key, value …; a map, and in RESP2 an array of arrays with two items each
+  struct Streams {
+    std::vector<Reply> items;
+    bool operator==(const Streams&) const = default;
+  };
+  struct Verbatim {  // text for people; a bulk string in RESP2
+    std::string text;
+    bool operator==(const Verbatim&) const = default;
+  };
+  struct Boolean {  // 0 or 1 in RESP2
+    bool value = false;
+    bool operator==(const Boolean&) const = default;
+  };
+  struct Double {  // a bulk string in RESP2
+    double value = 0;
+    bool operator==(const Double& other) const {  // true for two equal NaNs
+      return std::bit_cast<std::uint64_t>(value) == std::bit_cast<std::uint64_t>(other.value);
+    }
+  };
+  struct Decimal {  // as Double, but with these digits
+    std::string text;
+    bool operator==(const Decimal&) const = default;
+  };
+  struct BigNumber {  // a bulk string in RESP2
+    std::string digits;
+    bool operator==(const BigNumber&) const = default;
+  };
+
+  // The reply to PUBLISH: how many clients of the answering node get a message of this channel.
+  // Each node has its own subscribers, so the number is not known before the reply is sent.
+  struct Receivers {
+    std::string channel;
+    bool is_sharded = false;
+    bool operator==(const Receivers&) const = default;
+  };
+
+  std::variant<Null, Status, Error, std::int64_t, Bulk, Array, Map, Verbatim, NullArray, Set,
+               Receivers, Boolean, Double, BigNumber, Pairs, Streams, Decimal>
+      value;
+
+  static Reply null() { return {Null{}}; }
+  static Reply null_array() { return {NullArray{}}; }
+  static Reply ok() { return {Status{"OK"}}; }
+  static Reply status(std::string text) { return {Status{std::move(text)}}; }
+  static Reply error(std::string text) { return {Error{std::move(text)}}; }
+  static Reply integer(std::int64_t n) { return {n}; }
+  static Reply bulk(std::string bytes) { return bulk(Value(std::move(bytes))); }
+  // The same with a copy of the bytes, which is made in place.
+  static Reply bulk_of(std::string_view bytes) {
+    Reply reply{decltype(value)(std::in_place_type<Bulk>)};
+    std::get<Bulk>(reply.value).bytes.assign(bytes);
+    return reply;
+  }
+  // An array of two items. An initializer list would copy them.
+  static Reply array_of(Reply first, Reply second) {
+    Array items;
+    items.reserve(2);
+    items.push_back(std::move(first));
+    items.push_back(std::move(second));
+    return {std::move(items)};
+  }
+  static Reply bulk(Value bytes) { return {Bulk{std::move(bytes)}}; }
+  static Reply array(Array items) { return {std::move(items)}; }
+  static Reply map(std::vector<Reply> items) { return {Map{std::move(items)}}; }
+  static Reply set(std::vector<Reply> items) { return {Set{std::move(items)}}; }
+  static Reply pairs(std::vector<Reply> items) { return {Pairs{std::move(items)}}; }
+  static Reply streams(std::vector<Reply> items) { return {Streams{std::move(items)}}; }
+  static Reply number(double n) { return {Double{n}}; }
+  static Reply verbatim(std::string text) { return {Verbatim{std::move(text)}}; }
+
+  bool is_error() const { return std::holds_alternative<Error>(value); }
+  bool is_null() const {
+    return std::holds_alternative<Null>(value) || std::holds_alternative<NullArray>(value);
+  }
+  bool operator==(const Reply&) const = default;
+};
+
+void encode(const Reply& reply, Writer& out);
+// Levels of arrays, maps and sets. The reply of a script has up to 16, and a transaction adds one.
+inline constexpr int kReplyDepthMax = 17;
+// Fails `in` on bytes that encode() does not write, and on deeper nesting than `depth_max`.
+Reply decode_reply(Reader& in, int depth_max = kReplyDepthMax);
+
+// The approximate memory that the reply takes, including the bytes of shared values. It decides
+// which commands of a transaction are executed, so it must not depend on a compiler's sizeof.
+std::size_t full_bytes(const Reply& reply);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+namespace holdfast::kv {
+
+// The limits for one command, transaction or script. They decide what a log entry does, so they are
+// part of the replicated state. CONFIG SET changes them through the log. They hold from
+// kRulesAtRealSize on, and new defaults would need new rules.
+struct RequestLimits {
+  // The work, in milliseconds of an ordinary processor. It is counted and not measured.
+  std::uint64_t work_ms = 5000;
+  // The replies of a transaction together; also the messages of a transaction or script. The
+  // default leaves some room below that of --maxmemory-clients, which would close the connection.
+  std::uint64_t reply_bytes = 1'000'000'000;
+  std::uint64_t script_memory_bytes = 1 << 30;
+
+  std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/machine/work.hpp
+  bool operator==(const RequestLimits&) const = default;
+};
+
+// A field of RequestLimits as a setting.
+struct LimitSetting {
+  std::string_view name;
+  std::uint64_t RequestLimits::*field;
+  std::uint64_t min;
+  std::uint64_t max;
+  bool is_memory;  // its value may have a unit such as "mb"
+
+  bool allows(std::uint64_t value) const { return min <= value && value <= max; }
+};
+inline constexpr std::string_view kWorkSetting = "max-work-ms";
+inline constexpr std::string_view kReplySetting = "max-reply-bytes";
+inline constexpr std::string_view kScriptMemorySetting = "max-script-memory";
+inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
+
+// In the order in which snapshots have them.
+std::span<const LimitSetting> limit_settings();
+// Ignores case. Returns null if there is no such setting.
+const LimitSetting* find_limit_setting(std::string_view name);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,207 @@
+// Executes a client's request within its limits, as a whole or not at all.
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "kv/core/common_replies.hpp"
+#include "kv/machine/transaction.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+bool is_script(const Command& command) {
+  return (command.spec.flags & flag::kRunsScript) != 0;
+}
+
+Reply too_much_work(const Command& command, std::uint32_t rules) {
+  std::string text =
+      "ERR '" + std::string(command.spec.name) +
+      "' would take too much work, and keep other clients waiting for seconds. It was not "
+      "executed. Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
+  if (rules >= kRulesAtRealSize) {
+    text += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
+  }
+  return Reply::error(std::move(text));
+}
+
+// With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
+Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
+  if (execution.rules < kRulesWithWorkLimits) return execute(command, execution, args);
+  if (execution.work_done >= kEntryWorkMax) {
+    return Reply::error("BUSY earlier requests took too long; this one was not executed");
+  }
+  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
+  if (estimate > kWorkMax) return too_much_work(command, execution.rules);
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = execute(command, execution, args);
+  const std::uint64_t inside = kWorkMax - execution.work_left;  // of a script or a transaction
+  execution.work_done +=
+      std::max({estimate, inside, execution.databases.growth_since(weight, execution.rules),
+                std::uint64_t{full_bytes(reply)}});
+  return reply;
+}
+
+Growth growth_from_now(const Execution& execution) {
+  const MemoryBudget& budget = execution.memory;
+  return {budget, budget.is_set() ? footprint_of(execution.databases, execution.libraries) : 0};
+}
+
+// Counts the keys without an expiry.
+std::size_t lasting_keys(const Databases& databases) {
+  std::size_t sum = 0;
+  for (const Keyspace& keyspace : databases) sum += keyspace.size() - keyspace.expiring();
+  return sum;
+}
+
+// Executes a write, and tells `growth` about it.
+Reply execute_write(const Command& command, Execution& execution, Args args, Growth& growth) {
+  if (!growth.is_limited()) return execute(command, execution, args);
+  const std::uint64_t revision = execution.databases.revision();
+  const std::size_t lasting = lasting_keys(execution.databases);
+  Reply reply = execute(command, execution, args);
+  growth.note_write(command.spec,
+                    {.footprint = footprint_of(execution.databases, execution.libraries),
+                     .has_changed_keys = execution.databases.revision() != revision,
+                     .has_added_lasting_key = lasting_keys(execution.databases) > lasting});
+  return reply;
+}
+
+// As in Redis, one command may take the memory from below the limit to above it. So it needs the
+// journal only if the memory is full already.
+Reply execute_within_memory(const Command& command, Execution& execution, Args args) {
+  Growth growth = growth_from_now(execution);
+  if (!growth.was_full()) return execute(command, execution, args);
+  execution.journal.begin();
+  Reply reply = execute_write(command, execution, args, growth);
+  // Such a command, LMOVE for example, adds no more than a key for what it moves.
+  if (growth.has_grown_beyond_limit() && !growth.has_taken_first()) {
+    execution.journal.undo();
+    execution.is_refused_for_memory = true;
+    return out_of_memory();
+  }
+  execution.journal.commit();
+  return reply;
+}
+
+// The work of a single command is known in advance, so it is refused before it changes anything.
+Reply execute_single(const Command& command, Execution& execution, Args args) {
+  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
+  if (estimate > execution.request_limits.work()) return too_much_work(command, execution.rules);
+  const bool may_grow = execution.memory.is_set() && (command.spec.flags & flag::kDenyOom) != 0;
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = may_grow ? execute_within_memory(command, execution, args)
+                         : execute(command, execution, args);
+  execution.work_done += estimate + (kWorkMax - execution.work_left) + full_bytes(reply) +
+                         execution.databases.growth_since(weight, execution.rules);
+  return reply;
+}
+
+// Executes a transaction or a script.
+Reply execute_step(const Command& command, Execution& execution, Args args) {
+  Step step(execution.request_limits, growth_from_now(execution));
+  execution.step = &step;
+  execution.journal.begin();
+  Reply reply = execute(command, execution, args);
+  execution.step = nullptr;
+  execution.work_done += step.work_done();
+  if (step.growth().is_too_much()) step.stop(Limit::kMemory);
+  if (const auto limit = step.reached()) {
+    execution.journal.undo();
+    execution.is_refused_for_memory = limit == Limit::kMemory;
+    return step.refusal(*limit, !is_script(command));
+  }
+  execution.journal.commit();
+  return reply;
+}
+
+// The beginnings of the errors with which commands refuse what Redis would do.
+constexpr std::array<std::string_view, 4> kErrorsOfFixedLimits{
+    "ERR reply exceeds maximum allowed size", "ERR pattern exceeds maximum allowed size",
+    "ERR LCS would need more memory", "ERR the name of a consumer can have"};
+
+// Counts the work of a command in a transaction or script, which `run` executes.
+template <class Run>
+Reply count_part(const Command& command, const Keyspace& keyspace, Args args, Step& step,
+                 const Run& run) {
+  const PartWork work = work_of_part(command, keyspace, args);
+  if (!step.spend(work.fixed + work.on_data)) return Reply::null();
+  static_cast<void>(keyspace.take_noted_work());  // of an earlier read
+  Reply reply = run();
+  if (is_script(command)) return reply;  // its commands have come here one by one
+  const auto noted = keyspace.take_noted_work();
+  if (noted && *noted < work.on_data) step.give_back(work.on_data - *noted);
+  if (const auto* error = std::get_if<Reply::Error>(&reply.value)) {
+    const auto matches = [&](std::string_view text) { return error->text.starts_with(text); };
+    if (std::ranges::any_of(kErrorsOfFixedLimits, matches)) step.stop_for(error->text);
+  }
+  step.spend(full_bytes(reply));
+  return reply;
+}
+
+Reply execute_write_in_step(const Command& command, Execution& execution, Args args) {
+  constexpr std::uint64_t kNewKeyWork = 1000;  // includes its undo
+  Step& step = *execution.step;
+  execution.work_left = kWorkMax;
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  const std::size_t keys = execution.databases.size();
+  Reply reply = execute_write(command, execution, args, step.growth());
+  if (step.growth().is_running_away()) step.stop(Limit::kMemory);
+  step.note_messages(execution.journal.message_bytes());
+  const std::size_t new_keys = std::max(execution.databases.size(), keys) - keys;
+  step.spend(kWorkMax - execution.work_left + kNewKeyWork * new_keys +
+             execution.databases.growth_since(weight, execution.rules));
+  return reply;
+}
+
+}  // namespace
+
+Reply execute_request(const Command& command, Execution& execution, Args args) {
+  execution.work_left = kWorkMax;
+  execution.is_refused_for_memory = false;
+  // ONCE itself is never refused, because a repeated request must get its recorded reply. It calls
+  // this function for the command inside it.
+  if (!command.once) return execute(command, execution, args);
+  if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);
+  const bool has_parts = is_script(command) || command.spec.name == kExec;
+  return has_parts ? execute_step(command, execution, args)
+                   : execute_single(command, execution, args);
+}
+
+Reply execute_request(const Command& command, const Reading& reading, Args args) {
+  std::uint64_t* const done = reading.context.work_done;
+  const bool has_settings = reading.rules >= kRulesAtRealSize;
+  if (has_settings && is_script(command)) {
+    Step step(reading.request_limits, Growth({}, 0));
+    Reading within = reading;
+    within.step = &step;
+    Reply reply = execute(command, within, args);
+    if (done != nullptr) *done += step.work_done();
+    const auto limit = step.reached();
+    return limit ? step.refusal(*limit, false) : std::move(reply);
+  }
+  const std::uint64_t estimate =
+      work_of(command, reading.databases[reading.database], kRules, args);
+  if (estimate > (has_settings ? reading.request_limits.work() : kWorkMax)) {
+    return too_much_work(command, reading.rules);
+  }
+  Reply reply = execute(command, reading, args);
+  if (done != nullptr) *done += estimate + full_bytes(reply);
+  return reply;
+}
+
+Reply execute_part(const Command& command, Execution& execution, Args args) {
+  const bool writes = command.spec.is_write() && !is_script(command);
+  return count_part(command, execution.keyspace(), args, *execution.step, [&] {
+    return writes ? execute_write_in_step(command, execution, args)
+                  : execute(command, execution, args);
+  });
+}
+
+Reply execute_part(const Command& command, const Reading& reading, Args args) {
+  return count_part(command, reading.databases[reading.database], args, *reading.step,
+                    [&] { return execute(command, reading, args); });
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/commands/handlers.hpp"
+#include "kv/machine/state_machine.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+
+namespace holdfast::kv {
+
+inline constexpr std::uint32_t kRulesWithHistory = 2;  // see kRules
+
+// The contents of a StateMachine.
+struct State {
+  explicit State(const Limits& limits)
+      : sessions(limits), checkpoint_interval(limits.checkpoint_interval) {
+    databases.report_to(notifier);
+  }
+  State(const State&) = delete;
+  State& operator=(const State&) = delete;
+
+  // Sets the clocks, and removes sessions and keys that have expired.
+  void advance(const EntryHeader& header);
+  // These two pause before a request, and set `pause`, if `work_done` has reached `work_end`.
+  void apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end);
+  void apply(std::string_view payload, ApplyEvents& events, std::uint64_t work_end);
+  void apply(const OpenEpoch& batch, ApplyEvents& events);
+  void apply(const RaiseRules& batch, ApplyEvents& events);
+  Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
+  // Prefetches the keys of the next commands, at most `count` of them.
+  void prefetch(Reader commands, std::size_t count);
+  // Adds the entry that was applied last to the history.
+  void record(std::string_view payload);
+  bool is_checkpoint() const {
+    return history != 0 && applied_index.value() % checkpoint_interval == 0;
+  }
+  // A digest of the state in which `keys` stands for the databases.
+  std::uint64_t digest_with(std::uint64_t keys) const;
+  std::uint64_t digest_of_next_keys();
+  std::uint32_t database_after(std::uint32_t number) const;
+
+  Notifier notifier;
+  Databases databases;
+  Sessions sessions;
+  Scripts scripts;
+  Libraries libraries;
+  Users users;
+  RequestLimits request_limits;
+  Sources sources;
+  Journal journal{databases, scripts, libraries, notifier};
+
+  std::uint64_t cluster_time_ms = 0;
+  // The clock by which sessions expire. It is cluster time without the periods that had no leader,
+  // because clients could not use their sessions then.
+  std::uint64_t session_time_ms = 0;
+  Index applied_index;  // of the last entry that was begun
+  // The place at which the application of that entry goes on. The sequence numbers tell which
+  // requests of the batch are done.
+  struct Pause {
+    std::size_t batch_offset = 0;
+    std::uint64_t draws = 0;  // see Execution
+  };
+  std::optional<Pause> pause;
+  Index index_before;       // of the entry before it
+  std::uint32_t rules = 1;  // the rules in force; see kRules
+  // A chain of checksums: each entry's is seeded with the one before. At a checkpoint the chain
+  // also gets a digest of the whole state except the keys, and of a part of the keys. So replicas
+  // whose logs or states differ have different histories from the next checkpoints on, and for
+  // ever. Zero if the rules in force have no history.
+  std::uint64_t history = 0;
+  NextKeys next_keys;  // the part of the keys that the next checkpoint reads
+  std::uint64_t checkpoint_interval;
+  // The chunks of the snapshot in progress that were made when it began, until they are taken.
+  std::deque<std::string> first_chunks;
+  std::uint64_t work_done = 0;         // by the last entry; see kv/machine/work.hpp
+  std::uint64_t changes = 0;           // see StateMachine::change_count()
+  std::vector<std::string_view> args;  // reused, so that parsing does not allocate
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,86 @@
+#include "kv/machine/state_builder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/machine/state.hpp"
+
+namespace holdfast::kv {
+
+StateBuilder::StateBuilder(Limits limits) : state_(std::make_unique<State>(limits)) {}
+StateBuilder::~StateBuilder() = default;
+StateBuilder::StateBuilder(StateBuilder&&) noexcept = default;
+StateBuilder& StateBuilder::operator=(StateBuilder&&) noexcept = default;
+
+bool StateBuilder::add(std::string_view chunk) {
+  if (state_ == nullptr) return false;
+  auto contents = reader_.read(chunk);
+  const auto load_part = [this](auto&& part) { return load(std::move(part)); };
+  const bool good = contents && std::visit(load_part, std::move(*contents));
+  if (!good) state_ = nullptr;
+  return good;
+}
+
+bool StateBuilder::load(StateHeader header) {
+  state_->applied_index = header.applied_index;
+  state_->cluster_time_ms = header.cluster_time_ms;
+  state_->session_time_ms = header.session_time_ms;
+  state_->databases.advance(header.cluster_time_ms, 0);
+  for (std::uint32_t number = 0; const Keyspace::Revisions& revisions : header.databases) {
+    state_->databases[number++].restore_revisions(revisions);
+  }
+  state_->sessions.restore_last_id(header.last_session_id);
+  state_->sources = std::move(header.sources);
+  state_->rules = header.rules;
+  state_->scripts.set_rules(header.rules);
+  state_->libraries.set_rules(header.rules);
+  state_->history = header.history;
+  state_->next_keys = header.next_keys;
+  state_->notifier.setting = header.key_events;
+  state_->request_limits = header.request_limits;
+  return header.users.empty() || state_->users.restore(header.users);
+}
+
+bool StateBuilder::load(const std::vector<ScriptSource>& scripts) {
+  return std::ranges::all_of(scripts, [this](const ScriptSource& script) {
+    return script.is_library ? state_->libraries.restore(script.source)
+                             : state_->scripts.restore(script.source, script.used);
+  });
+}
+
+bool StateBuilder::load(std::vector<Session> sessions) {
+  return std::ranges::all_of(
+      sessions, [this](Session& session) { return state_->sessions.restore(std::move(session)); });
+}
+
+// Reserves room for every run first. If a table grew while it is filled in the order of another
+// table, insertions would be slow, because the entries would crowd at its beginning.
+bool StateBuilder::load(const std::vector<Run>& runs) {
+  return std::ranges::all_of(runs, [this](const Run& run) {
+    state_->databases[run.database].reserve(run.slot, run.pairs.size());
+    return std::ranges::all_of(run.pairs, [&](const Pair& pair) { return load(run, pair); });
+  });
+}
+
+bool StateBuilder::load(const Run& run, const Pair& pair) {
+  const bool is_string = pair.type == Type::kString;
+  if (!is_string) {
+    if (type_of(unfinished_) != pair.type) unfinished_ = make_content(pair.type);
+    if (!add_piece(unfinished_, pair.value)) return false;
+    if (!pair.is_complete) return true;
+    if (pair.type != Type::kStream && count_in(unfinished_) == 0) return false;
+  }
+  EntryHandle entry = is_string ? EntryHandle(pair.key, pair.value)
+                                : EntryHandle(pair.key, std::exchange(unfinished_, Content()));
+  entry->expires_ms = pair.expires_ms;
+  entry->revision = pair.revision;
+  return state_->databases[run.database].restore(run.slot, std::move(entry));
+}
+
+std::optional<StateMachine> StateBuilder::finish() {
+  auto state = std::exchange(state_, nullptr);
+  if (state == nullptr || !reader_.is_complete()) return std::nullopt;
+  return StateMachine(std::move(state));
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,374 @@
+#include "kv/machine/state_machine.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/overload.hpp"
+#include "base/planted.hpp"
+#include "kv/core/key_positions.hpp"
+#include "kv/core/text.hpp"
+#include "kv/machine/rights.hpp"
+#include "kv/machine/state.hpp"
+#include "kv/machine/transaction.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// How many expired keys one log entry removes. A million of them at once would delay the entries
+// that follow. If more are left, the leader proposes another entry.
+constexpr std::size_t kExpiredMax = 1000;
+
+// Returns the command, or the first one inside it, that needs newer rules than `rules`; see kRules.
+// Empty if there is none.
+Args newer_command(Args args, std::uint32_t rules) {
+  const PlacedCommand placed(args);
+  if (!placed.is_in_force(rules)) return args;
+  args = placed.words;
+  const Command* command = find_handler(args);
+  if (command == nullptr) return {};
+  if (command->rules > rules) return args;
+  if (const auto transaction = parse_transaction(args)) {
+    for (const Args words : transaction->commands) {
+      if (const Args newer = newer_command(words, rules); !newer.empty()) return newer;
+    }
+  }
+  const Args inside = command_in_once(args);
+  // ONCE inside ONCE is refused later. It could be nested deeply enough to overflow the stack here.
+  return inside.empty() || same_word(inside[0], "once") ? Args() : newer_command(inside, rules);
+}
+
+}  // namespace
+
+Reply State::execute(const CommandBatch& batch, Execution& execution) {
+  // The batch was validated before it was proposed, so another node knows the command. If this
+  // node doesn't, the command needs newer rules, and the nodes that know it refuse it as well.
+  const PlacedCommand placed(args);
+  const Command* command = find_in_force(placed, rules);
+  if (command == nullptr) return not_in_force(args);
+  execution.database = placed.database;
+  execution.limits = placed.limits;
+  if (rules < kRulesAtRealSize) return execute_request(*command, execution, placed.words);
+  // A request may have arrived just before the rules were raised.
+  constexpr MemoryBudget kFull{.maxmemory = 1, .footprint_max = 0};
+  execution.memory = batch.memory.value_or(placed.limits.memory_is_full ? kFull : MemoryBudget());
+  execution.user = nullptr;
+  if (batch.memory && users.changed_at() && !planted(Bug::kRightsOnlyAtArrival)) {
+    auto user = check_rights(users, placed);
+    if (!user) return std::move(user.error());
+    execution.user = *user;
+  }
+  return execute_request(*command, execution, placed.words);
+}
+
+void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end) {
+  const std::uint64_t draws = std::exchange(pause, {}).value_or(Pause()).draws;
+  const auto found = sources.find(batch.source);
+  if (found == sources.end() || found->second.epoch != batch.epoch) return;
+  SourceProgress& source = found->second;
+  if (batch.first_seq > source.next_seq && planted(Bug::kGapIgnored)) {
+    source.next_seq = batch.first_seq;
+  }
+  if (batch.first_seq > source.next_seq) {
+    return events.gap(batch.source, batch.epoch, source.next_seq);
+  }
+  const bool is_repeated = batch.first_seq + batch.count <= source.next_seq;
+  if (is_repeated && !planted(Bug::kResendAppliedTwice)) return;
+  notifier.origin = {batch.source, batch.epoch};
+  Execution execution{.databases = databases,
+                      .sessions = sessions,
+                      .scripts = scripts,
+                      .libraries = libraries,
+                      .users = users,
+                      .notifier = notifier,
+                      .request_limits = request_limits,
+                      .journal = journal,
+                      .index = applied_index,
+                      .session_time_ms = session_time_ms,
+                      .value_bytes_max = batch.value_bytes_max,
+                      .rules = rules,
+                      .work_done = work_done,
+                      .keys_read = events.keys_read,
+                      .draws = draws};
+  Reader in(batch.commands);
+  for (std::uint32_t i = 0; i < batch.count; ++i) {
+    if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
+      prefetch(in, batch.count - i);
+    get_command(in, args);
+    CHECK(in.ok());
+    if (batch.first_seq + i < source.next_seq) {
+      if (planted(Bug::kResendAppliedTwice)) static_cast<void>(execute(batch, execution));
+      continue;
+    }
+    if (work_done >= work_end) {
+      pause = {.draws = execution.draws};
+      return;
+    }
+    events.executing();
+    const std::uint64_t seq = source.next_seq++;
+    const std::uint64_t revision = databases.revision();
+    events.applied(batch.source, batch.epoch, seq, execute(batch, execution));
+    if (databases.revision() != revision) ++changes;
+  }
+  CHECK(in.finished());
+}
+
+void State::apply(std::string_view payload, ApplyEvents& events, std::uint64_t work_end) {
+  Reader in(payload.substr(pause ? pause->batch_offset : 0));
+  if (!pause) {
+    const auto header = get_entry_header(in);
+    CHECK_MSG(header.has_value(), "malformed entry header");
+    advance(*header);
+  }
+  while (!in.at_end()) {
+    const std::size_t offset = payload.size() - in.remaining();
+    const auto batch = get_validated_batch(in);
+    CHECK_MSG(batch.has_value(), "malformed batch");
+    std::visit(Overload{[&](const CommandBatch& b) { apply(b, events, work_end); },
+                        [&](const auto& b) { apply(b, events); }},
+               *batch);
+    if (!pause) continue;
+    pause->batch_offset = offset;
+    return;
+  }
+}
+
+void State::prefetch(Reader commands, std::size_t count) {
+  std::array<std::string_view, kPrefetchMax> keys;
+  std::size_t known = 0;
+  std::uint32_t database = 0;  // that of the last command; most clients use the same one
+  for (count = std::min(count, keys.size()); count > 0; --count) {
+    get_command(commands, args);
+    const PlacedCommand placed(args);
+    database = placed.database;
+    // A wrong guess costs one lookup.
+    if (!placed.probable_key().empty()) keys[known++] = placed.probable_key();
+  }
+  std::as_const(databases)[database].prefetch(std::span(keys).first(known));
+}
+
+void State::advance(const EntryHeader& header) {
+  const std::uint64_t step = std::max(header.cluster_ms, cluster_time_ms) - cluster_time_ms;
+  cluster_time_ms += step;
+  session_time_ms += step - std::min(step, header.leaderless_ms);
+  sessions.expire(session_time_ms);
+  notifier.origin = {};
+  databases.advance(cluster_time_ms, kExpiredMax);
+  // Some expired keys are still there, but reads don't find them any more.
+  if (databases.next_expiry_ms().value_or(UINT64_MAX) <= cluster_time_ms) {
+    notifier.changed(std::nullopt);
+  }
+}
+
+void State::apply(const OpenEpoch& batch, ApplyEvents& events) {
+  SourceProgress& source = sources[batch.source];
+  if (source.epoch == applied_index) return;
+  source = SourceProgress{.epoch = applied_index};
+  events.opened(batch.source, batch.nonce, applied_index);
+}
+
+// The history begins with the rules that have it. So it is the same on all nodes, even if some of
+// them started from snapshots without a history.
+void State::apply(const RaiseRules& batch, ApplyEvents&) {
+  rules = std::max(rules, batch.version);
+  scripts.set_rules(rules);
+  libraries.set_rules(rules);
+  if (history == 0 && rules >= kRulesWithHistory) history = applied_index.value();
+}
+
+StateMachine::StateMachine(Limits limits) : state_(std::make_unique<State>(limits)) {}
+StateMachine::StateMachine(std::unique_ptr<State> state) : state_(std::move(state)) {}
+StateMachine::~StateMachine() = default;
+StateMachine::StateMachine(StateMachine&&) noexcept = default;
+StateMachine& StateMachine::operator=(StateMachine&&) noexcept = default;
+
+std::uint64_t StateMachine::apply(Index index, std::string_view payload, ApplyEvents& events,
+                                  std::uint64_t work_max) {
+  State& state = *state_;
+  CHECK(work_max > 0 && (state.pause ? index == state.applied_index : index > state.applied_index));
+  if (!state.pause) {
+    state.index_before = std::exchange(state.applied_index, index);
+    state.work_done = 0;
+  }
+  const std::uint64_t work_before = state.work_done;
+  const std::uint64_t work_end = work_before + std::min(work_max, UINT64_MAX - work_before);
+  state.notifier.events = &events;
+  if (!payload.empty()) state.apply(payload, events, work_end);
+  state.notifier.events = nullptr;
+  if (!state.pause) state.record(payload);
+  return state.work_done - work_before;
+}
+
+Reply StateMachine::read(Args args, const ReadContext& context) const {
+  DetachedRead never;
+  return read(args, context, UINT64_MAX, never);
+}
+
+Reply StateMachine::read(Args args, const ReadContext& context, std::uint64_t work_max,
+                         DetachedRead& detached) const {
+  CHECK(!args.empty());
+  const PlacedCommand placed(args);
+  args = placed.words;
+  const Command* command = find_handler(args);
+  if (command == nullptr) return unknown_command(args);
+  if (!arity_matches(command->spec, args.size())) return wrong_arity(command->spec.name);
+  if (command->spec.keys.may_store && !is_writing_call(command->spec, args)) {
+    const std::string read_only = std::string(command->spec.name) + "_ro";
+    command = find_handler(std::array<std::string_view, 1>{read_only});
+  }
+  const Reading reading{.databases = state_->databases,
+                        .scripts = state_->scripts,
+                        .libraries = state_->libraries,
+                        .users = state_->users,
+                        .request_limits = state_->request_limits,
+                        .rules = state_->rules,
+                        .database = placed.database,
+                        .limits = placed.limits,
+                        .context = context};
+  if (command->work != Work::kNothing) detached = try_detach(*command, reading, args, work_max);
+  return detached ? Reply::null() : execute_request(*command, reading, args);
+}
+
+std::optional<Reply> StateMachine::check_rules(Args args, std::uint32_t coming) const {
+  const std::uint32_t rules = std::max(state_->rules, coming);
+  if (rules >= kRules) return std::nullopt;  // this version has no newer command
+  const Args newer = newer_command(args, rules);
+  return newer.empty() ? std::nullopt : std::optional(not_in_force(newer));
+}
+
+std::optional<Waiting> StateMachine::waiting_of(std::vector<std::string>& words) const {
+  return kv::waiting_of(state_->databases, words);
+}
+std::uint64_t StateMachine::available(const Awaited& awaited) const {
+  return kv::available(state_->databases, awaited);
+}
+
+std::optional<StateMachine> StateMachine::take_dropped() {
+  std::optional<StateMachine> holder;
+  for (std::uint32_t number = 0; number < state_->databases.count(); ++number) {
+    auto dropped = state_->databases[number].take_dropped();
+    if (dropped.empty()) continue;
+    if (!holder) holder.emplace();
+    holder->state_->databases[number].keep_dropped(std::move(dropped));
+  }
+  return holder;
+}
+
+void StateMachine::drop_keys() {
+  abandon_snapshot();
+  state_->databases.clear();
+}
+
+void StateMachine::prefetch(std::uint32_t database, std::span<const std::string_view> keys) const {
+  std::as_const(state_->databases)[database].prefetch(keys);
+}
+
+SourceProgress StateMachine::progress_of(NodeId source) const {
+  const auto found = state_->sources.find(source);
+  return found == state_->sources.end() ? SourceProgress() : found->second;
+}
+
+bool StateMachine::has_recorded_reply(std::uint64_t session, std::uint64_t request) const {
+  const Session* found = state_->sessions.find(session);
+  return found != nullptr && Sessions::find_reply(*found, request) != nullptr;
+}
+
+std::optional<std::uint64_t> StateMachine::next_expiry_ms() const {
+  return state_->databases.next_expiry_ms();
+}
+
+Index StateMachine::applied_index() const {
+  return state_->pause ? state_->index_before : state_->applied_index;
+}
+bool StateMachine::is_inside_entry() const {
+  return state_->pause.has_value();
+}
+std::uint64_t StateMachine::cluster_time_ms() const {
+  return state_->cluster_time_ms;
+}
+
+const EventSetting& StateMachine::key_events() const {
+  return state_->notifier.setting;
+}
+
+const RequestLimits& StateMachine::request_limits() const {
+  return state_->request_limits;
+}
+
+std::uint64_t StateMachine::footprint() const {
+  return footprint_of(state_->databases, state_->libraries);
+}
+
+const Users& StateMachine::users() const {
+  return state_->users;
+}
+
+std::uint32_t StateMachine::rules() const {
+  return state_->rules;
+}
+
+std::uint64_t StateMachine::digest() {
+  return state_->digest_with(state_->databases.digest());
+}
+
+std::uint64_t StateMachine::digest_of_data() {
+  std::string bytes = state_->users.encoded();
+  Writer out(bytes);
+  out.put(state_->databases.digest());
+  out.put(state_->libraries.digest());
+  out.put(footprint());
+  out.put(next_expiry_ms().value_or(0));
+  out.put(key_events().bits());
+  for (const LimitSetting& setting : limit_settings()) out.put(request_limits().*setting.field);
+  return checksum(bytes);
+}
+
+std::optional<std::uint64_t> StateMachine::digest_to_compare() const {
+  if (state_->pause || !state_->is_checkpoint()) return std::nullopt;
+  return state_->history;
+}
+
+std::size_t StateMachine::key_count() const {
+  return state_->databases.size();
+}
+std::vector<DatabaseCounts> StateMachine::databases() const {
+  std::vector<DatabaseCounts> counts;
+  for (std::uint32_t number = 0; const Keyspace& keyspace : std::as_const(state_->databases)) {
+    if (keyspace.size() > 0) {
+      counts.push_back({number, keyspace.size(), keyspace.expiring(), keyspace.mean_expiry_ms()});
+    }
+    ++number;
+  }
+  return counts;
+}
+std::uint64_t StateMachine::expired_count() const {
+  std::uint64_t sum = 0;
+  for (const Keyspace& keyspace : state_->databases) sum += keyspace.expired();
+  return sum;
+}
+std::uint64_t StateMachine::change_count() const {
+  return state_->changes;
+}
+std::uint64_t StateMachine::work_of_last_entry() const {
+  return state_->work_done;
+}
+std::uint64_t StateMachine::estimate_work(std::uint32_t database, Args args) const {
+  const Command* command = find_in_force(PlacedCommand(args), kRules);
+  if (command == nullptr) return 0;
+  return work_with_reply(*command, std::as_const(state_->databases)[database], args);
+}
+StateMachine::ScriptCounts StateMachine::scripts() const {
+  return {.scripts = state_->scripts.size(),
+          .libraries = state_->libraries.all().size(),
+          .functions = state_->libraries.function_count(),
+          .bytes = state_->scripts.bytes() + state_->libraries.bytes()};
+}
+std::size_t StateMachine::session_count() const {
+  return state_->sessions.size();
+}
+std::size_t StateMachine::session_reply_bytes() const {
+  return state_->sessions.reply_bytes();
+}
+
+}  // namespace holdfast::kv

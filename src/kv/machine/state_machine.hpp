@@ -1,0 +1,219 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/acl/users.hpp"
+#include "kv/core/command.hpp"
+#include "kv/core/request_limits.hpp"
+#include "kv/machine/detached_read.hpp"
+#include "kv/machine/waiting.hpp"
+#include "kv/machine/work.hpp"
+#include "kv/store/notifier.hpp"
+#include "kv/store/session.hpp"
+
+namespace holdfast::kv {
+
+// A message that was published to a channel.
+struct Message {
+  std::string_view channel;
+  std::string_view text;
+  bool is_sharded = false;   // by SPUBLISH
+  std::size_t position = 0;  // see Notifier::position
+};
+
+// Receives the results of applied batches, in the order of the commands.
+class ApplyEvents {
+ public:
+  virtual ~ApplyEvents() = default;
+  // A request is about to be executed. Its result is reported next.
+  virtual void executing() {}
+  virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;
+  // A batch was not applied because earlier commands are missing. `expected` is the sequence number
+  // that must come next from this source node.
+  virtual void gap(NodeId source, Index epoch, std::uint64_t expected) = 0;
+  // `nonce` is that of the OpenEpoch batch.
+  virtual void opened(NodeId source, std::uint64_t nonce, Index epoch) = 0;
+
+  // A script has called redis.log().
+  virtual void logged(const Origin& /*origin*/, script::LogLevel /*level*/,
+                      std::string_view /*text*/) {}
+
+  // A script calls a command. `name` is that in the command table.
+  virtual void called(const Origin& /*origin*/, std::uint32_t /*database*/,
+                      std::string_view /*name*/, Args /*args*/) {}
+  // Such a command has replied with an error. Unless it was executed, called() was left out.
+  virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
+                           const Reply& /*error*/, bool /*was_executed*/) {}
+
+  // Clients may also want to know about published messages and about changes of keys. Each is
+  // reported before the result of the command that caused it.
+  struct Interest {
+    bool messages = false;
+    bool changes = false;
+    bool calls = false;  // the arguments of commands that scripts call
+  };
+  Interest interest;  // nothing else is reported
+  // Gets the keys that the scripts of a command have read, before its result is reported. See
+  // ReadContext.
+  KeyNames* keys_read = nullptr;
+  virtual void published(const Origin& /*origin*/, const Message& /*message*/) {}
+  // nullopt: all keys may have changed.
+  virtual void changed(const Origin& /*origin*/, std::optional<std::string_view> /*key*/) {}
+};
+
+struct State;
+
+// The numbers that INFO shows for a database.
+struct DatabaseCounts {
+  std::uint32_t number = 0;
+  std::size_t keys = 0;
+  std::size_t expiring = 0;          // keys that have an expiry
+  std::uint64_t mean_expiry_ms = 0;  // of these keys; zero: there are none
+};
+
+// The replicated state: the keys, the sessions, the scripts, the progress of each source node, and
+// cluster time.
+// It is a pure function of the applied entries: it uses no clock, no random numbers, and no order
+// of an unordered container.
+//
+// Each command of a source node is applied at most once and in order:
+// - A command is applied only if it belongs to the source node's current epoch and has the next
+//   sequence number.
+// - A lower sequence number was applied before and is ignored. A higher one is reported as a gap.
+// - A batch of any other epoch is ignored.
+// - If one entry has two OpenEpoch batches of the same source node, the second is ignored, so that
+//   an epoch belongs to one process only.
+//
+// Reads may come through the log as well. They see the state at their position in the log.
+class StateMachine {
+ public:
+  explicit StateMachine(Limits limits = {});
+  ~StateMachine();
+  StateMachine(StateMachine&&) noexcept;
+  StateMachine& operator=(StateMachine&&) noexcept;
+
+  // Applies the payload of the log entry at `index`. It was written by put_entry_header() and
+  // put_batch(), or it is empty (a no-op entry). Returns the work that this call has done.
+  //
+  // After `work_max`, it pauses before the next request of the entry. is_inside_entry() is true
+  // then, and the next call must be for the same entry. Pauses change no result. During a pause,
+  // the state may be read, but its digest means nothing, and no snapshot may begin.
+  // REQUIRES: `index` is above applied_index().
+  std::uint64_t apply(Index index, std::string_view payload, ApplyEvents& events,
+                      std::uint64_t work_max = UINT64_MAX);
+  bool is_inside_entry() const;
+
+  // Answers a command that does not write. Returns an error reply if the command is unknown or has
+  // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
+  // force have the command.
+  Reply read(Args args, const ReadContext& context = {}) const;
+  // The same, but a read that takes more than `work_max` may be put into `detached` instead of
+  // being executed. The reply is null then.
+  Reply read(Args args, const ReadContext& context, std::uint64_t work_max,
+             DetachedRead& detached) const;
+  // Returns an error if the command, or one inside it, needs newer rules than those in force and
+  // than `coming`, the rules that the leader is about to put in force. Such a write must not be
+  // proposed, because other nodes may not know the command.
+  std::optional<Reply> check_rules(Args args, std::uint32_t coming = 0) const;
+  // Whether a command that runs a script can be executed as a read. False if that is not known:
+  // EVAL must go through the log once, so that all nodes keep the script.
+  bool is_read(Args args) const;
+  // Whether the command runs a script or a function that has the flag no-writes.
+  bool has_no_writes_flag(Args args) const;
+  // See kv/machine/waiting.hpp.
+  std::optional<Waiting> waiting_of(std::vector<std::string>& words) const;
+  std::uint64_t available(const Awaited& awaited) const;
+  // Makes reads of these keys that follow soon faster. Uses at most kPrefetchMax keys.
+  void prefetch(std::uint32_t database, std::span<const std::string_view> keys) const;
+
+  // Returns the keys that FLUSHALL and FLUSHDB have removed, or nullopt if there are none.
+  // Destroying the result takes time for every key, so do it on a thread that nobody waits for.
+  // Until this function is called, the removed keys stay in memory.
+  std::optional<StateMachine> take_dropped();
+  // Removes all keys like FLUSHALL, but without a log entry, and abandons a snapshot. The users and
+  // the rules remain. This state must not apply entries or answer reads afterwards.
+  void drop_keys();
+
+  SourceProgress progress_of(NodeId source) const;
+  // Whether the session is open and has recorded the reply to this request.
+  bool has_recorded_reply(std::uint64_t session, std::uint64_t request) const;
+
+  // When the leader must propose an entry to remove expired keys: the earliest expiry of any key,
+  // which may be in the past. nullopt if no key expires.
+  std::optional<std::uint64_t> next_expiry_ms() const;
+
+  Index applied_index() const;  // of the last entry that was applied completely
+  // The rules in force; see kRules. If this version does not know them, it must apply no further
+  // entry.
+  std::uint32_t rules() const;
+  // The setting notify-keyspace-events, which is the same on all nodes.
+  const EventSetting& key_events() const;
+  const RequestLimits& request_limits() const;
+  std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
+  const Users& users() const;
+  std::uint64_t cluster_time_ms() const;
+  // A digest of the whole state, equal on two replicas with the same applied index. The run time
+  // depends on the number of sessions and on the keys of the slots that have changed since the last
+  // call.
+  std::uint64_t digest();
+  // The same for the part of the state that a refused request must leave as it is: keys, revisions,
+  // functions, users and settings. It may be called between two requests of an entry, too.
+  std::uint64_t digest_of_data();
+  // A cheap digest with which replicas notice that their states differ: a checksum of all entries
+  // so far, and of another part of the state each time. It exists at a checkpoint only, which is
+  // the same entry on every replica. nullopt after all other entries.
+  std::optional<std::uint64_t> digest_to_compare() const;
+  std::size_t key_count() const;                  // in all databases
+  std::vector<DatabaseCounts> databases() const;  // those that have keys
+  // Keys that this object has removed because they had expired. This is not part of the state: the
+  // count begins at zero in a state that is built from a snapshot.
+  std::uint64_t expired_count() const;
+  // Commands that this object has executed and that have changed a key. This is not part of the
+  // state either.
+  std::uint64_t change_count() const;
+  struct ScriptCounts {
+    std::size_t scripts = 0;
+    std::size_t libraries = 0;
+    std::size_t functions = 0;
+    std::size_t bytes = 0;  // length of all sources
+  };
+  ScriptCounts scripts() const;
+  // The work that the last log entry took, and the work that a command would take now; see
+  // kv/machine/work.hpp.
+  std::uint64_t work_of_last_entry() const;
+  std::uint64_t estimate_work(std::uint32_t database, Args args) const;
+  std::size_t session_count() const;
+  std::size_t session_reply_bytes() const;  // limited by Limits::reply_bytes_max
+
+  // A snapshot of the state is made of chunks, which are taken one by one while the state keeps
+  // changing. A StateBuilder makes a state of them. Changes never wait for the snapshot: a pair or
+  // session that changes before a chunk contains it is copied first.
+  //
+  // begin_snapshot() begins a snapshot of the current state, and abandons an earlier one that is
+  // not finished. Its run time depends on the number of sessions and source nodes.
+  void begin_snapshot();
+  bool is_taking_snapshot() const;
+  // Returns the next chunk. It has about `bytes` bytes, or more if a single value or session is
+  // longer, and the run time is proportional. Returns an empty string if there is no snapshot or if
+  // it is complete; is_taking_snapshot() is false then.
+  std::string next_state_chunk(std::size_t bytes);
+  // The extra memory for the snapshot: copies of what has changed, and keys that FLUSHALL has
+  // removed, until a chunk contains them. At most what state_bytes() was when the snapshot began.
+  std::size_t snapshot_bytes_waiting() const;
+  void abandon_snapshot();
+  // The approximate size of a snapshot of the current state.
+  std::size_t state_bytes() const;
+
+ private:
+  friend class StateBuilder;
+  explicit StateMachine(std::unique_ptr<State> state);
+
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace holdfast::kv

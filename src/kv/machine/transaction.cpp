@@ -1,0 +1,230 @@
+#include "kv/machine/transaction.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/integer.hpp"
+#include "kv/core/common_replies.hpp"
+
+// MULTI and EXEC, as they are written to the log.
+
+namespace holdfast::kv {
+namespace {
+
+std::optional<std::size_t> parse_count(std::string_view word) {
+  const auto n = parse_integer(word);
+  if (!n || *n < 0) return std::nullopt;
+  return static_cast<std::size_t>(*n);
+}
+
+// Returns nullopt if the bytes are malformed.
+std::optional<Reply> parse_local_reply(std::string_view encoded) {
+  Reader in(encoded);
+  // Leaves one level for the array around the reply.
+  Reply reply = decode_reply(in, kReplyDepthMax - 1);
+  if (!in.finished()) return std::nullopt;
+  return reply;
+}
+
+// This is how a command is executed before kRulesAtRealSize, when there is no undo.
+// A write whose reply would be too long is refused before it changes anything: a command that
+// returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
+// than its arguments. A read is refused afterwards. It may have taken long, so no further read is
+// executed.
+Reply run(const Command& command, Execution& execution, Args words) {
+  std::uint64_t& work_left = execution.work_left;
+  const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
+  if (work_left == 0 || work > work_left) {
+    return Reply::error(
+        "ERR the transaction takes too much work; this command of it was not executed");
+  }
+  work_left -= work;
+  std::size_t& reply_bytes_left = execution.replied_bytes_max;
+  const bool reads = !command.spec.is_write();
+  if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = execute(command, execution, words);
+  // SETRANGE and SETBIT can make long values from short arguments. So one command may exceed the
+  // rest of the work.
+  work_left -= std::min(work_left, execution.databases.growth_since(weight, execution.rules));
+  const std::size_t bytes = full_bytes(reply);
+  const bool is_refused = reads && bytes > reply_bytes_left;
+  reply_bytes_left -= std::min(reply_bytes_left, bytes);
+  if (is_refused) return transaction_replies_too_long();
+  return reply;
+}
+
+Reply do_exec(Execution& execution, Args args) {
+  const auto transaction = parse_transaction(args);
+  CHECK_MSG(transaction.has_value(), "malformed transaction");
+  const auto is_changed = [&](const Transaction::Watch& watch) {
+    return execution.databases[watch.database].version_of(watch.key) != watch.version;
+  };
+  if (std::ranges::any_of(transaction->watches, is_changed)) return Reply::null_array();
+  Reply::Array replies;
+  replies.reserve(transaction->commands.size());
+  Step* const step = execution.step;
+  const std::size_t limit_outside = execution.replied_bytes_max;
+  if (step == nullptr) execution.replied_bytes_max = kTransactionReplyBytesMax;
+  const std::uint32_t database_outside = execution.database;
+  for (const Args words : transaction->commands) {
+    const PlacedCommand placed(words);
+    const Command* command = find_in_force(placed, execution.rules);
+    execution.database = placed.database;
+    execution.notifier.position = replies.size();
+    if (command == nullptr) {
+      replies.push_back(not_in_force(words));
+    } else if (step == nullptr) {
+      replies.push_back(run(*command, execution, placed.words));
+    } else {
+      replies.push_back(execute_part(*command, execution, placed.words));
+      step->add_reply(full_bytes(replies.back()));
+      if (step->reached()) break;
+    }
+  }
+  execution.database = database_outside;
+  execution.replied_bytes_max = limit_outside;
+  return Reply::array(std::move(replies));
+}
+
+Reply do_local_reply(const Keyspace&, Args args) {
+  auto reply = parse_local_reply(args[1]);
+  CHECK_MSG(reply.has_value(), "malformed reply");
+  return std::move(*reply);
+}
+
+Reply do_versions(const Keyspace& keyspace, Args args) {
+  Reply::Array versions;
+  for (const auto key : args.subspan(1)) {
+    versions.push_back(Reply::integer(static_cast<std::int64_t>(keyspace.version_of(key))));
+  }
+  return Reply::array(std::move(versions));
+}
+
+constexpr std::array kInternal = {
+    Command{{kExec, -2, flag::kWrite, {}, "transactions", "", "", ""}, do_exec},
+    Command{{kLocalReply, 2, flag::kReadonly, {}, "transactions", "", "", ""}, do_local_reply},
+    Command{{kVersions, -2, flag::kReadonly, {1, -1, 1, "RO"}, "transactions", "", "", ""},
+            do_versions},
+    Command{{kSetKeyEvents, 2, flag::kWrite, {}, "server", "", "", ""},
+            do_set_key_events,
+            false,
+            Work::kNothing,
+            kRulesWithMessages},
+    Command{{kConfigure, -3, flag::kWrite, {}, "server", "", "", ""},
+            do_configure,
+            false,
+            Work::kNothing,
+            kRulesAtRealSize},
+    Command{{kSetUser, -3, flag::kWrite, {}, "server", "", "", ""},
+            do_set_user,
+            false,
+            Work::kNothing,
+            kRulesWithUsers},
+    Command{{kDeleteUsers, -2, flag::kWrite, {}, "server", "", "", ""},
+            do_delete_users,
+            false,
+            Work::kNothing,
+            kRulesWithUsers},
+};
+
+bool is_executable_inside(Args args) {
+  const Args words = PlacedCommand(args).words;
+  const Command* command = find_handler(words);
+  return command != nullptr && command->once && words[0] != kExec && is_executable(args);
+}
+
+std::optional<Transaction::Watch> parse_watch(std::string_view key, std::string_view text) {
+  const std::size_t at = std::min(text.find('@'), text.size());
+  const auto version = parse_count(text.substr(0, at));
+  const auto database = at == text.size() ? 0 : parse_count(text.substr(at + 1));
+  if (!version || !database || *database >= kDatabasesMax) return std::nullopt;
+  return Transaction::Watch{key, *version, static_cast<std::uint32_t>(*database)};
+}
+
+}  // namespace
+
+const Command* find_internal(std::string_view name) {
+  const auto at =
+      std::ranges::find(kInternal, name, [](const Command& command) { return command.spec.name; });
+  return at == kInternal.end() ? nullptr : &*at;
+}
+
+bool may_be_queued(Args args) {
+  const Command* command = find_handler(args);
+  return command != nullptr && command->once;
+}
+
+const CommandSpec& versions_spec() {
+  return find_internal(kVersions)->spec;
+}
+
+std::optional<Transaction> parse_transaction(Args args) {
+  if (args.size() < 2 || args[0] != kExec) return std::nullopt;
+  const auto watches = parse_count(args[1]);
+  args = args.subspan(2);
+  if (!watches || *watches > args.size() / 2) return std::nullopt;
+  Transaction transaction;
+  for (std::size_t i = 0; i < *watches; ++i, args = args.subspan(2)) {
+    const auto watch = parse_watch(args[0], args[1]);
+    if (!watch) return std::nullopt;
+    transaction.watches.push_back(*watch);
+  }
+  while (!args.empty()) {
+    const auto words = parse_count(args[0]);
+    args = args.subspan(1);
+    if (words.value_or(0) == 0 || *words > args.size()) return std::nullopt;
+    transaction.commands.push_back(args.first(*words));
+    args = args.subspan(*words);
+  }
+  return transaction;
+}
+
+void TransactionWords::watch(std::string_view key, std::uint64_t version, std::uint32_t database) {
+  words_.emplace_back(key);
+  words_.push_back(std::to_string(version));
+  if (database != 0) words_.back() += '@' + std::to_string(database);
+}
+
+void TransactionWords::command(Args command, std::uint32_t database) {
+  const PlacedWords placed(database, command);
+  const Args args = placed.words();
+  words_.push_back(std::to_string(args.size()));
+  for (const std::string_view arg : args) bytes_ += sizeof(std::string) + arg.size();
+  words_.insert(words_.end(), args.begin(), args.end());
+}
+
+void TransactionWords::local_reply(const Reply& reply) {
+  std::string encoded;
+  Writer out(encoded);
+  encode(reply, out);
+  command(std::array<std::string_view, 2>{kLocalReply, encoded});
+}
+
+bool frees_space(Args args) {
+  args = PlacedCommand(args).words;
+  if (const auto transaction = parse_transaction(args)) {
+    return std::ranges::all_of(transaction->commands, frees_space);
+  }
+  if (const Args inside = command_in_once(args); !inside.empty()) return frees_space(inside);
+  const Command* command = find_handler(args);
+  return command != nullptr && (command->spec.flags & (flag::kFreesSpace | flag::kReadonly)) != 0;
+}
+
+bool is_executable(Args args) {
+  args = PlacedCommand(args).words;
+  const Command* command = find_handler(args);
+  if (command == nullptr || !arity_matches(command->spec, args.size())) return false;
+  if (args[0] == kLocalReply) return parse_local_reply(args[1]).has_value();
+  if (args[0] == kExec) {
+    const auto transaction = parse_transaction(args);
+    return transaction && std::ranges::all_of(transaction->commands, is_executable_inside);
+  }
+  // Other errors inside ONCE are not checked here. The client gets them as the reply.
+  const Args inside = command_in_once(args);
+  return inside.empty() || !inside[0].starts_with('|') || is_executable(inside);
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/integer.hpp"
+#include "kv/rdb/rdb_reader.hpp"
+
+namespace holdfast::kv {
+
+// Builds a listpack, the form in which Redis stores small collections and the entries of streams.
+class Listpack {
+ public:
+  static constexpr std::size_t kEmptyBytes = 7;
+  static std::size_t bytes_of(std::string_view text);  // that a string takes in a listpack
+
+  void add(std::string_view text);
+  void add(std::int64_t number) { add(IntegerText(number).view()); }
+  void append(const Listpack& other);  // all strings of the other one
+  std::size_t bytes() const { return bytes_.size() + 1; }
+  std::string finish();  // can be called once
+
+ private:
+  std::string bytes_ = std::string(kEmptyBytes - 1, '\0');  // with the header, without the end
+  std::size_t count_ = 0;
+};
+
+// Reads the strings of a listpack, or of a ziplist, which older versions of Redis used.
+class PackedReader {
+ public:
+  enum class Format { kListpack, kZiplist };
+  PackedReader(std::string_view bytes, Format format);
+
+  bool ok() const { return in_.ok(); }
+  bool at_end() const { return in_.at_end(); }
+  // Returns an empty string after an error. The view is valid until the next call.
+  std::string_view next();
+  // The same for an integer. Fails if it is negative.
+  std::uint64_t next_number();
+
+ private:
+  std::string_view next_of_listpack();
+  std::string_view next_of_ziplist();
+  std::string_view text_of(std::uint64_t number, unsigned bits);
+
+  Format format_;
+  RdbReader in_;
+  std::optional<IntegerText> number_;
+};
+
+}  // namespace holdfast::kv

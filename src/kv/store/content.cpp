@@ -1,0 +1,65 @@
+#include "kv/store/content.hpp"
+
+#include <array>
+
+namespace holdfast::kv {
+
+std::string_view name_of(Type type) {
+  constexpr std::array<std::string_view, kTypeCount> kNames = {"string", "list", "set",
+                                                               "zset",   "hash", "stream"};
+  return kNames[static_cast<std::size_t>(type)];
+}
+
+Content make_content(Type type) {
+  switch (type) {
+    case Type::kString:
+      return ShortString();
+    case Type::kList:
+      return collection::List();
+    case Type::kSet:
+      return collection::Set();
+    case Type::kSortedSet:
+      return std::make_unique<collection::SortedSet>();
+    case Type::kHash:
+      return collection::Hash();
+    case Type::kStream:
+      return std::make_unique<collection::Stream>();
+  }
+  return ShortString();
+}
+
+std::uint64_t count_in(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.count(); });
+}
+
+std::uint64_t bytes_of(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.bytes(); });
+}
+
+std::uint64_t weight_of(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.weight(); });
+}
+
+std::uint64_t digest_of(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.digest(); });
+}
+
+Content clone(const Content& content) {
+  return with_collection(content, [](const auto& value) { return to_content(value.clone()); });
+}
+
+void discard(Content& content, collection::Garbage& garbage) {
+  with_collection(content, [&](auto& value) { value.discard(garbage); });
+}
+
+std::uint64_t put_piece(const Content& content, std::uint64_t next, std::size_t bytes,
+                        std::string& piece) {
+  return with_collection(content,
+                         [&](const auto& value) { return value.put_piece(next, bytes, piece); });
+}
+
+bool add_piece(Content& content, std::string_view piece) {
+  return with_collection(content, [&](auto& value) { return value.add_piece(piece); });
+}
+
+}  // namespace holdfast::kv

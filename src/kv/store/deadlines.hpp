@@ -1,0 +1,62 @@
+#pragma once
+
+#include <absl/container/btree_set.h>
+#include <absl/numeric/int128.h>
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "kv/store/entry.hpp"
+
+namespace holdfast::kv {
+
+// Entries by the time at which they, or something in them, expire, and then by revision. All
+// replicas have the same order, and comparing two elements does not read the entries. The object
+// points to the entries in the keyspace. It uses a B-tree because that takes half the memory of a
+// binary tree.
+class Deadlines {
+ public:
+  // Does nothing if `ms` is zero, which means never.
+  void add(std::uint64_t ms, const Entry& entry) {
+    if (ms == 0) return;
+    order_.insert({ms, entry.revision, &entry});
+    sum_ms_ += ms;
+  }
+  // Must be called before an added entry is moved or destroyed, and before its revision changes.
+  void remove(std::uint64_t ms, const Entry& entry) {
+    if (ms == 0) return;
+    order_.erase({ms, entry.revision, &entry});
+    sum_ms_ -= ms;
+  }
+
+  std::size_t size() const { return order_.size(); }
+  // The earliest expiry; nullopt if no entry expires.
+  std::optional<std::uint64_t> next_ms() const {
+    return order_.empty() ? std::nullopt : std::optional(order_.begin()->ms);
+  }
+  // The mean expiry of all entries; zero if there are none.
+  std::uint64_t mean_ms() const {
+    return order_.empty() ? 0 : static_cast<std::uint64_t>(sum_ms_ / order_.size());
+  }
+  bool has_due(std::uint64_t now_ms) const {
+    return !order_.empty() && order_.begin()->ms <= now_ms;
+  }
+  // The key with the earliest expiry. REQUIRES: size() > 0.
+  std::string_view next_key() const { return order_.begin()->entry->key(); }
+
+ private:
+  struct Deadline {
+    std::uint64_t ms;
+    std::uint64_t revision;
+    const Entry* entry;
+    bool operator<(const Deadline& other) const {
+      return ms != other.ms ? ms < other.ms : revision < other.revision;
+    }
+  };
+
+  absl::btree_set<Deadline> order_;
+  absl::uint128 sum_ms_ = 0;
+};
+
+}  // namespace holdfast::kv

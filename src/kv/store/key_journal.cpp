@@ -1,0 +1,79 @@
+#include "kv/store/key_journal.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+namespace holdfast::kv {
+
+void KeyJournal::save(const EntryHandle& entry) {
+  if (!saved_.entries.contains(entry->key())) saved_.entries.insert(entry.clone());
+}
+
+void KeyJournal::save_missing(std::string_view key) {
+  saved_.entries.insert(EntryHandle(key, std::string_view()));
+}
+
+// A key that the step has both created and deleted needs no undo.
+void KeyJournal::forget_if_new(std::string_view key) {
+  const auto at = saved_.entries.find(key);
+  if (at != saved_.entries.end() && (*at)->revision == 0) saved_.entries.erase(at);
+}
+
+Sharing KeyJournal::save_patch(const Entry& entry, std::size_t offset, std::size_t length) {
+  const auto* shared = std::get_if<Value::Shared>(&entry.content());
+  if (shared == nullptr || shared->use_count() != 2) return Sharing::kWithNobody;
+  const auto saved = saved_.entries.find(entry.key());
+  if (saved == saved_.entries.end()) return Sharing::kWithNobody;
+  const auto* saved_string = std::get_if<Value::Shared>(&(*saved)->content());
+  if (saved_string == nullptr || *saved_string != *shared) return Sharing::kWithNobody;
+
+  std::string& string = **shared;
+  const std::string_view old = entry.view().substr(std::min(offset, string.size()), length);
+  const std::size_t bytes = patch_bytes_ + sizeof(Patch) + old.size();
+  if (bytes > string.size()) return Sharing::kWithNobody;  // a copy of the string is smaller
+  patch_bytes_ = bytes;
+  saved_.patches.push_back(
+      {&string, string.size(), std::min(offset, string.size()), std::string(old)});
+  return Sharing::kWithJournal;
+}
+
+collection::Garbage& KeyJournal::garbage() {
+  if (!garbage_.empty()) {
+    had_garbage_ = true;
+    garbage_ = {};
+  }
+  return garbage_;
+}
+
+// Without garbage, a saved collection shares all but a few nodes with the changed one, and is
+// destroyed quickly.
+void KeyJournal::commit(collection::Garbage& garbage) {
+  is_open_ = saves_keys_ = false;
+  if (saved_.entries.empty() && saved_.removals.empty() && garbage_.empty() && !had_garbage_)
+    return;
+  if (std::exchange(had_garbage_, false) || !garbage_.empty()) {
+    garbage.add(std::exchange(garbage_, {}));
+    for (const EntryHandle& entry : saved_.entries) entry.discard_large(garbage);
+  }
+  if (!saved_.patches.empty()) saved_.patches = std::vector<Patch>();
+  patch_bytes_ = 0;
+  // To clear a table takes time for its whole capacity, so only a small one is used again.
+  constexpr std::size_t kReusedMax = 128;
+  if (saved_.entries.bucket_count() > kReusedMax) saved_.entries = Table();
+  saved_.entries.clear();
+  saved_.removals.clear();
+}
+
+KeyJournal::Saved KeyJournal::undo_patches() {
+  const std::vector<Patch>& patches = saved_.patches;
+  for (const Patch& patch : patches | std::views::reverse) {
+    patch.string->resize(patch.size);
+    patch.string->replace(patch.offset, patch.bytes.size(), patch.bytes);
+  }
+  for (const Patch& patch : patches) {
+    if (patch.string->capacity() / 2 > patch.string->size()) patch.string->shrink_to_fit();
+  }
+  return std::exchange(*this, {}).saved_;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,104 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kv/store/table.hpp"
+
+namespace holdfast::kv {
+
+// Remembers how the keys of one keyspace were before a step changed them; see Journal.
+//
+// It has one copy of each changed entry, however often the step changes it. The copy of a
+// collection shares all elements, so it takes constant time. The copy of a long string shares its
+// bytes. If the step changes these in place, the journal keeps the overwritten bytes as a patch, so
+// that a SETBIT in a script does not copy a bitmap of many megabytes.
+class KeyJournal {
+ public:
+  // The counters of the keyspace when the step began.
+  struct Counters {
+    std::uint64_t revision = 0;
+    std::uint64_t all_changed = 0;
+    std::uint64_t expired = 0;
+  };
+  struct Removal {
+    std::uint16_t slot;
+    std::uint64_t revision;
+  };
+  struct Patch {
+    std::string* string;  // is owned by a saved entry
+    std::size_t size;     // of the string before the change
+    std::size_t offset;
+    std::string bytes;
+  };
+  // The things that an undo must put back. An entry with revision zero stands for a missing key.
+  struct Saved {
+    Counters counters;
+    Table entries;
+    std::vector<Removal> removals;  // in the order in which they were overwritten
+    std::vector<Patch> patches;
+  };
+
+  void open(const Counters& counters) {
+    saved_.counters = counters;
+    is_open_ = saves_keys_ = true;
+  }
+  bool is_open() const { return is_open_; }
+  // The keyspace was cleared, and has kept its old tables. All further keys are new ones.
+  void stop_saving_keys() { saves_keys_ = false; }
+  // Whether the step has changed this entry before.
+  bool has_changed(const Entry& entry) const {
+    return is_open_ && entry.revision > saved_.counters.revision;
+  }
+
+  // These functions must be called before the change. They do nothing unless the journal is open.
+  void before_insert(std::string_view key) {
+    if (saves_keys_) save_missing(key);
+  }
+  void before_change(const EntryHandle& entry) {
+    if (saves_keys_ && !has_changed(*entry)) save(entry);
+  }
+  void before_erase(const EntryHandle& entry) {
+    if (saves_keys_) has_changed(*entry) ? forget_if_new(entry->key()) : save(entry);
+  }
+  // `revision` is that of the slot's last removal so far.
+  void before_removal(std::uint16_t slot, std::uint64_t revision) {
+    if (is_open_ && revision <= saved_.counters.revision)
+      saved_.removals.push_back({slot, revision});
+  }
+  // A string is about to be extended, or changed in these bytes. Returns whether the bytes that it
+  // shares with the journal may be changed in place. REQUIRES: before_change() was called.
+  Sharing before_patch(const Entry& entry, std::size_t offset, std::size_t length) {
+    return saves_keys_ ? save_patch(entry, offset, length) : Sharing::kWithNobody;
+  }
+
+  // Takes the elements that the step removes in bulk. The saved entries still own all that are
+  // older than the step. So the others are destroyed soon, and a long step can't pile them up.
+  collection::Garbage& garbage();
+
+  const Table& saved_entries() const { return saved_.entries; }
+  // Closes the journal. Saved entries that take long to destroy go to `garbage`.
+  void commit(collection::Garbage& garbage);
+  // Closes the journal, and gives the saved entries their old bytes.
+  // REQUIRES: no entry in any keyspace shares bytes that were patched.
+  [[nodiscard]] Saved undo_patches();
+
+ private:
+  void save(const EntryHandle& entry);
+  void save_missing(std::string_view key);
+  void forget_if_new(std::string_view key);
+  Sharing save_patch(const Entry& entry, std::size_t offset, std::size_t length);
+
+  bool is_open_ = false;
+  bool saves_keys_ = false;
+  bool had_garbage_ = false;
+  Saved saved_;
+  std::size_t patch_bytes_ = 0;
+  collection::Garbage garbage_;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,190 @@
+#include "kv/store/keyspace_snapshot.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/planted.hpp"
+#include "kv/core/command.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+
+namespace holdfast::kv {
+
+// Writes runs of pairs until the chunk has the requested size.
+class KeyRuns {
+ public:
+  KeyRuns(std::string& chunk, std::size_t bytes)
+      : chunk_(chunk), begin_(chunk.size()), bytes_(std::max<std::size_t>(bytes, 1)) {}
+
+  bool has_room() const { return chunk_.size() - begin_ + extra_bytes_ < bytes_; }
+  bool is_empty() const { return chunk_.size() == begin_; }
+  // Skipping or destroying an entry takes time too: about as much as writing this many bytes.
+  void count_skipped() { extra_bytes_ += 8; }
+  void count_destroyed() { extra_bytes_ += 64; }
+
+  void put(const Entry& entry) {
+    begin_pair(Type::kString);
+    Writer out(chunk_);
+    put_pair({entry.key(), entry.view(), entry.expires_ms, entry.revision}, out);
+  }
+  // Writes the next piece of a collection; see List::put_piece(). `piece` is its number.
+  std::uint64_t put_piece(const Entry& entry, std::uint32_t piece, std::uint64_t next) {
+    begin_pair(entry.type());
+    Writer out(chunk_);
+    out.put_bytes(entry.key());
+    out.put_bytes({});
+    const std::size_t begin = chunk_.size();
+    const std::size_t written = begin - begin_;
+    next = kv::put_piece(entry.content(), next, bytes_ - std::min(bytes_, written), chunk_);
+    const std::size_t size = chunk_.size() - begin;
+    out.patch(begin - sizeof(std::uint32_t), static_cast<std::uint32_t>(size));
+    out.put(entry.expires_ms);
+    out.put(entry.revision);
+    out.put(next == 0 ? piece : piece | kContinued);
+    return next;
+  }
+  void end_run() {
+    if (pairs_ == 0) return;
+    const std::uint32_t mark = type_ == Type::kString ? 0 : kCollections;
+    Writer(chunk_).patch(run_, std::exchange(pairs_, 0) | mark);
+  }
+
+ private:
+  // Makes sure that the current run has this type, and counts a pair.
+  void begin_pair(Type type) {
+    if (type != type_) end_run();
+    type_ = type;
+    if (pairs_++ > 0) return;
+    Writer out(chunk_);
+    run_ = out.size();
+    out.put(pairs_);
+    if (type != Type::kString) out.put(static_cast<std::uint8_t>(type));
+  }
+
+  std::string& chunk_;
+  std::size_t begin_;
+  std::size_t bytes_;
+  std::size_t extra_bytes_ = 0;  // see count_skipped()
+  std::size_t run_ = 0;          // offset at which the current run begins
+  std::uint32_t pairs_ = 0;      // in the current run
+  Type type_ = Type::kString;    // of the current run
+};
+
+void KeyspaceSnapshot::before_change(const EntryHandle& entry) {
+  if (planted(Bug::kSnapshotSlotChanged)) return;
+  keep_old_version(entry);
+}
+
+void KeyspaceSnapshot::before_erase(std::uint16_t slot, Table::iterator at) {
+  keep_old_version(*at);
+  if (is_walking(slot) && at_ == at) ++*at_;
+}
+
+// The snapshot then reads the part again from its beginning, and skips what it has written.
+void KeyspaceSnapshot::forget_entry(std::uint16_t slot) {
+  if (is_walking(slot)) at_.reset();
+}
+
+void KeyspaceSnapshot::keep_old_version(const EntryHandle& entry) {
+  if (entry->done_snapshot == number_) return;
+  entry->done_snapshot = number_;
+  old_versions_.push_back(entry.clone());
+  old_version_bytes_ += entry->key().size() + entry->value_bytes();
+}
+
+bool KeyspaceSnapshot::needs_tables() const {
+  return taken_.empty() && slot_ < kSlotCount;
+}
+
+// Begins again with the first slot, so that the entries already written are also destroyed chunk by
+// chunk.
+void KeyspaceSnapshot::take_tables(std::vector<Slot> slots, std::size_t bytes) {
+  CHECK(needs_tables());
+  taken_ = std::move(slots);
+  taken_bytes_ = bytes;
+  slot_ = 0;
+  position_ = 0;
+  at_.reset();
+}
+
+bool KeyspaceSnapshot::put_next(std::vector<Slot>& live, std::size_t bytes, std::string& chunk,
+                                collection::Garbage& garbage) {
+  KeyRuns out(chunk, bytes);
+  if (unfinished_) continue_collection(out, garbage);
+  put_old_versions(out, garbage);
+  if (live.empty() && taken_.empty()) slot_ = kSlotCount;
+  while (slot_ < kSlotCount && can_begin_entry(out)) {
+    std::vector<Slot>& slots = taken_.empty() ? live : taken_;
+    if (!at_ && position_ == 0) {
+      const auto has_keys = [](const Slot& slot) { return !slot.entries.empty(); };
+      const Slot* next = std::find_if(&slots[slot_], &slots.back(), has_keys);
+      slot_ = static_cast<std::uint16_t>(next - slots.data());
+    }
+    put_part(slots[slot_].entries, out, garbage);
+  }
+  out.end_run();
+  return !out.is_empty() || slot_ < kSlotCount;
+}
+
+bool KeyspaceSnapshot::can_begin_entry(const KeyRuns& out) const {
+  return !unfinished_ && out.has_room();
+}
+
+void KeyspaceSnapshot::put(const EntryHandle& entry, KeyRuns& out) {
+  if (entry->type() == Type::kString) return out.put(*entry);
+  const std::uint64_t next = out.put_piece(*entry, 0, 0);
+  if (next != 0) unfinished_ = Unfinished{entry.clone(), 1, next};
+}
+
+void KeyspaceSnapshot::continue_collection(KeyRuns& out, collection::Garbage& garbage) {
+  auto& [entry, piece, next] = *unfinished_;
+  next = out.put_piece(*entry, piece++, next);
+  out.end_run();
+  if (next != 0) return;
+  entry.discard_large(garbage);
+  unfinished_.reset();
+}
+
+void KeyspaceSnapshot::put_old_versions(KeyRuns& out, collection::Garbage& garbage) {
+  for (; !old_versions_.empty() && can_begin_entry(out); old_versions_.pop_back()) {
+    const EntryHandle& entry = old_versions_.back();
+    put(entry, out);
+    out.end_run();
+    old_version_bytes_ -= entry->key().size() + entry->value_bytes();
+    entry.discard_large(garbage);
+  }
+}
+
+void KeyspaceSnapshot::put_part(SlotTable& slot, KeyRuns& out, collection::Garbage& garbage) {
+  Table& part = slot.part_of(position_);
+  const auto next = slot.next_part(position_);
+  const auto end = part.end();
+  auto at = at_ ? *at_ : part.begin();
+  while (at != end && can_begin_entry(out)) {
+    const auto here = at++;
+    Entry& entry = **here;
+    if (entry.done_snapshot == number_) {
+      out.count_skipped();
+    } else {
+      put(*here, out);
+      entry.done_snapshot = number_;
+    }
+    if (taken_.empty()) continue;
+    out.count_destroyed();
+    destroy(slot, here, garbage);  // also deletes the part after its last entry
+  }
+  out.end_run();
+  at_ = at;
+  if (at != end) return;
+  at_.reset();
+  position_ = next.value_or(0);
+  if (!next) ++slot_;
+}
+
+void KeyspaceSnapshot::destroy(SlotTable& slot, Table::iterator at, collection::Garbage& garbage) {
+  taken_bytes_ -= kPairBytes + (*at)->key().size() + (*at)->value_bytes();
+  at->discard_large(garbage);
+  slot.erase(position_, at);
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,94 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "kv/core/batch.hpp"
+#include "kv/core/reply.hpp"
+#include "kv/store/held_notices.hpp"
+#include "script/commands.hpp"
+
+namespace holdfast::kv {
+
+class ApplyEvents;
+
+inline constexpr std::uint32_t kRulesWithMessages = 3;  // see kRules
+
+// The classes of keyspace events that Holdfast has, by the letters of Redis.
+enum class EventClass : char {
+  kGeneric = 'g',
+  kString = '$',
+  kList = 'l',
+  kSet = 's',
+  kHash = 'h',
+  kSortedSet = 'z',
+  kStream = 't',
+  kExpired = 'x',
+  kNew = 'n'
+};
+
+// The setting notify-keyspace-events: which events are published, and to which channels.
+class EventSetting {
+ public:
+  // Returns nullopt if a letter is unknown. 'm' counts as unknown, because reads leave no trace in
+  // the log and so could not be reported at all nodes.
+  static std::optional<EventSetting> parse(std::string_view letters);
+  // The letters in the order in which Redis shows them.
+  std::string letters() const;
+
+  bool has(char letter) const;
+  bool has(EventClass events) const { return has(static_cast<char>(events)); }
+  bool is_off() const { return bits_ == 0; }
+
+  // For snapshots and digests.
+  std::uint32_t bits() const { return bits_; }
+  static std::optional<EventSetting> from_bits(std::uint32_t bits);
+
+ private:
+  std::uint32_t bits_ = 0;  // bit n: has the letter n of kLetters
+};
+
+// The node whose client sent a command, and the epoch of this node to which it belongs; see
+// CommandBatch. Zero if no command caused an event, because a key has expired.
+struct Origin {
+  NodeId source;
+  Index epoch;
+};
+
+// Reports what happens to keys and channels while a log entry is applied, to the ApplyEvents of
+// that entry. All replicas report the same in the same order.
+class Notifier {
+ public:
+  // A message was published. REQUIRES: is called while an entry is applied.
+  void published(std::string_view channel, std::string_view text, bool is_sharded) const;
+  // A script has called redis.log().
+  void logged(script::LogLevel level, std::string_view text) const;
+  // A script calls this command. REQUIRES: `name` is that in the command table.
+  void called(std::uint32_t database, std::string_view name, Args args) const;
+  void call_failed(std::string_view name, const Reply& error, bool was_executed) const;
+  // The key may have another value or expiry now. nullopt: this holds for all keys.
+  void changed(std::optional<std::string_view> key) const;
+  // Something with a name of Redis happened to a key, for example "set" or "expired".
+  void happened(EventClass kind, std::string_view name, std::uint32_t database,
+                std::string_view key) const {
+    if (!setting.is_off()) publish_event(kind, name, database, key);
+  }
+
+  EventSetting setting;           // part of the replicated state
+  ApplyEvents* events = nullptr;  // null between two entries
+  Origin origin;                  // of the command that is being executed
+  // While a transaction is executed, the number of its current command, from zero. A client that
+  // subscribes within its transaction gets only the messages of later commands.
+  std::size_t position = 0;
+  HeldNotices* held = nullptr;  // takes messages and changes while a request may be undone
+
+ private:
+  void deliver(std::string_view channel, std::string_view text, bool is_sharded) const;
+  void publish_event(EventClass kind, std::string_view name, std::uint32_t database,
+                     std::string_view key) const;
+};
+
+}  // namespace holdfast::kv

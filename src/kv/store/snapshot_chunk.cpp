@@ -1,0 +1,221 @@
+#include "kv/store/snapshot_chunk.hpp"
+
+#include <algorithm>
+
+#include "kv/acl/users.hpp"
+#include "kv/core/command.hpp"
+#include "kv/core/placed_command.hpp"
+#include "kv/core/reply.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+constexpr std::uint8_t kVersion = 2;
+
+RecordedReply get_recorded(Reader& in) {
+  const auto request = in.u64();
+  const auto command = in.u64();
+  const std::string_view encoded = in.bytes();
+  Reader reply(encoded);
+  static_cast<void>(decode_reply(reply));
+  if (!reply.finished()) in.fail();
+  return RecordedReply{request, command, Value(std::string(encoded))};
+}
+
+void put_removals(const std::vector<std::uint64_t>& removals, Writer& out) {
+  const auto is_zero = [](std::uint64_t revision) { return revision == 0; };
+  out.put(static_cast<std::uint32_t>(
+      removals.size() - static_cast<std::size_t>(std::ranges::count_if(removals, is_zero))));
+  for (std::size_t slot = 0; slot < removals.size(); ++slot) {
+    if (removals[slot] == 0) continue;
+    out.put(static_cast<std::uint16_t>(slot));
+    out.put(removals[slot]);
+  }
+}
+
+std::vector<std::uint64_t> get_removals(std::uint64_t last_revision, Reader& in) {
+  const auto count = in.u32();
+  std::vector<std::uint64_t> removals(count == 0 ? 0 : kSlotCount);
+  std::size_t next = 0;
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    const std::size_t slot = in.u16();
+    const auto revision = in.u64();
+    if (slot < next || slot >= kSlotCount || revision == 0 || revision > last_revision) in.fail();
+    if (in.ok()) removals[slot] = revision;
+    next = slot + 1;
+  }
+  return removals;
+}
+
+void put_databases(const StateHeader& header, Writer& out) {
+  out.put(header.next_keys.database);
+  out.put(header.databases[0].all_changed);
+  out.put(static_cast<std::uint32_t>(header.databases.size() - 1));
+  for (std::size_t number = 1; number < header.databases.size(); ++number) {
+    const Keyspace::Revisions& revisions = header.databases[number];
+    out.put(revisions.last);
+    out.put(revisions.all_changed);
+    put_removals(revisions.removals, out);
+  }
+}
+
+void get_databases(StateHeader& header, Reader& in) {
+  header.next_keys.database = in.u32();
+  header.databases[0].all_changed = in.u64();
+  const auto others = in.u32();
+  if (others >= kDatabasesMax) in.fail();
+  for (std::uint32_t i = 0; i < others && in.ok(); ++i) {
+    Keyspace::Revisions& revisions = header.databases.emplace_back();
+    revisions.last = in.u64();
+    revisions.all_changed = in.u64();
+    revisions.removals = get_removals(revisions.last, in);
+  }
+  const auto is_possible = [](const Keyspace::Revisions& r) { return r.all_changed <= r.last; };
+  if (!std::ranges::all_of(header.databases, is_possible)) in.fail();
+  if (header.next_keys.database >= header.databases.size()) in.fail();
+}
+
+}  // namespace
+
+void put_chunk_kind(ChunkKind kind, Writer& out) {
+  out.put(kVersion);
+  out.put(static_cast<std::uint8_t>(kind));
+}
+
+std::optional<ChunkKind> get_chunk_kind(Reader& in) {
+  const auto version = in.u8();
+  const auto kind = in.u8();
+  const bool is_known = version == kVersion && kind >= 1 && kind <= 5;
+  if (!is_known) in.fail();
+  return is_known ? std::optional(static_cast<ChunkKind>(kind)) : std::nullopt;
+}
+
+bool is_from_newer_version(std::string_view chunk) {
+  Reader in(chunk);
+  if (in.u8() > kVersion) return true;
+  return in.u8() == static_cast<std::uint8_t>(ChunkKind::kHeader) && get_header(in).rules > kRules;
+}
+
+void put_header(const StateHeader& header, Writer& out) {
+  out.put(header.applied_index);
+  out.put(header.cluster_time_ms);
+  out.put(header.session_time_ms);
+  out.put(header.last_session_id);
+  out.put(header.sessions);
+  out.put(header.keys);
+  out.put(header.databases[0].last);
+  out.put(static_cast<std::uint32_t>(header.sources.size()));
+  for (const auto& [node, source] : header.sources) {
+    out.put(node);
+    out.put(source.epoch);
+    out.put(source.next_seq);
+  }
+  put_removals(header.databases[0].removals, out);
+  if (header.rules == 1) return;
+  out.put(header.rules);
+  out.put(header.history);
+  out.put(header.next_keys.slot);
+  out.put(header.next_keys.position);
+  if (header.rules < kRulesWithDatabases) return;
+  put_databases(header, out);
+  out.put(header.key_events.bits());
+  out.put(header.scripts);
+  if (header.rules >= kRulesWithUsers) out.put_bytes(header.users);
+  if (header.rules < kRulesAtRealSize) return;
+  for (const LimitSetting& setting : limit_settings())
+    out.put(header.request_limits.*setting.field);
+}
+
+StateHeader get_header(Reader& in) {
+  StateHeader header;
+  header.applied_index = in.id<Index>();
+  header.cluster_time_ms = in.u64();
+  header.session_time_ms = in.u64();
+  header.last_session_id = in.u64();
+  header.sessions = in.u64();
+  header.keys = in.u64();
+  header.databases[0].last = in.u64();
+  const auto count = in.u32();
+  Sources& sources = header.sources;
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    const auto node = in.id<NodeId>();
+    const auto epoch = in.id<Index>();
+    const auto next_seq = in.u64();
+    const bool rises = sources.empty() || sources.rbegin()->first < node;
+    if (!rises || epoch > header.applied_index || next_seq == 0) in.fail();
+    sources.emplace_hint(sources.end(), node, SourceProgress{epoch, next_seq});
+  }
+  header.databases[0].removals = get_removals(header.databases[0].last, in);
+  if (in.at_end()) return header;
+  header.rules = in.u32();
+  header.history = in.u64();
+  header.next_keys = {.slot = in.u16(), .position = in.u64()};
+  if (header.next_keys.slot >= kSlotCount) in.fail();
+  if (header.rules < kRulesWithDatabases) return header;
+  get_databases(header, in);
+  const auto key_events = EventSetting::from_bits(in.u32());
+  if (!key_events) in.fail();
+  header.key_events = key_events.value_or(EventSetting());
+  header.scripts = in.u64();
+  if (header.rules >= kRulesWithUsers) header.users = in.bytes();
+  if (header.rules < kRulesAtRealSize) return header;
+  for (const LimitSetting& setting : limit_settings()) {
+    header.request_limits.*setting.field = in.u64();
+    if (!setting.allows(header.request_limits.*setting.field)) in.fail();
+  }
+  return header;
+}
+
+void put_session(const Session& session, Writer& out) {
+  out.put(session.id);
+  out.put(session.used_ms);
+  out.put(session.lowest_awaited);
+  out.put(static_cast<std::uint32_t>(session.replies.size()));
+  for (const RecordedReply& reply : session.replies) {
+    out.put(reply.request);
+    out.put(reply.command);
+    out.put_bytes(reply.encoded.view());
+  }
+}
+
+Session get_session(Reader& in) {
+  Session session{.id = in.u64(), .used_ms = in.u64(), .lowest_awaited = in.u64()};
+  const auto count = in.u32();
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) session.replies.push_back(get_recorded(in));
+  return session;
+}
+
+void put_pair(const Pair& pair, Writer& out) {
+  constexpr std::size_t kNumbersBytes = 24;
+  out.reserve(pair.key.size() + pair.value.size() + kNumbersBytes);
+  out.put_bytes(pair.key);
+  out.put_bytes(pair.value);
+  out.put(pair.expires_ms);
+  out.put(pair.revision);
+}
+
+Pair get_pair(Type type, Reader& in) {
+  Pair pair{.key = in.bytes(), .value = in.bytes()};
+  pair.expires_ms = in.u64();
+  pair.revision = in.u64();
+  pair.type = type;
+  if (type == Type::kString) return pair;
+  const auto piece = in.u32();
+  pair.piece = piece & ~kContinued;
+  pair.is_complete = piece == pair.piece;
+  return pair;
+}
+
+void put_script(const ScriptSource& script, Writer& out) {
+  out.put(static_cast<std::uint8_t>(script.is_library ? 1 : 0));
+  out.put(script.used);
+  out.put_bytes(script.source);
+}
+
+ScriptSource get_script(Reader& in) {
+  const auto type = in.u8();
+  if (type > 1) in.fail();
+  return {.is_library = type == 1, .used = in.id<Index>(), .source = in.bytes()};
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,147 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "kv/core/batch.hpp"
+#include "kv/core/request_limits.hpp"
+#include "kv/store/keyspace.hpp"
+#include "kv/store/session.hpp"
+
+namespace holdfast::kv {
+
+using Sources = std::map<NodeId, SourceProgress>;
+
+// The format of a state's snapshot. It is a sequence of chunks: first the header, then the
+// scripts, the sessions, and the keys in any order. Integers and "bytes" are as in base/codec.hpp.
+// Every chunk begins with u8 version and u8 kind; the rest depends on the kind:
+//
+//   header    u64 applied index, u64 cluster time, u64 session time, u64 last session id,
+//             u64 number of sessions, u64 number of keys, u64 last revision,
+//             u32 number of source nodes, and for each, by ascending id:
+//               u64 node id, u64 epoch, u64 next sequence number
+//             u32 number of slots from which a key was ever removed, and for each, ascending:
+//               u16 slot, u64 revision of the last removal
+//             Only if version 2 of the rules or a newer one is in force (see kRules):
+//               u32 rules in force, u64 history, u16 slot and u64 hash position of the next keys
+//               that a checkpoint reads (see State::history)
+//             Only if version 3 of the rules or a newer one is in force:
+//               u32 database of these next keys, u64 revision at which all keys of database 0 were
+//               changed (see Keyspace::change_all), u32 number of further databases, and for each,
+//               from database 1 on:
+//                 u64 last revision, u64 revision at which all its keys were changed, and its slots
+//                 from which a key was ever removed, as above
+//               u32 setting notify-keyspace-events (see EventSetting::bits),
+//               u64 number of scripts and libraries of functions,
+//             Only if version 4 of the rules or a newer one is in force:
+//               bytes users: u64 log entry that changed a user last, and for each user, by name:
+//                 bytes name, u64 log entry that created it, u32 number of rules, and these as
+//                 bytes in the form of ACL LIST
+//             Only if version 5 of the rules or a newer one is in force:
+//               u64 for each of the settings max-work-ms, max-reply-bytes and max-script-memory
+//   sessions  until the end of the chunk, the session that has been idle longest first:
+//               u64 id, u64 session time of the last use, u64 lowest awaited request,
+//               u32 number of replies, and for each, by ascending request:
+//                 u64 request, u64 fingerprint of the command, bytes encoded reply
+//   keys      until the end of the chunk, runs of pairs whose keys are in one slot:
+//               u32 number of pairs, and for each:
+//                 bytes key, bytes value, u64 cluster time of the expiry (0: never), u64 revision
+//             The values of a run are strings, or collections of one type. Then the highest bit of
+//             the number is set, and these fields are added:
+//               u8 type after the number (see kv::Type)
+//               u32 after each pair, whose highest bit is set if the value is not complete. Then
+//               the next pair continues it. That pair has the same key, expiry and revision. The
+//               other bits number the pairs with this key, from zero on
+//             The value is written by put_piece() of its class in src/collection.
+//   keys of another database than 0
+//             u32 database, then as above
+//   scripts   until the end of the chunk, for each script and then for each library:
+//               u8 type (0: script, 1: library), u64 index of the last entry that has executed the
+//               script (0: kept by SCRIPT LOAD), bytes source
+enum class ChunkKind : std::uint8_t {
+  kHeader = 1,
+  kSessions = 2,
+  kKeys = 3,
+  kOtherKeys = 4,
+  kScripts = 5
+};
+
+// The position from which on a checkpoint reads keys; see State::history.
+struct NextKeys {
+  std::uint32_t database = 0;
+  std::uint16_t slot = 0;
+  std::uint64_t position = 0;  // hash position
+};
+
+// The contents of the first chunk.
+struct StateHeader {
+  Index applied_index;
+  std::uint64_t cluster_time_ms = 0;
+  std::uint64_t session_time_ms = 0;
+  std::uint64_t last_session_id = 0;
+  std::uint64_t sessions = 0;  // in the chunks that follow
+  std::uint64_t keys = 0;      // in all databases
+  Sources sources;
+  std::vector<Keyspace::Revisions> databases = std::vector<Keyspace::Revisions>(1);  // by number
+  std::uint32_t rules = 1;
+  std::uint64_t history = 0;
+  NextKeys next_keys = {};
+  EventSetting key_events = {};  // see Notifier::setting
+  std::uint64_t scripts = 0;     // including libraries of functions
+  std::string users = {};        // see Users::encoded()
+  RequestLimits request_limits = {};
+};
+
+// Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer
+// format or was made under newer rules.
+bool is_from_newer_version(std::string_view chunk);
+
+// The get_… functions fail `in` if the bytes are malformed.
+void put_chunk_kind(ChunkKind kind, Writer& out);
+std::optional<ChunkKind> get_chunk_kind(Reader& in);
+
+void put_header(const StateHeader& header, Writer& out);
+StateHeader get_header(Reader& in);
+
+void put_session(const Session& session, Writer& out);
+// Checks that the replies can be decoded. Does not set reply_bytes and replies_digest.
+Session get_session(Reader& in);
+
+// In the number of pairs of a run: their values are collections.
+inline constexpr std::uint32_t kCollections = 1u << 31;
+// In the number of a piece of a collection: another one follows.
+inline constexpr std::uint32_t kContinued = 1u << 31;
+
+// A key with its value and metadata.
+struct Pair {
+  std::string_view key;
+  std::string_view value;  // a string, or a piece of a collection
+  std::uint64_t expires_ms = 0;
+  std::uint64_t revision = 0;
+  Type type = Type::kString;
+  std::uint32_t piece = 0;  // pieces before this one
+  bool is_complete = true;  // false: another piece follows
+};
+void put_pair(const Pair& pair, Writer& out);
+// The views in the result point into the reader's input.
+Pair get_pair(Type type, Reader& in);
+
+// A script (see Scripts), or a library of functions.
+struct ScriptSource {
+  bool is_library = false;
+  Index used;  // zero for a library
+  std::string_view source;
+};
+void put_script(const ScriptSource& script, Writer& out);
+ScriptSource get_script(Reader& in);
+
+inline constexpr std::size_t kSessionBytes = 28;  // without replies
+inline constexpr std::size_t kPairBytes = 24;     // without the key and the value
+inline constexpr std::size_t kScriptBytes = 13;   // without the source
+
+}  // namespace holdfast::kv
