@@ -55,7 +55,7 @@ target_compile_options(holdfast_collection PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fve
 foreach(module collection kv resp replica frontend)
   target_compile_options(holdfast_${module} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
 endforeach()
-# Asio's own code is compiled once, in server/asio.cpp.
+# Asio's own code is compiled once, in server/net/asio.cpp.
 target_compile_definitions(holdfast_server PUBLIC BOOST_ASIO_SEPARATE_COMPILATION
                                                   BOOST_ASIO_NO_DEPRECATED)
 if(HOLDFAST_PLANTED_BUGS)

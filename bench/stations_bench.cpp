@@ -10,8 +10,8 @@
 #include "resp/reply_writer.hpp"
 #include "resp/request_parser.hpp"
 #include "storage/data_folder.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/wal.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/log/wal.hpp"
 #include "wire/frame.hpp"
 
 namespace holdfast {

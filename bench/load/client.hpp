@@ -5,7 +5,7 @@
 #include <string>
 
 #include "load/dialogue.hpp"
-#include "server/asio.hpp"
+#include "server/net/asio.hpp"
 
 namespace holdfast::bench {
 

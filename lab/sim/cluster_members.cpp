@@ -6,7 +6,7 @@
 #include "base/check.hpp"
 #include "sim/cluster.hpp"
 #include "storage/restore.hpp"
-#include "storage/snapshot_file.hpp"
+#include "storage/snapshot/snapshot_file.hpp"
 
 namespace holdfast::sim {
 

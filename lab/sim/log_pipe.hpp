@@ -7,7 +7,7 @@
 #include "sim/disk.hpp"
 #include "sim/events.hpp"
 #include "sim/rng.hpp"
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::sim {
 

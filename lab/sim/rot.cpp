@@ -2,7 +2,7 @@
 
 #include "sim/monitor.hpp"
 #include "storage/data_folder.hpp"
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::sim {
 

@@ -8,7 +8,7 @@
 
 #include "cli/cli.hpp"
 #include "cli/log_printer.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::cli {
 

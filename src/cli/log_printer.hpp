@@ -5,7 +5,7 @@
 #include <limits>
 #include <string>
 
-#include "storage/scan.hpp"
+#include "storage/log/scan.hpp"
 
 namespace holdfast::cli {
 

@@ -7,7 +7,7 @@
 #include "replica/output.hpp"
 #include "replica/read_queue.hpp"
 #include "replica/types.hpp"
-#include "storage/disk_reserve.hpp"
+#include "storage/disk/disk_reserve.hpp"
 
 namespace holdfast::replica {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "kv/machine/transaction.hpp"
-#include "storage/recovery.hpp"
+#include "storage/log/recovery.hpp"
 
 namespace holdfast::replica {
 

@@ -6,7 +6,7 @@
 
 #include "replica/replica.hpp"
 #include "replica/snapshot_worker.hpp"
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::replica {
 

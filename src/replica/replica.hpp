@@ -12,7 +12,7 @@
 #include "replica/member_queue.hpp"
 #include "replica/output.hpp"
 #include "replica/types.hpp"
-#include "storage/disk_reserve.hpp"
+#include "storage/disk/disk_reserve.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::replica {

@@ -9,7 +9,7 @@
 #include "kv/machine/state_machine.hpp"
 #include "raft/effects.hpp"
 #include "replica/types.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::replica {
 

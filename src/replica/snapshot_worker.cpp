@@ -5,7 +5,7 @@
 
 #include "kv/machine/state_builder.hpp"
 #include "kv/store/snapshot_chunk.hpp"
-#include "storage/snapshot_read.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
 
 namespace holdfast::replica {
 

@@ -6,7 +6,7 @@
 
 #include "kv/store/session.hpp"
 #include "replica/snapshot_jobs.hpp"
-#include "storage/log_reader.hpp"
+#include "storage/log/log_reader.hpp"
 
 namespace holdfast::replica {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "raft/effects.hpp"
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::server {
 

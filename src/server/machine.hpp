@@ -6,14 +6,14 @@
 #include <string>
 
 #include "node/node.hpp"
-#include "server/client_sockets.hpp"
 #include "server/heap.hpp"
 #include "server/log_thread.hpp"
-#include "server/peer_network.hpp"
+#include "server/net/client_sockets.hpp"
+#include "server/net/peer_network.hpp"
+#include "server/net/waker.hpp"
 #include "server/read_threads.hpp"
 #include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
-#include "server/waker.hpp"
 #include "server/work_watch.hpp"
 
 namespace holdfast::server {

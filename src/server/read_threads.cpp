@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "server/asio.hpp"
+#include "server/net/asio.hpp"
 
 namespace holdfast::server {
 

@@ -6,7 +6,7 @@
 
 #include "client/access.hpp"
 #include "node/options.hpp"
-#include "server/transport.hpp"
+#include "server/net/transport.hpp"
 
 namespace holdfast::server {
 

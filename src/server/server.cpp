@@ -13,10 +13,10 @@
 #include "server/entry_watch.hpp"
 #include "server/heap.hpp"
 #include "server/join.hpp"
-#include "server/listener.hpp"
 #include "server/machine.hpp"
+#include "server/net/listener.hpp"
 #include "server/security.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::server {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "storage/scan.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/log/scan.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::storage {
 namespace {

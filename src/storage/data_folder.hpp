@@ -8,9 +8,9 @@
 #include <string>
 
 #include "raft/membership.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/disk/storage_error.hpp"
 #include "storage/identity_file.hpp"
-#include "storage/storage_error.hpp"
 
 namespace holdfast::storage {
 

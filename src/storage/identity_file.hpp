@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/segment.hpp"
+#include "storage/log/segment.hpp"
 
 namespace holdfast::storage {
 

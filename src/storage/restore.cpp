@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::storage {
 namespace {

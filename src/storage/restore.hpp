@@ -4,7 +4,7 @@
 #include <string>
 
 #include "storage/data_folder.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::storage {
 

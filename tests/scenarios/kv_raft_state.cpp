@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "scenarios/kv_suite.hpp"
-#include "storage/snapshot_file.hpp"
+#include "storage/snapshot/snapshot_file.hpp"
 
 namespace holdfast::sim {
 

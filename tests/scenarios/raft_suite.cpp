@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "scenarios/agreement.hpp"
-#include "storage/recovery.hpp"
+#include "storage/log/recovery.hpp"
 
 namespace holdfast::sim {
 

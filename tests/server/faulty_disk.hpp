@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::server {
 

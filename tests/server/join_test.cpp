@@ -8,7 +8,7 @@
 
 #include "resp/reply_writer.hpp"
 #include "resp/request_parser.hpp"
-#include "server/asio.hpp"
+#include "server/net/asio.hpp"
 
 namespace holdfast::server {
 namespace {

@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "server/faulty_disk.hpp"
-#include "server/peer_node.hpp"
+#include "server/net/peer_node.hpp"
 #include "storage/data_folder.hpp"
 
 namespace holdfast::server {

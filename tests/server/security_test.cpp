@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "client/connection.hpp"
-#include "server/peer_node.hpp"
+#include "server/net/peer_node.hpp"
 #include "tls/certificates.hpp"
 
 namespace holdfast::server {

@@ -91,7 +91,7 @@ TEST(SnapshotFormatDocument, Example_IsWhatIsWritten) {
 
 TEST(LogFormatDocument, EveryRowOfTheTable_HasItsTest) {
   std::ifstream doc(kLogFormat);
-  std::ifstream tests(HOLDFAST_TESTS_DIR "/storage/recovery_table_test.cpp");
+  std::ifstream tests(HOLDFAST_TESTS_DIR "/storage/log/recovery_table_test.cpp");
   std::stringstream source;
   source << tests.rdbuf();
   int rows = 0;

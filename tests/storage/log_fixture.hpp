@@ -10,7 +10,7 @@
 
 #include "sim/disk.hpp"
 #include "storage/data_folder.hpp"
-#include "storage/wal.hpp"
+#include "storage/log/wal.hpp"
 
 namespace holdfast::storage {
 

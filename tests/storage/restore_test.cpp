@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/recovery.hpp"
+#include "storage/log/recovery.hpp"
 #include "storage/snapshot_fixture.hpp"
 
 namespace holdfast::storage {

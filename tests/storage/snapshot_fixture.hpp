@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "storage/log_fixture.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::storage {
 

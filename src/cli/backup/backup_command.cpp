@@ -12,7 +12,7 @@
 #include "cli/backup/backup_fetch.hpp"
 #include "cli/backup/backup_folder.hpp"
 #include "server/entry_watch.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::cli {
 

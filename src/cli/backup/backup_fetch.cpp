@@ -14,7 +14,7 @@
 
 #include "client/connection.hpp"
 #include "client/node_status.hpp"
-#include "storage/snapshot_draft.hpp"
+#include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "kv/machine/state_reader.hpp"
-#include "storage/disk.hpp"
-#include "storage/snapshot_read.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
 
 namespace holdfast::cli {
 

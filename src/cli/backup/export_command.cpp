@@ -18,8 +18,8 @@
 #include "cli/backup/backup_fetch.hpp"
 #include "cli/backup/rebuild_commands.hpp"
 #include "resp/reply_writer.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/snapshot_draft.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {
 

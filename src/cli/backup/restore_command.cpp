@@ -8,7 +8,7 @@
 #include "base/prng.hpp"
 #include "cli/backup/backup_file.hpp"
 #include "node/options.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 #include "storage/restore.hpp"
 
 namespace holdfast::cli {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "cli/backup/backup_file.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::cli {
 

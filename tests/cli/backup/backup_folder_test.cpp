@@ -4,8 +4,8 @@
 
 #include "kv/machine/state_machine.hpp"
 #include "storage/log_fixture.hpp"
-#include "storage/snapshot_read.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::storage {
 namespace {

@@ -1,0 +1,86 @@
+#include "server/net/listener.hpp"
+
+#include <spdlog/spdlog.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr auto kAcceptPause = std::chrono::milliseconds(100);
+// Files that are not clients: the log, snapshots, connections to peers and the standard streams,
+// with a margin.
+constexpr rlim_t kOtherFiles = 512;
+
+}  // namespace
+
+std::expected<tcp::acceptor, std::string> listen_on(asio::io_context& io, const Address& address,
+                                                    const std::string& flag) {
+  const auto failed = [&](const std::string& why) {
+    return std::unexpected("can't listen on " + address.to_string() + " (" + flag + "): " + why);
+  };
+  ErrorCode error;
+  tcp::resolver resolver(io);
+  const auto endpoints =
+      resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
+  if (error) return failed("the host name can't be resolved: " + error.message());
+  const tcp::endpoint endpoint = *endpoints.begin();
+  tcp::acceptor acceptor(io);
+  acceptor.open(endpoint.protocol(), error);
+  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) acceptor.bind(endpoint, error);
+  if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
+  if (error == asio::error::address_in_use) {
+    return failed("another program uses this port; stop it or choose another port");
+  }
+  if (error) return failed(error.message());
+  return acceptor;
+}
+
+Listener::Listener(tcp::acceptor acceptor, std::string remote,
+                   std::function<void(tcp::socket)> accepted)
+    : acceptor_(std::move(acceptor)),
+      pause_(acceptor_.get_executor()),
+      remote_(std::move(remote)),
+      accepted_(std::move(accepted)) {}
+
+void Listener::start() {
+  acceptor_.async_accept([this](const ErrorCode& error, tcp::socket socket) {
+    if (error == asio::error::operation_aborted) return;
+    if (error) return pause(error);
+    accepted_(std::move(socket));
+    if (acceptor_.is_open()) start();
+  });
+}
+
+void Listener::pause(const ErrorCode& error) {
+  spdlog::warn("can't accept {}, trying again: {}", remote_, error.message());
+  pause_.expires_after(kAcceptPause);
+  pause_.async_wait([this](const ErrorCode& cancelled) {
+    if (!cancelled) start();
+  });
+}
+
+void Listener::stop() {
+  ErrorCode ignored;
+  pause_.cancel();
+  acceptor_.close(ignored);
+}
+
+std::size_t make_room_for_clients(std::size_t clients_max) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return clients_max;
+  const rlim_t wanted = std::min<rlim_t>(clients_max + kOtherFiles, limit.rlim_max);
+  if (limit.rlim_cur < wanted) {
+    rlimit raised = limit;
+    raised.rlim_cur = wanted;
+    if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
+  }
+  if (limit.rlim_cur >= clients_max + kOtherFiles) return clients_max;
+  return limit.rlim_cur > 2 * kOtherFiles ? limit.rlim_cur - kOtherFiles : limit.rlim_cur / 2;
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "base/address.hpp"
+#include "server/net/asio.hpp"
+
+namespace holdfast::server {
+
+// Opens a listening socket. The error is one line for the operator, which names the command-line
+// option `flag`.
+[[nodiscard]] std::expected<tcp::acceptor, std::string> listen_on(asio::io_context& io,
+                                                                  const Address& address,
+                                                                  const std::string& flag);
+
+// Accepts connections until it is stopped or destroyed. If accepting fails, most likely because too
+// many files are open, it tries again after a pause. Open connections are not affected.
+class Listener {
+ public:
+  // `remote` says in log lines who connects, for example "a client".
+  Listener(tcp::acceptor acceptor, std::string remote, std::function<void(tcp::socket)> accepted);
+
+  void start();
+  void stop();
+
+ private:
+  void pause(const ErrorCode& error);
+
+  tcp::acceptor acceptor_;
+  asio::steady_timer pause_;
+  std::string remote_;
+  std::function<void(tcp::socket)> accepted_;
+};
+
+// Raises the process's limit of open files, so that `clients_max` clients can connect. Returns how
+// many clients can connect, which is less if the system does not allow that limit.
+std::size_t make_room_for_clients(std::size_t clients_max);
+
+}  // namespace holdfast::server

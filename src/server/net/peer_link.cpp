@@ -1,0 +1,329 @@
+#include "server/net/peer_link.hpp"
+
+#include <array>
+#include <deque>
+#include <utility>
+
+#include "server/net/name_lookups.hpp"
+#include "server/net/peer_socket.hpp"
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr Duration kPauseMin = std::chrono::milliseconds(50);
+constexpr Duration kPauseMax = std::chrono::seconds(1);
+// An attempt to connect to a reachable peer takes two round trips. If it takes longer than this, it
+// hangs.
+constexpr Duration kHungAfter = std::chrono::seconds(1);
+// A peer answers a hello with a hello and nothing else.
+constexpr std::size_t kAnswerBytesMax = 8192;
+// So much is encrypted at once, so that a large message does not delay the node's turns.
+constexpr std::size_t kEncryptedMax = 256 << 10;
+
+}  // namespace
+
+// One attempt to connect: the pause before it, the attempt itself, and the connection if it
+// succeeds. The handlers of its operations share the object. After give_up() `link` is null, and
+// the handlers do nothing.
+struct PeerLink::Attempt {
+  enum class Stage : std::uint8_t {
+    kPausing,
+    kResolving,
+    kConnecting,
+    kProving,
+    kAwaitingHello,
+    kUp
+  };
+
+  Attempt(asio::io_context& io, PeerLink& owner) : link(&owner), socket(io), timer(io) {}
+
+  void give_up() {
+    link = nullptr;
+    ErrorCode ignored;
+    timer.cancel();
+    socket.close(ignored);
+  }
+
+  // Encrypts the next part of `unsent`.
+  const std::string& encrypt_next() {
+    std::string plain;
+    while (!unsent.empty() && plain.size() < kEncryptedMax) {
+      const auto part = unsent.front().substr(0, kEncryptedMax - plain.size());
+      plain += part;
+      unsent.front().remove_prefix(part.size());
+      if (unsent.front().empty()) unsent.pop_front();
+    }
+    session->send(plain);
+    return encrypted = session->take_output();
+  }
+
+  PeerLink* link;
+  Stage stage = Stage::kPausing;
+  tcp::socket socket;
+  std::unique_ptr<tls::Session> session;  // null: the connection is not encrypted
+  asio::steady_timer timer;               // for the pause, then for the timeout of the attempt
+  Instant connecting_since;
+  std::vector<tcp::endpoint> endpoints;
+  Instant up_since;
+  std::uint64_t directory = 0;  // the peer's data folder, known when the connection is up
+  wire::FrameReader reader{kAnswerBytesMax};
+  std::array<char, 1024> input{};
+  std::vector<wire::Frame> sending;
+  std::deque<std::string_view> unsent;  // the parts of `sending` that are not being written yet
+  std::string encrypted;
+  bool is_sending = false;
+};
+
+PeerLink::PeerLink(asio::io_context& io, Config config, Events& events)
+    : io_(io),
+      config_(std::move(config)),
+      events_(events),
+      prng_(config_.seed),
+      attempt_(std::make_shared<Attempt>(io, *this)),
+      pause_(kPauseMin) {
+  dial();
+}
+
+PeerLink::~PeerLink() {
+  attempt_->give_up();
+}
+
+bool PeerLink::is_up() const {
+  return attempt_->stage == Attempt::Stage::kUp;
+}
+
+bool PeerLink::is_sending() const {
+  return attempt_->is_sending;
+}
+
+void PeerLink::pause() {
+  attempt_ = std::make_shared<Attempt>(io_, *this);
+  const auto jitter =
+      Duration(static_cast<std::int64_t>(prng_.below(static_cast<std::uint64_t>(pause_.count()))));
+  attempt_->timer.expires_after(pause_ / 2 + jitter);
+  pause_ = std::min(pause_ * 2, kPauseMax);
+  attempt_->timer.async_wait([attempt = attempt_](const ErrorCode& cancelled) {
+    if (attempt->link && !cancelled) attempt->link->dial_now();
+  });
+}
+
+void PeerLink::dial_now() {
+  if (attempt_->stage == Attempt::Stage::kPausing) return dial();
+  redial_if_hung();
+}
+
+void PeerLink::redial_if_hung() {
+  const bool is_connecting = attempt_->stage == Attempt::Stage::kConnecting ||
+                             attempt_->stage == Attempt::Stage::kProving ||
+                             attempt_->stage == Attempt::Stage::kAwaitingHello;
+  if (!is_connecting || now() - attempt_->connecting_since < kHungAfter) return;
+  attempt_->give_up();
+  attempt_ = std::make_shared<Attempt>(io_, *this);
+  pause_ = kPauseMin;
+  dial();
+}
+
+void PeerLink::dial() {
+  attempt_->stage = Attempt::Stage::kResolving;
+  asio::use_service<NameLookups>(io_).find(
+      address(), [attempt = attempt_](const ErrorCode& error, const auto& endpoints) {
+        if (attempt->link) attempt->link->resolved(error, endpoints);
+      });
+}
+
+void PeerLink::resolved(const ErrorCode& error, const std::vector<tcp::endpoint>& endpoints) {
+  if (error) return fail("its host name can't be resolved: " + error.message());
+  attempt_->stage = Attempt::Stage::kConnecting;
+  attempt_->connecting_since = now();
+  attempt_->endpoints = endpoints;
+  attempt_->timer.expires_after(kHelloTimeout);
+  attempt_->timer.async_wait([attempt = attempt_](const ErrorCode& cancelled) {
+    const bool late = !cancelled && attempt->stage != Attempt::Stage::kUp;
+    if (attempt->link && late) attempt->link->fail("it does not answer");
+  });
+  asio::async_connect(attempt_->socket, attempt_->endpoints,
+                      [attempt = attempt_](const ErrorCode& code, const tcp::endpoint&) {
+                        if (attempt->link) attempt->link->connected(code);
+                      });
+}
+
+void PeerLink::connected(const ErrorCode& error) {
+  if (error) return fail(error.message());
+  prepare_peer_socket(attempt_->socket);
+  Transport* transport = config_.transport;
+  if (transport == nullptr || !transport->is_secured()) return introduce();
+  // While the cluster changes to TLS, the peer may not speak it yet. Each address is tried with TLS
+  // first, and without it if that fails.
+  const bool was_tried = failed_attempts_ / config_.addresses.size() % 2 == 1;
+  if (was_tried && transport->allows_plaintext()) return introduce();
+  attempt_->stage = Attempt::Stage::kProving;
+  transport->open(std::move(attempt_->socket),
+                  [attempt = attempt_](std::expected<Channel, std::string> channel) {
+                    if (attempt->link) attempt->link->proved(std::move(channel));
+                  });
+}
+
+void PeerLink::proved(std::expected<Channel, std::string> channel) {
+  if (!channel) return fail(channel.error());
+  attempt_->socket = std::move(channel->socket);
+  attempt_->session = std::move(channel->session);
+  const bool is_certified = attempt_->session->has_peer_certificate();
+  if (is_certified && attempt_->session->peer_name() != config_.certificate_name) {
+    return fail("its certificate has the common name '" + attempt_->session->peer_name() +
+                "', not '" + config_.certificate_name + "'");
+  }
+  introduce();
+}
+
+void PeerLink::introduce() {
+  attempt_->stage = Attempt::Stage::kAwaitingHello;
+  ErrorCode error;
+  attempt_->socket.non_blocking(true, error);
+  if (error) return fail(error.message());
+  std::string hello = wire::encode(events_.hello_to(peer()));
+  attempt_->sending.push_back({.head = std::move(hello), .payloads = {}});
+  write_frames();
+  read();
+}
+
+// The peer sends only its hello on this connection. Reading continues after that, so that this node
+// notices at once when the peer's process ends.
+void PeerLink::read() {
+  attempt_->socket.async_read_some(asio::buffer(attempt_->input),
+                                   [attempt = attempt_](const ErrorCode& error, std::size_t size) {
+                                     if (!attempt->link) return;
+                                     error ? attempt->link->fail(error)
+                                           : attempt->link->received(size);
+                                   });
+}
+
+void PeerLink::received(std::size_t size) {
+  const std::string_view bytes(attempt_->input.data(), size);
+  if (attempt_->session) {
+    std::string plain;
+    const auto received = attempt_->session->receive(bytes, plain);
+    if (!received) return fail("the TLS connection broke: " + received.error().reason);
+    attempt_->reader.feed(plain);
+  } else {
+    attempt_->reader.feed(bytes);
+  }
+  auto item = attempt_->reader.next();
+  if (!item) return fail(std::string(wire::to_string(item.error())));
+  if (!*item) return read();
+  const auto* hello = std::get_if<wire::Hello>(&**item);
+  hello == nullptr ? fail("it sent a message where only a hello is allowed")
+                   : received_hello(*hello);
+}
+
+void PeerLink::received_hello(const wire::Hello& hello) {
+  if (hello.from != peer()) {
+    return fail("it says that it is node " + std::to_string(hello.from.value()));
+  }
+  if (auto objection = events_.objection_to_answer(hello)) return fail(*objection);
+  attempt_->stage = Attempt::Stage::kUp;
+  attempt_->up_since = now();
+  attempt_->directory = hello.directory;
+  attempt_->timer.cancel();
+  read();
+  events_.link_up(peer(), hello);
+}
+
+void PeerLink::leave_other_than(std::uint64_t directory) {
+  if (is_up() && attempt_->directory != directory) fail("another process has taken its place");
+}
+
+void PeerLink::set_addresses(std::vector<Address> addresses) {
+  config_.addresses = std::move(addresses);
+}
+
+void PeerLink::send(const wire::PeerMessage& message) {
+  if (!is_up()) return;
+  if (queue_bytes_ > config_.queue_bytes_max) {
+    // The peer has stopped receiving. By the time it continues, the waiting messages will be
+    // outdated.
+    drop_queue();
+    return events_.link_overflowed(peer());
+  }
+  queue_.push_back(wire::encode(message));
+  queue_bytes_ += queue_.back().size();
+}
+
+void PeerLink::flush() {
+  if (!is_up() || attempt_->is_sending || queue_.empty()) return;
+  attempt_->sending = std::exchange(queue_, {});
+  queue_bytes_ = 0;
+  write_frames();
+}
+
+void PeerLink::write_frames() {
+  attempt_->is_sending = true;
+  for (const wire::Frame& frame : attempt_->sending) {
+    attempt_->unsent.push_back(frame.head);
+    for (const Payload& payload : frame.payloads) {
+      if (payload.size() > 0) attempt_->unsent.push_back(payload.view());
+    }
+  }
+  write_next();
+}
+
+// Writes all of `unsent`, or only its next part if it must be encrypted.
+void PeerLink::write_next() {
+  std::vector<asio::const_buffer> buffers;
+  if (attempt_->session) {
+    buffers.push_back(asio::buffer(attempt_->encrypt_next()));
+  } else {
+    for (const std::string_view part : std::exchange(attempt_->unsent, {})) {
+      buffers.push_back(asio::buffer(part));
+    }
+  }
+  // The socket mostly takes all bytes at once. The next message then needs no turn of the event
+  // loop before it. If there is an error, async_write() meets it again and reports it.
+  ErrorCode ignored;
+  std::size_t written = attempt_->socket.write_some(buffers, ignored);
+  if (written == asio::buffer_size(buffers) && attempt_->unsent.empty()) return sent({});
+  for (asio::const_buffer& buffer : buffers) {
+    const std::size_t done = std::min(written, buffer.size());
+    buffer += done;
+    written -= done;
+  }
+  asio::async_write(attempt_->socket, buffers,
+                    [attempt = attempt_](const ErrorCode& error, std::size_t) {
+                      if (attempt->link) attempt->link->sent(error);
+                    });
+}
+
+void PeerLink::sent(const ErrorCode& error) {
+  if (error) return fail(error);
+  if (!attempt_->unsent.empty()) return write_next();
+  attempt_->is_sending = false;
+  attempt_->sending.clear();
+  flush();
+}
+
+// An established connection has failed.
+void PeerLink::fail(const ErrorCode& error) {
+  if (error == asio::error::eof) return fail("it closed the connection", true);
+  const bool by_peer = error == asio::error::connection_reset || error == asio::error::broken_pipe;
+  fail(error.message(), by_peer);
+}
+
+void PeerLink::fail(const std::string& reason, bool by_peer) {
+  const Failure failure{address(), reason, by_peer};
+  // A connection that the peer closes soon after it was established does not count as a success, so
+  // the pause keeps growing.
+  const bool lasted = is_up() && now() - attempt_->up_since >= kPauseMax;
+  if (lasted) pause_ = kPauseMin;
+  if (!is_up()) ++failed_attempts_;
+  attempt_->give_up();
+  drop_queue();
+  pause();
+  events_.link_down(peer(), failure);
+}
+
+void PeerLink::drop_queue() {
+  queue_.clear();
+  queue_bytes_ = 0;
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,235 @@
+#include "server/net/transport.hpp"
+
+#include <spdlog/spdlog.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <list>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "base/address.hpp"
+#include "server/net/handshake.hpp"
+#include "server/net/listener.hpp"
+#include "server/net/refusal_log.hpp"
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr std::size_t kHandshakesMax = 128;  // with others that have connected, unfinished
+constexpr auto kFilesCheckInterval = std::chrono::seconds(1);
+constexpr int kHandshakePriority = 10;  // as for `nice`: the threads that serve clients come first
+
+// Gives the socket to another event loop. The result is closed if the connection is broken.
+tcp::socket move_to(asio::io_context& io, tcp::socket socket) {
+  ErrorCode error;
+  const auto protocol = socket.local_endpoint(error).protocol();
+  tcp::socket moved(io);
+  if (error) return moved;
+  const auto descriptor = socket.release(error);
+  if (!error) moved.assign(protocol, descriptor, error);
+  return moved;
+}
+
+tcp::acceptor move_to(asio::io_context& io, tcp::acceptor acceptor) {
+  const auto protocol = acceptor.local_endpoint().protocol();
+  return {io, protocol, acceptor.release()};
+}
+
+// `address` is HOST:PORT.
+std::string host_of(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+using Times = std::array<std::filesystem::file_time_type, 3>;
+
+Times times_of(const tls::Files& files) {
+  Times times;
+  std::error_code missing;  // the time of a missing file is the earliest possible one
+  const std::array paths{files.certificate, files.key, files.authorities};
+  for (std::size_t i = 0; i < paths.size(); ++i) {
+    times[i] = std::filesystem::last_write_time(paths[i], missing);
+  }
+  return times;
+}
+
+}  // namespace
+
+std::string remote_address(const tcp::socket& socket) {
+  ErrorCode error;
+  const auto endpoint = socket.remote_endpoint(error);
+  if (error) return "?:0";
+  return Address{endpoint.address().to_string(), endpoint.port()}.to_string();
+}
+
+class Transport::Plain {
+ public:
+  Plain(tcp::acceptor acceptor, const std::string& remote, Accepted accepted)
+      : listener(std::move(acceptor), remote, [accepted = std::move(accepted)](tcp::socket socket) {
+          accepted(Channel{.socket = std::move(socket)});
+        }) {}
+
+  Listener listener;
+};
+
+// All functions except the constructor, the destructor and post() run on the thread of this object.
+class Transport::Secure {
+ public:
+  Secure(asio::io_context& loop, tcp::acceptor acceptor, const std::string& remote,
+         Security security, Accepted accepted)
+      : loop_(loop),
+        security_(std::move(security)),
+        accepted_(std::make_shared<Accepted>(std::move(accepted))),
+        refusals_("of " + remote),
+        times_(security_.files ? times_of(*security_.files) : Times{}),
+        keeps_running_(io_.get_executor()),
+        listener_(move_to(io_, std::move(acceptor)), remote,
+                  [this](tcp::socket socket) { accept(std::move(socket)); }),
+        thread_([this] {
+          ::setpriority(PRIO_PROCESS, 0, kHandshakePriority);  // of this thread only
+          io_.run();
+        }) {}
+  ~Secure() {
+    io_.stop();
+    thread_.join();
+  }
+
+  template <class Task>
+  void post(Task task) {
+    asio::post(io_, std::move(task));
+  }
+  void start() { listener_.start(); }
+  void stop_accepting() { listener_.stop(); }
+  bool allows_plaintext() const { return security_.allows_plaintext; }
+
+  void open(tcp::socket socket, Opened opened) {
+    auto session = std::make_unique<tls::Session>(tls::Session::connect(context(), {}));
+    // `opened` is moved, because what it refers to must be destroyed by the node's thread.
+    begin({move_to(io_, std::move(socket)), std::move(session)}, false,
+          [this, opened = std::move(opened)](std::expected<Channel, std::string> channel) mutable {
+            asio::post(loop_, [opened = std::move(opened), channel = std::move(channel)]() mutable {
+              opened(std::move(channel));
+            });
+          });
+  }
+
+ private:
+  void accept(tcp::socket socket) {
+    auto session = std::make_unique<tls::Session>(tls::Session::accept(context()));
+    begin({std::move(socket), std::move(session)}, true,
+          [this](std::expected<Channel, std::string> channel) {
+            if (!channel) return;
+            const std::weak_ptr weak = accepted_;
+            asio::post(loop_, [weak, channel = std::move(*channel)]() mutable {
+              if (const auto accepted = weak.lock()) (*accepted)(std::move(channel));
+            });
+          });
+  }
+
+  void begin(Channel channel, bool is_accepted, Opened opened) {
+    auto done = [this, is_accepted, opened = std::move(opened)](
+                    Handshake& handshake, std::expected<void, std::string> result) {
+      handshakes_.remove_if([&](const auto& other) { return other.get() == &handshake; });
+      if (!result) {
+        if (is_accepted && !result.error().empty()) {
+          refusals_.report(handshake.address(), result.error());
+        }
+        return opened(std::unexpected(std::move(result.error())));
+      }
+      Channel secured = handshake.take_channel();
+      secured.socket = move_to(loop_, std::move(secured.socket));
+      opened(std::move(secured));
+    };
+    const auto handshake = std::make_shared<Handshake>(std::move(channel), is_accepted,
+                                                       security_.allows_plaintext, std::move(done));
+    if (is_accepted) {
+      if (handshakes_.size() >= kHandshakesMax) make_room();
+      handshakes_.push_back(handshake);
+    }
+    handshake->start();
+  }
+
+  // Gives up the oldest handshake with the host that has most of them. So a host that opens many
+  // connections does not keep others out.
+  void make_room() {
+    std::map<std::string, std::size_t> counts;
+    for (const auto& handshake : handshakes_) ++counts[host_of(handshake->address())];
+    const auto most =
+        std::ranges::max_element(counts, {}, [](const auto& host) { return host.second; });
+    const auto victim = *std::ranges::find_if(handshakes_, [&](const auto& handshake) {
+      return host_of(handshake->address()) == most->first;
+    });
+    victim->close("too many connections");
+  }
+
+  // Reads the files again if they have changed. A program that renews certificates replaces one
+  // file after the other, so they may not fit together for a moment.
+  const tls::Context& context() {
+    if (!security_.files || now() < check_files_at_) return security_.context;
+    check_files_at_ = now() + kFilesCheckInterval;
+    const Times times = times_of(*security_.files);
+    if (std::exchange(times_, times) == times) return security_.context;
+    if (auto context = tls::Context::from_files(*security_.files, security_.demand)) {
+      security_.context = std::move(*context);
+      spdlog::info("{} is read again, for new connections", security_.files->certificate);
+    } else {
+      spdlog::warn("the earlier certificate stays in use: {}", context.error());
+    }
+    return security_.context;
+  }
+
+  asio::io_context& loop_;  // of the node
+  Security security_;
+  const std::shared_ptr<Accepted> accepted_;  // only the node's loop calls and destroys it
+  RefusalLog refusals_;
+  Times times_;
+  Instant check_files_at_;
+  asio::io_context io_{1};
+  asio::executor_work_guard<asio::io_context::executor_type> keeps_running_;
+  Listener listener_;
+  // Those with others that have connected, the oldest first. This node itself begins only a few.
+  std::list<std::shared_ptr<Handshake>> handshakes_;
+  std::thread thread_;
+};
+
+Transport::Transport(asio::io_context& io, tcp::acceptor acceptor, const std::string& remote,
+                     std::optional<Security> security, Accepted accepted) {
+  if (security) {
+    secure_ = std::make_unique<Secure>(io, std::move(acceptor), remote, std::move(*security),
+                                       std::move(accepted));
+  } else {
+    plain_ = std::make_unique<Plain>(std::move(acceptor), remote, std::move(accepted));
+  }
+}
+
+Transport::~Transport() = default;
+
+void Transport::start() {
+  if (plain_) return plain_->listener.start();
+  secure_->post([this] { secure_->start(); });
+}
+
+void Transport::stop_accepting() {
+  if (plain_) return plain_->listener.stop();
+  secure_->post([this] { secure_->stop_accepting(); });
+}
+
+void Transport::open(tcp::socket socket, Opened opened) {
+  secure_->post([this, socket = std::move(socket), opened = std::move(opened)]() mutable {
+    secure_->open(std::move(socket), std::move(opened));
+  });
+}
+
+bool Transport::is_secured() const {
+  return secure_ != nullptr;
+}
+
+bool Transport::allows_plaintext() const {
+  return !secure_ || secure_->allows_plaintext();
+}
+
+}  // namespace holdfast::server

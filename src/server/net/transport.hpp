@@ -1,0 +1,71 @@
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/net/asio.hpp"
+#include "tls/context.hpp"
+#include "tls/session.hpp"
+
+namespace holdfast::server {
+
+// A connection whose other side has proved what this node demands of it.
+struct Channel {
+  tcp::socket socket;
+  std::unique_ptr<tls::Session> session = nullptr;  // null: the connection is not encrypted
+  std::string received = {};                        // what has arrived already, decrypted
+};
+
+// How connections are secured.
+struct Security {
+  tls::Context context;
+  // The files from which the context was made. When they change, new connections use their new
+  // content. Absent: it was made from a secret.
+  std::optional<tls::Files> files;
+  tls::Demand demand = tls::Demand::kNone;  // as in Context::from_files()
+  // Also accepts connections without TLS, while a cluster changes from one to the other.
+  bool allows_plaintext = false;
+};
+
+// The address of the other side, HOST:PORT.
+std::string remote_address(const tcp::socket& socket);
+
+// Accepts and opens connections. If they are secured, a thread of its own accepts them and performs
+// the handshakes, so that these delay nobody who is connected. The event loop does not hear of a
+// connection before the other side has proved itself.
+class Transport {
+ public:
+  using Accepted = std::function<void(Channel)>;
+  using Opened = std::function<void(std::expected<Channel, std::string>)>;
+
+  // `remote` says in log lines who connects, for example "a client". `accepted` is called in the
+  // event loop `io` for each connection. Without `security`, connections are not encrypted.
+  // REQUIRES: `io` outlives this object.
+  Transport(asio::io_context& io, tcp::acceptor acceptor, const std::string& remote,
+            std::optional<Security> security, Accepted accepted);
+  ~Transport();
+  Transport(const Transport&) = delete;
+  Transport& operator=(const Transport&) = delete;
+
+  void start();
+  void stop_accepting();
+  // Performs the handshake on a socket that this node has connected to another one. Calls `opened`
+  // in the event loop, with an error if the other side does not prove itself.
+  // REQUIRES: is_secured().
+  void open(tcp::socket socket, Opened opened);
+  bool is_secured() const;
+  bool allows_plaintext() const;
+
+ private:
+  class Plain;
+  class Secure;
+
+  // Exactly one of them is set.
+  std::unique_ptr<Plain> plain_;
+  std::unique_ptr<Secure> secure_;
+};
+
+}  // namespace holdfast::server
