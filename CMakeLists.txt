@@ -33,7 +33,7 @@ holdfast_module(script   DEPENDS base resp
 holdfast_module(kv       DEPENDS base script collection LINK Boost::boost absl::btree absl::int128)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage wire)
-holdfast_module(frontend DEPENDS base kv resp replica LINK OpenSSL::Crypto)
+holdfast_module(frontend DEPENDS base kv resp replica LINK OpenSSL::Crypto fmt::fmt)
 holdfast_module(tls      DEPENDS base LINK OpenSSL::SSL)
 holdfast_module(client   DEPENDS base resp tls LINK Boost::boost Threads::Threads)
 holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls LINK fmt::fmt)

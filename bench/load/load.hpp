@@ -7,13 +7,15 @@
 #include <string>
 #include <vector>
 
+#include "base/histogram.hpp"
 #include "base/prng.hpp"
 #include "load/client.hpp"
-#include "load/histogram.hpp"
 #include "load/options.hpp"
 #include "load/pace.hpp"
 
 namespace holdfast::bench {
+
+using Histogram = holdfast::Histogram<128>;
 
 // The result of a load.
 struct Outcome {

@@ -41,8 +41,8 @@ class NodeProgram final : public Program {
   node::Node* node() override { return &node_; }
 
   const raft::Core& core() const override { return node_.replica().core(); }
-  Index applied_index() const override { return node_.replica().applied_index(); }
-  bool is_inside_entry() const override { return node_.replica().is_inside_entry(); }
+  Index applied_index() const override { return node_.replica().machine().applied_index(); }
+  bool is_inside_entry() const override { return node_.replica().machine().is_inside_entry(); }
   std::uint64_t digest() override { return node_.replica().digest(); }
   std::size_t pending_bytes() const override { return node_.replica().pending_bytes(); }
 

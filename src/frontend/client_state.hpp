@@ -1,14 +1,16 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "frontend/subscriptions.hpp"
-#include "frontend/tracking.hpp"
+#include "frontend/shared/subscriptions.hpp"
+#include "frontend/shared/tracking.hpp"
 #include "frontend/transaction.hpp"
 #include "kv/acl/user.hpp"
 #include "resp/reply_writer.hpp"
@@ -79,5 +81,15 @@ std::string flags_of(const ClientState& client, const ConnectionLoad& load);
 // Returns the client's line for CLIENT LIST, without a line break. It has only fields that Redis
 // has too, because go-redis rejects a line with any other field.
 std::string describe(const ClientState& client, const ConnectionLoad& load, Instant now);
+
+// Selects clients for CLIENT LIST and CLIENT KILL. A client matches if it meets all conditions.
+struct ClientFilter {
+  using Condition = std::function<bool(const ClientState&, const ConnectionLoad&)>;
+  std::vector<Condition> conditions;
+
+  bool matches(const ClientState& client, const ConnectionLoad& load) const {
+    return std::ranges::all_of(conditions, [&](const Condition& is) { return is(client, load); });
+  }
+};
 
 }  // namespace holdfast::frontend

@@ -1,27 +1,27 @@
 #include "frontend/cluster_view.hpp"
 
-#include <algorithm>
+#include <fmt/format.h>
 
-#include "frontend/text.hpp"
+#include <algorithm>
 
 namespace holdfast::frontend {
 
 std::optional<Address> master_elsewhere(const ClientState& client, const NodeServices& services,
                                         const Settings& settings) {
   if (!client.cluster_aware) return std::nullopt;
-  const NodeId leader = services.leader();
+  const NodeId leader = services.cluster.leader();
   if (!leader || leader == settings.node) return std::nullopt;
-  return services.client_address(leader);
+  return services.cluster.client_address(leader);
 }
 
 ClusterView view_cluster(const ClientState& client, const NodeServices& services,
                          const Settings& settings) {
   ClusterView view;
-  view.status = services.status();
+  view.status = services.replica.status();
   const bool is_elsewhere = master_elsewhere(client, services, settings).has_value();
-  const NodeId master = is_elsewhere ? services.leader() : settings.node;
+  const NodeId master = is_elsewhere ? services.cluster.leader() : settings.node;
   for (const NodeId id : view.status.voters) {
-    const auto address = services.client_address(id);
+    const auto address = services.cluster.client_address(id);
     if (!address) continue;
     view.nodes.push_back({id, *address, id == master, id == settings.node});
   }
@@ -31,7 +31,7 @@ ClusterView view_cluster(const ClientState& client, const NodeServices& services
 
 // The node's number is in the first eight digits, because redis-cli shows only those.
 std::string node_name(NodeId id) {
-  return hex16(id.value()).substr(8) + std::string(32, '0');
+  return fmt::format("{:08x}{:032}", id.value(), 0);
 }
 
 }  // namespace holdfast::frontend

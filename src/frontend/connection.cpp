@@ -46,16 +46,16 @@ Connection::Connection(std::uint64_t id, std::string address, const Settings& se
   client_.connected_at = client_.last_received_at = now;
   log_in_at_first(client_, settings, services);
   apply_limits();
-  ++services_.statistics().clients;
+  ++services_.shared.statistics.clients;
 }
 
 Connection::~Connection() {
-  --services_.statistics().clients;
-  if (client_.is_monitor) --services_.statistics().monitors;
-  services_.waiters().remove(client_.id);
-  services_.subscriptions().remove_client(client_.id);
-  services_.tracking().stop(client_.id, client_.tracking);
-  if (services_.pause) services_.pause->clients.erase(client_.id);
+  --services_.shared.statistics.clients;
+  if (client_.is_monitor) --services_.shared.statistics.monitors;
+  services_.shared.waiters.remove(client_.id);
+  services_.shared.subscriptions.remove_client(client_.id);
+  services_.shared.tracking.stop(client_.id, client_.tracking);
+  if (services_.shared.pause) services_.shared.pause->clients.erase(client_.id);
 }
 
 void Connection::log_in(std::string_view user) {
@@ -69,14 +69,14 @@ bool Connection::is_denied() const {
 }
 
 Instant Connection::idle_until() const {
-  const bool waits =
-      !replies_.empty() || client_.is_monitor || services_.subscriptions().has_client(client_.id);
+  const bool waits = !replies_.empty() || client_.is_monitor ||
+                     services_.shared.subscriptions.has_client(client_.id);
   const Duration limit = client_.authenticated ? settings_.idle_time_max : settings_.login_time_max;
   return waits || limit == Duration() ? Instant::max() : client_.last_received_at + limit;
 }
 
 void Connection::receive(Instant now, std::string_view bytes) {
-  services_.statistics().received(now, bytes.size());
+  services_.shared.statistics.received(now, bytes.size());
   now_ = client_.last_received_at = now;
   if (client_.closing || overflowed_) return;
   // One failed confirmation refuses a whole pipeline. The next commands get another attempt.
@@ -165,7 +165,7 @@ void Connection::resume(Instant now) {
 }
 
 std::string Connection::take_output() {
-  services_.statistics().sent(now_, output_.size());
+  services_.shared.statistics.sent(now_, output_.size());
   sending_bytes_ = output_.size();
   output_allowance_ = 0;
   return std::exchange(output_, {});
@@ -213,7 +213,7 @@ void Connection::process_input() {
         add_reply(too_large(parser_.excess(), settings_));
         continue;
       }
-      if (services_.statistics().monitors > 0) tell_monitors(parser_.args());
+      if (services_.shared.statistics.monitors > 0) tell_monitors(parser_.args());
     } else if (!is_released()) {
       return;
     }
@@ -261,7 +261,7 @@ bool Connection::run_command() {
   const kv::Args args = parser_.args();
   if (is_for_operator_ && wants_data(args)) return fail(kTooManyClients), false;
   if (is_paused(args)) {
-    services_.pause->clients.insert(client_.id);
+    services_.shared.pause->clients.insert(client_.id);
     return hold(Hold::kUntilPauseEnds);
   }
   if (client_.authenticated && client_.is_unconfirmed && !credentials_in(args)) {
@@ -286,7 +286,8 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
   const bool behind_write = replies_.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite);
   // A script in ONCE always counts as a write.
   const bool is_script = (spec.flags & kv::flag::kRunsScript) != 0;
-  const bool may_write = is_script ? !services_.is_read(args) : kv::is_writing_call(spec, args);
+  const bool may_write =
+      is_script ? !services_.machine.is_read(args) : kv::is_writing_call(spec, args);
   // In the log, a long read would delay the clients of all nodes.
   if (behind_write && !may_write && is_long(spec, args)) {
     return hold(Hold::kUntilAllAnswered), std::nullopt;
@@ -307,11 +308,11 @@ std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, k
     // The command is sent later.
   } else if (path == Path::kLog) {
     note_work(spec, args);
-    services_.submit({client_.id, request}, Write{placed.words(), now_});
+    services_.replica.submit({client_.id, request}, Write{placed.words(), now_});
   } else {
-    services_.submit({client_.id, request},
-                     Read{placed.words(), may_be_stale ? client_.max_stale : Duration(),
-                          long_read_encoder(), now_});
+    services_.replica.submit({client_.id, request},
+                             Read{placed.words(), may_be_stale ? client_.max_stale : Duration(),
+                                  long_read_encoder(), now_});
   }
   if (client_.tracking.remembers_keys()) note_read_keys(request, args);
   return request;
@@ -330,7 +331,8 @@ bool Connection::may_use_log() {
 // a value, they may create a large collection.
 bool Connection::is_long(const kv::CommandSpec& spec, kv::Args args) const {
   if ((spec.flags & kv::flag::kMayTakeLong) == 0) return false;
-  return work_in_log_ + services_.estimate_work(client_.database, args) >= kv::kShortReadWorkMax;
+  return work_in_log_ + services_.machine.estimate_work(client_.database, args) >=
+         kv::kShortReadWorkMax;
 }
 
 // A key may change while a long read is executed. A client with its own cache would get the
@@ -346,7 +348,7 @@ void Connection::note_work(const kv::CommandSpec& spec, kv::Args args) {
   const bool moves_value = inside.spec->keys.last == 2 && inside.spec->group == "generic";
   if (moves_value) work_in_log_ = std::max(work_in_log_, kv::kShortReadWorkMax);
   if ((inside.spec->flags & kv::flag::kMayTakeLong) == 0) return;
-  work_in_log_ += services_.estimate_work(client_.database, inside.args);
+  work_in_log_ += services_.machine.estimate_work(client_.database, inside.args);
 }
 
 std::optional<kv::Reply> Connection::refuse_data(const kv::CommandSpec& spec, kv::Args args) const {
@@ -405,7 +407,7 @@ void Connection::report_missing(std::string_view command) const {
   for (const std::string& label : {client_.name, client_.lib_name}) {
     if (!label.empty()) client += " " + quoted(label);
   }
-  services_.report_missing_command(client, command);
+  services_.audit.report_missing_command(client, command);
 }
 
 bool Connection::run_local(kv::Args args) {
@@ -449,13 +451,13 @@ kv::Reply Connection::execute_local(const LocalCommand& command, kv::Args args) 
   // Fast commands are not measured: reading the clock would take as long as they do.
   const bool is_fast = (command.spec.flags & kv::flag::kFast) != 0;
   const auto unix_time = [&] {
-    return Duration(is_fast ? 0 : static_cast<Duration::rep>(services_.unix_time_us()));
+    return Duration(is_fast ? 0 : static_cast<Duration::rep>(services_.process.unix_time_us()));
   };
   const Duration began = unix_time();
   kv::Reply reply = run_now(command, args);
   const TimeSpent spent{.total = std::max(unix_time() - began, Duration())};
   apply_limits();
-  services_.statistics().answered(now_, command.spec.name, spent.total, reply);
+  services_.shared.statistics.answered(now_, command.spec.name, spent.total, reply);
   note_time(args, spent);
   return reply;
 }
@@ -470,8 +472,8 @@ void Connection::submit(const LocalCommand& command, kv::Args args) {
   const auto request =
       replies_.expect(Path::kLog, next_form(), request_bytes(args), command.spec.name);
   if (auto reply = command.submit(call, request)) {
-    reply->is_error() ? services_.statistics().rejected(command.spec.name, *reply)
-                      : services_.statistics().answered(now_, command.spec.name, {}, *reply);
+    reply->is_error() ? services_.shared.statistics.rejected(command.spec.name, *reply)
+                      : services_.shared.statistics.answered(now_, command.spec.name, {}, *reply);
     replies_.complete(request, std::move(*reply));
   }
 }
@@ -482,7 +484,7 @@ bool Connection::hold(Hold until) {
 }
 
 void Connection::reject(std::string_view name, kv::Reply reply) {
-  services_.statistics().rejected(name, reply);
+  services_.shared.statistics.rejected(name, reply);
   add_reply(std::move(reply));
 }
 
@@ -497,7 +499,7 @@ void Connection::fail(const std::string& protocol_error) {
 }
 
 void Connection::close_as_slow(std::size_t unread) {
-  services_.report_closed_client(
+  services_.audit.report_closed_client(
       client_.address, "it did not read " + std::to_string(unread) + " bytes that were sent to it");
   end_of_input();
   overflowed_ = true;
@@ -524,13 +526,13 @@ ReplyQueue::Form Connection::next_form() {
 std::size_t Connection::memory() const {
   return backlog_bytes_ + parser_.buffered_bytes() + sending_bytes_ + output_.size() +
          replies_.reply_bytes() + client_.transaction.bytes() +
-         services_.subscriptions().bytes_of(client_.id);
+         services_.shared.subscriptions.bytes_of(client_.id);
 }
 
 ConnectionLoad Connection::load() const {
   return {backlog_bytes_ + parser_.buffered_bytes(),
           sending_bytes_ + output_.size() + replies_.reply_bytes(),
-          services_.subscriptions().counts_of(client_.id), waits_for_others()};
+          services_.shared.subscriptions.counts_of(client_.id), waits_for_others()};
 }
 
 }  // namespace holdfast::frontend

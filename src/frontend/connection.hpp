@@ -61,7 +61,7 @@ class Connection {
   // The client sends no more input. Its requests are still answered; then should_close() is true.
   // But a client that waits in a command such as BLPOP is probably gone, so it gets nothing more.
   void end_of_input();
-  // Sets the reply to the request that was submitted to NodeServices with this number.
+  // Sets the reply to the request that was submitted to LocalReplica with this number.
   void complete(Instant now, replica::Completion&& completion);
   void complete(Instant now, std::uint64_t request, kv::Reply reply) {
     complete(now, {{client_.id, request}, std::move(reply)});

@@ -33,11 +33,11 @@ std::string_view reason_of(const Denial& denial) {
 
 std::optional<Reply> Connection::refuse_access(const kv::CommandSpec& spec, kv::Args args) const {
   if (spec.name.starts_with('|')) return std::nullopt;  // comes from WATCH, which was checked
-  const kv::User* user = services_.users().find(client_.user);
+  const kv::User* user = services_.machine.users().find(client_.user);
   const auto denial =
       user == nullptr ? std::optional(Denial{.object = spec.name}) : user->check(spec, args);
   if (!denial) return std::nullopt;
-  Statistics& statistics = services_.statistics();
+  Statistics& statistics = services_.shared.statistics;
   statistics.acl_log.add({.reason = reason_of(*denial),
                           .context = client_.transaction.is_open() ? "multi" : "toplevel",
                           .object = std::string(denial->object),
@@ -53,7 +53,7 @@ std::optional<Reply> Connection::refuse_access(const kv::CommandSpec& spec, kv::
 bool Connection::must_delay_login(kv::Args args) {
   if (!credentials_in(args)) return false;
   if (!login_at_) {
-    LoginDelays& delays = services_.login_delays();
+    LoginDelays& delays = services_.shared.login_delays;
     login_at_ = now_ + delays.delay(now_, client_.address);
     if (*login_at_ > now_) delays.wait(client_.id, *login_at_);
   }
@@ -71,7 +71,7 @@ void Connection::end_login_delay(Instant now) {
 bool Connection::must_ask_for_user(kv::Args args) {
   if (std::exchange(users_asked_, std::nullopt)) return false;
   const auto credentials = credentials_in(args);
-  if (!credentials || !services_.leader()) return false;
+  if (!credentials || !services_.cluster.leader()) return false;
   if (is_right_password(client_, *credentials, settings_, services_)) return false;
   users_asked_ = read_anything();
   return true;
@@ -83,7 +83,7 @@ std::uint64_t Connection::read_anything() {
   const auto request =
       replies_.expect(ReplyQueue::Path::kRead, {client_.protocol, true}, 0, "auth");
   constexpr std::array<std::string_view, 1> kAnyRead{"dbsize"};
-  services_.submit({client_.id, request}, Read{kAnyRead});
+  services_.replica.submit({client_.id, request}, Read{kAnyRead});
   return request;
 }
 
@@ -96,9 +96,9 @@ Connection::Login Connection::confirm_login(kv::Args args) {
     return Login::kRefused;
   }
   const bool is_open_to_all =
-      settings_.password.empty() && !client_.certificate_user && !services_.has_users();
+      settings_.password.empty() && !client_.certificate_user && !services_.replica.has_users();
   if (confirmation_ ? !confirmation_->reply.is_error() : is_open_to_all) {
-    client_.is_unconfirmed = !confirmation_ && !services_.is_current();
+    client_.is_unconfirmed = !confirmation_ && !services_.replica.is_current();
     confirmation_.reset();
     return Login::kSuffices;
   }
@@ -132,7 +132,7 @@ void Connection::users_changed(Instant now) {
     log_in_at_first(client_, settings_, services_);
     return apply_limits();
   }
-  const kv::User* user = services_.users().find(client_.user);
+  const kv::User* user = services_.machine.users().find(client_.user);
   const bool is_first_default =
       client_.user == kv::kDefaultUser && client_.user_created_at == Index();
   if (user == nullptr && is_first_default) return;
@@ -150,7 +150,7 @@ bool Connection::hears_forbidden(const kv::User& user) const {
   if (client_.is_monitor && user.check(find_local("monitor")->spec, {})) return true;
   using Kind = Subscriptions::Kind;
   for (const Kind kind : {Kind::kChannel, Kind::kPattern, Kind::kShardChannel}) {
-    for (const std::string& name : services_.subscriptions().names_of(client_.id, kind)) {
+    for (const std::string& name : services_.shared.subscriptions.names_of(client_.id, kind)) {
       if (!user.may_use_channel(name, kind == Kind::kPattern)) return true;
     }
   }
@@ -192,7 +192,7 @@ void Connection::report_change(const kv::CommandSpec& spec, kv::Args args) const
     if (command.size() < kBytesMax)
       command += (command.empty() ? "" : " ") + kv::printable(word, 128);
   }
-  services_.report_change(
+  services_.audit.report_change(
       "the client at " + client_.address + " (user " + quoted(client_.user) + ")", command);
 }
 

@@ -41,7 +41,7 @@ bool Connection::run_subscribe(const LocalCommand& command, kv::Args args) {
   if (!begins(name)) {
     next_form();
     send(now_, change_subscriptions(name, args.subspan(1)));
-    services_.statistics().answered(now_, name, Duration(), Reply::ok());
+    services_.shared.statistics.answered(now_, name, Duration(), Reply::ok());
     return true;
   }
   if (auto refusal = refuse_long_pattern(name, args))
@@ -51,7 +51,7 @@ bool Connection::run_subscribe(const LocalCommand& command, kv::Args args) {
   form.silent = true;  // finish_subscribe() answers by messages
   const auto request = replies_.expect(ReplyQueue::Path::kRead, form, request_bytes(args), name);
   constexpr std::array<std::string_view, 1> kAnyRead{"dbsize"};
-  services_.submit({client_.id, request}, Read{kAnyRead});
+  services_.replica.submit({client_.id, request}, Read{kAnyRead});
   return true;
 }
 
@@ -76,7 +76,7 @@ std::optional<Reply> Connection::refuse_long_pattern(std::string_view command, k
 // exactly at the transaction's place. As in Redis, the confirmations stand in the array in place of
 // their command's reply, even if there are several of them.
 void Connection::finish_subscribing_exec(const PendingExec& exec, Reply reply) {
-  services_.subscriptions().set_pending(client_.id, false);
+  services_.shared.subscriptions.set_pending(client_.id, false);
   replies_.complete(exec.request, Reply::null());  // is not sent
   std::string out;
   const auto write = [&](Reply& item) {
@@ -93,7 +93,7 @@ void Connection::finish_subscribing_exec(const PendingExec& exec, Reply reply) {
         const LocalCommand& command = *find_local(args[0]);
         if (command.kind == LocalKind::kSubscribe) {
           out += change_subscriptions(command.spec.name, kv::Args(args).subspan(1), position);
-          services_.statistics().answered(now_, command.spec.name, Duration(), Reply::ok());
+          services_.shared.statistics.answered(now_, command.spec.name, Duration(), Reply::ok());
           continue;
         }
         item = execute_local(command, args);
@@ -110,7 +110,7 @@ void Connection::finish_subscribing_exec(const PendingExec& exec, Reply reply) {
 
 std::string Connection::change_subscriptions(std::string_view command, kv::Args names,
                                              std::size_t position) {
-  Subscriptions& subscriptions = services_.subscriptions();
+  Subscriptions& subscriptions = services_.shared.subscriptions;
   const TopicKind kind = kind_of(command);
   const auto all =
       names.empty() ? subscriptions.names_of(client_.id, kind) : Subscriptions::Names();
@@ -133,7 +133,8 @@ std::string Connection::change_subscriptions(std::string_view command, kv::Args 
 // counted together.
 void Connection::confirm(std::string_view command, std::optional<std::string_view> name,
                          std::string& out) const {
-  const auto [channels, patterns, shard_channels] = services_.subscriptions().counts_of(client_.id);
+  const auto [channels, patterns, shard_channels] =
+      services_.shared.subscriptions.counts_of(client_.id);
   const bool is_sharded = kind_of(command) == TopicKind::kShardChannel;
   resp::ReplyWriter writer(out, client_.protocol);
   writer.push(3);
@@ -146,7 +147,7 @@ void Connection::confirm(std::string_view command, std::optional<std::string_vie
 std::optional<Reply> Connection::refuse_subscriber(const kv::CommandSpec& spec) const {
   const bool may_be_mixed =
       client_.protocol == resp::Protocol::kResp3 || (spec.flags & kv::flag::kForSubscribers) != 0;
-  if (may_be_mixed || !services_.subscriptions().has_client(client_.id)) return std::nullopt;
+  if (may_be_mixed || !services_.shared.subscriptions.has_client(client_.id)) return std::nullopt;
   return Reply::error("ERR Can't execute '" + std::string(spec.name) +
                       "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
                       "in this context");
@@ -162,7 +163,7 @@ void Connection::push(Instant now, kv::Args parts) {
 
 void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
   const bool has_pushes = client_.protocol == resp::Protocol::kResp3;
-  const bool gets_message = is_redirected && services_.subscriptions().has_client(client_.id);
+  const bool gets_message = is_redirected && services_.shared.subscriptions.has_client(client_.id);
   if (!has_pushes && !gets_message) return;
   std::string message;
   resp::ReplyWriter writer(message, client_.protocol);
@@ -198,8 +199,8 @@ void Connection::send(Instant now, const std::string& message) {
 }
 
 void Connection::close_if_slow() {
-  const Tunables& tunables = services_.statistics().tunables;
-  const bool subscribes = services_.subscriptions().has_client(client_.id);
+  const Tunables& tunables = services_.shared.statistics.tunables;
+  const bool subscribes = services_.shared.subscriptions.has_client(client_.id);
   const OutputLimit& limit = subscribes ? tunables.subscriber_output : tunables.normal_output;
   const std::size_t unread = sending_bytes_ + output_.size() + replies_.reply_bytes();
   if (limit.bytes_max != 0 && unread > limit.bytes_max) return close_as_slow(unread);
@@ -226,7 +227,7 @@ void Connection::note_read_keys(std::uint64_t request, kv::Args args) {
 // that the reply does not contain, and is told after the reply.
 void Connection::remember_keys(const kv::KeyNames& keys) {
   if (!client_.tracking.is_on || client_.tracking.broadcasts) return;
-  for (const std::string& key : keys) services_.tracking().remember(client_.id, key);
+  for (const std::string& key : keys) services_.shared.tracking.remember(client_.id, key);
 }
 
 void Connection::count_receivers(Reply& reply) const {
@@ -236,8 +237,8 @@ void Connection::count_receivers(Reply& reply) const {
   const auto* wanted = std::get_if<Reply::Receivers>(&reply.value);
   if (wanted == nullptr) return;
   std::int64_t count = 0;
-  services_.subscriptions().for_each_receiver(wanted->channel, wanted->is_sharded,
-                                              [&](auto, auto) { ++count; });
+  services_.shared.subscriptions.for_each_receiver(wanted->channel, wanted->is_sharded,
+                                                   [&](auto, auto) { ++count; });
   reply = Reply::integer(count);
 }
 

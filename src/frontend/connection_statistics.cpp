@@ -50,7 +50,7 @@ bool may_have_password(kv::Args args) {
 
 void Connection::count(std::string_view name, const kv::Reply& reply,
                        const replica::Timings& timings) {
-  Statistics& statistics = services_.statistics();
+  Statistics& statistics = services_.shared.statistics;
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, now_) : TimeSpent();
   statistics.answered(now_, name, spent.total, reply);
@@ -74,15 +74,16 @@ void Connection::count_transaction(kv::Args words, const kv::Reply& reply, Durat
   for (std::size_t i = 0; i < std::min(replies->size(), transaction->commands.size()); ++i) {
     const kv::Args command = kv::PlacedCommand(transaction->commands[i]).words;
     const kv::CommandSpec* spec = kv::find_command(command);
-    if (spec != nullptr) services_.statistics().answered(now_, spec->name, took, (*replies)[i]);
+    if (spec != nullptr)
+      services_.shared.statistics.answered(now_, spec->name, took, (*replies)[i]);
   }
 }
 
 void Connection::note_time(kv::Args args, const TimeSpent& spent) {
-  Statistics& statistics = services_.statistics();
+  Statistics& statistics = services_.shared.statistics;
   const Tunables& bounds = statistics.tunables;
   if (!is_notable(bounds, spent.total) || may_have_password(args)) return;
-  const std::uint64_t unix_seconds = services_.unix_time_us() / kMicros;
+  const std::uint64_t unix_seconds = services_.process.unix_time_us() / kMicros;
   statistics.record_latency(unix_seconds, spent);
   if (!is_slow(bounds, spent.total)) return;
   statistics.slowlog.add({.unix_seconds = unix_seconds,
@@ -98,8 +99,8 @@ void Connection::tell_monitors(kv::Args args) {
   const kv::CommandSpec* spec = find_spec(args);
   const bool is_refused = spec == nullptr || !kv::arity_matches(*spec, args.size());
   if (is_refused || may_have_password(args)) return;
-  services_.notify_monitors(monitor_line(services_.unix_time_us(), client_.database,
-                                         client_.address, kv::without_passwords(args)));
+  services_.clients.notify_monitors(monitor_line(services_.process.unix_time_us(), client_.database,
+                                                 client_.address, kv::without_passwords(args)));
 }
 
 }  // namespace holdfast::frontend

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
 #include "frontend/connection.hpp"
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
@@ -44,7 +43,7 @@ std::optional<Reply> refuse_for_memory_in(const Transaction& transaction,
                                           const kv::CommandSpec& spec, kv::Args args,
                                           const NodeServices& services) {
   auto refusal = refuse_for_memory(spec, args, services);
-  if (!refusal || services.rules() < kv::kRulesAtRealSize) return refusal;
+  if (!refusal || services.machine.rules() < kv::kRulesAtRealSize) return refusal;
   const kv::CommandSpec* first = kv::find_command(views(transaction.commands().front()));
   return first != nullptr && kv::takes_out(*first) ? std::nullopt : refusal;
 }
@@ -179,12 +178,12 @@ bool Connection::run_exec(kv::Args once) {
   form.silent |= subscribes;  // finish_subscribing_exec() writes the reply
   const auto request = pending.request =
       replies_.expect(Path::kLog, form, request_bytes(stored), "exec");
-  if (subscribes) services_.subscriptions().set_pending(client_.id, true);
+  if (subscribes) services_.shared.subscriptions.set_pending(client_.id, true);
   if (subscribes || pending.database != database) pending_exec_ = std::move(pending);
   const kv::ScriptLimits limits =
       has_script ? script_limits(client_, services_) : kv::ScriptLimits();
   const kv::PlacedWords placed(0, stored, limits);
-  services_.submit({client_.id, request}, Write{placed.words()});
+  services_.replica.submit({client_.id, request}, Write{placed.words()});
   if (client_.tracking.remembers_keys()) {
     for (const auto& command : transaction.commands()) note_read_keys(request, views(command));
   }

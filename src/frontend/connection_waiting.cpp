@@ -43,19 +43,19 @@ bool Connection::begins_to_wait(std::uint64_t request, const kv::CommandSpec& sp
                .path = replies_.path_of(request),
                .words = {placed.begin(), placed.end()},
                .since = now_,
-               .place = services_.waiters().take_place()};
+               .place = services_.shared.waiters.take_place()};
   if (executed != &spec || is_of_streams) return false;
-  auto waiting = services_.waiting_of(wait_->words);
-  if (!waiting || !services_.waiters().has_idle(waiting->awaited)) return false;
+  auto waiting = services_.machine.waiting_of(wait_->words);
+  if (!waiting || !services_.shared.waiters.has_idle(waiting->awaited)) return false;
   wait_->is_trying = wait_->has_tried = false;
-  services_.waiters().add(client_.id, wait_->place, std::move(waiting->awaited),
-                          deadline_of(now_, waiting->timeout_ms));
+  services_.shared.waiters.add(client_.id, wait_->place, std::move(waiting->awaited),
+                               deadline_of(now_, waiting->timeout_ms));
   return true;
 }
 
 // Called with the reply to a try. Returns false if the client gets this reply.
 bool Connection::keeps_waiting(Reply& reply) {
-  Waiters& waiters = services_.waiters();
+  Waiters& waiters = services_.shared.waiters;
   wait_->is_trying = false;
   if (reply.is_null() && client_.closing) return leave_unanswered(), true;
   if (reply.is_null() && wait_->end) {
@@ -63,7 +63,7 @@ bool Connection::keeps_waiting(Reply& reply) {
   } else if (reply.is_null() && waiters.contains(client_.id)) {
     return waiters.found_nothing(client_.id), true;
   } else if (reply.is_null()) {
-    if (auto waiting = services_.waiting_of(wait_->words)) {
+    if (auto waiting = services_.machine.waiting_of(wait_->words)) {
       waiters.add(client_.id, wait_->place, std::move(waiting->awaited),
                   deadline_of(wait_->since, waiting->timeout_ms));
       return true;
@@ -93,8 +93,8 @@ bool Connection::try_again(Instant now) {
   }
   wait_->is_trying = wait_->has_tried = true;
   const replica::RequestKey key{client_.id, wait_->request};
-  wait_->path == Path::kLog ? services_.submit(key, Write{words})
-                            : services_.submit(key, Read{words, {}, long_read_encoder()});
+  wait_->path == Path::kLog ? services_.replica.submit(key, Write{words})
+                            : services_.replica.submit(key, Read{words, {}, long_read_encoder()});
   return false;
 }
 
@@ -118,12 +118,12 @@ void Connection::end_of_input() {
   if (!wait_->is_trying) {
     leave_unanswered();
   } else if (wait_->path == Path::kLog) {
-    services_.cancel_write({client_.id, wait_->request});
+    services_.replica.cancel_write({client_.id, wait_->request});
   }
 }
 
 void Connection::leave_unanswered() {
-  services_.waiters().remove(client_.id);
+  services_.shared.waiters.remove(client_.id);
   replies_.drop_last();
   wait_.reset();
 }
@@ -137,7 +137,7 @@ bool Connection::needs_more_nodes(const LocalCommand& command, kv::Args args) {
   const auto is_below = [](const Reply& count, std::string_view wanted) {
     return std::get<std::int64_t>(count.value) < parse_integer(wanted).value_or(0);
   };
-  const bool leads = services_.leader() == settings_.node;
+  const bool leads = services_.cluster.leader() == settings_.node;
   const auto* counts = std::get_if<Reply::Array>(&reply.value);
   if (counts == nullptr) return leads && is_below(reply, args[1]);
   return is_below((*counts)[0], args[1]) || (leads && is_below((*counts)[1], args[2]));
@@ -146,7 +146,7 @@ bool Connection::needs_more_nodes(const LocalCommand& command, kv::Args args) {
 bool Connection::run_wait(const LocalCommand& command, kv::Args args) {
   if (!needs_more_nodes(command, args)) return add_reply(execute_local(command, args)), true;
   client_.last_command = command.spec.name;
-  client_.awaited_index = services_.status().commit_index;
+  client_.awaited_index = services_.replica.status().commit_index;
   const auto request =
       replies_.expect(Path::kRead, next_form(), request_bytes(args), command.spec.name);
   wait_ = Wait{.request = request,
@@ -156,8 +156,8 @@ bool Connection::run_wait(const LocalCommand& command, kv::Args args) {
                .since = now_,
                .is_trying = false};
   const auto timeout_ms = parse_unsigned<std::uint64_t>(args.back()).value_or(0);
-  services_.waiters().add(client_.id, services_.waiters().take_place(), {},
-                          deadline_of(now_, timeout_ms));
+  services_.shared.waiters.add(client_.id, services_.shared.waiters.take_place(), {},
+                               deadline_of(now_, timeout_ms));
   return true;
 }
 
@@ -168,8 +168,8 @@ void Connection::end_pause(Instant now) {
 
 // CLIENT UNPAUSE always runs. In Redis, nobody can end a pause of all commands.
 bool Connection::is_paused(kv::Args args) const {
-  if (!services_.pause || services_.pause->until <= now_) return false;
-  if (!services_.pause->only_writes) {
+  if (!services_.shared.pause || services_.shared.pause->until <= now_) return false;
+  if (!services_.shared.pause->only_writes) {
     return args.size() != 2 || !same_word(args[0], "client") || !same_word(args[1], "unpause");
   }
   if (!same_word(args[0], "exec")) return may_write(args);
@@ -183,7 +183,8 @@ bool Connection::may_write(kv::Args args) const {
   const kv::CommandSpec* spec = kv::find_command(args);
   if (spec == nullptr || !kv::arity_matches(*spec, args.size())) return false;
   if (spec->name.starts_with("script|")) return false;
-  return spec->is_write() ? !services_.has_no_writes_flag(args) : spec->keys.use.starts_with("RW");
+  return spec->is_write() ? !services_.machine.has_no_writes_flag(args)
+                          : spec->keys.use.starts_with("RW");
 }
 
 }  // namespace holdfast::frontend

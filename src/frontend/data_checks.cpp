@@ -53,10 +53,10 @@ bool names_missing_database(const kv::CommandSpec& spec, kv::Args args, const Se
 
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
 bool is_over_maxmemory(const NodeServices& services) {
-  const std::uint64_t bound = services.statistics().tunables.maxmemory;
+  const std::uint64_t bound = services.shared.statistics.tunables.maxmemory;
   const bool replicas_decide =
-      services.rules() >= kv::kRulesAtRealSize && bound >= kv::kRealMaxmemoryMin;
-  return bound != 0 && !replicas_decide && services.used_memory() > bound;
+      services.machine.rules() >= kv::kRulesAtRealSize && bound >= kv::kRealMaxmemoryMin;
+  return bound != 0 && !replicas_decide && services.process.used_memory() > bound;
 }
 
 }  // namespace
@@ -94,7 +94,8 @@ std::optional<kv::Reply> refuse_for_memory(const kv::CommandSpec& spec, kv::Args
   const kv::CommandSpec* executed = kv::keyed_command(spec, args).spec;
   const bool may_grow = executed != nullptr && (executed->flags & kv::flag::kDenyOom) != 0;
   if (!may_grow || has_recorded_reply(args, services)) return std::nullopt;
-  if (services.rules() >= kv::kRulesAtRealSize && kv::takes_out(*executed)) return std::nullopt;
+  if (services.machine.rules() >= kv::kRulesAtRealSize && kv::takes_out(*executed))
+    return std::nullopt;
   return kv::out_of_memory();
 }
 
@@ -108,7 +109,7 @@ bool has_recorded_reply(kv::Args args, const NodeServices& services) {
   if (args.size() < 3 || !same_word(args[0], "once")) return false;
   const auto session = parse_unsigned<std::uint64_t>(args[1]);
   const auto request = parse_unsigned<std::uint64_t>(args[2]);
-  return session && request && services.has_recorded_reply(*session, *request);
+  return session && request && services.machine.has_recorded_reply(*session, *request);
 }
 
 kv::Reply transaction_too_large(const Settings& settings) {

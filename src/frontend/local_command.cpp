@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "frontend/commands/handlers.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
@@ -66,20 +65,6 @@ const kv::CommandSpec* find_spec(kv::Args args) {
     row = find_local(args[0], args[1]);
   }
   return row == nullptr ? nullptr : &row->spec;
-}
-
-kv::Reply do_help(LocalCall& call) {
-  const kv::CommandSpec& container = find_local(call.args[0])->spec;
-  kv::Reply::Array lines;
-  lines.push_back(kv::Reply::status(shown_name(container.name) +
-                                    " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-  for (const kv::CommandSpec* spec : subcommands(container)) {
-    const std::string syntax(spec->syntax);
-    lines.push_back(kv::Reply::status(shown_name(spec->name.substr(container.name.size() + 1)) +
-                                      (syntax.empty() ? "" : " " + syntax)));
-    lines.push_back(kv::Reply::status("    " + std::string(spec->summary)));
-  }
-  return kv::Reply::array(std::move(lines));
 }
 
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand) {

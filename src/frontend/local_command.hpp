@@ -24,7 +24,7 @@ struct LocalCall {
 };
 
 using LocalHandler = kv::Reply (*)(LocalCall&);
-// Starts a command that takes time: submits it to NodeServices with this number. If there is
+// Starts a command that takes time: submits it to LocalReplica with this number. If there is
 // nothing to wait for, returns the reply.
 using SubmitHandler = std::optional<kv::Reply> (*)(LocalCall&, std::uint64_t request);
 
@@ -50,7 +50,7 @@ struct LocalCommand {
   bool needs_earlier_replies() const { return kind == Kind::kAfterPrevious || kind == Kind::kWait; }
 };
 
-// Sorted by name.
+// The rows of all files in frontend/commands, sorted by name.
 std::span<const LocalCommand> local_commands();
 // Find a local command, or a subcommand of a container. Return null if there is none.
 const LocalCommand* find_local(std::string_view name);

@@ -1,5 +1,6 @@
 #include "frontend/login.hpp"
 
+#include <fmt/ranges.h>
 #include <openssl/evp.h>
 
 #include <array>
@@ -16,7 +17,7 @@ std::string password_hash(std::string_view password) {
   const int done =
       EVP_Digest(password.data(), password.size(), digest.data(), &size, EVP_sha256(), nullptr);
   CHECK_MSG(done == 1, "libcrypto has no SHA-256");
-  return hex({digest.data(), size});
+  return fmt::format("{:02x}", fmt::join(std::span(digest).first(size), ""));
 }
 
 std::string default_password_rule(const Settings& settings) {
@@ -25,7 +26,7 @@ std::string default_password_rule(const Settings& settings) {
 
 std::optional<kv::User> find_user(std::string_view name, const Settings& settings,
                                   const NodeServices& services) {
-  if (const kv::User* user = services.users().find(name)) return *user;
+  if (const kv::User* user = services.machine.users().find(name)) return *user;
   if (name != kv::kDefaultUser) return std::nullopt;
   kv::User user = kv::User::first_default();
   CHECK(!user.apply(default_password_rule(settings)));
@@ -45,18 +46,18 @@ bool is_right_password(const ClientState& client, const Credentials& credentials
 
 void log_in(ClientState& client, std::string_view user, std::optional<std::string> hash,
             const NodeServices& services) {
-  const kv::User* found = services.users().find(user);
+  const kv::User* found = services.machine.users().find(user);
   client.user = user;
   client.user_created_at = found == nullptr ? Index() : found->created_at;
   client.is_restricted = found != nullptr && !found->has_all_rights();
   client.authenticated = true;
-  client.is_unconfirmed = !services.is_current();
+  client.is_unconfirmed = !services.replica.is_current();
   client.password_hash = std::move(hash);
 }
 
 bool would_log_in_again(const ClientState& client, const NodeServices& services) {
   // Without a record, the user is `default`, whose password in the settings can't have changed.
-  const kv::User* user = services.users().find(client.user);
+  const kv::User* user = services.machine.users().find(client.user);
   if (user == nullptr) return client.user == kv::kDefaultUser;
   return client.password_hash ? user->accepts(*client.password_hash) : user->is_on();
 }

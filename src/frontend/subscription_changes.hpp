@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "frontend/subscriptions.hpp"
+#include "frontend/shared/subscriptions.hpp"
 
 namespace holdfast::frontend {
 

@@ -1,5 +1,7 @@
 #include "frontend/text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -11,7 +13,6 @@ namespace {
 
 // Quotes an argument as Redis does in the output of MONITOR.
 std::string escaped(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   std::string out = "\"";
   for (const char byte : text) {
     const auto code = static_cast<unsigned char>(byte);
@@ -21,7 +22,7 @@ std::string escaped(std::string_view text) {
     } else if (code >= 0x20 && code < 0x7f) {
       out += byte;
     } else {
-      out += {'\\', 'x', kHex[code >> 4], kHex[code & 15]};
+      out += fmt::format("\\x{:02x}", code);
     }
   }
   return out + '"';
@@ -56,28 +57,11 @@ bool is_plain_name(std::string_view name) {
   return std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
 }
 
-std::string hex16(std::uint64_t value) {
-  std::string digits(16, '0');
-  for (auto at = digits.rbegin(); value != 0; ++at, value /= 16) {
-    *at = "0123456789abcdef"[value % 16];
-  }
-  return digits;
-}
-
-std::string hex(std::span<const unsigned char> bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string digits;
-  for (const unsigned char byte : bytes) digits += {kDigits[byte >> 4], kDigits[byte & 15]};
-  return digits;
-}
-
 std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
                          std::string_view sender, std::span<const std::string_view> words) {
   constexpr std::uint64_t kMicros = 1'000'000;
-  const std::string micros = std::to_string(unix_time_us % kMicros);
-  std::string line = std::to_string(unix_time_us / kMicros) + '.' +
-                     std::string(6 - micros.size(), '0') + micros + " [" +
-                     std::to_string(database) + " " + std::string(sender) + "]";
+  std::string line = fmt::format("{}.{:06} [{} {}]", unix_time_us / kMicros, unix_time_us % kMicros,
+                                 database, sender);
   for (const std::string_view word : words) line += ' ' + escaped(word);
   return line;
 }

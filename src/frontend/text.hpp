@@ -18,10 +18,6 @@ bool same_word(std::string_view a, std::string_view b);
 std::string quoted(std::string_view bytes);
 // Whether CLIENT SETNAME and SETINFO accept the name: it has only printable ASCII and no spaces.
 bool is_plain_name(std::string_view name);
-// Returns sixteen hexadecimal digits.
-std::string hex16(std::uint64_t value);
-// Returns two hexadecimal digits for each byte.
-std::string hex(std::span<const unsigned char> bytes);
 // Returns a line of MONITOR's output. `sender` is the client's address, or "lua".
 std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
                          std::string_view sender, std::span<const std::string_view> words);

@@ -154,7 +154,7 @@ void Client::watch_stall(Instant now) {
   if (now < backlog_.patience_ends_at()) {
     clients_.stall_check_at_ = std::min(clients_.stall_check_at_, backlog_.patience_ends_at());
   } else if (is_unread && !connection_.is_authenticated()) {
-    clients_.services_.report_closed_client(
+    clients_.services_.audit.report_closed_client(
         connection_.address(), "it has not authenticated, and does not read its replies");
     abort();
   } else if (is_unread && !std::exchange(is_writing_first_, true)) {
@@ -234,7 +234,7 @@ void Clients::touch_stalled(Instant now) {
 
 // Closes the connections of the clients that take the most memory, until the limit is kept.
 void Clients::limit_memory() {
-  const std::uint64_t bytes_max = services_.statistics().tunables.client_bytes_max();
+  const std::uint64_t bytes_max = services_.shared.statistics.tunables.client_bytes_max();
   while (bytes_max != 0 && memory_ > bytes_max) {
     Client* largest = nullptr;
     const auto size = [](const Client& client) {
@@ -254,7 +254,7 @@ void Clients::limit_memory() {
       reason += largest->is_sending_ ? ". It kept sending requests without reading the replies"
                                      : ". It kept sending requests behind one that waits";
     }
-    services_.report_closed_client(largest->connection_.address(), reason);
+    services_.audit.report_closed_client(largest->connection_.address(), reason);
     largest->abort();
   }
 }
@@ -361,7 +361,7 @@ void Clients::publish(Instant now, const replica::Notice::Published& message) {
       deliver(*publisher, pattern);
     }
   }
-  services_.subscriptions().for_each_receiver(
+  services_.shared.subscriptions.for_each_receiver(
       channel, message.is_sharded, [&](std::uint64_t id, const std::string* pattern) {
         Client* client = find_open(id);
         if (client == nullptr) return;
@@ -373,7 +373,7 @@ void Clients::publish(Instant now, const replica::Notice::Published& message) {
 }
 
 void Clients::invalidate(Instant now, Changes changes) {
-  frontend::Tracking& tracking = services_.tracking();
+  frontend::Tracking& tracking = services_.shared.tracking;
   for (const auto& [key, changed_by] : changes) {
     if (key) {
       tell_readers(now, *key, changed_by);
@@ -388,7 +388,7 @@ void Clients::invalidate(Instant now, Changes changes) {
 }
 
 void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by) {
-  frontend::Tracking& tracking = services_.tracking();
+  frontend::Tracking& tracking = services_.shared.tracking;
   for (const std::uint64_t id : tracking.take_readers(key)) {
     Client* client = find_open(id);
     if (client == nullptr) continue;
@@ -405,7 +405,7 @@ void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t ch
 
 // As in Redis, a client with BCAST gets one message for each prefix, with all keys.
 void Clients::broadcast(Instant now, Changes changes) {
-  for (const auto& [prefix, clients] : services_.tracking().prefixes()) {
+  for (const auto& [prefix, clients] : services_.shared.tracking.prefixes()) {
     for (const std::uint64_t id : clients) {
       Client* client = find_open(id);
       if (client == nullptr) continue;
@@ -432,8 +432,8 @@ void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
 }
 
 void Clients::limit_tracked_keys(Instant now) {
-  frontend::Tracking& tracking = services_.tracking();
-  const std::uint64_t keys_max = services_.statistics().tunables.tracking_keys_max;
+  frontend::Tracking& tracking = services_.shared.tracking;
+  const std::uint64_t keys_max = services_.shared.statistics.tunables.tracking_keys_max;
   while (keys_max != 0 && tracking.keys() > keys_max) {
     tell_readers(now, tracking.next_victim(), 0);
   }
@@ -451,14 +451,6 @@ bool Clients::end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) {
   return true;
 }
 
-void Clients::end_pause(Instant now) {
-  for (const auto& client : clients_ | std::views::values) {
-    if (!client->is_open_) continue;
-    client->connection_.end_pause(now);
-    client->touch();
-  }
-}
-
 void Clients::end_login_delay(Instant now, std::uint64_t id) {
   Client* client = find_open(id);
   if (client == nullptr) return;
@@ -466,16 +458,16 @@ void Clients::end_login_delay(Instant now, std::uint64_t id) {
   client->touch();
 }
 
-void Clients::users_changed(Instant now) {
+void Clients::tell_all(Instant now, void (frontend::Connection::*event)(Instant)) {
   for (const auto& client : clients_ | std::views::values) {
     if (!client->is_open_) continue;
-    client->connection_.users_changed(now);
+    (client->connection_.*event)(now);
     client->touch();
   }
 }
 
 std::size_t Clients::close_subscribers() {
-  const frontend::Subscriptions& subscriptions = services_.subscriptions();
+  const frontend::Subscriptions& subscriptions = services_.shared.subscriptions;
   return kill({{[&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
     return subscriptions.has_client(client.id) || subscriptions.is_pending(client.id);
   }}});

@@ -68,7 +68,7 @@ class Client {
 };
 
 // All clients of a node. flush() sends their replies at the end of each turn.
-class Clients {
+class Clients final : public frontend::ConnectedClients {
  public:
   // REQUIRES: the settings and the services outlive this object.
   Clients(std::size_t clients_max, const frontend::Settings& settings,
@@ -112,11 +112,9 @@ class Clients {
   void invalidate(Instant now, Changes changes);
   // See frontend::Connection. try_again() does nothing if the client is gone.
   void try_again(Instant now, std::uint64_t id);
-  bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply);
-  void end_pause(Instant now);
   void end_login_delay(Instant now, std::uint64_t id);
-  // Users were created, changed or deleted.
-  void users_changed(Instant now);
+  // Reports an event, such as Connection::end_pause(), to all connections.
+  void tell_all(Instant now, void (frontend::Connection::*event)(Instant));
   // Closes the connections of those that have subscribed to a channel, or whose pending transaction
   // may have, at the end of the turn. Returns how many there are.
   std::size_t close_subscribers();
@@ -124,14 +122,13 @@ class Clients {
   const frontend::ClientState& state_of(std::uint64_t id) const {
     return clients_.at(id)->connection_.state();
   }
-  bool has(std::uint64_t id) const { return find_open(id) != nullptr; }
 
-  // Sends the line to the clients that have sent MONITOR.
-  void notify_monitors(const std::string& line);
-  // The reply to CLIENT LIST: one line for each client that matches.
-  std::string list(Instant now, const frontend::ClientFilter& filter) const;
-  // Closes the matching connections at the end of the turn. Returns how many there are.
-  std::size_t kill(const frontend::ClientFilter& filter);
+  bool has_client(std::uint64_t id) const override { return find_open(id) != nullptr; }
+  void notify_monitors(const std::string& line) override;
+  std::string list(Instant now, const frontend::ClientFilter& filter) const override;
+  std::size_t kill(const frontend::ClientFilter& filter) override;
+  bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) override;
+
   // Connections since the start: all, and those that were refused because of `clients_max`.
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t refused() const { return refused_; }

@@ -131,28 +131,14 @@ class Replica {
   Duration work_patience() const;
 
   Status status() const;
-  // Whether the reply to this request of a session is recorded in the entries applied so far.
-  bool has_recorded_reply(std::uint64_t session, std::uint64_t request) const;
-  // See kv::StateMachine::is_read().
-  bool is_read(kv::Args args) const;
-  bool has_no_writes_flag(kv::Args args) const;
-  std::uint64_t estimate_work(std::uint32_t database, kv::Args args) const;
-  // See kv/machine/waiting.hpp.
-  std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const;
-  std::uint64_t available(const kv::Awaited& awaited) const;
-  // The users as of the last applied entry.
-  const kv::Users& users() const;
-  const kv::RequestLimits& request_limits() const;
-  bool is_inside_entry() const;  // see kv::StateMachine::apply()
+  // The state as of the last applied entry. The reference stays valid when a snapshot is loaded. If
+  // Config::rules is lower than its rules(), this node applies no further entry and must be
+  // stopped.
+  const kv::StateMachine& machine() const;
   bool has_unsent_writes() const;
-  // The rules by which log entries are executed now. If Config::rules is lower, this node applies
-  // no further entry and must be stopped.
-  std::uint32_t rules() const;
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
-  // The same as in status(), but faster.
-  Index applied_index() const;
-  std::size_t pending_bytes() const;
+  std::size_t pending_bytes() const;  // the same as in status(), but faster
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

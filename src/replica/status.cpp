@@ -79,26 +79,8 @@ Status Replica::status() const {
   return status;
 }
 
-bool Replica::has_recorded_reply(std::uint64_t session, std::uint64_t request) const {
-  return state_->machine.has_recorded_reply(session, request);
-}
-
-std::optional<kv::Waiting> Replica::waiting_of(std::vector<std::string>& words) const {
-  return state_->machine.waiting_of(words);
-}
-
-std::uint64_t Replica::available(const kv::Awaited& awaited) const {
-  return state_->machine.available(awaited);
-}
-
-bool Replica::is_read(kv::Args args) const {
-  return state_->machine.is_read(args);
-}
-std::uint64_t Replica::estimate_work(std::uint32_t database, kv::Args args) const {
-  return state_->machine.estimate_work(database, args);
-}
-bool Replica::has_no_writes_flag(kv::Args args) const {
-  return state_->machine.has_no_writes_flag(args);
+const kv::StateMachine& Replica::machine() const {
+  return state_->machine;
 }
 
 // The mean time to live is zero if the mean expiry has passed, since expired keys may not be
@@ -121,33 +103,15 @@ bool Replica::is_free() const {
   return s.core.is_leader() ? requests <= 1 && !s.proposer.is_awaited() : requests == 0;
 }
 
-bool Replica::is_inside_entry() const {
-  return state_->machine.is_inside_entry();
-}
-
 bool Replica::has_unsent_writes() const {
   return state_->writes.unsent_bytes() > 0;
-}
-
-const kv::RequestLimits& Replica::request_limits() const {
-  return state_->machine.request_limits();
-}
-
-const kv::Users& Replica::users() const {
-  return state_->machine.users();
 }
 
 bool Replica::is_current() const {
   return state_->core.leader() && state_->writes.has_opened();
 }
-Index Replica::applied_index() const {
-  return state_->machine.applied_index();
-}
 std::size_t Replica::pending_bytes() const {
   return state_->writes.bytes() + state_->reads.bytes();
-}
-std::uint32_t Replica::rules() const {
-  return state_->machine.rules();
 }
 
 const std::set<NodeId>& Replica::healthy_nodes() const {

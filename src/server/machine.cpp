@@ -23,7 +23,7 @@ Address bound_address(const tcp::acceptor& acceptor, const std::string& host) {
   return {host, acceptor.local_endpoint().port()};
 }
 
-node::Node::Start make_start(const node::Options& options, Machine::Parts& parts) {
+node::Start make_start(const node::Options& options, Machine::Parts& parts) {
   const Address clients = bound_address(parts.clients, options.listen.host);
   const Address peers = bound_address(parts.peers, options.peer_listen.host);
   return {.client_address = advertised_address(options, clients),

@@ -23,7 +23,7 @@ namespace holdfast::server {
 namespace {
 
 using node::Exit;
-using Rejoin = std::optional<node::Node::Rejoin>;
+using Rejoin = std::optional<node::Rejoin>;
 
 // All replicas allow a script the same memory, so a node can't refuse one for its own limits.
 void warn_of_memory_limits() {

@@ -137,7 +137,7 @@ TEST(Connection, RepliesAboveTheMaximum_CloseIt) {
   Settings settings;
   settings.output_bytes_pause = 100;
   Client client(settings);
-  client.node.statistics().tunables.normal_output.bytes_max = 10'000;
+  client.node.shared.statistics.tunables.normal_output.bytes_max = 10'000;
   client.connection->receive(Instant(), times(3, "GET a\r\n"));
   for (int i = 0; i < 3; ++i) {
     const auto request = client.node.submitted[static_cast<std::size_t>(i)].request;
@@ -270,6 +270,7 @@ TEST(Connection, Description_HasOnlyFieldsOfRedis) {
 
 TEST(LongRead, BehindAWrite_WaitsInsteadOfEnteringTheLog) {
   Client client;
+  client.node.add_huge_set();
   client.send("SET k v\r\nSORT huge\r\n");
   ASSERT_EQ(client.node.submitted.size(), 1u);
   client.complete(Reply::ok());
@@ -280,6 +281,7 @@ TEST(LongRead, BehindAWrite_WaitsInsteadOfEnteringTheLog) {
 TEST(LongRead, OfAKeyThatAPendingWriteMayMakeLarge_WaitsToo) {
   for (const std::string write : {"RENAME k new", "SUNIONSTORE new huge"}) {
     Client client;
+    client.node.add_huge_set();
     client.send(write + "\r\nSMEMBERS new\r\n");
     EXPECT_EQ(client.node.submitted.size(), 1u) << write;
   }

@@ -54,7 +54,7 @@ TEST(Subscribe, NodeCannotReadTheNewestState_IsAnError) {
   client.call({"SUBSCRIBE", "a"});
   EXPECT_EQ(client.complete(Reply::error("CLUSTERDOWN no majority")),
             "-CLUSTERDOWN no majority\r\n");
-  EXPECT_TRUE(client.node.subscriptions().empty());
+  EXPECT_TRUE(client.node.shared.subscriptions.empty());
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
 }
 
@@ -72,7 +72,7 @@ TEST(Subscribe, InResp2_OnlySomeCommandsAreAllowed) {
                 "*2\r\n$4\r\npong\r\n$0\r\n\r\n*2\r\n$4\r\npong\r\n$1\r\nx\r\n");
   EXPECT_EQ(client.call({"RESET"}), "+RESET\r\n");
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
-  EXPECT_TRUE(client.node.subscriptions().empty());
+  EXPECT_TRUE(client.node.shared.subscriptions.empty());
 }
 
 TEST(Subscribe, InResp3_AllCommandsAreAllowedAndMessagesArePushes) {
@@ -88,13 +88,13 @@ TEST(Subscribe, ConnectionEnds_LeavesNothingBehind) {
   Client client;
   subscribe(client, {"SUBSCRIBE", "news"});
   client.connection.reset();
-  EXPECT_TRUE(client.node.subscriptions().empty());
+  EXPECT_TRUE(client.node.shared.subscriptions.empty());
 }
 
 TEST(Publish, RepliesWithTheReceiversAtThisNode) {
   Client client;
-  client.node.subscriptions().add(7, Subscriptions::Kind::kChannel, "news");
-  client.node.subscriptions().add(8, Subscriptions::Kind::kPattern, "n*");
+  client.node.shared.subscriptions.add(7, Subscriptions::Kind::kChannel, "news");
+  client.node.shared.subscriptions.add(8, Subscriptions::Kind::kPattern, "n*");
   client.call({"PUBLISH", "news", "hello"});
   const Reply receivers{Reply::Receivers{"news", false}};
   EXPECT_EQ(client.complete(receivers), ":2\r\n");
@@ -104,7 +104,7 @@ TEST(Publish, RepliesWithTheReceiversAtThisNode) {
 
 TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
   Client client;
-  client.node.statistics().tunables.subscriber_output.bytes_max = 1000;
+  client.node.shared.statistics.tunables.subscriber_output.bytes_max = 1000;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(900, 'x'));
   EXPECT_FALSE(client.connection->overflowed());
@@ -116,7 +116,7 @@ TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
 
 TEST(SlowSubscriber, TooLongAboveTheLowerLimit_IsClosed) {
   Client client;
-  client.node.statistics().tunables.subscriber_output.bytes_slow = 500;
+  client.node.shared.statistics.tunables.subscriber_output.bytes_slow = 500;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(600, 'x'));
   push(client, "x", kNow + std::chrono::seconds(59));
@@ -141,7 +141,7 @@ class TrackingClient : public testing::Test {
     return client_.complete(Reply::bulk("v"));
   }
   bool is_remembered(const std::string& key) {
-    return client_.node.tracking().take_readers(key).contains(5);
+    return client_.node.shared.tracking.take_readers(key).contains(5);
   }
 
   Client client_;

@@ -9,12 +9,12 @@
 
 #include "base/overload.hpp"
 #include "frontend/connection.hpp"
-#include "kv/store/databases.hpp"
+#include "kv/machine.hpp"
 
 namespace holdfast::frontend {
 
 // A node for tests. It records the requests that a connection submits, and the test answers them.
-class FakeNode final : public NodeServices {
+class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLog {
  public:
   struct Submitted {
     std::uint64_t request = 0;
@@ -25,6 +25,8 @@ class FakeNode final : public NodeServices {
     std::uint64_t request = 0;
     replica::MemberRequest change;
   };
+
+  FakeNode() { machine.raise_rules(kv::kRulesWithUsers); }
 
   void submit(replica::RequestKey key, const Request& request) override {
     std::visit(Overload{
@@ -43,34 +45,21 @@ class FakeNode final : public NodeServices {
                request);
   }
   void cancel_write(replica::RequestKey key) override { cancelled.push_back(key.request); }
-  std::optional<kv::Waiting> waiting_of(std::vector<std::string>& words) const override {
-    return kv::waiting_of(kv::Databases(), words);
-  }
   replica::Status status() const override { return fake_status; }
   NodeId leader() const override { return fake_status.leader; }
   std::uint64_t state_digest() override { return ++digests_asked, 0xabc; }
-  bool has_recorded_reply(std::uint64_t session, std::uint64_t request) const override {
-    return recorded == std::pair(session, request);
-  }
-  bool is_read(kv::Args args) const override { return args.size() > 1 && args[1] == read_script; }
-  bool has_no_writes_flag(kv::Args args) const override { return is_read(args); }
-  std::uint64_t estimate_work(std::uint32_t, kv::Args args) const override {
-    return args.back() == "huge" ? kv::kWorkMax : 0;
-  }
   bool is_current() const override { return !is_behind; }
-  std::uint32_t rules() const override { return fake_status.rules; }
-  bool has_users() const override { return !fake_users.all().empty(); }
+  bool has_users() const override { return !services.machine.users().all().empty(); }
   std::uint64_t unix_time_us() const override { return 1'700'000'000'000'042; }
   std::optional<Address> client_address(NodeId node) const override {
     const auto found = addresses.find(node);
     return found == addresses.end() ? std::nullopt : std::optional(found->second);
   }
   bool is_connected(NodeId node) const override { return node != NodeId(3); }
-  std::string client_list(const ClientFilter&) const override {
+  std::string list(Instant, const ClientFilter&) const override {
     return "id=1 addr=a:1\nid=12 addr=b:2\n";
   }
   std::size_t used_memory() const override { return memory; }
-  const kv::Users& users() const override { return fake_users; }
   void report_change(const std::string& client, const std::string& command) override {
     reported_changes.push_back(client + ": " + command);
   }
@@ -84,13 +73,13 @@ class FakeNode final : public NodeServices {
     closed_clients.push_back(address);
   }
   bool has_client(std::uint64_t id) const override { return connected.contains(id); }
-  bool unblock_client(std::uint64_t id, const kv::Reply& reply) override {
+  bool end_wait(Instant, std::uint64_t id, const kv::Reply& reply) override {
     unblocked.emplace_back(id, reply);
     return id == 7;
   }
   void notify_monitors(const std::string& line) override { monitored.push_back(line); }
   // The node has one other client, with the id 7. The test's own client has the id 5.
-  std::size_t kill_clients(const ClientFilter& filter) override {
+  std::size_t kill(const ClientFilter& filter) override {
     ClientState other;
     other.id = 7;
     other.address = "client:7";
@@ -101,24 +90,37 @@ class FakeNode final : public NodeServices {
   std::vector<std::pair<std::string, std::string>> process_info() const override {
     return {{"tcp_port", "7001"}, {"used_memory", "1"}};
   }
-  std::optional<std::string> transfer_leadership(NodeId target) override {
+  kv::Reply transfer_leadership(NodeId target) override {
     transferred_to = target;
-    return std::nullopt;
+    return kv::Reply::ok();
   }
-  std::optional<std::string> shutdown() override {
-    is_shut_down = true;
-    return std::nullopt;
-  }
-  std::optional<std::string> sleep(Duration) override { return "ERR not here"; }
-  std::optional<std::string> cut_peers(const std::vector<NodeId>& peers) override {
+  void shutdown() override { is_shut_down = true; }
+  void sleep(Duration) override {}
+  kv::Reply cut_peers(const std::vector<NodeId>& peers) override {
     cut = peers;
-    return std::nullopt;
+    return kv::Reply::ok();
   }
 
   bool has_requests() const {
     return !submitted.empty() || !changes.empty() || !snapshots.empty() || !fetches.empty();
   }
 
+  // Returns a script that only reads, which the node keeps from now on.
+  std::string read_script() {
+    const std::string script = "#!lua flags=no-writes\nreturn 1";
+    machine.run({"SCRIPT", "LOAD", script});
+    return script;
+  }
+  // Makes a set "huge", which takes more than kv::kWorkAtOnce to read.
+  void add_huge_set() {
+    for (const char letter : {'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'}) {
+      machine.run({"SADD", "huge", std::string(kv::kWorkAtOnce / 8, letter)});
+    }
+  }
+
+  kv::Machine machine;  // executes only what the test gives it, and no submitted request
+  SharedState shared;
+  NodeServices services{machine.state(), shared, *this, *this, *this, *this, *this};
   replica::Status fake_status = leader_status();
   std::map<NodeId, Address> addresses{
       {NodeId(1), {"one", 7001}}, {NodeId(2), {"two", 7002}}, {NodeId(3), {"three", 7003}}};
@@ -134,13 +136,10 @@ class FakeNode final : public NodeServices {
   std::size_t memory = 1'500'000;
   std::vector<std::string> wrong_passwords;  // the users for whom they were sent
   std::vector<std::string> missing_commands;
-  std::pair<std::uint64_t, std::uint64_t> recorded;             // session and request
-  std::string read_script = "#!lua flags=no-writes\nreturn 1";  // the node keeps this script
   std::vector<std::string> monitored;
   std::set<std::uint64_t> connected{5, 7};  // clients
   std::vector<std::string> closed_clients;
   bool is_behind = false;
-  kv::Users fake_users;
   std::vector<std::string> reported_changes;
   NodeId transferred_to;
   int digests_asked = 0;
@@ -168,7 +167,7 @@ class Client {
  public:
   explicit Client(Settings with = {}) : settings(std::move(with)) {
     settings.node = NodeId(1);
-    connection.emplace(5, "client:9", settings, node, Instant());
+    connection.emplace(5, "client:9", settings, node.services, Instant());
   }
 
   // Sends the bytes and returns the replies that the node has sent so far.

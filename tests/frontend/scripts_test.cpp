@@ -14,7 +14,7 @@ TEST(Scripts, AreWritesUnlessTheNodeKnowsThatTheyOnlyRead) {
   client.call({"EVAL", "return 1", "0"});
   EXPECT_TRUE(client.node.submitted.back().is_write);
   client.complete(Reply::integer(1));
-  client.call({"EVAL", client.node.read_script, "0"});
+  client.call({"EVAL", client.node.read_script(), "0"});
   EXPECT_FALSE(client.node.submitted.back().is_write);
   client.call({"EVAL_RO", "return 1", "0"});
   EXPECT_EQ(client.node.submitted.size(), 1u) << "as a write, it waits for the read before it";
@@ -37,7 +37,7 @@ TEST(Scripts, KeysAreFound) {
 // A lock can be released while the memory is full: the replicas decide for each command.
 TEST(Scripts, MemoryIsFull_IsToldToTheReplicas) {
   Client client;
-  client.node.statistics().tunables.maxmemory = 1;
+  client.node.shared.statistics.tunables.maxmemory = 1;
   client.call({"EVAL", "return 1", "0"});
   EXPECT_EQ(client.node.submitted.back().args, (Words{"|full", "EVAL", "return 1", "0"}));
   client.call({"DEL", "k"});

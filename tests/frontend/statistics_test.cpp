@@ -42,9 +42,19 @@ TEST(CommandStatistics, CallsFailuresAndRejections_AreCounted) {
               AllOf(HasSubstr("errorstat_ERR:count=3"), HasSubstr("errorstat_WRONGTYPE:count=1")));
   EXPECT_THAT(client.call({"INFO"}), Not(HasSubstr("cmdstat_")));
   EXPECT_THAT(client.call({"INFO", "latencystats"}),
-              HasSubstr("latency_percentiles_usec_incr:p50=512,p99=512,p99.9=512\r\n"));
+              HasSubstr("latency_percentiles_usec_incr:p50=300,p99=300,p99.9=300\r\n"));
   EXPECT_EQ(client.call({"CONFIG", "RESETSTAT"}), "+OK\r\n");
   EXPECT_THAT(client.call({"INFO", "commandstats"}), Not(HasSubstr("cmdstat_incr")));
+}
+
+TEST(CommandStatistics, TimesBetweenPowersOfTwo_HaveTheirOwnPercentilesAndShareABucket) {
+  Client client;
+  for (const std::int64_t us : {0LL, 512LL, 600LL, 900LL, 5'000'000'000LL}) {
+    client.node.shared.statistics.answered(kStart, "get", microseconds(us), Reply::null());
+  }
+  EXPECT_THAT(client.call({"INFO", "latencystats"}), HasSubstr("_get:p50=607,p99=3600000000,"));
+  EXPECT_THAT(client.call({"LATENCY", "HISTOGRAM", "get"}),
+              testing::EndsWith("*6\r\n:1\r\n:1\r\n:1024\r\n:4\r\n:2147483648\r\n:5\r\n"));
 }
 
 TEST(CommandStatistics, CommandsOfATransaction_AreCountedWhenItIsExecuted) {
@@ -65,7 +75,7 @@ TEST(CommandStatistics, CallsByScripts_DoNotChangeTheMeanTime) {
   Client client;
   client.send("INCR n\r\n");
   client.complete(Reply::integer(1), kStart + microseconds(300), {.asked = kStart});
-  client.node.statistics().called_by_scripts("incr", 2);
+  client.node.shared.statistics.called_by_scripts("incr", 2);
   EXPECT_THAT(client.call({"INFO", "commandstats"}),
               HasSubstr("cmdstat_incr:calls=3,usec=300,usec_per_call=300.00,"));
 }
@@ -76,7 +86,7 @@ TEST(CommandStatistics, ManyDifferentErrors_TakeBoundedMemory) {
     client.send("GET a\r\n");
     client.complete(Reply::error("E" + std::to_string(i) + " x"));
   }
-  EXPECT_EQ(client.node.statistics().errors().size(), 128u);
+  EXPECT_EQ(client.node.shared.statistics.errors().size(), 128u);
 }
 
 TEST(Info, HitsAndMisses_AreCounted) {
@@ -156,9 +166,9 @@ TEST(SlowLog, CommandsWithoutData_AreLoggedUnlessTheyMayHaveAPassword) {
   Settings settings;
   settings.password = "secret";
   Client client(settings);
-  client.node.statistics().tunables.slower_than_us = 0;
+  client.node.shared.statistics.tunables.slower_than_us = 0;
   client.send("AUTH secret\r\nPING\r\nCLIENT ID\r\n");
-  const auto& entries = client.node.statistics().slowlog.entries();
+  const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 2u);
   EXPECT_THAT(entries[0].args, ElementsAre("CLIENT", "ID"));
   EXPECT_THAT(entries[1].args, ElementsAre("PING"));
@@ -172,7 +182,7 @@ TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
     client.send("SET a 1\r\n");
     client.complete(Reply::ok(), kStart + milliseconds(16), timings_of(args));
   }
-  const auto& entries = client.node.statistics().slowlog.entries();
+  const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 3u);
   EXPECT_EQ(entries.front().id, 4u);
   ASSERT_EQ(entries.front().args.size(), 32u);
@@ -227,7 +237,7 @@ TEST(Monitor, ReceivesEveryCommandExceptPasswords) {
   EXPECT_EQ(client.receive(), "+a line\r\n");
   client.call({"RESET"});
   EXPECT_FALSE(client.connection->send_monitor_line("a line"));
-  EXPECT_EQ(client.node.statistics().monitors, 0u);
+  EXPECT_EQ(client.node.shared.statistics.monitors, 0u);
 }
 
 TEST(Monitor, CommandThatWaitsForReads_IsShownOnce) {
@@ -253,9 +263,9 @@ TEST(Monitor, ClientThatDoesNotReadItsLines_IsClosed) {
 TEST(Monitor, ClosedConnection_IsNoLongerCounted) {
   Client client;
   client.call({"MONITOR"});
-  EXPECT_EQ(client.node.statistics().monitors, 1u);
+  EXPECT_EQ(client.node.shared.statistics.monitors, 1u);
   client.connection.reset();
-  EXPECT_EQ(client.node.statistics().monitors, 0u);
+  EXPECT_EQ(client.node.shared.statistics.monitors, 0u);
 }
 
 TEST(MaxMemory, Exceeded_WritesThatMayNeedMoreAreRefused) {
@@ -293,10 +303,11 @@ TEST(MaxMemory, ExceededDuringATransaction_ExecFails) {
 TEST(MaxMemory, Exceeded_RepeatedRequestsAreSubmitted) {
   Client client;
   client.call({"CONFIG", "SET", "maxmemory", "1mb"});
-  client.node.recorded = {1024, 1};
-  client.send("ONCE 1024 1 ACK 1 SET a 1\r\n");
+  const std::string session = std::to_string(client.node.machine.open_session());
+  client.node.machine.run({"ONCE", session, "1", "SET", "a", "1"});
+  client.send("ONCE " + session + " 1 ACK 1 SET a 1\r\n");
   EXPECT_EQ(client.node.submitted.size(), 1u);
-  client.send("MULTI\r\nSET a 1\r\nONCE 1024 1 EXEC\r\n");
+  client.send("MULTI\r\nSET a 1\r\nONCE " + session + " 1 EXEC\r\n");
   EXPECT_EQ(client.node.submitted.size(), 2u);
 }
 
@@ -305,7 +316,7 @@ TEST(ConfigSet, OneInvalidValue_ChangesNothing) {
   EXPECT_THAT(
       client.call({"CONFIG", "SET", "maxmemory", "5", "slowlog-max-len", "x"}),
       StartsWith("-ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len')"));
-  EXPECT_EQ(client.node.statistics().tunables.maxmemory, 0u);
+  EXPECT_EQ(client.node.shared.statistics.tunables.maxmemory, 0u);
   EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory", "-1"}), StartsWith("-ERR CONFIG SET"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory", "99999999999gb"}),
               StartsWith("-ERR CONFIG SET"));

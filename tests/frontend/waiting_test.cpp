@@ -43,7 +43,7 @@ TEST_F(WaitingClient, TriesAgainUntilItFindsSomething) {
     EXPECT_EQ(client_.complete(i == 0 ? Reply::null_array() : kElement),
               i == 0 ? "" : kElementText);
   }
-  EXPECT_EQ(client_.node.waiters().size(), 0u);
+  EXPECT_EQ(client_.node.shared.waiters.size(), 0u);
   EXPECT_FALSE(client_.connection->end_wait(kBegin, Reply::null()));
 }
 
@@ -74,7 +74,7 @@ TEST_F(WaitingClient, Gone_GetsNothingMore) {
   client_.connection->end_of_input();
   EXPECT_EQ(client_.receive(), "");
   EXPECT_TRUE(client_.connection->should_close());
-  EXPECT_EQ(client_.node.waiters().size(), 0u);
+  EXPECT_EQ(client_.node.shared.waiters.size(), 0u);
   EXPECT_THAT(client_.node.submitted, IsEmpty()) << "SET was behind BLPOP";
 }
 
@@ -90,10 +90,11 @@ TEST_F(WaitingClient, GoneDuringATry_CancelsIt) {
 TEST(Waiting, BehindOthers_TriesOnlyWhenItIsItsTurnOrItsTimeIsOver) {
   Client client;
   const std::vector<kv::Awaited> others{{"q", 0, kv::Type::kList, {}, {}}};
-  client.node.waiters().add(7, 1, others, Instant::max());
+  client.node.shared.waiters.add(7, 1, others, Instant::max());
   client.call({"BLPOP", "a", "q", "1.5"});
   EXPECT_THAT(client.node.submitted, IsEmpty());
-  EXPECT_EQ(client.node.waiters().next_deadline(), Instant() + std::chrono::milliseconds(1500));
+  EXPECT_EQ(client.node.shared.waiters.next_deadline(),
+            Instant() + std::chrono::milliseconds(1500));
   EXPECT_TRUE(client.connection->end_wait(kBegin, Reply::null_array()));
   ASSERT_EQ(client.node.submitted.size(), 1u) << "this node may not know the newest elements";
   EXPECT_EQ(client.complete(Reply::null_array()), "*-1\r\n");
@@ -103,11 +104,11 @@ TEST(Waiting, BehindOthers_TriesOnlyWhenItIsItsTurnOrItsTimeIsOver) {
 TEST(Waiting, InASession_AlwaysTries) {
   Client client;
   const std::vector<kv::Awaited> others{{"q", 0, kv::Type::kList, {}, {}}};
-  client.node.waiters().add(7, 1, others, Instant::max());
+  client.node.shared.waiters.add(7, 1, others, Instant::max());
   client.call({"ONCE", "1", "1", "BLPOP", "q", "0"});
   EXPECT_EQ(client.node.submitted.size(), 1u);
   EXPECT_EQ(client.complete(Reply::null_array()), "");
-  EXPECT_EQ(client.node.waiters().size(), 2u);
+  EXPECT_EQ(client.node.shared.waiters.size(), 2u);
 }
 
 TEST(Waiting, InATransaction_NeverWaits) {
@@ -121,7 +122,7 @@ TEST(Waiting, EarlierWritesAreAnsweredMeanwhile) {
   client.send("SET a 1\r\nBLPOP q 0\r\n");
   EXPECT_EQ(client.complete(Reply::ok()), "+OK\r\n");
   EXPECT_EQ(client.complete(Reply::null_array()), "");
-  EXPECT_EQ(client.node.waiters().size(), 1u);
+  EXPECT_EQ(client.node.shared.waiters.size(), 1u);
 }
 
 TEST(Wait, ForMoreNodes_LastsUntilTheyHaveTheWrites) {
@@ -177,15 +178,15 @@ TEST(ClientPause, ForWrites_LetsReadsThrough) {
 TEST(ClientPause, ForWrites_HoldsAllCommandsThatMayChangeOrPublish) {
   const auto is_held = [](const std::vector<std::string>& command) {
     Client client;
-    client.node.pause = NodeServices::Pause{Instant::max(), true};
+    client.node.shared.pause = SharedState::Pause{Instant::max(), true};
     client.call(command);
-    EXPECT_EQ(client.node.has_requests(), !client.node.pause->clients.contains(5));
+    EXPECT_EQ(client.node.has_requests(), !client.node.shared.pause->clients.contains(5));
     return !client.node.has_requests();
   };
   EXPECT_TRUE(is_held({"PUBLISH", "news", "hello"}));
   EXPECT_TRUE(is_held({"PFCOUNT", "k"}));
   EXPECT_TRUE(is_held({"EVAL", "return 1", "0"}));
-  EXPECT_FALSE(is_held({"EVAL", Client().node.read_script, "0"}));
+  EXPECT_FALSE(is_held({"EVAL", Client().node.read_script(), "0"}));
   EXPECT_FALSE(is_held({"SCRIPT", "LOAD", "return 1"}));
 }
 
@@ -199,7 +200,7 @@ TEST(ClientPause, ForAllCommands_EndsWithUnpause) {
   Client client;
   client.call({"CLIENT", "PAUSE", "1000", "WRITE"});
   EXPECT_EQ(client.call({"CLIENT", "PAUSE", "500"}), "+OK\r\n");
-  EXPECT_EQ(client.node.pause->until, Instant() + std::chrono::milliseconds(1000))
+  EXPECT_EQ(client.node.shared.pause->until, Instant() + std::chrono::milliseconds(1000))
       << "a pause never makes an earlier one shorter";
   EXPECT_EQ(client.call({"CLIENT", "UNPAUSE"}), "+OK\r\n");
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "frontend/node.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -29,7 +30,7 @@ TEST(Clients, AtTheMaximum_TheOldestWithoutThePasswordMakesRoom) {
   frontend::Settings settings;
   settings.password = "secret";
   frontend::FakeNode node;
-  Clients clients(2, settings, node);
+  Clients clients(2, settings, node.services);
   std::array<FakeStream, 4> streams;
   const auto connect = [&](std::size_t i) { return clients.accept(Instant(), "a:1", streams[i]); };
   connect(0)->received(Instant(), "AUTH secret\r\n");
@@ -47,7 +48,7 @@ TEST(Clients, AtTheMaximum_WhoKnowsThePasswordOnThisMachineGetsIn) {
   frontend::Settings settings;
   settings.password = "secret";
   frontend::FakeNode node;
-  Clients clients(1, settings, node);
+  Clients clients(1, settings, node.services);
   std::array<FakeStream, 3> streams;
   clients.accept(Instant(), "10.0.0.1:1", streams[0])->received(Instant(), "AUTH secret\r\n");
   EXPECT_EQ(clients.accept(Instant(), "10.0.0.1:2", streams[1]), nullptr);
@@ -62,7 +63,7 @@ TEST(Clients, ProtectedMode_OnlyThisMachineOrACertificateGetsIn) {
   frontend::Settings settings;
   settings.protected_mode = true;
   frontend::FakeNode node;
-  Clients clients(9, settings, node);
+  Clients clients(9, settings, node.services);
   const auto gets_in = [&](const std::string& address,
                            const std::optional<std::string>& certificate = {}) {
     FakeStream stream;
@@ -85,10 +86,9 @@ TEST(Clients, ProtectedMode_ACertificateIsForItsUserOnly) {
   frontend::Settings settings;
   settings.protected_mode = true;
   frontend::FakeNode node;
-  constexpr std::array<std::string_view, 2> kRules{"on", "+acl|whoami"};
-  node.fake_users.set(Index(1), "app", "nopass", kRules);
+  node.machine.run({std::string(kv::kSetUser), "app", "nopass", "on", "+acl|whoami"});
   node.fake_status.leader = {};  // so the node refuses a login without asking the others
-  Clients clients(9, settings, node);
+  Clients clients(9, settings, node.services);
   const auto answer = [&](const std::string& address, const std::string& commands) {
     FakeStream stream;
     clients.accept(Instant(), address, stream, "app")->received(Instant(), commands);
@@ -107,7 +107,7 @@ TEST(Clients, SilentOnes_AreClosedAfterTheirTime) {
   settings.password = "secret";
   settings.idle_time_max = std::chrono::minutes(10);
   frontend::FakeNode node;
-  Clients clients(9, settings, node);
+  Clients clients(9, settings, node.services);
   std::array<FakeStream, 2> streams;
   clients.accept(Instant(), "a:1", streams[0]);
   clients.accept(Instant(), "a:2", streams[1])->received(Instant(), "AUTH secret\r\n");
@@ -146,7 +146,7 @@ class ConnectedClients : public testing::Test {
 
   frontend::Settings settings_;
   frontend::FakeNode node_;
-  Clients clients_{10, settings_, node_};
+  Clients clients_{10, settings_, node_.services};
   std::array<FakeStream, 3> streams_;
   std::array<Client*, 3> ends_;
   const std::string invalidated_ = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n";
@@ -161,8 +161,8 @@ TEST_F(ConnectedClients, List_HasOnlyThoseThatMatch) {
 }
 
 TEST_F(ConnectedClients, Message_ReachesSubscribersOnly) {
-  node_.subscriptions().add(1, frontend::Subscriptions::Kind::kChannel, "c");
-  node_.subscriptions().add(2, frontend::Subscriptions::Kind::kPattern, "*");
+  node_.shared.subscriptions.add(1, frontend::Subscriptions::Kind::kChannel, "c");
+  node_.shared.subscriptions.add(2, frontend::Subscriptions::Kind::kPattern, "*");
   clients_.publish(Instant(), {"c", "x", false});
   EXPECT_EQ(received(1), ">3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nx\r\n");
   EXPECT_EQ(received(2), ">4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$1\r\nc\r\n$1\r\nx\r\n");
@@ -175,11 +175,12 @@ TEST_F(ConnectedClients, Message_ReachesSubscribersOnly) {
 // Kills: a client that misses the messages between its transaction and the end of a snapshot.
 TEST_F(ConnectedClients, PendingTransactionThatSubscribes_CountsAsASubscriber) {
   send(1, "MULTI\r\nSUBSCRIBE c\r\nEXEC");
-  EXPECT_FALSE(node_.subscriptions().empty()) << "messages in the same turn would not be noticed";
+  EXPECT_FALSE(node_.shared.subscriptions.empty())
+      << "messages in the same turn would not be noticed";
   EXPECT_EQ(clients_.close_subscribers(), 1u);
   clients_.flush(Instant());
   EXPECT_FALSE(streams_[0].is_open);
-  EXPECT_TRUE(node_.subscriptions().empty());
+  EXPECT_TRUE(node_.shared.subscriptions.empty());
 }
 
 TEST_F(ConnectedClients, TransactionThatIsNotExecuted_SubscribesToNothing) {
@@ -189,7 +190,7 @@ TEST_F(ConnectedClients, TransactionThatIsNotExecuted_SubscribesToNothing) {
     clients_.complete(Instant(), {{1, node_.submitted.back().request}, reply});
     clients_.publish(Instant(), {"c", "x", false});
     EXPECT_EQ(received(1), text + std::string("\r\n+PONG\r\n"));
-    EXPECT_TRUE(node_.subscriptions().empty());
+    EXPECT_TRUE(node_.shared.subscriptions.empty());
   }
   EXPECT_TRUE(send(1, "MULTI\r\nSUBSCRIBE c\r\nONCE 1 1 EXEC").contains("-EXECABORT "));
 }
@@ -208,7 +209,7 @@ TEST_F(ConnectedClients, TransactionThatSubscribes_GetsTheMessagesAfterItsPlaceI
 TEST_F(ConnectedClients, ChangedKey_IsToldOnceToThoseThatHaveReadIt) {
   send(1, "CLIENT TRACKING ON");
   send(2, "CLIENT TRACKING ON BCAST PREFIX k");
-  node_.tracking().remember(1, "k");
+  node_.shared.tracking.remember(1, "k");
   change("k", 3);
   EXPECT_EQ(received(1), invalidated_);
   EXPECT_EQ(received(2), invalidated_);
@@ -218,7 +219,7 @@ TEST_F(ConnectedClients, ChangedKey_IsToldOnceToThoseThatHaveReadIt) {
 }
 
 TEST_F(ConnectedClients, Broadcast_HasAllKeysOfAPrefixInOneMessage) {
-  node_.tracking().remember(1, "ab");  // before the client changed its mode
+  node_.shared.tracking.remember(1, "ab");  // before the client changed its mode
   send(1, "CLIENT TRACKING ON BCAST NOLOOP PREFIX a PREFIX b");
   using Changed = replica::Notice::Changed;
   clients_.invalidate(Instant(), std::array{Changed{"ab", 2}, Changed{"b", 2}, Changed{"ac", 2},
@@ -230,16 +231,16 @@ TEST_F(ConnectedClients, Broadcast_HasAllKeysOfAPrefixInOneMessage) {
 
 TEST_F(ConnectedClients, TooManyTrackedKeys_SomeAreForgottenAndTheirReadersTold) {
   send(1, "CLIENT TRACKING ON");
-  for (const char* key : {"k", "l"}) node_.tracking().remember(1, key);
+  for (const char* key : {"k", "l"}) node_.shared.tracking.remember(1, key);
   EXPECT_EQ(send(3, "CONFIG SET tracking-table-max-keys 1"), "+OK\r\n");
   EXPECT_EQ(received(1), invalidated_);
-  EXPECT_EQ(node_.tracking().keys(), 1u);
+  EXPECT_EQ(node_.shared.tracking.keys(), 1u);
 }
 
 // Kills: after its own change, the client has a value in its cache about which nobody tells it.
 TEST_F(ConnectedClients, NoLoop_IsToldAboutTheNextChangeOfAnother) {
   send(1, "CLIENT TRACKING ON NOLOOP");
-  node_.tracking().remember(1, "k");
+  node_.shared.tracking.remember(1, "k");
   change("k", 1);
   EXPECT_EQ(received(1), "");
   change("k", 2);
@@ -248,12 +249,12 @@ TEST_F(ConnectedClients, NoLoop_IsToldAboutTheNextChangeOfAnother) {
 
 TEST_F(ConnectedClients, Redirected_AnotherClientIsTold) {
   EXPECT_EQ(send(1, "CLIENT TRACKING ON REDIRECT 2"), "+OK\r\n");
-  node_.tracking().remember(1, "k");
+  node_.shared.tracking.remember(1, "k");
   change("k", 3);
   EXPECT_EQ(received(1), "");
   EXPECT_EQ(received(2), invalidated_);
   ends_[1]->closed();
-  node_.tracking().remember(1, "k");
+  node_.shared.tracking.remember(1, "k");
   change("k", 3);
   EXPECT_EQ(received(1), ">2\r\n$21\r\ntracking-redir-broken\r\n:2\r\n");
 }

@@ -17,8 +17,8 @@ class Notices : public testing::Test {
     config.raft.voters = {NodeId(1)};
     replica_.emplace(config, raft::Restored(), 7, now_);
     replica_->set_known_rules(kv::kRules);
-    for (int i = 0; i < 5000 && replica_->rules() < kv::kRules; ++i) run_turn();
-    EXPECT_EQ(replica_->rules(), kv::kRules);
+    for (int i = 0; i < 5000 && replica_->machine().rules() < kv::kRules; ++i) run_turn();
+    EXPECT_EQ(replica_->machine().rules(), kv::kRules);
     replica_->set_interest({.messages = true, .changes = true, .calls = true});
   }
 

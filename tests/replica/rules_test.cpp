@@ -41,7 +41,7 @@ class Rules : public testing::Test {
   }
   bool is_in_force(std::uint32_t version) {
     return std::ranges::all_of(
-        kNodes, [&](std::uint64_t id) { return cluster_.at(id).rules() == version; });
+        kNodes, [&](std::uint64_t id) { return cluster_.at(id).machine().rules() == version; });
   }
 
   static constexpr std::array<std::uint64_t, 3> kNodes{1, 2, 3};

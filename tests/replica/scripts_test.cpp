@@ -35,8 +35,8 @@ TEST_P(LongScripts, AreExecutedInDifferentTurnsAndDoNotTimeOut) {
     }
     return output.completions.size();
   };
-  for (int i = 0; i < 5000 && replica.rules() < kv::kRules; ++i) turn();
-  ASSERT_EQ(replica.rules(), kv::kRules);
+  for (int i = 0; i < 5000 && replica.machine().rules() < kv::kRules; ++i) turn();
+  ASSERT_EQ(replica.machine().rules(), kv::kRules);
 
   const std::array<std::string_view, 3> script{"EVAL", "for i = 1, 1e6 do end", "0"};
   for (std::uint64_t client = 1; client <= 3; ++client) {

@@ -224,7 +224,7 @@ class SnapshotIsWhole : public SnapshotArrives {
       response.term = kTerm;
       response.read_id = asked->read_id;
       response.granted = true;
-      response.index = node->applied_index();
+      response.index = node->machine().applied_index();
       node->receive(now, kLeader, response);
     }
     turn();
@@ -238,7 +238,7 @@ TEST_F(SnapshotIsWhole, FileIsVerified_KeysAreFreedBeforeTheStateIsBuilt) {
   EXPECT_EQ(node->status().keys, 1U);
   node->snapshot_done(now, result::ReceivedIsWhole{id});
   EXPECT_EQ(node->status().keys, 0U);
-  EXPECT_EQ(node->applied_index(), Index(4));
+  EXPECT_EQ(node->machine().applied_index(), Index(4));
   EXPECT_GE(place_of<job::FinishReceive>(node->take_output(now)), 0);
   node->snapshot_done(now, snapshot());
   EXPECT_EQ(node->status().keys, 1U);
@@ -249,7 +249,7 @@ TEST_F(SnapshotIsWhole, FileIsDamaged_KeysStay) {
   node->snapshot_done(now, result::ReceiveFailed{id, "a block is damaged"});
   append_entry(Index(5), time_only());
   EXPECT_EQ(node->status().keys, 1U);
-  EXPECT_EQ(node->applied_index(), Index(5));
+  EXPECT_EQ(node->machine().applied_index(), Index(5));
 }
 
 TEST_F(SnapshotIsWhole, LogHasCaughtUpMeanwhile_KeysStayAndTheFileIsDeleted) {
@@ -291,11 +291,11 @@ TEST_F(SnapshotIsWhole, EntriesAreCommittedWhileTheStateIsBuilt_LaterOnesAreAppl
   node->snapshot_done(now, result::ReceivedIsWhole{id});
   append_entry(Index(5), time_only());
   append_entry(Index(6), time_only());
-  EXPECT_EQ(node->applied_index(), Index(4));
+  EXPECT_EQ(node->machine().applied_index(), Index(4));
   EXPECT_GT(node->next_deadline(), now) << "the node must not spin meanwhile";
   node->snapshot_done(now, snapshot());
   turn();
-  EXPECT_EQ(node->applied_index(), Index(6));
+  EXPECT_EQ(node->machine().applied_index(), Index(6));
   EXPECT_EQ(node->status().keys, 1U);
 }
 
@@ -307,7 +307,7 @@ TEST_F(SnapshotIsWhole, StateCannotBeBuilt_NextSnapshotIsInstalled) {
   node->snapshot_done(now, result::ReceivedIsWhole{id});
   node->snapshot_done(now, snapshot());
   append_entry(Index(6), time_only());
-  EXPECT_EQ(node->applied_index(), Index(6));
+  EXPECT_EQ(node->machine().applied_index(), Index(6));
   EXPECT_EQ(node->status().keys, 1U);
 }
 
@@ -316,7 +316,7 @@ TEST_F(SnapshotIsWhole, StateCannotBeBuiltAndAnEntryMustBeApplied_NodeStops) {
   append_entry(Index(5), time_only());
   node->snapshot_done(now, result::ReceiveFailed{id, "the device failed"});
   EXPECT_TRUE(node->take_output(now).read_failure.value_or("").contains("the device failed"));
-  EXPECT_EQ(node->applied_index(), Index(4));
+  EXPECT_EQ(node->machine().applied_index(), Index(4));
 }
 
 // The node has a set of 1000 members, and a snapshot is due after little work.

@@ -164,8 +164,9 @@ class DamagedState : public testing::Test {
     return cluster.process(node).program()->node()->replica();
   }
   bool compares() {
-    return std::ranges::all_of(cluster.nodes(),
-                               [this](NodeId node) { return replica(node).rules() == kv::kRules; });
+    return std::ranges::all_of(cluster.nodes(), [this](NodeId node) {
+      return replica(node).machine().rules() == kv::kRules;
+    });
   }
   // All other nodes tell this one that they have another state.
   void damage(NodeId node) {

@@ -1,6 +1,7 @@
 // ACL: users and their rights. SETUSER and DELUSER go through the log, so all nodes have the same
 // users.
 
+#include <fmt/ranges.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
@@ -8,17 +9,15 @@
 
 #include "base/check.hpp"
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
 #include "frontend/redis_commands.hpp"
 #include "frontend/text.hpp"
 #include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
 
-using kv::Reply;
 using kv::RuleError;
 
 Reply wrong_arguments(const char* subcommand) {
@@ -119,16 +118,13 @@ std::vector<Reply> describe_rights(const kv::Selector& selector) {
 // With three decimals.
 std::string seconds_since(Instant then, Instant now) {
   const std::int64_t ms = std::max<std::int64_t>((now - then).count() / 1000, 0);
-  const std::string decimals = std::to_string(1000 + ms % 1000).substr(1);
-  return std::to_string(ms / 1000) + "." + decimals;
+  return fmt::format("{}.{:03}", ms / 1000, ms % 1000);
 }
 
 std::optional<Reply> refuse_without_rules(const LocalCall& call) {
-  if (call.services.status().rules_for_writes >= kv::kRulesWithUsers) return std::nullopt;
+  if (call.services.replica.status().rules_for_writes >= kv::kRulesWithUsers) return std::nullopt;
   return kv::not_in_force(call.args);
 }
-
-}  // namespace
 
 // ACL SETUSER name [rule …]
 std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) {
@@ -142,7 +138,8 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
   // The replicas don't check the names of commands, because they may know different ones.
   kv::User user = find_user(name, call.settings, call.services).value_or(kv::User());
   const std::string default_password = default_password_rule(call.settings);
-  const bool has_new_rules = call.services.status().rules_for_writes >= kv::kRulesAtRealSize;
+  const bool has_new_rules =
+      call.services.replica.status().rules_for_writes >= kv::kRulesAtRealSize;
   const kv::CommandNameCheck check = has_new_rules ? check_name_or_category : check_name;
   std::vector<std::string> hashed;
   for (const std::string& rule : *rules) {
@@ -153,7 +150,7 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
   }
   std::vector<std::string_view> write{kv::kSetUser, name, default_password};
   write.insert(write.end(), hashed.begin(), hashed.end());
-  call.services.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{write});
   return std::nullopt;
 }
 
@@ -166,7 +163,7 @@ std::optional<Reply> submit_acl_deluser(LocalCall& call, std::uint64_t request) 
   if (auto refusal = refuse_without_rules(call)) return refusal;
   std::vector<std::string_view> write{kv::kDeleteUsers};
   write.insert(write.end(), names.begin(), names.end());
-  call.services.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{write});
   return std::nullopt;
 }
 
@@ -189,7 +186,7 @@ Reply do_acl_getuser(LocalCall& call) {
 
 Reply do_acl_list(LocalCall& call) {
   std::vector<std::string> lines;
-  for (const std::string& name : user_names(call.services.users())) {
+  for (const std::string& name : user_names(call.services.machine.users())) {
     const auto user = find_user(name, call.settings, call.services);
     lines.push_back("user " + name + " " + joined(user->rules()));
   }
@@ -197,7 +194,7 @@ Reply do_acl_list(LocalCall& call) {
 }
 
 Reply do_acl_users(LocalCall& call) {
-  return list_of(user_names(call.services.users()));
+  return list_of(user_names(call.services.machine.users()));
 }
 
 Reply do_acl_whoami(LocalCall& call) {
@@ -236,14 +233,15 @@ Reply do_acl_genpass(LocalCall& call) {
   }
   std::array<unsigned char, kBitsMax / 8> random;
   CHECK_MSG(RAND_bytes(random.data(), static_cast<int>(random.size())) == 1, "no random numbers");
-  return Reply::bulk(hex(random).substr(0, static_cast<std::size_t>(*bits + 3) / 4));
+  const std::string digits = fmt::format("{:02x}", fmt::join(random, ""));
+  return Reply::bulk(digits.substr(0, static_cast<std::size_t>(*bits + 3) / 4));
 }
 
 // ACL LOG [count | RESET]
 Reply do_acl_log(LocalCall& call) {
   constexpr std::int64_t kShownByDefault = 10;
   if (call.args.size() > 3) return wrong_arguments("LOG");
-  AclLog& log = call.services.statistics().acl_log;
+  AclLog& log = call.services.shared.statistics.acl_log;
   if (call.args.size() == 3 && same_word(call.args[2], "reset")) return log.clear(), Reply::ok();
   const auto count = call.args.size() == 3 ? parse_integer(call.args[2]) : kShownByDefault;
   if (!count) return not_an_integer();
@@ -293,5 +291,41 @@ Reply do_acl_load(LocalCall&) {
       "ERR There is no ACL file: the users are part of the replicated data. ACL SETUSER changes "
       "them on all nodes");
 }
+
+}  // namespace
+
+constexpr std::array kAclTable = {
+    row("acl", -2, kNone, nullptr, "server", "6.0.0", "", "A container for access list commands.",
+        Kind::kContainer),
+    row("acl|cat", -2, kNone, do_acl_cat, "server", "6.0.0", "[category]",
+        "Lists the ACL categories, or the commands inside a category."),
+    with_submit(submit_acl_deluser,
+                row("acl|deluser", -3, kAdmin | kLogged, nullptr, "server", "6.0.0",
+                    "username [username ...]",
+                    "Deletes users on all nodes, and terminates their connections.")),
+    row("acl|dryrun", -4, kAdmin, do_acl_dryrun, "server", "7.0.0",
+        "username command [argument ...]",
+        "Simulates the execution of a command by a user, without executing the command."),
+    row("acl|genpass", -2, kNone, do_acl_genpass, "server", "6.0.0", "[bits]",
+        "Generates a random password that can be used for a user."),
+    row("acl|getuser", 3, kAdmin, do_acl_getuser, "server", "6.0.0", "username",
+        "Lists the rules of a user."),
+    help_of("acl|help", "server", "6.0.0"),
+    row("acl|list", 2, kAdmin, do_acl_list, "server", "6.0.0", "",
+        "Describes all users by the rules that make them."),
+    row("acl|load", 2, kAdmin, do_acl_load, "server", "6.0.0", "",
+        "Refused: users are replicated data, and there is no file."),
+    row("acl|log", -2, kAdmin, do_acl_log, "server", "6.0.0", "[count | RESET]",
+        "Lists what clients of this node were not allowed to do."),
+    row("acl|save", 2, kAdmin, do_acl_save, "server", "6.0.0", "",
+        "Accepted, but has no effect: users are always saved."),
+    with_submit(submit_acl_setuser, row("acl|setuser", -3, kAdmin | kLogged, nullptr, "server",
+                                        "6.0.0", "username [rule ...]",
+                                        "Creates or changes a user and its rights on all nodes.")),
+    row("acl|users", 2, kAdmin, do_acl_users, "server", "6.0.0", "", "Lists all users."),
+    row("acl|whoami", 2, kNone, do_acl_whoami, "server", "6.0.0", "",
+        "Returns the user of the connection."),
+};
+constinit const LocalRows kAclRows = kAclTable;
 
 }  // namespace holdfast::frontend

@@ -1,13 +1,10 @@
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
-
-using kv::Reply;
 
 constexpr std::int64_t kLastSlot = 16383;
 constexpr std::int64_t kMaxStaleMs = 24 * 60 * 60 * 1000;
@@ -19,22 +16,17 @@ ClusterView view_for_aware_client(LocalCall& call) {
 }
 
 Reply shard_node(const ClusterNode& node, const replica::Status& status) {
-  std::vector<Reply> items;
-  const auto add = [&items](const char* key, Reply value) {
-    items.push_back(Reply::bulk(key));
-    items.push_back(std::move(value));
-  };
-  add("id", Reply::bulk(node_name(node.id)));
-  add("port", Reply::integer(node.address.port));
-  add("ip", Reply::bulk(node.address.host));
-  add("endpoint", Reply::bulk(node.address.host));
-  add("role", Reply::bulk(node.is_master ? "master" : "replica"));
-  add("replication-offset", Reply::integer(static_cast<std::int64_t>(status.commit_index.value())));
-  add("health", Reply::bulk("online"));
-  return Reply::map(std::move(items));
+  Fields fields;
+  fields.add("id", node_name(node.id));
+  fields.add("port", Reply::integer(node.address.port));
+  fields.add("ip", node.address.host);
+  fields.add("endpoint", node.address.host);
+  fields.add("role", node.is_master ? "master" : "replica");
+  fields.add("replication-offset",
+             Reply::integer(static_cast<std::int64_t>(status.commit_index.value())));
+  fields.add("health", "online");
+  return fields.take();
 }
-
-}  // namespace
 
 // [[first slot, last slot, [host, port, id, metadata] of the master and of each replica]]
 Reply do_cluster_slots(LocalCall& call) {
@@ -76,8 +68,8 @@ Reply do_cluster_nodes(LocalCall& call) {
 }
 
 Reply do_cluster_info(LocalCall& call) {
-  const replica::Status status = call.services.status();
-  const bool has_leader = static_cast<bool>(call.services.leader());
+  const replica::Status status = call.services.replica.status();
+  const bool has_leader = static_cast<bool>(call.services.cluster.leader());
   const std::string term = std::to_string(status.term.value());
   std::string text = has_leader ? "cluster_state:ok\r\n" : "cluster_state:fail\r\n";
   text +=
@@ -124,5 +116,36 @@ Reply do_readwrite(LocalCall& call) {
 Reply do_asking(LocalCall&) {
   return Reply::ok();
 }
+
+}  // namespace
+
+constexpr std::array kClusterTable = {
+    in_categories({"connection"}, row("asking", 1, kFast, do_asking, "cluster", "3.0.0", "",
+                                      "Accepted, but has no effect: slots never migrate.")),
+    row("cluster", -2, kNone, nullptr, "cluster", "3.0.0", "",
+        "A container for Redis Cluster commands.", Kind::kContainer),
+    help_of("cluster|help", "cluster", "5.0.0"),
+    row("cluster|info", 2, kNone, do_cluster_info, "cluster", "3.0.0", "",
+        "Returns information about the state of a node."),
+    row("cluster|keyslot", 3, kNone, do_cluster_keyslot, "cluster", "3.0.0", "key",
+        "Returns the hash slot for a key."),
+    row("cluster|myid", 2, kNone, do_cluster_myid, "cluster", "3.0.0", "",
+        "Returns the ID of a node."),
+    row("cluster|nodes", 2, kNone, do_cluster_nodes, "cluster", "3.0.0", "",
+        "Returns the cluster configuration for a node."),
+    row("cluster|shards", 2, kNone, do_cluster_shards, "cluster", "7.0.0", "",
+        "Returns the mapping of cluster slots to shards."),
+    row("cluster|slots", 2, kNone, do_cluster_slots, "cluster", "3.0.0", "",
+        "Returns the mapping of cluster slots to nodes."),
+    in_categories(
+        {"connection"},
+        row("readonly", -1, kFast, do_readonly, "cluster", "3.0.0", "[MAXSTALE milliseconds]",
+            "Enables read-only queries for a connection to a Redis Cluster replica node.")),
+    in_categories(
+        {"connection"},
+        row("readwrite", 1, kFast, do_readwrite, "cluster", "3.0.0", "",
+            "Enables read-write queries for a connection to a Redis Cluster replica node.")),
+};
+constinit const LocalRows kClusterRows = kClusterTable;
 
 }  // namespace holdfast::frontend

@@ -4,16 +4,14 @@
 #include <ranges>
 
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
 
-using kv::Reply;
 using Option = std::pair<std::string_view, std::string>;
 
 constexpr const char* kNotANumber = "argument couldn't be parsed into an integer";
@@ -230,7 +228,7 @@ constexpr std::string_view kKeyEvents = kv::kKeyEventsSetting;
 // runs. Another value must be refused, because it would have no effect.
 std::vector<Option> fixed_options(const LocalCall& call) {
   const Settings& settings = call.settings;
-  const Address address = call.services.client_address(settings.node).value_or(Address());
+  const Address address = call.services.cluster.client_address(settings.node).value_or(Address());
   return {
       {"acl-pubsub-default", "resetchannels"},
       {"bind", address.host},
@@ -252,7 +250,7 @@ std::vector<Option> fixed_options(const LocalCall& call) {
 }
 
 std::vector<Option> options(const LocalCall& call) {
-  const Tunables& tunables = call.services.statistics().tunables;
+  const Tunables& tunables = call.services.shared.statistics.tunables;
   std::vector<Option> all = fixed_options(call);
   for (const MutableOption& option : kMutableOptions) {
     all.emplace_back(option.name, option.get(tunables));
@@ -263,7 +261,7 @@ std::vector<Option> options(const LocalCall& call) {
     all.emplace_back(option.name, value);
     if (!option.old_name.empty()) all.emplace_back(option.old_name, value);
   }
-  const replica::Status status = call.services.status();
+  const replica::Status status = call.services.replica.status();
   all.emplace_back(kKeyEvents, status.key_events);
   for (const kv::LimitSetting& limit : kv::limit_settings()) {
     all.emplace_back(limit.name, std::to_string(status.request_limits.*limit.field));
@@ -293,7 +291,7 @@ std::expected<std::string, std::string> parse_limit(const LocalCall& call,
     return std::unexpected("argument must be between " + std::to_string(limit.min) + " and " +
                            std::to_string(limit.max) + " inclusive");
   }
-  if (call.services.status().rules_for_writes < kv::kRulesAtRealSize) {
+  if (call.services.replica.status().rules_for_writes < kv::kRulesAtRealSize) {
     return std::unexpected("some nodes run a version of Holdfast without this setting");
   }
   return std::to_string(*value);
@@ -314,7 +312,8 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
       return refuse("Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
     }
     change.replicated.emplace_back(kKeyEvents, value);
-    if (call.services.status().rules_for_writes >= kv::kRulesWithMessages) return std::nullopt;
+    if (call.services.replica.status().rules_for_writes >= kv::kRulesWithMessages)
+      return std::nullopt;
     return refuse("some nodes run a version of Holdfast without keyspace notifications");
   }
   const auto is_named = [&](const auto& candidate) { return same_word(candidate, name); };
@@ -343,7 +342,7 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
 std::expected<ConfigChange, Reply> parse_change(const LocalCall& call) {
   const kv::Args args = call.args;
   if (args.size() % 2 != 0) return std::unexpected(kv::wrong_arity("config|set"));
-  ConfigChange change{.tunables = call.services.statistics().tunables, .replicated = {}};
+  ConfigChange change{.tunables = call.services.shared.statistics.tunables, .replicated = {}};
   for (std::size_t at = 2; at < args.size(); at += 2) {
     for (std::size_t before = 2; before < at; before += 2) {
       if (!same_word(args[at], args[before])) continue;
@@ -355,8 +354,6 @@ std::expected<ConfigChange, Reply> parse_change(const LocalCall& call) {
   }
   return change;
 }
-
-}  // namespace
 
 // CONFIG GET pattern …: returns an option once, even if several patterns match it.
 Reply do_config_get(LocalCall& call) {
@@ -383,13 +380,13 @@ Reply do_config_get(LocalCall& call) {
 std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
   auto change = parse_change(call);
   if (!change) return std::move(change.error());
-  call.services.statistics().tunables = std::move(change->tunables);
+  call.services.shared.statistics.tunables = std::move(change->tunables);
   if (change->replicated.empty()) return Reply::ok();
   std::vector<std::string_view> write{kv::kConfigure};
   for (const auto& [name, value] : change->replicated) write.insert(write.end(), {name, value});
   // Older rules have a command for this one setting.
   if (write.size() == 3 && write[1] == kKeyEvents) write = {kv::kSetKeyEvents, write[2]};
-  call.services.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{write});
   return std::nullopt;
 }
 
@@ -399,17 +396,36 @@ Reply do_config_set(LocalCall& call) {
   if (!change->replicated.empty()) {
     return refuse_setting(change->replicated[0].first, "not allowed inside a transaction");
   }
-  call.services.statistics().tunables = std::move(change->tunables);
+  call.services.shared.statistics.tunables = std::move(change->tunables);
   return Reply::ok();
 }
 
 Reply do_config_resetstat(LocalCall& call) {
-  call.services.statistics().reset(call.services.status().keys_expired);
+  call.services.shared.statistics.reset(call.services.replica.status().keys_expired);
   return Reply::ok();
 }
 
 Reply do_config_rewrite(LocalCall&) {
   return Reply::error("ERR The server is running without a config file");
 }
+
+}  // namespace
+
+constexpr std::array kConfigTable = {
+    row("config", -2, kNone, nullptr, "server", "2.0.0", "",
+        "A container for server configuration commands.", Kind::kContainer),
+    row("config|get", -3, kAdmin, do_config_get, "server", "2.0.0", "pattern [pattern ...]",
+        "Returns the effective values of configuration parameters."),
+    help_of("config|help", "server", "5.0.0"),
+    row("config|resetstat", 2, kAdmin, do_config_resetstat, "server", "2.0.0", "",
+        "Resets the server's statistics."),
+    row("config|rewrite", 2, kAdmin, do_config_rewrite, "server", "2.8.0", "",
+        "Refused: there is no configuration file."),
+    with_submit(submit_config_set,
+                row("config|set", -4, kAdmin | kLogged, do_config_set, "server", "2.0.0",
+                    "parameter value [parameter value ...]",
+                    "Changes settings of this node, or replicated ones of all nodes.")),
+};
+constinit const LocalRows kConfigRows = kConfigTable;
 
 }  // namespace holdfast::frontend

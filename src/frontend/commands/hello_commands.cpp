@@ -1,23 +1,20 @@
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/placed_command.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
-
-using kv::Reply;
 
 // Somebody who guesses passwords must wait longer each time, and connect again after a few
 // attempts. The log does not name an unknown user, because that may be a password.
 Reply wrong_password(LocalCall& call, std::string_view user) {
   const bool is_known = find_user(user, call.settings, call.services).has_value();
-  call.services.report_wrong_password(call.client.address, is_known ? user : "");
-  call.services.login_delays().add_wrong_password(call.now, call.client.address);
-  Statistics& statistics = call.services.statistics();
+  call.services.audit.report_wrong_password(call.client.address, is_known ? user : "");
+  call.services.shared.login_delays.add_wrong_password(call.now, call.client.address);
+  Statistics& statistics = call.services.shared.statistics;
   statistics.acl_log.add({.reason = "auth",
                           .context = "toplevel",
                           .object = same_word(call.args[0], "auth") ? "AUTH" : "HELLO",
@@ -66,31 +63,15 @@ std::optional<Reply> parse_hello(kv::Args args, HelloOptions& options) {
 
 Reply describe_server(const LocalCall& call) {
   const bool is_master = !master_elsewhere(call.client, call.services, call.settings);
-  std::vector<Reply> items;
-  const auto add = [&items](const char* key, Reply value) {
-    items.push_back(Reply::bulk(key));
-    items.push_back(std::move(value));
-  };
-  add("server", Reply::bulk("redis"));
-  add("version", Reply::bulk(kRedisVersion));
-  add("proto", Reply::integer(static_cast<int>(call.client.protocol)));
-  add("id", Reply::integer(static_cast<std::int64_t>(call.client.id)));
-  add("mode", Reply::bulk("cluster"));
-  add("role", Reply::bulk(is_master ? "master" : "replica"));
-  add("modules", Reply::array({}));
-  return Reply::map(std::move(items));
-}
-
-}  // namespace
-
-std::optional<Credentials> credentials_in(kv::Args args) {
-  if (same_word(args[0], "hello")) {
-    HelloOptions options;
-    static_cast<void>(parse_hello(args, options));
-    return options.auth;
-  }
-  if (!same_word(args[0], "auth") || args.size() > 3) return std::nullopt;
-  return Credentials{args.size() == 3 ? args[1] : kv::kDefaultUser, args.back()};
+  Fields fields;
+  fields.add("server", "redis");
+  fields.add("version", kRedisVersion);
+  fields.add("proto", Reply::integer(static_cast<int>(call.client.protocol)));
+  fields.add("id", Reply::integer(static_cast<std::int64_t>(call.client.id)));
+  fields.add("mode", "cluster");
+  fields.add("role", is_master ? "master" : "replica");
+  fields.add("modules", Reply::array({}));
+  return fields.take();
 }
 
 Reply do_hello(LocalCall& call) {
@@ -134,7 +115,7 @@ Reply do_ping(LocalCall& call) {
   if (call.args.size() > 2) return kv::wrong_arity("ping");
   // RESP2 clients that have subscribed take every reply for a message, which is an array.
   if (call.client.protocol == resp::Protocol::kResp2 &&
-      call.services.subscriptions().has_client(call.client.id)) {
+      call.services.shared.subscriptions.has_client(call.client.id)) {
     const std::string_view message = call.args.size() == 1 ? "" : call.args[1];
     return Reply::array({Reply::bulk("pong"), Reply::bulk(std::string(message))});
   }
@@ -168,9 +149,9 @@ Reply do_reset(LocalCall& call) {
   log_in_at_first(fresh, call.settings, call.services);
   fresh.wrong_passwords = call.client.wrong_passwords;
   fresh.has_unknown_write = call.client.has_unknown_write;
-  if (call.client.is_monitor) --call.services.statistics().monitors;
-  call.services.subscriptions().remove_client(call.client.id);
-  call.services.tracking().stop(call.client.id, call.client.tracking);
+  if (call.client.is_monitor) --call.services.shared.statistics.monitors;
+  call.services.shared.subscriptions.remove_client(call.client.id);
+  call.services.shared.tracking.stop(call.client.id, call.client.tracking);
   call.client = std::move(fresh);
   return Reply::status("RESET");
 }
@@ -181,5 +162,35 @@ Reply do_select(LocalCall& call) {
   call.client.database = *database;
   return Reply::ok();
 }
+
+}  // namespace
+
+std::optional<Credentials> credentials_in(kv::Args args) {
+  if (same_word(args[0], "hello")) {
+    HelloOptions options;
+    static_cast<void>(parse_hello(args, options));
+    return options.auth;
+  }
+  if (!same_word(args[0], "auth") || args.size() > 3) return std::nullopt;
+  return Credentials{args.size() == 3 ? args[1] : kv::kDefaultUser, args.back()};
+}
+
+constexpr std::array kHelloTable = {
+    row("auth", -2, kFast, do_auth, "connection", "1.0.0", "[username] password",
+        "Authenticates the connection.", Kind::kBeforeAuth),
+    row("echo", 2, kFast, do_echo, "connection", "1.0.0", "message", "Returns the given string."),
+    row("hello", -1, kFast, do_hello, "connection", "6.0.0",
+        "[protocol [AUTH username password] [SETNAME name]]", "Handshakes with the server.",
+        Kind::kBeforeAuth),
+    row("ping", -1, kFast | flag::kForSubscribers, do_ping, "connection", "1.0.0", "[message]",
+        "Returns the server's liveliness response."),
+    row("quit", -1, kFast | flag::kForSubscribers, do_quit, "connection", "1.0.0", "",
+        "Closes the connection.", Kind::kBeforeAuth),
+    row("reset", 1, kFast | flag::kNoAuth | flag::kForSubscribers, do_reset, "connection", "6.2.0",
+        "", "Resets the connection.", Kind::kAfterPrevious),
+    row("select", 2, kFast, do_select, "connection", "1.0.0", "index",
+        "Changes the selected database."),
+};
+constinit const LocalRows kHelloRows = kHelloTable;
 
 }  // namespace holdfast::frontend

@@ -1,17 +1,15 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
-
-using kv::Reply;
 
 // The text of one INFO section: "# Title" and name:value lines.
 class Section {
@@ -34,7 +32,7 @@ class Section {
 struct Facts {
   const LocalCall& call;
   ClusterView cluster;
-  std::vector<std::pair<std::string, std::string>> process;  // from NodeServices::process_info()
+  std::vector<std::pair<std::string, std::string>> process;  // from Process::process_info()
 };
 
 bool is_memory(std::string_view name) {
@@ -55,9 +53,7 @@ bool is_server(std::string_view name) {
 }
 
 std::string two_decimals(double number) {
-  std::array<char, 32> text;
-  const auto end = std::to_chars(text.begin(), text.end(), number, std::chars_format::fixed, 2).ptr;
-  return {text.begin(), end};
+  return fmt::format("{:.2f}", number);
 }
 
 std::string kilobytes(std::uint64_t bytes) {
@@ -85,26 +81,26 @@ void server(const Facts& facts, Section& section) {
   section.add("redis_mode", "cluster");
   section.add("holdfast_version", facts.call.settings.version);
   section.add("arch_bits", sizeof(void*) * 8);
-  section.add("server_time_usec", facts.call.services.unix_time_us());
+  section.add("server_time_usec", facts.call.services.process.unix_time_us());
   add_process_lines(facts, is_server, section);
 }
 
 void clients(const Facts& facts, Section& section) {
-  section.add("connected_clients", facts.call.services.statistics().clients);
+  section.add("connected_clients", facts.call.services.shared.statistics.clients);
   add_process_lines(facts, is_of_clients, section);
-  const auto& pause = facts.call.services.pause;
+  const auto& pause = facts.call.services.shared.pause;
   section.add("blocked_clients",
-              facts.call.services.waiters().size() + (pause ? pause->clients.size() : 0));
-  section.add("tracking_clients", facts.call.services.tracking().clients().size());
-  section.add("monitors", facts.call.services.statistics().monitors);
-  const Waiters::KeyCounts awaited = facts.call.services.waiters().count_keys();
+              facts.call.services.shared.waiters.size() + (pause ? pause->clients.size() : 0));
+  section.add("tracking_clients", facts.call.services.shared.tracking.clients().size());
+  section.add("monitors", facts.call.services.shared.statistics.monitors);
+  const Waiters::KeyCounts awaited = facts.call.services.shared.waiters.count_keys();
   section.add("total_blocking_keys", awaited.all);
   section.add("total_blocking_keys_on_nokey", awaited.of_groups);
 }
 
 void memory(const Facts& facts, Section& section) {
-  const std::uint64_t used = facts.call.services.used_memory();
-  const std::uint64_t bound = facts.call.services.statistics().tunables.maxmemory;
+  const std::uint64_t used = facts.call.services.process.used_memory();
+  const std::uint64_t bound = facts.call.services.shared.statistics.tunables.maxmemory;
   section.add("used_memory", used);
   section.add("used_memory_human", human(used));
   add_process_lines(facts, is_memory, section);
@@ -142,7 +138,7 @@ void persistence(const Facts& facts, Section& section) {
 }
 
 void stats(const Facts& facts, Section& section) {
-  const Statistics& statistics = facts.call.services.statistics();
+  const Statistics& statistics = facts.call.services.shared.statistics;
   const Instant now = facts.call.now;
   add_process_lines(facts, is_statistic, section);
   section.add("total_commands_processed", statistics.commands_total());
@@ -158,19 +154,19 @@ void stats(const Facts& facts, Section& section) {
   section.add("keyspace_hits", statistics.keyspace_hits());
   section.add("keyspace_misses", statistics.keyspace_misses());
   using enum Subscriptions::Kind;
-  const Subscriptions& subscriptions = facts.call.services.subscriptions();
+  const Subscriptions& subscriptions = facts.call.services.shared.subscriptions;
   section.add("pubsub_channels", subscriptions.topics(kChannel).size());
   section.add("pubsub_patterns", subscriptions.topics(kPattern).size());
   section.add("pubsubshard_channels", subscriptions.topics(kShardChannel).size());
   section.add("migrate_cached_sockets", 0);
-  const Tracking& tracking = facts.call.services.tracking();
+  const Tracking& tracking = facts.call.services.shared.tracking;
   section.add("tracking_total_keys", tracking.keys());
   section.add("tracking_total_items", tracking.items());
   section.add("tracking_total_prefixes", tracking.prefixes().size());
 }
 
 void command_statistics(const Facts& facts, Section& section) {
-  for (const auto& [name, command] : facts.call.services.statistics().commands()) {
+  for (const auto& [name, command] : facts.call.services.shared.statistics.commands()) {
     const double mean = command.calls == 0 ? 0
                                            : static_cast<double>(command.microseconds) /
                                                  static_cast<double>(command.calls);
@@ -183,19 +179,18 @@ void command_statistics(const Facts& facts, Section& section) {
 }
 
 void error_statistics(const Facts& facts, Section& section) {
-  for (const auto& [prefix, count] : facts.call.services.statistics().errors()) {
+  for (const auto& [prefix, count] : facts.call.services.shared.statistics.errors()) {
     section.add("errorstat_" + prefix, "count=" + std::to_string(count));
   }
 }
 
 // The times, in microseconds, within which 50, 99 and 99.9 percent of the calls were answered.
 void latency_statistics(const Facts& facts, Section& section) {
-  for (const auto& [name, command] : facts.call.services.statistics().commands()) {
+  for (const auto& [name, command] : facts.call.services.shared.statistics.commands()) {
     if (command.calls == 0) continue;
+    const auto us = [&](double share) { return command.times.percentile(share).count(); };
     section.add("latency_percentiles_usec_" + std::string(name),
-                "p50=" + std::to_string(command.percentile_us(0.5)) +
-                    ",p99=" + std::to_string(command.percentile_us(0.99)) +
-                    ",p99.9=" + std::to_string(command.percentile_us(0.999)));
+                fmt::format("p50={},p99={},p99.9={}", us(0.5), us(0.99), us(0.999)));
   }
 }
 
@@ -203,7 +198,7 @@ void latency_statistics(const Facts& facts, Section& section) {
 void add_replicas(const Facts& facts, Section& section) {
   std::vector<std::string> lines;
   for (const ClusterNode& node : facts.cluster.nodes) {
-    if (node.is_self || !facts.call.services.is_connected(node.id)) continue;
+    if (node.is_self || !facts.call.services.cluster.is_connected(node.id)) continue;
     const auto& matches = facts.cluster.status.match;
     const auto match = matches.find(node.id);
     if (match == matches.end()) continue;
@@ -310,12 +305,10 @@ bool is_wanted(const Row& row, kv::Args asked) {
   });
 }
 
-}  // namespace
-
 // INFO [section …]
 Reply do_info(LocalCall& call) {
   const Facts facts{call, view_cluster(call.client, call.services, call.settings),
-                    call.services.process_info()};
+                    call.services.process.process_info()};
   std::string text;
   for (const Row& row : kSections) {
     if (!is_wanted(row, call.args.subspan(1))) continue;
@@ -326,5 +319,13 @@ Reply do_info(LocalCall& call) {
   }
   return Reply::verbatim(std::move(text));
 }
+
+}  // namespace
+
+constexpr std::array kInfoTable = {
+    in_categories({"dangerous"}, row("info", -1, kNone, do_info, "server", "1.0.0", "[section ...]",
+                                     "Returns information and statistics about the server.")),
+};
+constinit const LocalRows kInfoRows = kInfoTable;
 
 }  // namespace holdfast::frontend

@@ -1,15 +1,13 @@
 // Commands that show and change the members of the cluster. Only the leader accepts a change. It
-// replies when the change is complete.
+// replies when the change is complete. Any node accepts the commands for its own snapshots.
 
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
 
-using kv::Reply;
 using replica::MemberRequest;
 using Change = MemberRequest::Kind;
 
@@ -22,32 +20,29 @@ std::string_view standing_of(const raft::Member& member) {
 // Only the leader knows `match` and `lag`. Other nodes send null instead.
 Reply describe_member(const raft::Member& member, const replica::Status& status,
                       const NodeServices& services) {
-  std::vector<Reply> items;
-  const auto add = [&items](const char* key, Reply value) {
-    items.push_back(Reply::bulk(key));
-    items.push_back(std::move(value));
-  };
-  const auto client_address = services.client_address(member.id);
+  Fields fields;
+  const auto client_address = services.cluster.client_address(member.id);
   const auto match = status.match.find(member.id);
   const bool is_known = match != status.match.end();
   const std::uint64_t match_index = is_known ? match->second.value() : 0;
-  add("id", number_reply(member.id.value()));
-  add("address", Reply::bulk(member.address));
-  add("client_address", Reply::bulk(client_address ? client_address->to_string() : ""));
-  add("standing", Reply::bulk(std::string(standing_of(member))));
-  add("replaces", number_reply(member.replaces.value()));
-  add("leader", number_reply(member.id == status.leader ? 1 : 0));
-  add("connected", number_reply(services.is_connected(member.id) ? 1 : 0));
-  add("match", is_known ? number_reply(match_index) : Reply::null());
-  add("lag", is_known ? number_reply(status.last_index.value() - match_index) : Reply::null());
-  return Reply::map(std::move(items));
+  fields.add("id", member.id.value());
+  fields.add("address", member.address);
+  fields.add("client_address", client_address ? client_address->to_string() : "");
+  fields.add("standing", standing_of(member));
+  fields.add("replaces", member.replaces.value());
+  fields.add("leader", member.id == status.leader ? 1 : 0);
+  fields.add("connected", services.cluster.is_connected(member.id) ? 1 : 0);
+  fields.add("match", is_known ? number_reply(match_index) : Reply::null());
+  fields.add("lag",
+             is_known ? number_reply(status.last_index.value() - match_index) : Reply::null());
+  return fields.take();
 }
 
 std::optional<Reply> refuse_unless_leader(const LocalCall& call) {
-  const NodeId leader = call.services.leader();
+  const NodeId leader = call.services.cluster.leader();
   if (leader == call.settings.node) return std::nullopt;
   if (!leader) return Reply::error("CLUSTERDOWN this node knows of no leader; nothing was changed");
-  const auto address = call.services.client_address(leader);
+  const auto address = call.services.cluster.client_address(leader);
   const std::string name = "node " + std::to_string(leader.value());
   return Reply::error("ERR this node is not the leader; " +
                       (address ? name + " at " + address->to_string() : name) + " is");
@@ -70,7 +65,7 @@ std::optional<Address> parse_address(std::string_view text) {
 
 std::optional<Reply> submit(LocalCall& call, std::uint64_t request, MemberRequest change) {
   if (auto refusal = refuse_unless_leader(call)) return refusal;
-  call.services.submit({call.client.id, request}, std::move(change));
+  call.services.replica.submit({call.client.id, request}, std::move(change));
   return std::nullopt;
 }
 
@@ -95,10 +90,8 @@ std::optional<Reply> parse_node_and_address(const LocalCall& call, MemberRequest
   return std::nullopt;
 }
 
-}  // namespace
-
 Reply do_raft_members(LocalCall& call) {
-  const replica::Status status = call.services.status();
+  const replica::Status status = call.services.replica.status();
   Reply::Array members;
   for (const raft::Member& member : status.membership.members) {
     members.push_back(describe_member(member, status, call.services));
@@ -154,8 +147,60 @@ std::optional<Reply> submit_raft_remove(LocalCall& call, std::uint64_t request) 
 
 // Each node makes its own snapshots, so any node accepts this command.
 std::optional<Reply> submit_raft_snapshot(LocalCall& call, std::uint64_t request) {
-  call.services.submit({call.client.id, request}, MakeSnapshot());
+  call.services.replica.submit({call.client.id, request}, MakeSnapshot());
   return std::nullopt;
 }
+
+// Limits how long one turn of the event loop takes, and how much memory an unread reply holds.
+constexpr std::int64_t kFetchBytesMax = 1 << 20;
+
+// A snapshot's number may use all 64 bits, so parse_integer() cannot parse it.
+std::optional<std::uint64_t> parse_snapshot_number(std::string_view text) {
+  const auto number = parse_unsigned<std::uint64_t>(text);
+  return number.value_or(0) != 0 ? number : std::nullopt;
+}
+
+// RAFT FETCH offset size [number]
+std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
+  if (call.args.size() > 5) return syntax_error();
+  const auto offset = parse_integer(call.args[2]);
+  const auto size = parse_integer(call.args[3]);
+  if (!offset || !size || *offset < 0 || *size < 0 || *size > kFetchBytesMax) {
+    return Reply::error("ERR offset and size must be numbers of 0 or more, and size at most " +
+                        std::to_string(kFetchBytesMax));
+  }
+  replica::FetchRequest wanted{.offset = static_cast<std::uint64_t>(*offset),
+                               .size = static_cast<std::size_t>(*size)};
+  if (call.args.size() == 5) {
+    const auto number = parse_snapshot_number(call.args[4]);
+    if (!number) return Reply::error("ERR the snapshot number is invalid");
+    wanted.number = *number;
+  }
+  call.services.replica.submit({call.client.id, request}, wanted);
+  return std::nullopt;
+}
+
+}  // namespace
+
+constexpr std::array kMemberTable = {
+    logged(submitted("raft|add", -4, submit_raft_add, "node address [LEARNER | REPLACES node]",
+                     "Adds a node to the cluster, as a voter unless LEARNER is given.")),
+    submitted("raft|fetch", -4, submit_raft_fetch, "offset size [snapshot]",
+              "Returns a part of this replica's newest snapshot file."),
+    logged(submitted("raft|join", -5, submit_raft_join, "node address directory [LEARNER]",
+                     "Adds the node that sends this command. It must not have any data yet.")),
+    row("raft|members", 2, kAdmin, do_raft_members, "raft", "7.2.0", "",
+        "Returns the members of the cluster."),
+    logged(submitted("raft|move", 4, submit_raft_move, "node address",
+                     "Changes the address of a member.")),
+    logged(submitted("raft|promote", 3, submit_raft_promote, "node", "Makes a learner a voter.")),
+    logged(submitted("raft|remove", 3, submit_raft_remove, "node",
+                     "Removes a member from the cluster.")),
+    submitted("raft|snapshot", 2, submit_raft_snapshot, "", "Makes a snapshot of this replica."),
+    with_submit(submit_raft_snapshot,
+                row("save", 1, kAdmin, nullptr, "server", "1.0.0", "",
+                    "Makes a snapshot of this node. `holdfast backup` copies one.")),
+};
+constinit const LocalRows kMemberRows = kMemberTable;
 
 }  // namespace holdfast::frontend

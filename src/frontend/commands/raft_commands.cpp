@@ -1,37 +1,28 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
 
-using kv::Reply;
-
-Reply index_reply(Index index) {
-  return Reply::integer(static_cast<std::int64_t>(index.value()));
-}
-
 bool is_member(const LocalCall& call, NodeId id) {
-  return call.services.status().membership.contains(id);
+  return call.services.replica.status().membership.contains(id);
 }
 
 Reply no_such_node(std::string_view text) {
   return Reply::error("ERR no such node: " + std::string(text.substr(0, 32)));
 }
 
-Reply ok_or_error(const std::optional<std::string>& error) {
-  return error ? Reply::error(*error) : Reply::ok();
-}
-
 Reply match_map(const replica::Status& status) {
   std::vector<Reply> items;
   for (const auto& [node, index] : status.match) {
     items.push_back(Reply::bulk(std::to_string(node.value())));
-    items.push_back(index_reply(index));
+    items.push_back(number_reply(index.value()));
   }
   return Reply::map(std::move(items));
 }
@@ -44,7 +35,7 @@ Index awaited_index(const LocalCall& call, const replica::Status& status) {
 // write is unknown, maybe no other node has it.
 std::int64_t nodes_with_writes(const LocalCall& call) {
   if (call.client.has_unknown_write) return 0;
-  const replica::Status status = call.services.status();
+  const replica::Status status = call.services.replica.status();
   const std::size_t certain = status.voters.size() / 2;
   const auto has_all = [&](const auto& match) {
     return match.first != call.settings.node && match.second >= awaited_index(call, status);
@@ -53,68 +44,55 @@ std::int64_t nodes_with_writes(const LocalCall& call) {
   return static_cast<std::int64_t>(std::max(certain, known));
 }
 
-}  // namespace
-
-std::optional<NodeId> parse_node(std::string_view text) {
-  const auto id = parse_integer(text);
-  if (!id || *id <= 0 || *id > kNodeIdMax) return std::nullopt;
-  return NodeId(static_cast<std::uint64_t>(*id));
-}
-
 // RAFT STATUS [DIGEST]: the names and the order of the fields are stable. DIGEST adds a digest of
 // the data, to compare replicas. The node must read all data that changed since the last digest, so
 // monitoring should not ask for it.
 Reply do_raft_status(LocalCall& call) {
   const bool has_digest = call.args.size() == 3 && same_word(call.args[2], "DIGEST");
   if (call.args.size() > 2 && !has_digest) return syntax_error();
-  const replica::Status status = call.services.status();
-  const auto leader = status.leader ? call.services.client_address(status.leader) : std::nullopt;
-  std::vector<Reply> items;
-  const auto add = [&items](const char* key, Reply value) {
-    items.push_back(Reply::bulk(key));
-    items.push_back(std::move(value));
-  };
-  const auto add_number = [&add](const char* key, std::uint64_t value) {
-    add(key, Reply::integer(static_cast<std::int64_t>(value)));
-  };
-  add_number("id", status.id.value());
-  add("role", Reply::bulk(std::string(replica::to_string(status.role))));
-  add_number("term", status.term.value());
-  add_number("leader", status.leader.value());
-  add("leader_address", Reply::bulk(leader ? leader->to_string() : ""));
-  add_number("voted_for", status.voted_for.value());
-  add_number("last_index", status.last_index.value());
-  add_number("commit_index", status.commit_index.value());
-  add_number("applied_index", status.applied_index.value());
-  if (has_digest) add("digest", Reply::bulk(hex16(call.services.state_digest())));
-  add_number("keys", status.keys);
-  add_number("sessions", status.sessions);
-  add_number("pending_writes", status.pending_writes);
-  add_number("pending_reads", status.pending_reads);
-  add_number("pending_bytes", status.pending_bytes);
-  add_number("cluster_time_ms", status.cluster_time_ms);
-  add_number("storage_stalled", status.storage_stalled ? 1 : 0);
+  const replica::Status status = call.services.replica.status();
+  const auto leader =
+      status.leader ? call.services.cluster.client_address(status.leader) : std::nullopt;
+  Fields fields;
+  fields.add("id", status.id.value());
+  fields.add("role", replica::to_string(status.role));
+  fields.add("term", status.term.value());
+  fields.add("leader", status.leader.value());
+  fields.add("leader_address", leader ? leader->to_string() : "");
+  fields.add("voted_for", status.voted_for.value());
+  fields.add("last_index", status.last_index.value());
+  fields.add("commit_index", status.commit_index.value());
+  fields.add("applied_index", status.applied_index.value());
+  if (has_digest)
+    fields.add("digest", fmt::format("{:016x}", call.services.replica.state_digest()));
+  fields.add("keys", status.keys);
+  fields.add("sessions", status.sessions);
+  fields.add("pending_writes", status.pending_writes);
+  fields.add("pending_reads", status.pending_reads);
+  fields.add("pending_bytes", status.pending_bytes);
+  fields.add("cluster_time_ms", status.cluster_time_ms);
+  fields.add("storage_stalled", status.storage_stalled ? 1 : 0);
   Reply::Array voters;
   for (const NodeId id : status.voters) {
     voters.push_back(Reply::integer(static_cast<std::int64_t>(id.value())));
   }
-  add("voters", Reply::array(std::move(voters)));
-  add("match", match_map(status));
-  add("cluster", Reply::bulk(hex16(status.membership.cluster)));
-  add("membership", Reply::bulk(raft::to_string(status.membership)));
-  add_number("membership_settled", status.membership_settled ? 1 : 0);
-  add_number("rules", status.rules);
-  add_number("rules_known", status.rules_known);
-  add_number("first_index", status.first_index.value());
-  add_number("snapshot_index", status.snapshot_index.value());
-  add_number("log_bytes", status.log_bytes);
-  add_number("log_memory_bytes", status.log_memory_bytes);
-  add_number("making_snapshot", status.making_snapshot ? 1 : 0);
-  add_number("snapshots_sending", status.snapshots_sending);
-  add_number("snapshot_received", status.snapshot_received);
-  add_number("snapshot_total", status.snapshot_total);
-  add("snapshot_trouble", Reply::bulk(status.snapshot_trouble));
-  return Reply::map(std::move(items));
+  fields.add("voters", Reply::array(std::move(voters)));
+  fields.add("match", match_map(status));
+  fields.add("cluster", fmt::format("{:016x}", status.membership.cluster));
+  fields.add("membership", raft::to_string(status.membership));
+  fields.add("membership_settled", status.membership_settled ? 1 : 0);
+  fields.add("rules", status.rules);
+  fields.add("rules_known", status.rules_known);
+  fields.add("first_index", status.first_index.value());
+  fields.add("snapshot_index", status.snapshot_index.value());
+  fields.add("log_bytes", status.log_bytes);
+  fields.add("log_memory_bytes", status.log_memory_bytes);
+  fields.add("making_snapshot", status.making_snapshot ? 1 : 0);
+  fields.add("snapshots_sending", status.snapshots_sending);
+  fields.add("snapshot_received", status.snapshot_received);
+  fields.add("snapshot_total", status.snapshot_total);
+  fields.add("snapshot_trouble", status.snapshot_trouble);
+  return fields.take();
 }
 
 // RAFT TRANSFER [id]
@@ -125,15 +103,15 @@ Reply do_raft_transfer(LocalCall& call) {
     const auto id = parse_node(call.args[2]);
     if (!id || !is_member(call, *id)) return no_such_node(call.args[2]);
     target = *id;
-    if (call.services.leader() == call.settings.node) {
+    if (call.services.cluster.leader() == call.settings.node) {
       const std::string name = "ERR node " + std::string(call.args[2]);
       if (target == call.settings.node) return Reply::error(name + " leads already");
-      if (!call.services.status().membership.find(target)->votes) {
+      if (!call.services.replica.status().membership.find(target)->votes) {
         return Reply::error(name + " is a learner, which can't lead");
       }
     }
   }
-  return ok_or_error(call.services.transfer_leadership(target));
+  return call.services.cluster.transfer_leadership(target);
 }
 
 // RAFT CUT id …
@@ -144,32 +122,33 @@ Reply do_raft_cut(LocalCall& call) {
     if (!id || !is_member(call, *id)) return no_such_node(text);
     peers.push_back(*id);
   }
-  return ok_or_error(call.services.cut_peers(peers));
+  return call.services.cluster.cut_peers(peers);
 }
 
 Reply do_raft_heal(LocalCall& call) {
-  return ok_or_error(call.services.cut_peers({}));
+  return call.services.cluster.cut_peers({});
 }
 
 // The client's master replies ["master", offset, [[host, port, offset] …]], any other node
 // ["slave", host, port, state, offset]. Only the leader has replicas.
 Reply do_role(LocalCall& call) {
-  const replica::Status status = call.services.status();
+  const replica::Status status = call.services.replica.status();
   if (const auto master = master_elsewhere(call.client, call.services, call.settings)) {
     return Reply::array({Reply::bulk("slave"), Reply::bulk(master->host),
                          Reply::integer(master->port), Reply::bulk("connected"),
-                         index_reply(status.applied_index)});
+                         number_reply(status.applied_index.value())});
   }
   Reply::Array replicas;
   for (const auto& [node, index] : status.match) {
-    const auto address = node == status.id ? std::nullopt : call.services.client_address(node);
+    const auto address =
+        node == status.id ? std::nullopt : call.services.cluster.client_address(node);
     if (!address) continue;
     replicas.push_back(
         Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port)),
                       Reply::bulk(std::to_string(index.value()))}));
   }
-  return Reply::array(
-      {Reply::bulk("master"), index_reply(status.commit_index), Reply::array(std::move(replicas))});
+  return Reply::array({Reply::bulk("master"), number_reply(status.commit_index.value()),
+                       Reply::array(std::move(replicas))});
 }
 
 // WAIT replicas timeout: returns how many nodes besides the leader have all writes of this client.
@@ -195,11 +174,40 @@ Reply do_waitaof(LocalCall& call) {
     return Reply::error("ERR value is out of range, must be positive");
   if (!timeout) return Reply::error("ERR timeout is not an integer or out of range");
   if (*timeout < 0) return Reply::error("ERR timeout is negative");
-  const replica::Status status = call.services.status();
+  const replica::Status status = call.services.replica.status();
   const bool is_durable =
       !call.client.has_unknown_write && status.durable_index >= awaited_index(call, status);
   return Reply::array(
       {Reply::integer(is_durable ? 1 : 0), Reply::integer(nodes_with_writes(call))});
 }
+
+}  // namespace
+
+constexpr std::array kRaftTable = {
+    row("raft", -2, kNone, nullptr, "raft", "7.2.0", "",
+        "A container for commands about the replicas.", Kind::kContainer),
+    row("raft|cut", -3, kAdmin, do_raft_cut, "raft", "7.2.0", "node [node ...]",
+        "Drops all messages to and from some nodes, for tests."),
+    row("raft|heal", 2, kAdmin, do_raft_heal, "raft", "7.2.0", "", "Ends the effect of RAFT CUT."),
+    help_of("raft|help", "raft", "7.2.0"),
+    row("raft|status", -2, kAdmin, do_raft_status, "raft", "7.2.0", "[DIGEST]",
+        "Returns the state of this replica."),
+    row("raft|transfer", -2, kAdmin | kLogged, do_raft_transfer, "raft", "7.2.0", "[node]",
+        "Transfers leadership to another node."),
+    in_categories({"admin", "dangerous"}, row("role", 1, kFast, do_role, "server", "2.8.12", "",
+                                              "Returns the replication role.")),
+    in_categories(
+        {"blocking", "connection"},
+        row("wait", 3, kNone, do_wait, "generic", "3.0.0", "replicas timeout",
+            "Blocks until that many nodes besides the leader have all earlier writes of the "
+            "connection.",
+            Kind::kWait)),
+    in_categories(
+        {"blocking", "connection"},
+        row("waitaof", 4, kNone, do_waitaof, "generic", "7.2.0", "local replicas timeout",
+            "Blocks until that many nodes have all earlier writes of the connection on disk.",
+            Kind::kWait)),
+};
+constinit const LocalRows kRaftRows = kRaftTable;
 
 }  // namespace holdfast::frontend

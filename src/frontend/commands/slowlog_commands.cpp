@@ -1,16 +1,14 @@
 // SLOWLOG and LATENCY: which requests were slow, and in which phase.
 
 #include <algorithm>
+#include <utility>
 
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
-
-using kv::Reply;
 
 // Clients expect exactly the six fields that Redis sends. If the times of the phases are wanted,
 // they are therefore an additional last argument, where Redis puts remarks such as "... (10 more
@@ -32,18 +30,17 @@ Reply describe(const std::string& name, const Statistics::Event& event) {
 
 Reply histogram_of(const Statistics::CommandCounters& command) {
   std::vector<Reply> buckets;
+  constexpr Duration kLast(std::int64_t{1} << 31);  // this bucket also has all longer times
   std::uint64_t so_far = 0;
-  for (std::size_t i = 0; i < command.by_time.size(); ++i) {
-    if (command.by_time[i] == 0) continue;
-    so_far += command.by_time[i];
-    buckets.push_back(number_reply(std::uint64_t{1} << i));
+  for (Duration end(1); so_far < command.calls; end *= 2) {
+    const std::uint64_t below = end < kLast ? command.times.count_below(end) : command.calls;
+    if (std::exchange(so_far, below) == below) continue;
+    buckets.push_back(Reply::integer(end.count()));
     buckets.push_back(number_reply(so_far));
   }
   return Reply::map({Reply::bulk("calls"), number_reply(command.calls),
                      Reply::bulk("histogram_usec"), Reply::map(std::move(buckets))});
 }
-
-}  // namespace
 
 // SLOWLOG GET [count [PHASES]]: returns 10 entries by default, and all entries if `count` is -1.
 Reply do_slowlog_get(LocalCall& call) {
@@ -57,7 +54,7 @@ Reply do_slowlog_get(LocalCall& call) {
     }
     count = *asked;
   }
-  const auto& entries = call.services.statistics().slowlog.entries();
+  const auto& entries = call.services.shared.statistics.slowlog.entries();
   const std::size_t end =
       count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
   Reply::Array shown;
@@ -66,24 +63,24 @@ Reply do_slowlog_get(LocalCall& call) {
 }
 
 Reply do_slowlog_len(LocalCall& call) {
-  return number_reply(call.services.statistics().slowlog.entries().size());
+  return number_reply(call.services.shared.statistics.slowlog.entries().size());
 }
 
 Reply do_slowlog_reset(LocalCall& call) {
-  call.services.statistics().slowlog.clear();
+  call.services.shared.statistics.slowlog.clear();
   return Reply::ok();
 }
 
 Reply do_latency_latest(LocalCall& call) {
   Reply::Array events;
-  for (const auto& [name, event] : call.services.statistics().latency()) {
+  for (const auto& [name, event] : call.services.shared.statistics.latency()) {
     events.push_back(describe(name, event));
   }
   return Reply::array(std::move(events));
 }
 
 Reply do_latency_history(LocalCall& call) {
-  const auto& events = call.services.statistics().latency();
+  const auto& events = call.services.shared.statistics.latency();
   const auto event = events.find(call.args[2]);
   Reply::Array spikes;
   if (event == events.end()) return Reply::array({});
@@ -96,7 +93,7 @@ Reply do_latency_history(LocalCall& call) {
 
 // LATENCY RESET [event …]
 Reply do_latency_reset(LocalCall& call) {
-  auto& events = call.services.statistics().latency();
+  auto& events = call.services.shared.statistics.latency();
   std::int64_t count = 0;
   if (call.args.size() == 2) {
     count = static_cast<std::int64_t>(events.size());
@@ -116,7 +113,7 @@ Reply do_latency_reset(LocalCall& call) {
 Reply do_latency_histogram(LocalCall& call) {
   const kv::Args wanted = call.args.subspan(2);
   std::vector<Reply> items;
-  for (const auto& [name, command] : call.services.statistics().commands()) {
+  for (const auto& [name, command] : call.services.shared.statistics.commands()) {
     const std::string_view container = name.substr(0, name.find('|'));
     const bool is_wanted = wanted.empty() || std::ranges::any_of(wanted, [&](std::string_view w) {
                              return same_word(w, name) || same_word(w, container);
@@ -129,14 +126,14 @@ Reply do_latency_histogram(LocalCall& call) {
 }
 
 Reply do_latency_doctor(LocalCall& call) {
-  const Statistics& statistics = call.services.statistics();
+  const Statistics& statistics = call.services.shared.statistics;
   if (statistics.tunables.latency_threshold_ms == 0) {
     return Reply::verbatim(
         "Latency monitoring is off. CONFIG SET latency-monitor-threshold <milliseconds> turns it "
         "on.\n");
   }
   std::string text;
-  for (const auto& [name, event] : call.services.statistics().latency()) {
+  for (const auto& [name, event] : call.services.shared.statistics.latency()) {
     text += name + ": " + std::to_string(event.history.size()) + " times over the threshold, " +
             std::to_string(event.milliseconds_max) + " ms at most\n";
   }
@@ -146,5 +143,33 @@ Reply do_latency_doctor(LocalCall& call) {
       "'waiting' is long if this node or the leader is busy, 'disk' if this node's disk is slow, "
       "'quorum' if the network or the other nodes' disks are slow, 'apply' for large commands.\n");
 }
+
+}  // namespace
+
+constexpr std::array kSlowlogTable = {
+    row("latency", -2, kNone, nullptr, "server", "2.8.13", "",
+        "A container for latency diagnostics commands.", Kind::kContainer),
+    row("latency|doctor", 2, kAdmin, do_latency_doctor, "server", "2.8.13", "",
+        "Returns a human-readable latency analysis report."),
+    help_of("latency|help", "server", "2.8.13"),
+    row("latency|histogram", -2, kAdmin, do_latency_histogram, "server", "7.0.0", "[command ...]",
+        "Returns the cumulative distribution of latencies of a subset or all commands."),
+    row("latency|history", 3, kAdmin, do_latency_history, "server", "2.8.13", "event",
+        "Returns timestamp-latency samples for an event."),
+    row("latency|latest", 2, kAdmin, do_latency_latest, "server", "2.8.13", "",
+        "Returns the latest latency samples for all events."),
+    row("latency|reset", -2, kAdmin, do_latency_reset, "server", "2.8.13", "[event ...]",
+        "Resets the latency data for one or more events."),
+    row("slowlog", -2, kNone, nullptr, "server", "2.2.12", "", "A container for slow log commands.",
+        Kind::kContainer),
+    row("slowlog|get", -2, kAdmin, do_slowlog_get, "server", "2.2.12", "[count [PHASES]]",
+        "Returns the slow log's entries, with PHASES also how long each phase took."),
+    help_of("slowlog|help", "server", "6.2.0"),
+    row("slowlog|len", 2, kAdmin, do_slowlog_len, "server", "2.2.12", "",
+        "Returns the number of entries in the slow log."),
+    row("slowlog|reset", 2, kAdmin, do_slowlog_reset, "server", "2.2.12", "",
+        "Clears all entries from the slow log."),
+};
+constinit const LocalRows kSlowlogRows = kSlowlogTable;
 
 }  // namespace holdfast::frontend

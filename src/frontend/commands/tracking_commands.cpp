@@ -1,14 +1,11 @@
 // CLIENT TRACKING and its relatives, with the error texts of Redis.
 
 #include "base/integer.hpp"
-#include "frontend/commands/handlers.hpp"
+#include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
-
-using kv::Reply;
 
 std::optional<Reply> parse_redirect(const LocalCall& call, std::string_view word,
                                     TrackingMode& mode) {
@@ -18,7 +15,7 @@ std::optional<Reply> parse_redirect(const LocalCall& call, std::string_view word
   const auto id = parse_integer(word);
   if (!id) return not_an_integer();
   mode.redirect = static_cast<std::uint64_t>(*id);
-  if (*id == 0 || call.services.has_client(mode.redirect)) return std::nullopt;
+  if (*id == 0 || call.services.clients.has_client(mode.redirect)) return std::nullopt;
   return Reply::error("ERR The client ID you want redirect to does not exist");
 }
 
@@ -106,8 +103,6 @@ std::optional<Reply> refuse_overlap(const std::set<std::string>& old,
   return std::nullopt;
 }
 
-}  // namespace
-
 // CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
 Reply do_client_tracking(LocalCall& call) {
   TrackingMode& old = call.client.tracking;
@@ -116,7 +111,7 @@ Reply do_client_tracking(LocalCall& call) {
   std::vector<std::string> prefixes;
   if (auto error = parse_options(call, mode, prefixes)) return std::move(*error);
   if (same_word(call.args[2], "off")) {
-    call.services.tracking().stop(call.client.id, old);
+    call.services.shared.tracking.stop(call.client.id, old);
     old = {};
     return Reply::ok();
   }
@@ -130,7 +125,7 @@ Reply do_client_tracking(LocalCall& call) {
     mode.prefixes.insert(prefixes.begin(), prefixes.end());
   }
   old = std::move(mode);
-  call.services.tracking().start(call.client.id, old);
+  call.services.shared.tracking.start(call.client.id, old);
   return Reply::ok();
 }
 
@@ -181,5 +176,21 @@ Reply do_client_trackinginfo(LocalCall& call) {
                      do_client_getredir(call), Reply::bulk("prefixes"),
                      Reply::array(std::move(prefixes))});
 }
+
+}  // namespace
+
+constexpr std::array kTrackingTable = {
+    row("client|caching", 3, kNone, do_client_caching, "connection", "6.0.0", "YES | NO",
+        "Instructs the server whether to track the keys in the next request."),
+    row("client|getredir", 2, kNone, do_client_getredir, "connection", "6.0.0", "",
+        "Returns the client ID to which the connection's tracking notifications are redirected."),
+    row("client|tracking", -3, kNone, do_client_tracking, "connection", "6.0.0",
+        "<ON | OFF> [REDIRECT client-id] [PREFIX prefix ...] [BCAST] [OPTIN] "
+        "[OPTOUT] [NOLOOP]",
+        "Controls server-assisted client-side caching for the connection."),
+    row("client|trackinginfo", 2, kNone, do_client_trackinginfo, "connection", "6.2.0", "",
+        "Returns information about server-assisted client-side caching for the connection."),
+};
+constinit const LocalRows kTrackingRows = kTrackingTable;
 
 }  // namespace holdfast::frontend

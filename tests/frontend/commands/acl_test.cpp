@@ -39,12 +39,13 @@ class Acl : public testing::Test {
 
   // Changes a user as a client of another node might do.
   void set_user(const std::string& name, const Words& rules) {
-    const std::vector<std::string_view> args(rules.begin(), rules.end());
-    EXPECT_EQ(users().set(next_index(), name, "nopass", args), Reply::ok());
+    Words words{std::string(kv::kSetUser), name, "nopass"};
+    words.insert(words.end(), rules.begin(), rules.end());
+    EXPECT_EQ(client_.node.machine.run(words), Reply::ok());
     client_.connection->users_changed(Instant());
   }
   void delete_user(const std::string& name) {
-    EXPECT_TRUE(users().erase(next_index(), name));
+    EXPECT_EQ(erase_user(name), Reply::integer(1));
     client_.connection->users_changed(Instant());
   }
   // Sends a line, and executes the changes of users that it makes.
@@ -52,23 +53,19 @@ class Acl : public testing::Test {
     std::string replies = client_.send(line + "\r\n");
     while (!client_.node.submitted.empty() && client_.node.submitted.front().is_write) {
       const Words& words = client_.node.submitted.front().args;
-      const std::vector<std::string_view> args(words.begin(), words.end());
-      Reply reply = Reply::ok();
-      if (args[0] == kv::kSetUser) {
-        reply = users().set(next_index(), args[1], args[2], kv::Args(args).subspan(3));
-      } else if (args[0] == kv::kDeleteUsers) {
-        reply = Reply::integer(users().erase(next_index(), args[1]) ? 1 : 0);
-      }
+      const bool changes_users = words[0] == kv::kSetUser || words[0] == kv::kDeleteUsers;
+      Reply reply = changes_users ? client_.node.machine.run(words) : Reply::ok();
       client_.connection->users_changed(Instant());
       replies += client_.complete(std::move(reply));
     }
     return replies;
   }
-  kv::Users& users() { return client_.node.fake_users; }
-  Index next_index() { return Index(++index_); }
+  const kv::Users& users() const { return client_.node.services.machine.users(); }
+  Reply erase_user(const std::string& name) {
+    return client_.node.machine.run({std::string(kv::kDeleteUsers), name});
+  }
 
   Client client_;
-  std::uint64_t index_ = 0;
 };
 
 TEST_F(Acl, ClientsBeginAsDefault_WhichHasAllRights) {
@@ -211,7 +208,7 @@ TEST_F(Acl, DeletedUser_LosesItsConnectionAfterTheReplies) {
 TEST_F(Acl, AnotherUserWithTheSameName_DoesNotKeepTheConnection) {
   set_user("ann", {"on", "nopass", "+@all"});
   send("AUTH ann x");
-  users().erase(next_index(), "ann");
+  erase_user("ann");
   set_user("ann", {"on", "nopass", "+@all"});
   EXPECT_TRUE(client_.connection->should_close());
 }
@@ -290,7 +287,7 @@ TEST_F(Acl, ScriptsOfAUserWithoutAllRights_NameTheUser) {
 TEST_F(Acl, ScriptThatHasReadWithAllRights_IsNotAnsweredAfterTheyAreLost) {
   set_user("ann", {"on", "nopass", "+@all", "~*", "&*"});
   send("AUTH ann x");
-  const Words eval{"EVAL", client_.node.read_script, "0"};
+  const Words eval{"EVAL", client_.node.read_script(), "0"};
   client_.call(eval);
   set_user("ann", {"resetkeys"});
   EXPECT_THAT(client_.complete(Reply::bulk("secret"), {}, timings_of(eval)),
@@ -325,7 +322,7 @@ TEST_F(Acl, Log_CountsWhatWasRefused) {
   set_user("ann", {"on", "nopass", "+get", "+multi", "~a"});
   send("AUTH ann x");
   send("GET b\r\nGET b\r\nSET a 1\r\nMULTI\r\nPUBLISH c x");
-  const auto& entries = client_.node.statistics().acl_log.entries();
+  const auto& entries = client_.node.shared.statistics.acl_log.entries();
   ASSERT_EQ(entries.size(), 3u);
   EXPECT_EQ(entries[0].context, "multi");
   EXPECT_EQ(entries[0].object, "publish");

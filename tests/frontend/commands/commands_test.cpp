@@ -286,6 +286,11 @@ TEST(CommandCommand, SubcommandsOnData_BelongToTheirContainer) {
   EXPECT_EQ(client.call({"OBJECT|ENCODING", "k"}).substr(0, 20), "-ERR unknown command");
 }
 
+TEST(LocalCommands, RowsOfAllFiles_HaveDifferentNames) {
+  const Specs specs = all_specs();
+  EXPECT_EQ(std::ranges::adjacent_find(specs, {}, &kv::CommandSpec::name), specs.end());
+}
+
 TEST(Help, EveryContainer_ListsItsSubcommands) {
   for (const LocalCommand& row : local_commands()) {
     if (row.kind != LocalCommand::Kind::kContainer) continue;
@@ -389,7 +394,8 @@ TEST(Raft, Digest_IsComputedOnlyOnRequest) {
 
 TEST(LongWrites, OfOneClient_EnterTheLogOneByOne) {
   Client client;
-  client.send("SORT k STORE small\r\nSORT k STORE huge\r\nSORT k STORE huge\r\n");
+  client.node.add_huge_set();
+  client.send("SUNIONSTORE k small\r\nSUNIONSTORE k huge\r\nSUNIONSTORE k huge\r\n");
   ASSERT_EQ(client.node.submitted.size(), 2u);
   client.complete(kv::Reply::array({}));
   client.complete(kv::Reply::array({}));

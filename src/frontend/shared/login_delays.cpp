@@ -1,4 +1,4 @@
-#include "frontend/login_delays.hpp"
+#include "frontend/shared/login_delays.hpp"
 
 #include <arpa/inet.h>
 

@@ -1,4 +1,4 @@
-#include "frontend/subscriptions.hpp"
+#include "frontend/shared/subscriptions.hpp"
 
 #include <algorithm>
 

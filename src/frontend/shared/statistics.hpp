@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <deque>
@@ -8,9 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/histogram.hpp"
 #include "base/time.hpp"
-#include "frontend/acl_log.hpp"
-#include "frontend/slowlog.hpp"
+#include "frontend/shared/acl_log.hpp"
+#include "frontend/shared/slowlog.hpp"
 #include "kv/core/reply.hpp"
 
 namespace holdfast::frontend {
@@ -70,13 +70,9 @@ class Statistics {
     std::uint64_t calls = 0;
     std::uint64_t calls_by_scripts = 0;  // are not measured, and not counted in `calls`
     std::uint64_t microseconds = 0;
-    std::uint64_t rejected = 0;               // refused before they were executed
-    std::uint64_t failed = 0;                 // executed, with an error as the reply
-    std::array<std::uint64_t, 32> by_time{};  // calls of 2^(index-1) to 2^index microseconds
-
-    // Returns the time within which this share (0 to 1) of the calls was answered, in microseconds,
-    // rounded up to a power of two.
-    std::uint64_t percentile_us(double share) const;
+    std::uint64_t rejected = 0;  // refused before they were executed
+    std::uint64_t failed = 0;    // executed, with an error as the reply
+    Histogram<16> times;         // of `calls`; takes 3.6 KiB
   };
   struct Spike {
     std::uint64_t unix_seconds = 0;

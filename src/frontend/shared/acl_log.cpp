@@ -1,4 +1,4 @@
-#include "frontend/acl_log.hpp"
+#include "frontend/shared/acl_log.hpp"
 
 #include <algorithm>
 #include <utility>

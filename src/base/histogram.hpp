@@ -5,12 +5,15 @@
 #include <chrono>
 #include <cmath>
 #include <cstdint>
+#include <numeric>
 #include <vector>
 
-namespace holdfast::bench {
+namespace holdfast {
 
-// Counts times in buckets, like HdrHistogram. Times below 256 us are exact. Above that a bucket is
-// at most 1/128 of its times wide. Times above one hour count as one hour.
+// Counts times in buckets, like HdrHistogram. There are kPart buckets, a power of two, between a
+// time and its double, so a bucket is at most 1/kPart of its times wide. Times below 2 * kPart
+// microseconds are exact. Times above one hour count as one hour.
+template <std::size_t kPart>
 class Histogram {
  public:
   using Time = std::chrono::microseconds;
@@ -25,6 +28,11 @@ class Histogram {
 
   std::uint64_t count() const { return count_; }
   Time most() const { return Time(most_); }
+  // REQUIRES: `time` is a power of two, and at most one hour.
+  std::uint64_t count_below(Time time) const {
+    const std::size_t end = bucket_of(static_cast<std::uint64_t>(time.count()));
+    return std::accumulate(counts_.data(), counts_.data() + end, std::uint64_t{0});
+  }
 
   // Returns the time that this share (0 to 1) of all times does not exceed; zero if there are none.
   Time percentile(double share) const {
@@ -38,7 +46,6 @@ class Histogram {
   }
 
  private:
-  static constexpr std::size_t kPart = 128;  // buckets between a time and its double
   static constexpr std::int64_t kMost = 3'600'000'000;
 
   static std::size_t bucket_of(std::uint64_t value) {
@@ -57,4 +64,4 @@ class Histogram {
   std::uint64_t most_ = 0;
 };
 
-}  // namespace holdfast::bench
+}  // namespace holdfast

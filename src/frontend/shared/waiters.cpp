@@ -1,4 +1,4 @@
-#include "frontend/waiters.hpp"
+#include "frontend/shared/waiters.hpp"
 
 #include <algorithm>
 

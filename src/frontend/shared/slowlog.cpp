@@ -1,4 +1,4 @@
-#include "frontend/slowlog.hpp"
+#include "frontend/shared/slowlog.hpp"
 
 #include <utility>
 

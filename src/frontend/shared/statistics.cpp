@@ -1,8 +1,6 @@
-#include "frontend/statistics.hpp"
+#include "frontend/shared/statistics.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <cmath>
 #include <utility>
 
 #include "kv/core/text.hpp"
@@ -32,16 +30,6 @@ std::uint64_t PerSecond::at(Instant now) const {
   return now - second_start_ >= kSecond ? current_count_ : previous_count_;
 }
 
-std::uint64_t Statistics::CommandCounters::percentile_us(double share) const {
-  const auto wanted = static_cast<std::uint64_t>(std::ceil(static_cast<double>(calls) * share));
-  std::uint64_t so_far = 0;
-  for (std::size_t i = 0; i < by_time.size(); ++i) {
-    so_far += by_time[i];
-    if (so_far >= wanted) return std::uint64_t{1} << i;
-  }
-  return 0;
-}
-
 void Statistics::answered(Instant now, std::string_view name, Duration took,
                           const kv::Reply& reply) {
   CommandCounters*& known = by_address_[name.data()];
@@ -50,7 +38,7 @@ void Statistics::answered(Instant now, std::string_view name, Duration took,
   const auto us = static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0));
   ++command.calls;
   command.microseconds += us;
-  ++command.by_time[std::min<std::size_t>(std::bit_width(us), command.by_time.size() - 1)];
+  command.times.add(took);
   if (reply.is_error()) {
     ++command.failed;
     count_error(reply);

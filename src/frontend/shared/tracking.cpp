@@ -1,4 +1,4 @@
-#include "frontend/tracking.hpp"
+#include "frontend/shared/tracking.hpp"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "frontend/waiters.hpp"
+#include "frontend/shared/waiters.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

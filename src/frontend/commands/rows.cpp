@@ -1,0 +1,54 @@
+#include "frontend/commands/rows.hpp"
+
+#include <algorithm>
+
+#include "base/integer.hpp"
+#include "frontend/text.hpp"
+
+namespace holdfast::frontend {
+
+std::span<const LocalCommand> local_commands() {
+  static const std::vector<LocalCommand> kSorted = [] {
+    std::vector<LocalCommand> all;
+    for (const LocalRows& rows : {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows,
+                                  kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows,
+                                  kServerRows, kSlowlogRows, kTrackingRows, kTransactionRows}) {
+      all.insert(all.end(), rows.begin(), rows.end());
+    }
+    std::ranges::sort(all, {}, [](const LocalCommand& command) { return command.spec.name; });
+    return all;
+  }();
+  return kSorted;
+}
+
+Reply do_help(LocalCall& call) {
+  const kv::CommandSpec& container = find_local(call.args[0])->spec;
+  Reply::Array lines;
+  lines.push_back(Reply::status(shown_name(container.name) +
+                                " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
+  for (const kv::CommandSpec* spec : subcommands(container)) {
+    const std::string syntax(spec->syntax);
+    lines.push_back(Reply::status(shown_name(spec->name.substr(container.name.size() + 1)) +
+                                  (syntax.empty() ? "" : " " + syntax)));
+    lines.push_back(Reply::status("    " + std::string(spec->summary)));
+  }
+  return Reply::array(std::move(lines));
+}
+
+std::optional<NodeId> parse_node(std::string_view text) {
+  const auto id = parse_integer(text);
+  if (!id || *id <= 0 || *id > kNodeIdMax) return std::nullopt;
+  return NodeId(static_cast<std::uint64_t>(*id));
+}
+
+std::optional<Reply> refuse_client_name(std::string_view what, std::string_view name) {
+  constexpr std::size_t kBytesMax = 1024;  // CLIENT LIST has the names of all clients
+  const std::string start = "ERR " + std::string(what);
+  if (!is_plain_name(name)) {
+    return Reply::error(start + " cannot contain spaces, newlines or special characters.");
+  }
+  if (name.size() <= kBytesMax) return std::nullopt;
+  return Reply::error(start + " can have at most " + std::to_string(kBytesMax) + " bytes");
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,75 @@
+#pragma once
+
+#include "kv/core/placed_command.hpp"
+#include "node/delivery.hpp"
+#include "node/shutdown.hpp"
+
+namespace holdfast::node {
+
+// Lets connections use the replica, the cluster and the process; see frontend::NodeServices.
+class Services final : public frontend::LocalReplica,
+                       public frontend::Cluster,
+                       public frontend::Process {
+ public:
+  Services(Context& node, const Clients& clients, Delivery& delivery, Shutdown& shutdown,
+           const Start& start)
+      : node_(node),
+        clients_(clients),
+        delivery_(delivery),
+        shutdown_(shutdown),
+        port_(start.client_address.port),
+        log_changes_users_(start.initial.log_changes_users) {}
+
+  void submit(replica::RequestKey key, const frontend::Request& request) override;
+  void cancel_write(replica::RequestKey key) override { node_.replica.cancel_write(key); }
+  replica::Status status() const override { return node_.replica.status(); }
+  std::uint64_t state_digest() override { return node_.replica.digest(); }
+  bool is_current() const override { return node_.replica.is_current(); }
+  bool has_users() const override {
+    return log_changes_users_ || node_.replica.machine().users().changed_at();
+  }
+
+  NodeId leader() const override { return node_.raft().leader(); }
+  std::optional<Address> client_address(NodeId node) const override {
+    return node_.peers.client_address(node);
+  }
+  bool is_connected(NodeId node) const override;
+  kv::Reply transfer_leadership(NodeId target) override;
+  kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
+
+  std::uint64_t unix_time_us() const override { return node_.environment.unix_time_us(); }
+  std::size_t used_memory() const override { return node_.environment.allocated_bytes(); }
+  std::vector<std::pair<std::string, std::string>> process_info() const override;
+  void shutdown() override { shutdown_.request(); }
+  void sleep(Duration duration) override;
+
+ private:
+  std::optional<kv::Sender> sender_of(std::uint64_t client) const;
+
+  Context& node_;
+  const Clients& clients_;
+  Delivery& delivery_;
+  Shutdown& shutdown_;
+  const std::uint16_t port_;
+  const bool log_changes_users_;  // the log that the node has found at its start
+  Instant submitted_at_;          // of the last request
+};
+
+// Writes what clients have done to the node's log, in a way that can't fill the disk.
+class Audit final : public frontend::AuditLog {
+ public:
+  explicit Audit(const Context& node) : node_(node) {}
+
+  void report_change(const std::string& client, const std::string& command) override;
+  void report_wrong_password(const std::string& address, std::string_view user) override;
+  void report_missing_command(const std::string& client, std::string_view command) override;
+  void report_closed_client(const std::string& address, const std::string& reason) override;
+
+ private:
+  const Context& node_;
+  int wrong_passwords_ = 0;                              // in the current minute
+  Instant wrong_passwords_until_;                        // the end of that minute
+  std::set<std::string, std::less<>> missing_commands_;  // logged by report_missing_command()
+};
+
+}  // namespace holdfast::node
