@@ -23,14 +23,15 @@ pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
 holdfast_module(base     LINK PkgConfig::xxhash PkgConfig::mpfr)
 holdfast_module(raft     DEPENDS base)
 holdfast_module(collection DEPENDS base)
-holdfast_module(storage  DEPENDS base raft LINK PkgConfig::zstd)
+holdfast_module(storage  DEPENDS base raft LINK PkgConfig::zstd fmt::fmt)
 holdfast_module(resp     DEPENDS base)
 holdfast_lua_library(lua   liblua5.1.a)
 holdfast_lua_library(bitop liblua5.1-bitop.a)
 holdfast_lua_library(cjson liblua5.1-cjson.a ${CMAKE_SOURCE_DIR}/src/script/cjson_symbols.txt)
 holdfast_module(script   DEPENDS base resp
-                         LINK lua::cjson lua::bitop lua::lua Boost::boost)
-holdfast_module(kv       DEPENDS base script collection LINK Boost::boost absl::btree absl::int128)
+                         LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
+holdfast_module(kv       DEPENDS base script collection
+                         LINK Boost::boost absl::btree absl::int128 fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage wire)
 holdfast_module(frontend DEPENDS base kv resp replica LINK OpenSSL::Crypto fmt::fmt)
@@ -68,7 +69,7 @@ target_link_libraries(holdfast PRIVATE holdfast::cli)
 holdfast_use_jemalloc(holdfast)
 
 # The lab, in lab/: tools that try to break the database, in a program of their own.
-holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json)
+holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(lincheck page/page.html kPage)
 holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
 holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck

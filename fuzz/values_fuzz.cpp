@@ -36,7 +36,7 @@ void restore(std::string body) {
 }
 
 void import_file(std::string file) {
-  put_rdb_number(rdb_checksum(file), file);
+  put_little(rdb_checksum(file), 8, file);
   if (!cli::is_rdb_file(file)) return;
   static_cast<void>(cli::convert_rdb_file(file, [](std::string_view) { return true; }));
 }

@@ -1,5 +1,7 @@
 #include "lincheck/history.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -25,7 +27,6 @@ constexpr std::array<std::pair<Kind, std::string_view>, 8> kNames{{{Kind::kPut, 
 constexpr std::size_t kShown = 48;  // bytes; longer values are shortened
 
 void add_escaped(std::string_view bytes, std::string& text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   for (const char byte : bytes) {
     const auto code = static_cast<unsigned char>(byte);
     if (byte == '"' || byte == '\\') {
@@ -33,7 +34,7 @@ void add_escaped(std::string_view bytes, std::string& text) {
     } else if (code >= 0x20 && code < 0x7f) {
       text += byte;
     } else {
-      text += {'\\', 'x', kHex[code >> 4], kHex[code & 15]};
+      text += fmt::format("\\x{:02x}", code);
     }
   }
 }

@@ -1,5 +1,7 @@
 #include "lincheck/json_lines.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <istream>
@@ -48,10 +50,7 @@ bool is_utf8(std::string_view bytes) {
 json::value to_json(const std::string& bytes) {
   if (is_utf8(bytes)) return json::string(bytes);
   std::string hex;
-  for (const char byte : bytes) {
-    const auto code = static_cast<unsigned char>(byte);
-    hex += {kHexDigits[code >> 4], kHexDigits[code & 15]};
-  }
+  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   return json::object{{"hex", hex}};
 }
 

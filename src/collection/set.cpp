@@ -1,10 +1,7 @@
 #include "collection/set.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
-#include <limits>
-#include <optional>
 
 #include "base/codec.hpp"
 #include "base/integer.hpp"

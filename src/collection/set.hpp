@@ -60,7 +60,6 @@ class Set {
 
   bool has_integers() const { return !integers_.empty(); }
   bool add_integer(std::int64_t number);
-  void put_integers(const NewCell& cell);
   // Stores all members as strings.
   void convert();
 

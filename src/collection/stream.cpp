@@ -104,11 +104,6 @@ std::string_view Stream::Fields::take_string(std::string_view& packed) {
   return text;
 }
 
-std::size_t Stream::Fields::count() const {
-  const std::size_t strings = count_strings(values_);
-  return names_.empty() ? strings / 2 : strings;
-}
-
 std::uint64_t Stream::bytes() const {
   std::uint64_t bytes = sizeof(Stream) + entries_.bytes();
   for (const std::string& names : name_lists_) bytes += sizeof(names) + names.size();

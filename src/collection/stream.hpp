@@ -27,7 +27,6 @@ class Stream {
     // it.
     Fields(std::string_view names, std::string_view values) : names_(names), values_(values) {}
 
-    std::size_t count() const;
     // Calls visit(name, value) for each field.
     template <class Visit>
     void visit(const Visit& visit) const {

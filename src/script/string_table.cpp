@@ -2,7 +2,6 @@
 // string, so long strings that differ in a few bytes collide, there and as keys of tables. The
 // linker replaces the function that makes strings by one that hashes all bytes.
 
-#include <cstring>
 #include <new>
 #include <string_view>
 

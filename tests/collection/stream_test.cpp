@@ -23,7 +23,6 @@ Strings strings(const Stream::Fields& fields) {
     strings.emplace_back(name);
     strings.emplace_back(value);
   });
-  EXPECT_EQ(strings.size(), 2 * fields.count());
   return strings;
 }
 

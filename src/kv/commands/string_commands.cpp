@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/checksum.hpp"
@@ -31,10 +33,7 @@ constexpr std::size_t kDigestDigits = 16;
 
 // The XXH3 hash in hexadecimal digits, as in Redis.
 std::string digest_text(std::string_view value) {
-  std::string text(kDigestDigits, '0');
-  std::uint64_t hash = checksum(value);
-  for (auto digit = text.rbegin(); hash != 0; hash >>= 4) *digit++ = "0123456789abcdef"[hash & 15];
-  return text;
+  return fmt::format("{:016x}", checksum(value));
 }
 
 // Also counts the work for the digest of the old value.

@@ -7,6 +7,7 @@ namespace {
 
 // CRC-16/XMODEM with the polynomial 0x1021, as in the Redis Cluster specification. It is computed
 // for four bytes at a time: table n has the effect of a byte that is followed by n more bytes.
+// Boost.CRC reads one byte at a time, and takes three times as long.
 constexpr std::size_t kStride = 4;
 using Crc16Table = std::array<std::uint16_t, 256>;
 

@@ -26,7 +26,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->cluster_time_ms = header.cluster_time_ms;
   state_->session_time_ms = header.session_time_ms;
   state_->databases.advance(header.cluster_time_ms, 0);
-  for (std::uint32_t number = 0; const Keyspace::Revisions& revisions : header.databases) {
+  for (std::uint32_t number = 0; const Revisions& revisions : header.databases) {
     state_->databases[number++].restore_revisions(revisions);
   }
   state_->sessions.restore_last_id(header.last_session_id);

@@ -30,8 +30,8 @@ std::string new_chunk_of_keys(std::uint32_t database, std::size_t bytes) {
   return chunk;
 }
 
-std::vector<Keyspace::Revisions> revisions_of(const Databases& databases) {
-  std::vector<Keyspace::Revisions> all;
+std::vector<Revisions> revisions_of(const Databases& databases) {
+  std::vector<Revisions> all;
   for (const Keyspace& keyspace : databases) all.push_back(keyspace.revisions());
   return all;
 }
@@ -94,7 +94,7 @@ void StateMachine::begin_snapshot() {
 }
 
 bool StateMachine::is_taking_snapshot() const {
-  return std::ranges::any_of(state_->databases, &Keyspace::is_taking_snapshot);
+  return std::ranges::any_of(state_->databases, &Keyspace::snapshot);
 }
 
 std::string StateMachine::next_state_chunk(std::size_t bytes) {
@@ -113,10 +113,11 @@ std::string StateMachine::next_state_chunk(std::size_t bytes) {
     // Begins with the keyspace whose old versions take most memory. A collection must be finished
     // before the next one begins.
     Keyspace& next = *std::ranges::max_element(state.databases, {}, [](const Keyspace& keyspace) {
-      return std::tuple(keyspace.is_inside_collection(), keyspace.is_taking_snapshot(),
-                        keyspace.snapshot_bytes_waiting());
+      const KeyspaceSnapshot* snapshot = keyspace.snapshot();
+      if (snapshot == nullptr) return std::tuple(false, false, std::size_t{0});
+      return std::tuple(snapshot->is_inside_collection(), true, snapshot->bytes_waiting());
     });
-    std::string chunk = new_chunk_of_keys(next.snapshot_database(), bytes);
+    std::string chunk = new_chunk_of_keys(next.snapshot()->database(), bytes);
     if (next.put_snapshot(bytes, chunk)) return chunk;
     next.end_snapshot();
   }
@@ -127,7 +128,9 @@ std::string StateMachine::next_state_chunk(std::size_t bytes) {
 std::size_t StateMachine::snapshot_bytes_waiting() const {
   std::size_t sum = state_->sessions.snapshot_bytes_waiting();
   for (const std::string& chunk : state_->first_chunks) sum += chunk.size();
-  for (const Keyspace& keyspace : state_->databases) sum += keyspace.snapshot_bytes_waiting();
+  for (const Keyspace& keyspace : state_->databases) {
+    if (keyspace.snapshot() != nullptr) sum += keyspace.snapshot()->bytes_waiting();
+  }
   return sum;
 }
 

@@ -7,27 +7,11 @@ namespace holdfast::kv {
 namespace {
 
 constexpr unsigned kLibraryType = 245;
-// The version that Redis 7.0 writes.
-constexpr unsigned kRdbVersion = 10;
 // The first version whose hashes can have fields that expire, in Redis 7.4.
 constexpr unsigned kRdbVersionWithFieldExpiry = 12;
 constexpr std::size_t kFooterBytes = 10;  // the version and the checksum
 // Redis does not store longer strings as integers.
 constexpr std::size_t kIntegerBytesMax = 11;
-
-void put_little(std::uint64_t number, unsigned bytes, std::string& out) {
-  for (unsigned i = 0; i < bytes; ++i) out += static_cast<char>(number >> 8 * i & 0xff);
-}
-
-void put_big(std::uint64_t number, unsigned bytes, std::string& out) {
-  for (unsigned i = bytes; i-- > 0;) out += static_cast<char>(number >> 8 * i & 0xff);
-}
-
-std::string with_footer(std::string body, unsigned version) {
-  put_little(version, 2, body);
-  put_little(rdb_checksum(body), 8, body);
-  return body;
-}
 
 struct Payload {
   RdbReader body;  // what comes before the footer
@@ -47,8 +31,12 @@ std::expected<Payload, DumpError> open(std::string_view payload, std::size_t siz
 
 }  // namespace
 
-void put_rdb_number(std::uint64_t number, std::string& out) {
-  put_little(number, 8, out);
+void put_little(std::uint64_t number, unsigned bytes, std::string& out) {
+  for (unsigned i = 0; i < bytes; ++i) out += static_cast<char>(number >> 8 * i & 0xff);
+}
+
+void put_big(std::uint64_t number, unsigned bytes, std::string& out) {
+  for (unsigned i = bytes; i-- > 0;) out += static_cast<char>(number >> 8 * i & 0xff);
 }
 
 void put_rdb_length(std::uint64_t length, std::string& out) {
@@ -72,8 +60,10 @@ void put_rdb_string(std::string_view value, std::string& out) {
   out += value;
 }
 
-std::string with_footer(std::string body) {
-  return with_footer(std::move(body), kRdbVersion);
+std::string with_footer(std::string body, unsigned version) {
+  put_little(version, 2, body);
+  put_little(rdb_checksum(body), 8, body);
+  return body;
 }
 
 std::string dump(const Entry& entry) {

@@ -105,11 +105,8 @@ std::uint64_t PackedReader::next_number() {
   return static_cast<std::uint64_t>(*number);
 }
 
-// `bits` is the size of the number, whose highest bit is its sign.
 std::string_view PackedReader::text_of(std::uint64_t number, unsigned bits) {
-  const unsigned unused = 64 - bits;
-  number_.emplace(static_cast<std::int64_t>(number << unused) >> unused);
-  return number_->view();
+  return number_.emplace(with_sign(number, bits)).view();
 }
 
 std::string_view PackedReader::next_of_listpack() {

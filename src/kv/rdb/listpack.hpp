@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/integer.hpp"
 #include "kv/rdb/rdb_reader.hpp"
 
 namespace holdfast::kv {

@@ -1,23 +1,10 @@
 #include "kv/rdb/rdb_reader.hpp"
 
 #include <algorithm>
-#include <array>
-
-#include "base/integer.hpp"
+#include <boost/crc.hpp>
 
 namespace holdfast::kv {
 namespace {
-
-// CRC-64/Jones.
-constexpr auto kCrcTable = [] {
-  std::array<std::uint64_t, 256> table{};
-  for (std::uint64_t byte = 0; byte < 256; ++byte) {
-    std::uint64_t crc = byte;
-    for (int bit = 0; bit < 8; ++bit) crc = crc >> 1 ^ ((crc & 1) != 0 ? 0x95ac9329ac4bc9b5u : 0u);
-    table[byte] = crc;
-  }
-  return table;
-}();
 
 // Decompresses LZF: literal bytes, and references to earlier output. Returns false if the input is
 // malformed or the output does not have `size` bytes.
@@ -50,12 +37,9 @@ bool decompress(std::string_view packed, std::size_t size, std::string& out) {
 
 }  // namespace
 
+// CRC-64/Jones, with reflected input and output.
 std::uint64_t rdb_checksum(std::string_view bytes) {
-  std::uint64_t crc = 0;
-  for (const char c : bytes) {
-    crc = kCrcTable[(crc ^ static_cast<unsigned char>(c)) & 0xff] ^ crc >> 8;
-  }
-  return crc;
+  return boost::crc<64, 0xad93d23594c935a9, 0, 0, true, true>(bytes.data(), bytes.size());
 }
 
 std::string_view RdbReader::raw(std::uint64_t size) {
@@ -97,13 +81,6 @@ std::uint64_t RdbReader::length(unsigned first) {
   return fail(), 0;
 }
 
-std::string RdbReader::integer(unsigned size) {
-  const std::uint64_t number = little(size);
-  const unsigned unused = 64 - 8 * size;
-  const auto value = static_cast<std::int64_t>(number << unused) >> unused;
-  return std::string(IntegerText(value).view());
-}
-
 std::string RdbReader::compressed() {
   const std::uint64_t packed_size = length();
   const std::uint64_t size = length();
@@ -126,7 +103,7 @@ std::string RdbReader::any_string() {
   const unsigned first = byte();
   if (first >> 6 == rdb::kEncoded) {
     const unsigned kind = first & 0x3f;
-    if (kind <= rdb::kInt32) return integer(1u << kind);
+    if (kind <= rdb::kInt32) return std::string(with_sign(little(1u << kind), 8u << kind).view());
     if (kind == rdb::kCompressed) return compressed();
     return fail(), std::string();
   }

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/integer.hpp"
+
 namespace holdfast::kv {
 
 // Redis writes values to RDB files and for DUMP in the same format.
@@ -32,6 +34,11 @@ inline constexpr unsigned kCompressed = 3;
 
 // The checksum at the end of RDB files and of payloads for RESTORE.
 std::uint64_t rdb_checksum(std::string_view bytes);
+
+// The text of an integer of so many bits, of which the highest is the sign.
+inline IntegerText with_sign(std::uint64_t number, unsigned bits) {
+  return IntegerText(static_cast<std::int64_t>(number << (64 - bits)) >> (64 - bits));
+}
 
 // Reads numbers and strings of the RDB format. After an error, ok() stays false and every function
 // returns zero or an empty string. So a whole value can be read before the errors are checked.
@@ -73,7 +80,6 @@ class RdbReader {
  private:
   std::uint64_t length(unsigned first);
   std::string any_string();  // of any length
-  std::string integer(unsigned size);
   std::string compressed();
 
   std::string_view bytes_;

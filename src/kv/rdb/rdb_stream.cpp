@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/integer.hpp"
-#include "kv/commands/stream/stream_groups.hpp"
 #include "kv/rdb/listpack.hpp"
 #include "kv/rdb/rdb_value.hpp"
+#include "kv/store/stream_count.hpp"
 
 // Streams in RDB files. The entries are in listpacks. The first strings of a listpack are:
 //   number of entries, number of deleted entries, number of fields, the names of these fields, 0
@@ -49,9 +49,8 @@ StreamId read_key(RdbReader& in) {
 
 std::string key_of(StreamId id) {
   std::string key;
-  for (const std::uint64_t number : {id.ms, id.seq}) {
-    for (int shift = 56; shift >= 0; shift -= 8) key += static_cast<char>(number >> shift);
-  }
+  put_big(id.ms, 8, key);
+  put_big(id.seq, 8, key);
   return key;
 }
 
@@ -187,13 +186,13 @@ void put_group(const std::string& name, const ConsumerGroup& group, std::string&
   put_rdb_length(group.pending(), out);
   group.visit_pending(0, group.pending(), [&](const ConsumerGroup::Pending& pending) {
     out += key_of(pending.id);
-    put_rdb_number(pending.delivered_ms, out);
+    put_little(pending.delivered_ms, 8, out);
     put_rdb_length(pending.deliveries, out);
   });
   put_rdb_length(group.consumers(), out);
   group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
     put_rdb_string(consumer.name, out);
-    put_rdb_number(consumer.seen_ms, out);
+    put_little(consumer.seen_ms, 8, out);
     const std::uint64_t owned = group.pending_of(consumer.name);
     put_rdb_length(owned, out);
     group.visit_pending_of(consumer.name, 0, owned, [&](StreamId id) { out += key_of(id); });
@@ -202,7 +201,7 @@ void put_group(const std::string& name, const ConsumerGroup& group, std::string&
 
 }  // namespace
 
-void put_rdb_stream(const Stream& stream, std::string& out) {
+void put_rdb_value(const Stream& stream, std::string& out) {
   out += static_cast<char>(kStream2);
   put_entries(stream, out);
   put_rdb_length(stream.count(), out);

@@ -5,7 +5,6 @@
 #include <cmath>
 #include <limits>
 
-#include "base/integer.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/rdb/listpack.hpp"
 
@@ -71,9 +70,7 @@ void read_integers(RdbReader& in, collection::Set& set) {
   const bool has_width = width == 2 || width == 4 || width == 8;
   if (!has_width || integers.remaining() != width * count) return in.fail();
   while (!integers.at_end()) {
-    const unsigned unused = 64 - 8 * width;
-    const auto number = static_cast<std::int64_t>(integers.little(width) << unused) >> unused;
-    if (!set.add(IntegerText(number).view())) in.fail();
+    if (!set.add(with_sign(integers.little(width), 8 * width).view())) in.fail();
   }
 }
 
@@ -144,33 +141,33 @@ void read_hash(unsigned type, RdbReader& in, collection::Hash& hash) {
   }
 }
 
-void put(const collection::List& list, std::string& out) {
+void put_rdb_value(const collection::List& list, std::string& out) {
   out += static_cast<char>(kList);
   put_rdb_length(list.count(), out);
   list.visit(0, list.count(), collection::Direction::kForward,
              [&](std::string_view element) { put_rdb_string(element, out); });
 }
 
-void put(const collection::Set& set, std::string& out) {
+void put_rdb_value(const collection::Set& set, std::string& out) {
   out += static_cast<char>(kSet);
   put_rdb_length(set.count(), out);
   set.visit(0, set.count(), [&](std::string_view member) { put_rdb_string(member, out); });
 }
 
-void put(const collection::SortedSet& set, std::string& out) {
+void put_rdb_value(const collection::SortedSet& set, std::string& out) {
   out += static_cast<char>(kSortedSet);
   put_rdb_length(set.count(), out);
   set.visit(0, set.count(), collection::Direction::kForward,
             [&](const collection::SortedSet::Member& member) {
               put_rdb_string(member.name, out);
-              put_rdb_number(std::bit_cast<std::uint64_t>(member.score), out);
+              put_little(std::bit_cast<std::uint64_t>(member.score), 8, out);
             });
 }
 
-void put(const collection::Hash& hash, std::string& out) {
+void put_rdb_value(const collection::Hash& hash, std::string& out) {
   const std::uint64_t first_ms = hash.next_expiry_ms().value_or(0);
   out += static_cast<char>(first_ms == 0 ? kHash : kExpiringHash);
-  if (first_ms != 0) put_rdb_number(first_ms, out);
+  if (first_ms != 0) put_little(first_ms, 8, out);
   put_rdb_length(hash.count(), out);
   hash.visit(0, hash.count(), [&](const collection::Hash::Field& field) {
     if (first_ms != 0) {
@@ -179,10 +176,6 @@ void put(const collection::Hash& hash, std::string& out) {
     put_rdb_string(field.name, out);
     put_rdb_string(field.value.view(), out);
   });
-}
-
-void put(const collection::Stream& stream, std::string& out) {
-  put_rdb_stream(stream, out);
 }
 
 template <class T, class Read>
@@ -196,25 +189,27 @@ Content read_as(const Read& read, unsigned type, RdbReader& in) {
 }  // namespace
 
 void put_rdb_collection(const Content& content, std::string& out) {
-  with_collection(content, [&](const auto& collection) { put(collection, out); });
+  with_collection(content, [&](const auto& collection) { put_rdb_value(collection, out); });
 }
 
-Content read_rdb_collection(unsigned type, unsigned version, RdbReader& in) {
+EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in) {
   switch (type) {
+    case kRdbString:
+      return {key, in.string()};
     case kList:
     case kZiplist:
     case kQuicklist:
     case kQuicklist2:
-      return read_as<collection::List>(read_list, type, in);
+      return {key, read_as<collection::List>(read_list, type, in)};
     case kSet:
     case kIntegerSet:
     case kSetListpack:
-      return read_as<collection::Set>(read_set, type, in);
+      return {key, read_as<collection::Set>(read_set, type, in)};
     case kSortedSetAsText:
     case kSortedSet:
     case kSortedSetZiplist:
     case kSortedSetListpack:
-      return read_as<collection::SortedSet>(read_sorted_set, type, in);
+      return {key, read_as<collection::SortedSet>(read_sorted_set, type, in)};
     case kValkeyHash:
       if (version < kValkeyVersion) break;
       [[fallthrough]];
@@ -223,17 +218,12 @@ Content read_rdb_collection(unsigned type, unsigned version, RdbReader& in) {
     case kHashListpack:
     case kExpiringHash:
     case kExpiringHashListpack:
-      return read_as<collection::Hash>(read_hash, type, in);
+      return {key, read_as<collection::Hash>(read_hash, type, in)};
     default:
-      return to_content(read_rdb_stream(type, in));
+      return {key, to_content(read_rdb_stream(type, in))};
   }
   in.fail();
-  return {};
-}
-
-EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in) {
-  if (type == kRdbString) return EntryHandle(key, in.string());
-  return EntryHandle(key, read_rdb_collection(type, version, in));
+  return {key, Content()};
 }
 
 }  // namespace holdfast::kv

@@ -81,22 +81,10 @@ void Databases::undo_step() {
   for (Keyspace& keyspace : keyspaces_) keyspace.undo_step();
 }
 
-std::size_t Databases::size() const {
-  std::size_t sum = 0;
-  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.size();
-  return sum;
-}
-
 std::uint64_t Databases::weight(std::uint32_t rules) const {
   if (rules < kRulesWithWorkLimits) return bytes();
   std::uint64_t sum = 0;
   for (const Keyspace& keyspace : keyspaces_) sum += keyspace.weight();
-  return sum;
-}
-
-std::uint64_t Databases::revision() const {
-  std::uint64_t sum = 0;
-  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.revision();
   return sum;
 }
 
@@ -117,12 +105,6 @@ std::uint64_t Databases::digest() {
     if (keyspace.revision() == 0) continue;
     sum = checksum({}, sum + checksum({}, keyspace.digest() + number));
   }
-  return sum;
-}
-
-std::size_t Databases::bytes() const {
-  std::size_t sum = 0;
-  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.bytes();
   return sum;
 }
 

@@ -47,11 +47,11 @@ class Databases {
   void commit_step();
   void undo_step();
 
-  std::size_t size() const;        // keys in all databases, including expired ones
-  std::uint64_t revision() const;  // higher after each change in any database
+  std::size_t size() const { return sum_of(&Keyspace::size); }            // including expired keys
+  std::uint64_t revision() const { return sum_of(&Keyspace::revision); }  // grows with each change
   std::optional<std::uint64_t> next_expiry_ms() const;
   std::uint64_t digest();
-  std::size_t bytes() const;
+  std::size_t bytes() const { return sum_of(&Keyspace::bytes); }
   // See Keyspace::weight(). Older rules used bytes() instead. The growth is never negative.
   std::uint64_t weight(std::uint32_t rules) const;
   std::uint64_t growth_since(std::uint64_t earlier_weight, std::uint32_t rules) const {
@@ -59,6 +59,12 @@ class Databases {
   }
 
  private:
+  template <class Number>
+  Number sum_of(Number (Keyspace::*number)() const) const {
+    Number sum = 0;
+    for (const Keyspace& keyspace : keyspaces_) sum += (keyspace.*number)();
+    return sum;
+  }
   Keyspace& find_or_add(std::uint32_t number);
   void exchange(std::uint32_t first, std::uint32_t second);
   const Keyspace& find(std::uint32_t number) const;

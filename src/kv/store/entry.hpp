@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <cstring>
-#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -67,6 +66,13 @@ class Entry {
   char* short_string() { return const_cast<char*>(key().end()); }
 };
 static_assert(sizeof(Entry) == 40);
+
+// A hash expires with its last field at the latest.
+inline bool has_expired(const Entry& entry, std::uint64_t now_ms) {
+  if (entry.expires_ms != 0 && entry.expires_ms <= now_ms) return true;
+  const auto* hash = find_in<collection::Hash>(entry.content());
+  return hash != nullptr && hash->has_expired(now_ms);
+}
 
 // The digest of a key with its value, expiry and revision. The others are the seed for the value,
 // so that two keys can't swap any of them unnoticed.

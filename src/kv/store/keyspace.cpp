@@ -1,84 +1,73 @@
 #include "kv/store/keyspace.hpp"
 
 #include <algorithm>
-#include <array>
 #include <ranges>
-#include <tuple>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
-#include "kv/core/command.hpp"
-#include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
 namespace {
 
-std::uint64_t digest_of_removal(std::uint16_t slot, std::uint64_t revision) {
-  return checksum({}, revision * kSlotCount + slot);
+// Sorts the keys from index `begin` on. Keeps the first `count` of them and those that share the
+// hash position of the last one, and removes the others.
+void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t count) {
+  const auto at = [&](std::size_t i) { return keys.begin() + static_cast<std::ptrdiff_t>(i); };
+  if (keys.size() - begin > count) {
+    const auto last = at(begin + count - 1);
+    std::nth_element(at(begin), last, keys.end());
+    const std::uint64_t end = last->position;
+    keys.erase(std::remove_if(last, keys.end(),
+                              [&](const PositionedKey& key) { return key.position > end; }),
+               keys.end());
+  }
+  std::sort(at(begin), keys.end());
 }
 
-std::size_t bytes_of(const Entry& entry) {
-  return kPairBytes + entry.key().size() + entry.value_bytes();
-}
+enum class ExpiredKeys : bool { kSkip, kInclude };
 
-std::uint64_t weight_of(const Entry& entry) {
-  if (entry.type() == Type::kString) return bytes_of(entry);
-  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
-}
-
-// Zero if no field expires.
-std::uint64_t field_expiry_ms(const Entry& entry) {
-  const auto* hash = find_in<collection::Hash>(entry.content());
-  return hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
-}
-
-// The memory of a small key besides its weight: its place in the tables, its deadlines, and the
-// empty structure of its type. The numbers are measured, and part of the rules.
-std::uint64_t overhead_of(const Entry& entry) {
-  constexpr std::array<std::uint64_t, kTypeCount> kByType = {48, 72, 72, 136, 72, 216};
-  constexpr std::uint64_t kExpiryBytes = 32, kFieldExpiryBytes = 80;
-  return kByType[static_cast<std::size_t>(entry.type())] +
-         (entry.expires_ms != 0 ? kExpiryBytes : 0) +
-         (field_expiry_ms(entry) != 0 ? kFieldExpiryBytes : 0);
+// Appends the first `count` keys in the order of their hash positions, beginning at `position`, and
+// further ones that share the hash position of the last one. The result does not depend on where
+// the parts of the slot begin, because keys with the same hash position are in the same part.
+void add_first(const SlotTable& entries, std::uint64_t position, std::size_t count,
+               std::uint64_t now_ms, ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) {
+  const std::size_t begin = keys.size();
+  std::optional<std::uint64_t> part = position;
+  for (; part && keys.size() - begin < count; part = entries.next_part(*part)) {
+    const std::size_t old = keys.size();
+    for_each_entry(entries.part_of(*part), [&](const Entry& entry) {
+      const bool expired = has_expired(entry, now_ms);
+      if (expired && expired_keys == ExpiredKeys::kSkip) return;
+      const PositionedKey key{position_of(HashedKey(entry.key())), entry.key(), expired};
+      if (key.position >= position) keys.push_back(key);
+    });
+    keep_first(keys, old, count - (old - begin));
+  }
 }
 
 }  // namespace
 
-void Keyspace::mark_changed(std::uint16_t slot) {
-  if (is_dirty_[slot]) return;
-  is_dirty_.set(slot);
-  dirty_.push_back(slot);
-}
-
-SlotTable& Keyspace::entries_for_insertion(std::uint16_t slot) {
-  if (slots_.empty()) slots_ = std::vector<Slot>(kSlotCount);
-  return slots_[slot].entries;
-}
-
-// Removals are part of the digest, because they decide whether a transaction is executed.
 void Keyspace::note_removal(std::uint16_t slot, std::uint64_t revision) {
-  if (removals_.empty()) removals_.resize(kSlotCount);
-  journal_.before_removal(slot, removals_[slot]);
-  removals_sum_ += digest_of_removal(slot, revision) - digest_of_removal(slot, removals_[slot]);
-  removals_[slot] = revision;
+  journal_.before_removal(slot, revisions_.last_removal(slot));
+  revisions_.set_last_removal(slot, revision);
 }
 
 std::size_t Keyspace::advance(std::uint64_t now_ms, std::size_t count) {
   CHECK(now_ms >= now_ms_);
   now_ms_ = now_ms;
   std::size_t removed = 0;
-  for (; removed < count && deadlines_.has_due(now_ms); ++removed) {
-    erase_at(locate(deadlines_.next_key()));
+  for (; removed < count && keys_.deadlines().has_due(now_ms); ++removed) {
+    erase_at(keys_.locate(keys_.deadlines().next_key()));
   }
-  while (removed < count && field_deadlines_.has_due(now_ms)) {
-    removed += erase_expired_fields(field_deadlines_.next_key(), count - removed);
+  while (removed < count && keys_.field_deadlines().has_due(now_ms)) {
+    removed += erase_expired_fields(keys_.field_deadlines().next_key(), count - removed);
   }
   return removed;
 }
 
 std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t count) {
-  if (const Location location = locate(key); has_expired(***location.entry)) {
+  if (const Location location = keys_.locate(key); has_expired(***location.entry, now_ms_)) {
     erase_at(location);
     return 1;
   }
@@ -92,34 +81,9 @@ std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t cou
   return erased;
 }
 
-void Keyspace::forget(const Entry& entry) {
-  deadlines_.remove(entry.expires_ms, entry);
-  field_deadlines_.remove(field_expiry_ms(entry), entry);
-  bytes_ -= bytes_of(entry);
-  weight_ -= weight_of(entry);
-  overhead_ -= overhead_of(entry);
-}
-
-void Keyspace::remember(const Entry& entry) {
-  deadlines_.add(entry.expires_ms, entry);
-  field_deadlines_.add(field_expiry_ms(entry), entry);
-  bytes_ += bytes_of(entry);
-  weight_ += weight_of(entry);
-  overhead_ += overhead_of(entry);
-}
-
-Keyspace::Location Keyspace::locate(std::string_view key) {
-  const HashedKey hashed(key);
-  Location location{key_slot(key), position_of(hashed), std::nullopt};
-  if (slots_.empty()) return location;
-  Table& part = slots_[location.slot].entries.part_of(location.position);
-  if (const auto at = part.find(hashed); at != part.end()) location.entry = at;
-  return location;
-}
-
-Keyspace::Location Keyspace::locate_unexpired(std::string_view key) {
-  Location location = locate(key);
-  if (location.entry && has_expired(***location.entry)) {
+KeyTables::Location Keyspace::locate_unexpired(std::string_view key) {
+  Location location = keys_.locate(key);
+  if (location.entry && has_expired(***location.entry, now_ms_)) {
     erase_at(location);
     location.entry.reset();
   }
@@ -128,33 +92,29 @@ Keyspace::Location Keyspace::locate_unexpired(std::string_view key) {
 
 template <class Change>
 void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
-  mark_changed(slot);
-  report_change_of(*entry);
+  keys_.mark_changed(slot);
+  if (!journal_.has_changed(*entry)) report_change(entry->key());  // once in a step
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
   journal_.before_change(entry);
-  forget(*entry);
+  keys_.forget(*entry);
   change();
-  entry->revision = ++revision_;
-  remember(*entry);
+  entry->revision = revisions_.next();
+  keys_.remember(*entry);
 }
 
 const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry) {
   report_change(entry->key());
   report(EventClass::kNew, "new", entry->key());
   journal_.before_insert(entry->key());
-  entry->revision = ++revision_;
+  entry->revision = revisions_.next();
   return attach(location, std::move(entry));
 }
 
 const EntryHandle& Keyspace::attach(const Location& location, EntryHandle entry) {
-  mark_changed(location.slot);
-  SlotTable& entries = entries_for_insertion(location.slot);
-  if (snapshot_ != nullptr && !entries.has_room(location.position))
+  if (snapshot_ != nullptr && !keys_.slot(location.slot).has_room(location.position))
     snapshot_->forget_entry(location.slot);
   entry->done_snapshot = snapshots_begun_;
-  remember(*entry);
-  count(location.slot, *entry, 1);
-  return *entries.insert(location.position, std::move(entry)).first;
+  return keys_.insert(location, std::move(entry));
 }
 
 void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
@@ -204,16 +164,16 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
   journal_.before_change(entry);
   const bool was_reported = journal_.has_changed(*entry);
-  forget(*entry);
+  keys_.forget(*entry);
   const bool has_changed = change(entry.edit());
-  if (has_changed) entry->revision = ++revision_;
-  remember(*entry);
+  if (has_changed) entry->revision = revisions_.next();
+  keys_.remember(*entry);
   if (!has_changed) return;
   if (is_empty(entry->content())) {
     erase_at(location);
     report(EventClass::kGeneric, "del", key);
   } else {
-    mark_changed(location.slot);
+    keys_.mark_changed(location.slot);
     if (!was_reported) report_change(key);
   }
 }
@@ -256,9 +216,10 @@ void Keyspace::erase_at(const Location& location) {
   const Entry& entry = ***location.entry;
   // An expired key counts as deleted from its expiry on, whether or not it has been removed. So its
   // removal is not a change and gets no new revision.
-  const bool is_due = has_expired(entry);
-  note_removal(location.slot,
-               is_due ? std::max(last_removal(location.slot), entry.revision) : ++revision_);
+  const bool is_due = has_expired(entry, now_ms_);
+  note_removal(location.slot, is_due
+                                  ? std::max(revisions_.last_removal(location.slot), entry.revision)
+                                  : revisions_.next());
   report_change(entry.key());
   if (is_due) {
     ++expired_;
@@ -273,62 +234,44 @@ void Keyspace::erase_at(const Location& location) {
 }
 
 void Keyspace::detach(const Location& location) {
-  mark_changed(location.slot);
   if (snapshot_ != nullptr) snapshot_->before_erase(location.slot, *location.entry);
-  const Entry& entry = ***location.entry;
-  forget(entry);
-  count(location.slot, entry, -1);
-  (*location.entry)->discard_large(garbage());
-  const bool ends_part = slots_[location.slot].entries.erase(location.position, *location.entry);
+  const bool ends_part = keys_.erase(location, garbage());
   if (ends_part && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
 }
 
 void Keyspace::clear() {
-  if (size_ == 0) return;
+  if (size() == 0) return;
   report_change(std::nullopt);
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-    if (!slots_[slot].entries.empty()) note_removal(slot, ++revision_);
+    if (!keys_.slot(slot).empty()) note_removal(slot, revisions_.next());
   }
-  auto cleared = std::make_unique<Keyspace>();
-  swap_keys(*cleared);
-  if (!journal_.is_open()) return drop_keys(*cleared);
+  auto cleared = std::make_unique<KeyTables>(std::exchange(keys_, {}));
+  if (!journal_.is_open()) return drop_keys(std::move(cleared));
   // After the first clear() of a step, all keys are the step's own, and are destroyed at once.
   if (cleared_ == nullptr) cleared_ = std::move(cleared);
   journal_.stop_saving_keys();
 }
 
-void Keyspace::swap_keys(Keyspace& other) {
-  const auto fields = [](Keyspace& k) {
-    return std::tie(k.slots_, k.deadlines_, k.field_deadlines_, k.dirty_, k.is_dirty_,
-                    k.digest_sum_, k.size_, k.key_bytes_, k.block_sizes_, k.bytes_, k.weight_,
-                    k.overhead_);
-  };
-  auto own = fields(*this), others = fields(other);
-  own.swap(others);
-}
-
-void Keyspace::drop_keys(Keyspace& cleared) {
-  Dropped dropped{.slots = std::move(cleared.slots_),
-                  .deadlines = std::move(cleared.deadlines_),
-                  .field_deadlines = std::move(cleared.field_deadlines_)};
+void Keyspace::drop_keys(std::unique_ptr<KeyTables> cleared) {
+  const KeyTables::Totals& totals = cleared->totals();
   const bool has_snapshot = snapshot_ != nullptr && snapshot_->needs_tables();
-  if (has_snapshot) snapshot_->take_tables(std::exchange(dropped.slots, {}), cleared.bytes_);
+  if (has_snapshot) snapshot_->take_tables(std::exchange(cleared->slots(), {}), totals.bytes);
   // A few keys are destroyed now. One log entry can contain thousands of FLUSHALLs, and tables in
   // dropped_ take memory until the whole entry is applied.
-  const bool has_little = cleared.size_ < kSlotCount && cleared.bytes_ < kSlotCount * sizeof(Slot);
-  if (has_snapshot || !has_little) dropped_.push_back(std::move(dropped));
+  const bool has_little = totals.size < kSlotCount && totals.bytes < kSlotCount * sizeof(Slot);
+  if (has_snapshot || !has_little) dropped_.push_back({.keys = std::move(cleared)});
 }
 
 void Keyspace::commit_step() {
   journal_.commit(garbage_);
-  if (cleared_ != nullptr) drop_keys(*std::exchange(cleared_, nullptr));
+  if (cleared_ != nullptr) drop_keys(std::move(cleared_));
 }
 
 void Keyspace::remove_keys_of_step() {
-  if (cleared_ != nullptr) swap_keys(*std::exchange(cleared_, nullptr));
+  if (cleared_ != nullptr) keys_ = std::move(*std::exchange(cleared_, nullptr));
   for (const EntryHandle& old : journal_.saved_entries()) {
     if (old->revision == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
-    if (const Location location = locate(old->key()); location.entry) detach(location);
+    if (const Location location = keys_.locate(old->key()); location.entry) detach(location);
   }
 }
 
@@ -338,16 +281,15 @@ void Keyspace::undo_step() {
   const KeyJournal::Saved saved = journal_.undo_patches();
   for (const EntryHandle& old : saved.entries) {
     if (old->revision == 0) continue;
-    const Location location = locate(old->key());
+    const Location location = keys_.locate(old->key());
     attach(location, old.take());
   }
   if (!planted(Bug::kUndoKeepsRemovals)) {
     for (const auto& [slot, revision] : saved.removals | std::views::reverse) {
-      note_removal(slot, revision);
+      revisions_.set_last_removal(slot, revision);
     }
   }
-  revision_ = saved.counters.revision;
-  all_changed_ = saved.counters.all_changed;
+  revisions_.set(saved.counters.revision, saved.counters.all_changed);
   expired_ = saved.counters.expired;
 }
 
@@ -362,100 +304,74 @@ std::vector<Keyspace::Dropped> Keyspace::take_dropped() {
 }
 
 void Keyspace::end_snapshot() {
-  if (snapshot_bytes_waiting() > 0 || is_inside_collection()) {
+  if (snapshot_ != nullptr &&
+      (snapshot_->bytes_waiting() > 0 || snapshot_->is_inside_collection())) {
     dropped_.push_back({.snapshot = std::move(snapshot_)});
   }
   snapshot_ = nullptr;
 }
 
-void Keyspace::prefetch(std::span<const std::string_view> keys) const {
-  if (slots_.empty()) return;
-  struct Search {
-    const SlotTable* slot;
-    HashedKey key;
-  };
-  std::array<Search, kPrefetchMax> searches;
-  keys = keys.first(std::min(keys.size(), kPrefetchMax));
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    searches[i] = {&slots_[key_slot(keys[i])].entries, HashedKey(keys[i])};
-    __builtin_prefetch(searches[i].slot);
-  }
-  for (const Search& search : std::span(searches).first(keys.size())) {
-    // This is so short that the processor begins the next lookups while this one waits for memory.
-    const bool found = search.slot->part_of(position_of(search.key)).contains(search.key);
-    asm volatile("" : : "r"(found));
-  }
-}
-
 const Entry* Keyspace::find(std::string_view key) const {
-  const Entry* entry = find_any(key_slot(key), key);
-  return entry == nullptr || has_expired(*entry) ? nullptr : entry;
+  const Entry* entry = keys_.find(key_slot(key), key);
+  return entry == nullptr || has_expired(*entry, now_ms_) ? nullptr : entry;
 }
 
 Keyspace Keyspace::excerpt(std::span<const Entry* const> entries) const {
   Keyspace copy;
   copy.now_ms_ = now_ms_;
-  for (const Entry* entry : entries) copy.excerpt_.insert(EntryHandle(entry->key(), *entry));
+  copy.keys_ = KeyTables::of_copies(entries);
   return copy;
 }
 
-const Entry* Keyspace::find_any(std::uint16_t slot, std::string_view key) const {
-  const HashedKey hashed(key);
-  const Table& part = slots_.empty() ? excerpt_ : slots_[slot].entries.part_of(position_of(hashed));
-  const auto at = part.find(hashed);
-  return at == part.end() ? nullptr : &**at;
+Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position, std::size_t count,
+                                      std::vector<PositionedKey>& keys) const {
+  CHECK(count > 0);
+  const std::size_t begin = keys.size();
+  add_first(keys_.slot(slot), position, count, now_ms_, ExpiredKeys::kInclude, keys);
+  ScanStep step{.count = keys.size() - begin, .next = std::nullopt};
+  if (step.count >= count) step.next = keys.back().position + 1;
+  const auto added =
+      std::ranges::subrange(keys.begin() + static_cast<std::ptrdiff_t>(begin), keys.end());
+  const auto expired = std::ranges::remove_if(added, &PositionedKey::has_expired);
+  keys.erase(expired.begin(), expired.end());
+  return step;
+}
+
+std::vector<PositionedKey> Keyspace::keys_from(std::uint16_t slot, std::uint64_t position,
+                                               std::size_t count) const {
+  std::vector<PositionedKey> keys;
+  add_first(keys_.slot(slot), position, count, now_ms_, ExpiredKeys::kSkip, keys);
+  return keys;
+}
+
+const Entry* Keyspace::nth_of_slot(std::uint16_t slot, std::size_t nth) const {
+  if (nth >= size_of_slot(slot)) return nullptr;
+  const Entry& entry = keys_.slot(slot).nth(nth);
+  return has_expired(entry, now_ms_) ? nullptr : &entry;
 }
 
 // The version of an existing key is even, that of a missing one odd. An expired key counts as
 // missing, whether or not it has been removed.
 std::uint64_t Keyspace::version_of(std::string_view key) const {
   const std::uint16_t slot = key_slot(key);
-  const std::uint64_t removal = std::max(last_removal(slot), all_changed_);
-  const Entry* entry = find_any(slot, key);
+  const std::uint64_t removal = std::max(revisions_.last_removal(slot), revisions().all_changed);
+  const Entry* entry = keys_.find(slot, key);
   if (entry == nullptr) return removal * 2 + 1;
-  return has_expired(*entry) ? std::max(removal, entry->revision) * 2 + 1 : revision_of(*entry) * 2;
-}
-
-std::uint64_t Keyspace::digest() {
-  for (const std::uint16_t number : dirty_) {
-    Slot& slot = slots_[number];
-    std::uint64_t sum = 0;
-    slot.entries.for_each([&](const Entry& entry) { sum += digest_of(entry); });
-    digest_sum_ += sum - slot.digest;
-    slot.digest = sum;
-  }
-  dirty_.clear();
-  is_dirty_.reset();
-  const std::uint64_t changes = checksum({}, checksum({}, revision_) + all_changed_);
-  return checksum({}, checksum({}, digest_sum_ + changes) + removals_sum_);
+  return has_expired(*entry, now_ms_) ? std::max(removal, entry->revision) * 2 + 1
+                                      : revision_of(*entry) * 2;
 }
 
 void Keyspace::restore_revisions(const Revisions& revisions) {
-  revision_ = revisions.last;
-  all_changed_ = revisions.all_changed;
+  revisions_.set(revisions.last, revisions.all_changed);
   for (std::size_t slot = 0; slot < revisions.removals.size(); ++slot) {
-    note_removal(static_cast<std::uint16_t>(slot), revisions.removals[slot]);
+    revisions_.set_last_removal(static_cast<std::uint16_t>(slot), revisions.removals[slot]);
   }
 }
 
-void Keyspace::reserve(std::uint16_t slot, std::size_t more) {
-  entries_for_insertion(slot).reserve(more);
-}
-
-// Adds to the digest while the bytes are in the cache. Otherwise the first call of digest() would
-// have to read the whole keyspace.
 bool Keyspace::restore(std::uint16_t slot, EntryHandle entry) {
-  CHECK(!is_dirty_[slot] && snapshot_ == nullptr);
-  if (entry->revision == 0 || entry->revision > revision_) return false;
-  const std::uint64_t position = position_of(HashedKey(entry->key()));
-  const auto [at, is_new] = entries_for_insertion(slot).insert(position, std::move(entry));
-  if (!is_new) return false;
-  const std::uint64_t digest = digest_of(**at);
-  slots_[slot].digest += digest;
-  digest_sum_ += digest;
-  remember(**at);
-  count(slot, **at, 1);
-  return true;
+  CHECK(snapshot_ == nullptr);
+  if (entry->revision == 0 || entry->revision > revision()) return false;
+  return keys_.restore(slot, std::move(entry));
 }
 
 }  // namespace holdfast::kv

@@ -3,8 +3,6 @@
 #include <absl/functional/function_ref.h>
 
 #include <algorithm>
-#include <array>
-#include <bitset>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,12 +12,11 @@
 #include <utility>
 #include <vector>
 
-#include "kv/core/command.hpp"
-#include "kv/store/deadlines.hpp"
 #include "kv/store/key_journal.hpp"
+#include "kv/store/key_revisions.hpp"
+#include "kv/store/key_tables.hpp"
 #include "kv/store/keyspace_snapshot.hpp"
 #include "kv/store/notifier.hpp"
-#include "kv/store/slot_table.hpp"
 
 namespace holdfast::kv {
 
@@ -36,15 +33,9 @@ struct PositionedKey {
 // All times are cluster time, so what commands see depends on the log alone. A key counts as
 // deleted once its expiry is reached; advance() gives its memory back later.
 //
-// Invariants:
-// - Every key is in its own slot, and size() is the sum of the slots' sizes.
-// - digest_sum_ is the sum of the digests that are stored in the slots. Those of the slots in
-//   dirty_ are out of date.
-// - dirty_ lists exactly the slots that are set in is_dirty_.
-// - No entry has a `done_snapshot` above snapshots_begun_ or a `revision` above revision_.
-// - slots_ is empty until there is a key. So an unused database takes little memory.
-// - deadlines_ has exactly the entries that expire, and field_deadlines_ the hashes with fields
-//   that expire.
+// This class decides what a change means, and tells its parts: KeyTables holds the entries,
+// KeyRevisions numbers the changes, KeyJournal can undo them, and KeyspaceSnapshot keeps old
+// versions. No entry has a `done_snapshot` above snapshots_begun_ or a `revision` above revision().
 class Keyspace {
  public:
   // Sets the time and removes up to `count` expired keys, those with the earliest expiry first, and
@@ -56,7 +47,7 @@ class Keyspace {
   // The earliest expiry of any key or field; nullopt if none expires. It is in the past if not all
   // of them have been removed yet.
   std::optional<std::uint64_t> next_expiry_ms() const {
-    const auto key_ms = deadlines_.next_ms(), field_ms = field_deadlines_.next_ms();
+    const auto key_ms = keys_.deadlines().next_ms(), field_ms = keys_.field_deadlines().next_ms();
     return key_ms && field_ms ? std::min(key_ms, field_ms) : std::max(key_ms, field_ms);
   }
 
@@ -83,9 +74,7 @@ class Keyspace {
   // Removed keys and large collections. Destroying them takes long, so they can be taken and
   // destroyed on another thread. The keyspace holds them until then.
   struct Dropped {
-    std::vector<Slot> slots = {};
-    Deadlines deadlines = {};
-    Deadlines field_deadlines = {};
+    std::unique_ptr<KeyTables> keys = nullptr;
     collection::Garbage garbage = {};
     std::unique_ptr<KeyspaceSnapshot> snapshot = nullptr;
   };
@@ -96,7 +85,7 @@ class Keyspace {
 
   // undo_step() takes back all changes since begin_step(), and reports nothing; see Journal.
   // REQUIRES: during a step, advance(), digest() and the functions for snapshots are not called.
-  void begin_step() { journal_.open({revision_, all_changed_, expired_}); }
+  void begin_step() { journal_.open({revision(), revisions().all_changed, expired_}); }
   void commit_step();
   // An undo has two phases. The first one must be done for all keyspaces before the second one,
   // which changes long strings that entries of other keyspaces may share.
@@ -116,7 +105,7 @@ class Keyspace {
   // A read that may stop early tells here how much work it has really done; see
   // kv/machine/work.hpp. take_noted_work() returns the last such number once.
   void note_work(std::uint64_t work) const {
-    if (size_ > 0) noted_work_ = work;  // an empty keyspace may be shared by threads
+    if (size() > 0) noted_work_ = work;  // an empty keyspace may be shared by threads
   }
   std::optional<std::uint64_t> take_noted_work() const {
     return noted_work_ ? std::exchange(noted_work_, std::nullopt) : std::nullopt;
@@ -124,24 +113,21 @@ class Keyspace {
 
   // Loads the memory that find() will read for these keys into the processor's caches, for all keys
   // at the same time. Without this, each find() waits for memory three times.
-  void prefetch(std::span<const std::string_view> keys) const;
+  void prefetch(std::span<const std::string_view> keys) const { keys_.prefetch(keys); }
   // Returns null if there is no such key. The entry is valid until the next change.
   const Entry* find(std::string_view key) const;
   // Returns a keyspace with copies of these entries, which share the memory of their collections.
-  // It supports only find() and now_ms().
+  // It must not be changed or read slot by slot.
   Keyspace excerpt(std::span<const Entry* const> entries) const;
   // Includes expired keys that have not been removed yet.
-  std::size_t size() const { return size_; }
-  std::size_t key_bytes() const { return key_bytes_; }  // length of these keys, without values
-  std::size_t size_of_slot(std::uint16_t slot) const {
-    return slots_.empty() ? 0 : slots_[slot].entries.size();
-  }
+  std::size_t size() const { return keys_.totals().size; }
+  std::size_t key_bytes() const { return keys_.totals().key_bytes; }  // without the values
+  std::size_t size_of_slot(std::uint16_t slot) const { return keys_.slot(slot).size(); }
   // Calls visit(entry) for every key of the slot that has not expired, in an unspecified order.
   template <class Visit>
   void for_each_in_slot(std::uint16_t slot, const Visit& visit) const {
-    if (slots_.empty()) return;
-    slots_[slot].entries.for_each([&](const Entry& entry) {
-      if (!has_expired(entry)) visit(entry);
+    keys_.slot(slot).for_each([&](const Entry& entry) {
+      if (!has_expired(entry, now_ms_)) visit(entry);
     });
   }
   // Visits `count` keys of the slot (at least one) in the order of their hash positions, beginning
@@ -160,23 +146,25 @@ class Keyspace {
                                        std::size_t count) const;
   // If the keys were numbered slot by slot, returns the slot of the key with this number, and its
   // index within the slot. REQUIRES: number < size().
-  std::pair<std::uint16_t, std::size_t> slot_of(std::size_t number) const;
+  std::pair<std::uint16_t, std::size_t> slot_of(std::size_t number) const {
+    return keys_.slot_of(number);
+  }
   // Returns null if that key has expired or the slot has fewer keys. The order of the keys is
   // unspecified.
   const Entry* nth_of_slot(std::uint16_t slot, std::size_t nth) const;
-  std::size_t expiring() const { return deadlines_.size(); }  // keys that have an expiry
-  std::uint64_t mean_expiry_ms() const { return deadlines_.mean_ms(); }
+  std::size_t expiring() const { return keys_.deadlines().size(); }  // keys that have an expiry
+  std::uint64_t mean_expiry_ms() const { return keys_.deadlines().mean_ms(); }
   std::uint64_t expired() const { return expired_; }  // keys removed because they had expired
 
-  // The revision of the last change. Every change has a higher one than all before it.
-  std::uint64_t revision() const { return revision_; }
+  const Revisions& revisions() const { return revisions_.get(); }
+  std::uint64_t revision() const { return revisions().last; }
   // The revision of the last change of an entry in this keyspace.
   std::uint64_t revision_of(const Entry& entry) const {
-    return std::max(entry.revision, all_changed_);
+    return std::max(entry.revision, revisions().all_changed);
   }
   // Counts as a change of all keys, also of missing ones. REQUIRES: `revision` is above revision().
   void change_all(std::uint64_t revision) {
-    revision_ = all_changed_ = revision;
+    revisions_.set(revision, revision);
     report_change(std::nullopt);
   }
   // The version of a key for WATCH. It changes whenever the key is changed, deleted or expires, and
@@ -186,15 +174,15 @@ class Keyspace {
 
   // A digest of everything that influences replies, whatever the layout of the tables. Reads only
   // the slots that have changed since the last call.
-  std::uint64_t digest();
+  std::uint64_t digest() { return revisions_.digest_with(keys_.digest()); }
   // The approximate size of a snapshot of the keys. It includes the memory of collections, which
   // depends on their history. So it differs between replicas, and must not influence a reply.
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const { return keys_.totals().bytes; }
   // The same with the contents of collections instead of their memory. It is equal on all replicas.
-  std::uint64_t weight() const { return weight_; }
+  std::uint64_t weight() const { return keys_.totals().weight; }
   // An estimate of the memory of the keys that is equal on all replicas; see
   // kv/core/memory_budget.hpp.
-  std::uint64_t footprint() const { return weight_ + overhead_; }
+  std::uint64_t footprint() const { return weight() + keys_.totals().overhead; }
 
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
   // `database` is the number that this keyspace has now; another one may have it later.
@@ -203,69 +191,24 @@ class Keyspace {
     snapshot_ = std::make_unique<KeyspaceSnapshot>(++snapshots_begun_, database);
   }
   void end_snapshot();
-  bool is_taking_snapshot() const { return snapshot_ != nullptr; }
-  std::uint32_t snapshot_database() const { return snapshot_->database(); }
+  const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null: there is none
   // Appends the next pairs of the snapshot to a chunk, about `bytes`. Appends nothing and returns
-  // false if the snapshot is complete. REQUIRES: is_taking_snapshot().
+  // false if the snapshot is complete. REQUIRES: there is one.
   bool put_snapshot(std::size_t bytes, std::string& chunk) {
-    return snapshot_->put_next(slots_, bytes, chunk, garbage_);
+    return snapshot_->put_next(keys_.slots(), bytes, chunk, garbage_);
   }
-  // Whether a collection is in the chunks so far, but not all of it. The next chunk of the state
-  // must continue it.
-  bool is_inside_collection() const { return snapshot_ && snapshot_->is_inside_collection(); }
-  std::size_t snapshot_bytes_waiting() const { return snapshot_ ? snapshot_->bytes_waiting() : 0; }
-
-  // The revisions that a snapshot of a keyspace contains besides the keys.
-  struct Revisions {
-    std::uint64_t last = 0;         // see revision()
-    std::uint64_t all_changed = 0;  // at the last change_all(); zero if there was none
-    // Of the last removal of a key, for each slot. Empty if no key was ever removed.
-    std::vector<std::uint64_t> removals = {};
-  };
-  Revisions revisions() const { return {revision_, all_changed_, removals_}; }
 
   // These functions build a keyspace from a snapshot. restore_revisions() comes first, then
   // restore() for each entry; reserve() makes room for entries of a slot. restore() returns false
   // if the key is there already or its revision is impossible.
   void restore_revisions(const Revisions& revisions);
-  void reserve(std::uint16_t slot, std::size_t more);
+  void reserve(std::uint16_t slot, std::size_t more) { keys_.reserve(slot, more); }
   bool restore(std::uint16_t slot, EntryHandle entry);
 
  private:
-  static constexpr std::size_t kBlockSlots = 128;  // slots in a block, see block_sizes_
+  using Location = KeyTables::Location;
 
-  // The location of a key's entry, or the location at which it would be inserted.
-  struct Location {
-    std::uint16_t slot;
-    std::uint64_t position;
-    std::optional<Table::iterator> entry;  // nullopt: there is no such key
-  };
-
-  // Counts an entry that is inserted (change = 1) or erased (-1).
-  void count(std::uint16_t slot, const Entry& entry, int change) {
-    size_ += static_cast<std::size_t>(change);
-    key_bytes_ += static_cast<std::size_t>(change) * entry.key().size();
-    block_sizes_[slot / kBlockSlots] += static_cast<std::uint32_t>(change);
-  }
-  // A hash expires with its last field at the latest.
-  bool has_expired(const Entry& entry) const {
-    if (entry.expires_ms != 0 && entry.expires_ms <= now_ms_) return true;
-    const auto* hash = find_in<collection::Hash>(entry.content());
-    return hash != nullptr && hash->has_expired(now_ms_);
-  }
-  enum class ExpiredKeys : bool { kSkip, kInclude };
-  // Appends the first `count` keys in the order of their hash positions, beginning at `position`,
-  // and further ones that share the hash position of the last one.
-  void add_first(std::uint16_t slot, std::uint64_t position, std::size_t count,
-                 ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) const;
-  // Must be called whenever an entry of the slot changes.
-  void mark_changed(std::uint16_t slot);
-  // The entries of a slot that is about to get a key.
-  SlotTable& entries_for_insertion(std::uint16_t slot);
-  // Finds expired entries as well.
-  const Entry* find_any(std::uint16_t slot, std::string_view key) const;
-  Location locate(std::string_view key);
-  // Like locate(), but removes the entry if it has expired.
+  // Like KeyTables::locate(), but removes the entry if it has expired.
   Location locate_unexpired(std::string_view key);
   template <class Change>
   void change(std::uint16_t slot, const EntryHandle& entry, const Change& change);
@@ -274,56 +217,27 @@ class Keyspace {
   // These two only put an entry into the tables, or take it out: they change no revision.
   const EntryHandle& attach(const Location& location, EntryHandle entry);
   void detach(const Location& location);
-  // Exchanges all keys, and the sums over them. Revisions stay where they are.
-  void swap_keys(Keyspace& other);
-  // Disposes of the keys that clear() has moved to `cleared`.
-  void drop_keys(Keyspace& cleared);
+  // Disposes of the keys that clear() has taken out.
+  void drop_keys(std::unique_ptr<KeyTables> cleared);
   std::size_t erase_expired_fields(std::string_view key, std::size_t count);
-  // Must be called before and after an entry is changed.
-  void forget(const Entry& entry);
-  void remember(const Entry& entry);
   void report_change(std::optional<std::string_view> key) const {
     if (notifier_ != nullptr) notifier_->changed(key);
   }
-  // A step reports each key once. Must be called before the entry gets its new revision.
-  void report_change_of(const Entry& entry) const {
-    if (!journal_.has_changed(entry)) report_change(entry.key());
-  }
-  // Zero if no key of the slot was ever removed.
-  std::uint64_t last_removal(std::uint16_t slot) const {
-    return removals_.empty() ? 0 : removals_[slot];
-  }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
 
-  std::vector<Slot> slots_;
-  Table excerpt_;  // instead of slots_, which take long to create; see excerpt()
-  std::vector<Dropped> dropped_;
-  collection::Garbage garbage_;
-  std::vector<std::uint16_t> dirty_;
-  std::bitset<kSlotCount> is_dirty_;
-  Deadlines deadlines_;
-  Deadlines field_deadlines_;            // hashes by the first expiry of a field
-  std::vector<std::uint64_t> removals_;  // see Revisions
-  std::uint64_t removals_sum_ = 0;  // sum of the digests of all removals; zero if there are none
-  std::uint64_t revision_ = 0;
-  std::uint64_t all_changed_ = 0;  // see Revisions
   std::uint64_t now_ms_ = 0;
-  std::uint64_t digest_sum_ = 0;
-  std::size_t size_ = 0;
-  std::size_t key_bytes_ = 0;
   std::uint64_t expired_ = 0;
-  // The number of keys in each block of slots. slot_of() would be slow without it.
-  std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};
-  std::size_t bytes_ = 0;
-  std::uint64_t weight_ = 0;
-  std::uint64_t overhead_ = 0;          // see footprint()
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;
   std::uint32_t snapshots_begun_ = 0;
   std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
   mutable std::optional<std::uint64_t> noted_work_;
+  KeyRevisions revisions_;
+  KeyTables keys_;
   KeyJournal journal_;
-  std::unique_ptr<Keyspace> cleared_;  // the keys at the first clear() of the current step
+  std::unique_ptr<KeyTables> cleared_;  // the keys at the first clear() of the current step
+  std::vector<Dropped> dropped_;
+  collection::Garbage garbage_;
 };
 
 // Erases a key because a command asked for it. Returns false if there is no such key.

@@ -4,7 +4,6 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "kv/store/slot_table.hpp"
@@ -58,6 +57,7 @@ class KeyspaceSnapshot {
   // collections that nobody needs any more become garbage.
   bool put_next(std::vector<Slot>& live, std::size_t bytes, std::string& chunk,
                 collection::Garbage& garbage);
+  // If a collection is in the chunks only in part, the next chunk of the state must continue it.
   bool is_inside_collection() const { return unfinished_.has_value(); }
   // Size of the old versions and of the tables that were handed over, as far as no chunk has them.
   std::size_t bytes_waiting() const { return old_version_bytes_ + taken_bytes_; }

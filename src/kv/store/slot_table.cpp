@@ -86,4 +86,16 @@ void SlotTable::split(Table& part) {
   later_->parts.emplace(border, std::move(upper));
 }
 
+std::uint64_t SlotDigests::sum(std::span<Slot> slots) {
+  for (const std::uint16_t number : dirty_) {
+    Slot& slot = slots[number];
+    std::uint64_t digest = 0;
+    slot.entries.for_each([&](const Entry& entry) { digest += digest_of(entry); });
+    add(slot, digest - slot.digest);
+  }
+  dirty_.clear();
+  is_dirty_.reset();
+  return sum_;
+}
+
 }  // namespace holdfast::kv

@@ -2,12 +2,16 @@
 
 #include <absl/container/btree_map.h>
 
+#include <bitset>
 #include <cstdint>
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
+#include "kv/core/command.hpp"
 #include "kv/store/table.hpp"
 
 namespace holdfast::kv {
@@ -82,7 +86,28 @@ class SlotTable {
 // Takes exactly one cache line.
 struct alignas(64) Slot {
   SlotTable entries;
-  std::uint64_t digest = 0;
+  std::uint64_t digest = 0;  // sum of those of the entries; see SlotDigests
+};
+
+// Keeps the sum of the digests of all entries, and reads only the slots that have changed.
+class SlotDigests {
+ public:
+  void mark_changed(std::uint16_t slot) {
+    if (is_dirty_[slot]) return;
+    is_dirty_.set(slot);
+    dirty_.push_back(slot);
+  }
+  // Counts a new entry at once, instead of marking its slot.
+  void add(Slot& slot, std::uint64_t digest) {
+    slot.digest += digest;
+    sum_ += digest;
+  }
+  std::uint64_t sum(std::span<Slot> slots);
+
+ private:
+  std::uint64_t sum_ = 0;  // of Slot::digest, which is out of date in the dirty slots
+  std::vector<std::uint16_t> dirty_;
+  std::bitset<kSlotCount> is_dirty_;
 };
 
 }  // namespace holdfast::kv

@@ -52,7 +52,7 @@ void put_databases(const StateHeader& header, Writer& out) {
   out.put(header.databases[0].all_changed);
   out.put(static_cast<std::uint32_t>(header.databases.size() - 1));
   for (std::size_t number = 1; number < header.databases.size(); ++number) {
-    const Keyspace::Revisions& revisions = header.databases[number];
+    const Revisions& revisions = header.databases[number];
     out.put(revisions.last);
     out.put(revisions.all_changed);
     put_removals(revisions.removals, out);
@@ -65,12 +65,12 @@ void get_databases(StateHeader& header, Reader& in) {
   const auto others = in.u32();
   if (others >= kDatabasesMax) in.fail();
   for (std::uint32_t i = 0; i < others && in.ok(); ++i) {
-    Keyspace::Revisions& revisions = header.databases.emplace_back();
+    Revisions& revisions = header.databases.emplace_back();
     revisions.last = in.u64();
     revisions.all_changed = in.u64();
     revisions.removals = get_removals(revisions.last, in);
   }
-  const auto is_possible = [](const Keyspace::Revisions& r) { return r.all_changed <= r.last; };
+  const auto is_possible = [](const Revisions& r) { return r.all_changed <= r.last; };
   if (!std::ranges::all_of(header.databases, is_possible)) in.fail();
   if (header.next_keys.database >= header.databases.size()) in.fail();
 }
@@ -186,8 +186,7 @@ Session get_session(Reader& in) {
 }
 
 void put_pair(const Pair& pair, Writer& out) {
-  constexpr std::size_t kNumbersBytes = 24;
-  out.reserve(pair.key.size() + pair.value.size() + kNumbersBytes);
+  out.reserve(pair.key.size() + pair.value.size() + kPairBytes);
   out.put_bytes(pair.key);
   out.put_bytes(pair.value);
   out.put(pair.expires_ms);

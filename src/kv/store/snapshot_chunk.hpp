@@ -87,7 +87,7 @@ struct StateHeader {
   std::uint64_t sessions = 0;  // in the chunks that follow
   std::uint64_t keys = 0;      // in all databases
   Sources sources;
-  std::vector<Keyspace::Revisions> databases = std::vector<Keyspace::Revisions>(1);  // by number
+  std::vector<Revisions> databases = std::vector<Revisions>(1);  // by number
   std::uint32_t rules = 1;
   std::uint64_t history = 0;
   NextKeys next_keys = {};

@@ -20,6 +20,8 @@ namespace holdfast::server {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using ErrorCode = boost::system::error_code;
+template <int kName>
+using TcpInt = asio::detail::socket_option::integer<IPPROTO_TCP, kName>;
 
 // The node's clock: monotonic, and the same on all of its threads.
 inline Instant now() {

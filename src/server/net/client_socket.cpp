@@ -15,9 +15,6 @@ namespace holdfast::server {
 
 namespace {
 
-template <int kName>
-using TcpInt = asio::detail::socket_option::integer<IPPROTO_TCP, kName>;
-
 constexpr int kClientKeepProbes = 3;
 
 constexpr std::size_t kClientReadBytes = 64 << 10;

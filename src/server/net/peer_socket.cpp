@@ -6,9 +6,6 @@ namespace holdfast::server {
 
 namespace {
 
-template <int kName>
-using TcpInt = asio::detail::socket_option::integer<IPPROTO_TCP, kName>;
-
 constexpr int kUserTimeoutMs = 3000;
 constexpr int kKeepIdleSeconds = 2;
 constexpr int kKeepIntervalSeconds = 1;

@@ -1,5 +1,7 @@
 #include "storage/log/segment.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <limits>
 
@@ -49,22 +51,19 @@ std::optional<RecordHead> read_head(std::string_view segment, std::uint64_t offs
   return head;
 }
 
-std::optional<Record> decode_hard_state(Reader reader) {
-  raft::HardState state;
-  state.term = reader.id<Term>();
-  state.voted_for = reader.id<NodeId>();
-  state.votes_from.index = reader.id<Index>();
-  state.votes_from.term = reader.id<Term>();
-  if (!reader.finished()) return {};
-  return state;
+void put_hard_state(const raft::HardState& state, Writer& writer) {
+  writer.put(state.term);
+  writer.put(state.voted_for);
+  writer.put(state.votes_from.index);
+  writer.put(state.votes_from.term);
 }
 
-std::optional<Record> decode_reset(Reader reader) {
-  ResetRecord record;
-  record.last.index = reader.id<Index>();
-  record.last.term = reader.id<Term>();
-  if (!reader.finished()) return {};
-  return record;
+raft::Position get_position(Reader& reader) {
+  return {.index = reader.id<Index>(), .term = reader.id<Term>()};
+}
+
+raft::HardState get_hard_state(Reader& reader) {
+  return {reader.id<Term>(), reader.id<NodeId>(), get_position(reader)};
 }
 
 std::optional<Record> decode_entries(Reader reader) {
@@ -97,10 +96,7 @@ std::string encode(const SegmentHeader& header) {
   writer.put(header.sequence);
   writer.put(header.file_bytes);
   writer.put(header.previous_end);
-  writer.put(header.start.hard_state.term);
-  writer.put(header.start.hard_state.voted_for);
-  writer.put(header.start.hard_state.votes_from.index);
-  writer.put(header.start.hard_state.votes_from.term);
+  put_hard_state(header.start.hard_state, writer);
   writer.put(header.start.next);
   writer.put(header.start.last_term);
   writer.put(checksum(out, header.sequence));
@@ -129,10 +125,7 @@ std::expected<SegmentHeader, std::string> decode_header(std::string_view file) {
   header.sequence = reader.u64();
   header.file_bytes = reader.u64();
   header.previous_end = reader.u64();
-  header.start.hard_state.term = reader.id<Term>();
-  header.start.hard_state.voted_for = reader.id<NodeId>();
-  header.start.hard_state.votes_from.index = reader.id<Index>();
-  header.start.hard_state.votes_from.term = reader.id<Term>();
+  header.start.hard_state = get_hard_state(reader);
   header.start.next = reader.id<Index>();
   header.start.last_term = reader.id<Term>();
   const auto covered = raw.substr(0, kHeaderBytes - 8);
@@ -143,11 +136,7 @@ std::expected<SegmentHeader, std::string> decode_header(std::string_view file) {
 }
 
 std::string segment_name(std::uint64_t sequence) {
-  std::string name(kSequenceDigits, '0');
-  for (std::size_t i = kSequenceDigits; sequence != 0; sequence >>= 4) {
-    name[--i] = "0123456789abcdef"[sequence & 0xf];
-  }
-  return name.append(kSegmentSuffix);
+  return fmt::format("{:0{}x}{}", sequence, kSequenceDigits, kSegmentSuffix);
 }
 
 std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
@@ -180,10 +169,7 @@ RecordWriter::RecordWriter(std::string& out, std::uint64_t seed, std::uint64_t o
 void RecordWriter::hard_state(const raft::HardState& state) {
   const auto at = begin();
   Writer writer(out_);
-  writer.put(state.term);
-  writer.put(state.voted_for);
-  writer.put(state.votes_from.index);
-  writer.put(state.votes_from.term);
+  put_hard_state(state, writer);
   finish(at, RecordType::kHardState);
 }
 
@@ -260,18 +246,21 @@ std::optional<RecordView> read_record(std::string_view segment, std::uint64_t of
 }
 
 std::optional<Record> decode(const RecordView& record) {
-  const Reader reader(record.body);
+  Reader reader(record.body);
+  const auto if_finished = [&](Record content) {
+    return reader.finished() ? std::optional(std::move(content)) : std::nullopt;
+  };
   switch (static_cast<RecordType>(record.type)) {
     case RecordType::kHardState:
-      return decode_hard_state(reader);
+      return if_finished(get_hard_state(reader));
     case RecordType::kEntries:
       return decode_entries(reader);
     case RecordType::kMark:
-      return reader.finished() ? std::optional<Record>(MarkRecord{}) : std::nullopt;
+      return if_finished(MarkRecord{});
     case RecordType::kSeal:
-      return reader.finished() ? std::optional<Record>(SealRecord{}) : std::nullopt;
+      return if_finished(SealRecord{});
     case RecordType::kReset:
-      return decode_reset(reader);
+      return if_finished(ResetRecord{get_position(reader)});
   }
   return {};
 }

@@ -21,8 +21,8 @@ class SnapshotReader {
 
  private:
   std::expected<BlockHead, StorageError> read_head();
-  Outcome read_chunk(const BlockHead& head);
-  Outcome read_footer(const BlockHead& head);
+  Outcome read_chunk(const BlockHead& head, std::string_view body);
+  Outcome read_footer(const BlockHead& head, std::string_view body);
   // Returns `size` bytes. A file that ends before them is damaged.
   std::expected<std::string, StorageError> read(std::uint64_t offset, std::uint64_t size);
   std::unexpected<StorageError> damaged(const std::string& reason) const {
@@ -45,8 +45,10 @@ Outcome SnapshotReader::run() {
   for (;;) {
     const auto head = read_head();
     if (!head) return std::unexpected(head.error());
-    if (head->type == BlockType::kFooter) return read_footer(*head);
-    if (auto done = read_chunk(*head); !done) return done;
+    const auto body = read(offset_ + kBlockHeadBytes, head->stored_bytes);
+    if (!body) return std::unexpected(body.error());
+    if (head->type == BlockType::kFooter) return read_footer(*head, *body);
+    if (auto done = read_chunk(*head, *body); !done) return done;
     offset_ += kBlockHeadBytes + head->stored_bytes;
   }
 }
@@ -59,10 +61,8 @@ std::expected<BlockHead, StorageError> SnapshotReader::read_head() {
   return *head;
 }
 
-Outcome SnapshotReader::read_chunk(const BlockHead& head) {
-  const auto body = read(offset_ + kBlockHeadBytes, head.stored_bytes);
-  if (!body) return std::unexpected(body.error());
-  const auto chunk = verifier_.chunk(head, *body, offset_);
+Outcome SnapshotReader::read_chunk(const BlockHead& head, std::string_view body) {
+  const auto chunk = verifier_.chunk(head, body, offset_);
   if (!chunk) return damaged("a block is damaged");
   if (!visit_(*chunk)) {
     return damaged("the block's checksum is correct, but its content is not part of a state");
@@ -70,10 +70,8 @@ Outcome SnapshotReader::read_chunk(const BlockHead& head) {
   return {};
 }
 
-Outcome SnapshotReader::read_footer(const BlockHead& head) {
-  const auto body = read(offset_ + kBlockHeadBytes, head.stored_bytes);
-  if (!body) return std::unexpected(body.error());
-  if (!verifier_.footer(head, *body, offset_)) return damaged("the footer is damaged");
+Outcome SnapshotReader::read_footer(const BlockHead& head, std::string_view body) {
+  if (!verifier_.footer(head, body, offset_)) return damaged("the footer is damaged");
   offset_ += kFooterBytes;
   if (offset_ != file_bytes_) return damaged("the file continues after its footer");
   return {};

@@ -1,5 +1,7 @@
 #include "storage/snapshot/snapshot_store.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/check.hpp"
@@ -12,14 +14,6 @@ constexpr std::string_view kSuffix = ".snap";
 constexpr std::string_view kMaking = "/making.tmp";
 constexpr std::string_view kReceiving = "/receiving.tmp";
 
-std::string hex(std::uint64_t value) {
-  std::string digits(16, '0');
-  for (std::size_t i = digits.size(); value != 0; value >>= 4) {
-    digits[--i] = "0123456789abcdef"[value & 0xf];
-  }
-  return digits;
-}
-
 bool is_same(const SnapshotId& a, const SnapshotId& b) {
   return a.last == b.last && a.number == b.number;
 }
@@ -31,8 +25,8 @@ std::string snapshot_dir(const std::string& dir) {
 }
 
 std::string snapshot_name(raft::Position last, std::uint64_t number) {
-  return hex(last.index.value()) + "-" + hex(last.term.value()) + "-" + hex(number) +
-         std::string(kSuffix);
+  return fmt::format("{:016x}-{:016x}-{:016x}{}", last.index.value(), last.term.value(), number,
+                     kSuffix);
 }
 
 std::expected<SnapshotStore, StorageError> SnapshotStore::open(Disk& disk, const std::string& dir) {

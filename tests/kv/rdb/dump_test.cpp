@@ -110,7 +110,9 @@ TEST(LoadDump, StreamOfRedis_HasItsEntriesAndGroups) {
   const auto& stream = restored.as<collection::Stream>();
   ASSERT_EQ(stream.count(), 3u);
   EXPECT_EQ(stream.at(1).id, (collection::StreamId{7, 0}));
-  EXPECT_EQ(stream.at(2).fields.count(), 2u);
+  int fields = 0;
+  stream.at(2).fields.visit([&](std::string_view, std::string_view) { ++fields; });
+  EXPECT_EQ(fields, 2);
   EXPECT_EQ(stream.last_id, (collection::StreamId{8, 0}));
   EXPECT_EQ(stream.max_deleted_id, (collection::StreamId{5, 2}));
   EXPECT_EQ(stream.entries_added, 4u);

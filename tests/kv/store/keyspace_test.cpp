@@ -245,8 +245,8 @@ TEST(Keyspace, DeadlinesClearedDuringASnapshot_CanBeFreedLater) {
   EXPECT_FALSE(keys.next_expiry_ms());
   const auto dropped = keys.take_dropped();
   ASSERT_EQ(dropped.size(), 1u);
-  EXPECT_EQ(dropped[0].deadlines.size(), 100u);
-  EXPECT_TRUE(dropped[0].slots.empty()) << "the snapshot has taken them";
+  EXPECT_EQ(dropped[0].keys->deadlines().size(), 100u);
+  EXPECT_TRUE(dropped[0].keys->slots().empty()) << "the snapshot has taken them";
 }
 
 TEST(EntryLayout, KeyOfAnyLength_IsKeptApartFromItsValue) {

@@ -11,12 +11,6 @@ using collection::ConsumerGroup;
 using collection::Stream;
 using collection::StreamId;
 
-// Whether an entry between the oldest one and the newest one was deleted.
-bool has_gap(const Stream& stream) {
-  return stream.count() > 0 && stream.max_deleted_id != StreamId() &&
-         stream.max_deleted_id >= stream.at(0).id;
-}
-
 bool has_gap_from(const Stream& stream, StreamId id) {
   return has_gap(stream) && stream.max_deleted_id >= id;
 }
@@ -27,19 +21,6 @@ bool is_before_first(const Stream& stream, const ConsumerGroup& group) {
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> added_up_to(const Stream& stream, StreamId id, std::uint32_t rules) {
-  if (stream.entries_added == 0) return 0;
-  if (id == stream.last_id) return stream.entries_added;
-  if (id > stream.last_id) return std::nullopt;
-  if (stream.count() == 0) return stream.entries_added;
-  if (rules >= kRulesAtRealSize && id != StreamId() && id < stream.max_deleted_id) {
-    return std::nullopt;
-  }
-  const StreamId first = stream.at(0).id;
-  if (has_gap(stream) || id > first) return std::nullopt;
-  return stream.entries_added - stream.count() + (id == first ? 1 : 0);
-}
 
 std::vector<ConsumerGroup::Consumer> sorted_consumers(const ConsumerGroup& group) {
   std::vector<ConsumerGroup::Consumer> consumers;

@@ -8,6 +8,7 @@
 
 #include "collection/stream.hpp"
 #include "kv/commands/handlers.hpp"
+#include "kv/store/stream_count.hpp"
 
 // Consumer groups, as several commands use them.
 
@@ -46,10 +47,6 @@ inline std::optional<Reply> refuse_consumer_name(const Execution& execution,
   if (name.size() <= 1024 || execution.rules < kRulesWithWorkLimits) return std::nullopt;
   return Reply::error("ERR the name of a consumer can have at most 1024 bytes");
 }
-
-// The number of entries that were ever added up to this id. nullopt if it is unknown.
-std::optional<std::uint64_t> added_up_to(const collection::Stream& stream, collection::StreamId id,
-                                         std::uint32_t rules);
 
 // Moves the group on to an entry that is delivered, if it is a new one.
 void advance_group(const collection::Stream& stream, collection::ConsumerGroup& group,

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/checksum.hpp"
+#include "kv/core/command.hpp"
+
+namespace holdfast::kv {
+
+// The revisions that a snapshot of a keyspace contains besides the keys.
+struct Revisions {
+  std::uint64_t last = 0;         // every change has a higher revision than all before it
+  std::uint64_t all_changed = 0;  // of the last change of all keys; zero if there was none
+  // Of the last removal of a key, for each slot. Empty if no key was ever removed.
+  std::vector<std::uint64_t> removals = {};
+};
+
+// Numbers the changes of one keyspace, and remembers those that leave no entry behind.
+class KeyRevisions {
+ public:
+  const Revisions& get() const { return revisions_; }
+  std::uint64_t next() { return ++revisions_.last; }
+  void set(std::uint64_t last, std::uint64_t all_changed) {
+    revisions_.last = last;
+    revisions_.all_changed = all_changed;
+  }
+  // Zero if no key of the slot was ever removed.
+  std::uint64_t last_removal(std::uint16_t slot) const {
+    return revisions_.removals.empty() ? 0 : revisions_.removals[slot];
+  }
+  void set_last_removal(std::uint16_t slot, std::uint64_t revision) {
+    if (revisions_.removals.empty()) revisions_.removals.resize(kSlotCount);
+    const auto digest = [&](std::uint64_t of) { return checksum({}, of * kSlotCount + slot); };
+    removals_sum_ += digest(revision) - digest(revisions_.removals[slot]);
+    revisions_.removals[slot] = revision;
+  }
+  // Combines the revisions with the digest of the keys. Removals are included, because they decide
+  // whether a transaction is executed.
+  std::uint64_t digest_with(std::uint64_t keys) const {
+    const auto changes = checksum({}, checksum({}, revisions_.last) + revisions_.all_changed);
+    return checksum({}, checksum({}, keys + changes) + removals_sum_);
+  }
+
+ private:
+  Revisions revisions_;
+  std::uint64_t removals_sum_ = 0;  // sum of the digests of all removals; zero if there are none
+};
+
+}  // namespace holdfast::kv

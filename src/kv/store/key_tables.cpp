@@ -1,0 +1,143 @@
+#include "kv/store/key_tables.hpp"
+
+#include <algorithm>
+
+#include "base/check.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+std::size_t bytes_of(const Entry& entry) {
+  return kPairBytes + entry.key().size() + entry.value_bytes();
+}
+
+std::uint64_t weight_of(const Entry& entry) {
+  if (entry.type() == Type::kString) return bytes_of(entry);
+  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
+}
+
+// Zero if no field expires.
+std::uint64_t field_expiry_ms(const Entry& entry) {
+  const auto* hash = find_in<collection::Hash>(entry.content());
+  return hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
+}
+
+// The memory of a small key besides its weight: its place in the tables, its deadlines, and the
+// empty structure of its type. The numbers are measured, and part of the rules.
+std::uint64_t overhead_of(const Entry& entry) {
+  constexpr std::array<std::uint64_t, kTypeCount> kByType = {48, 72, 72, 136, 72, 216};
+  constexpr std::uint64_t kExpiryBytes = 32, kFieldExpiryBytes = 80;
+  return kByType[static_cast<std::size_t>(entry.type())] +
+         (entry.expires_ms != 0 ? kExpiryBytes : 0) +
+         (field_expiry_ms(entry) != 0 ? kFieldExpiryBytes : 0);
+}
+
+}  // namespace
+
+KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
+  KeyTables tables;
+  tables.slots_ = std::vector<Slot>(1);
+  for (const Entry* entry : entries) {
+    tables.add(0, position_of(HashedKey(entry->key())), EntryHandle(entry->key(), *entry));
+  }
+  return tables;
+}
+
+const Entry* KeyTables::find(std::uint16_t number, std::string_view key) const {
+  const HashedKey hashed(key);
+  const Table& part = slot(number).part_of(position_of(hashed));
+  const auto at = part.find(hashed);
+  return at == part.end() ? nullptr : &**at;
+}
+
+void KeyTables::prefetch(std::span<const std::string_view> keys) const {
+  if (slots_.empty()) return;
+  struct Search {
+    const SlotTable* slot;
+    HashedKey key;
+  };
+  std::array<Search, kPrefetchMax> searches;
+  keys = keys.first(std::min(keys.size(), kPrefetchMax));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    searches[i] = {&slot(key_slot(keys[i])), HashedKey(keys[i])};
+    __builtin_prefetch(searches[i].slot);
+  }
+  for (const Search& search : std::span(searches).first(keys.size())) {
+    // This is so short that the processor begins the next lookups while this one waits for memory.
+    const bool found = search.slot->part_of(position_of(search.key)).contains(search.key);
+    asm volatile("" : : "r"(found));
+  }
+}
+
+std::pair<std::uint16_t, std::size_t> KeyTables::slot_of(std::size_t number) const {
+  CHECK(number < totals_.size);
+  std::size_t block = 0;
+  for (; number >= block_sizes_[block]; ++block) number -= block_sizes_[block];
+  std::size_t slot = block * kBlockSlots;
+  for (; number >= slots_[slot].entries.size(); ++slot) number -= slots_[slot].entries.size();
+  return {static_cast<std::uint16_t>(slot), number};
+}
+
+void KeyTables::forget(const Entry& entry) {
+  deadlines_.remove(entry.expires_ms, entry);
+  field_deadlines_.remove(field_expiry_ms(entry), entry);
+  totals_.bytes -= bytes_of(entry);
+  totals_.weight -= weight_of(entry);
+  totals_.overhead -= overhead_of(entry);
+}
+
+void KeyTables::remember(const Entry& entry) {
+  deadlines_.add(entry.expires_ms, entry);
+  field_deadlines_.add(field_expiry_ms(entry), entry);
+  totals_.bytes += bytes_of(entry);
+  totals_.weight += weight_of(entry);
+  totals_.overhead += overhead_of(entry);
+}
+
+KeyTables::Location KeyTables::locate(std::string_view key) {
+  const HashedKey hashed(key);
+  Location location{key_slot(key), position_of(hashed), std::nullopt};
+  if (slots_.empty()) return location;
+  Table& part = slots_[location.slot].entries.part_of(location.position);
+  if (const auto at = part.find(hashed); at != part.end()) location.entry = at;
+  return location;
+}
+
+SlotTable& KeyTables::for_insertion(std::uint16_t slot) {
+  if (slots_.empty()) slots_ = std::vector<Slot>(kSlotCount);
+  return slots_[slot].entries;
+}
+
+const EntryHandle* KeyTables::add(std::uint16_t slot, std::uint64_t position, EntryHandle entry) {
+  const auto [at, is_new] = for_insertion(slot).insert(position, std::move(entry));
+  if (!is_new) return nullptr;
+  remember(**at);
+  count(slot, **at, 1);
+  return &*at;
+}
+
+const EntryHandle& KeyTables::insert(const Location& location, EntryHandle entry) {
+  mark_changed(location.slot);
+  return *add(location.slot, location.position, std::move(entry));
+}
+
+bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
+  mark_changed(location.slot);
+  const EntryHandle& entry = **location.entry;
+  forget(*entry);
+  count(location.slot, *entry, -1);
+  entry.discard_large(garbage);
+  return slots_[location.slot].entries.erase(location.position, *location.entry);
+}
+
+// Adds to the digest while the bytes are in the cache. Otherwise the first call of digest() would
+// have to read the whole keyspace.
+bool KeyTables::restore(std::uint16_t slot, EntryHandle entry) {
+  const std::uint64_t position = position_of(HashedKey(entry->key()));
+  const EntryHandle* added = add(slot, position, std::move(entry));
+  if (added != nullptr) digests_.add(slots_[slot], digest_of(**added));
+  return added != nullptr;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <optional>
+
+#include "collection/stream.hpp"
+#include "kv/core/batch.hpp"
+
+namespace holdfast::kv {
+
+// Whether an entry between the oldest one and the newest one was deleted.
+inline bool has_gap(const collection::Stream& stream) {
+  return stream.count() > 0 && stream.max_deleted_id != collection::StreamId() &&
+         stream.max_deleted_id >= stream.at(0).id;
+}
+
+// The number of entries that were ever added up to this id. nullopt where Redis does not know it.
+inline std::optional<std::uint64_t> added_up_to(const collection::Stream& stream,
+                                                collection::StreamId id, std::uint32_t rules) {
+  if (stream.entries_added == 0) return 0;
+  if (id == stream.last_id) return stream.entries_added;
+  if (id > stream.last_id) return std::nullopt;
+  if (stream.count() == 0) return stream.entries_added;
+  if (rules >= kRulesAtRealSize && id != collection::StreamId() && id < stream.max_deleted_id) {
+    return std::nullopt;
+  }
+  const collection::StreamId first = stream.at(0).id;
+  if (has_gap(stream) || id > first) return std::nullopt;
+  return stream.entries_added - stream.count() + (id == first ? 1 : 0);
+}
+
+}  // namespace holdfast::kv
