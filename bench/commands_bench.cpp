@@ -203,7 +203,7 @@ void pause_of(benchmark::State& state, const std::vector<std::string>& words) {
   Store store;
   fill(store, 10'000'000, 10, words[0] == "FLUSHALL" ? kNow + 1'000'000'000 : 0);
   const std::vector<std::string_view> args(words.begin(), words.end());
-  const bool writes = find_command(args)->is_write();
+  const bool writes = parse_call(args).outer()->is_write();
   for (auto _ : state) {
     const double begin = cpu_ms();
     if (writes) {

@@ -27,7 +27,7 @@ class Store {
   kv::Reply run(const frontend::FakeNode::Submitted& request) {
     const std::vector<std::string_view> args(request.args.begin(), request.args.end());
     if (!request.is_write) return machine_.read(args);
-    CHECK(kv::is_executable(args));
+    CHECK(kv::is_executable(kv::parse_logged_call(args)));
     now_ms_ += 7;
     kv::EntryText batch(now_ms_);
     batch.commands(1, 1, seq_++, {request.args}, 1 << 16);

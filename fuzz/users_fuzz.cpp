@@ -43,8 +43,8 @@ void run(std::string_view text) {
   const User* user = users.find("ann");
   if (user == nullptr) return;
   for (const auto& command : kCommands) {
-    const auto denial = user->check(*find_command(command), command);
-    CHECK(denial == copy.find("ann")->check(*find_command(command), command));
+    const auto denial = user->check(*parse_call(command).outer(), command);
+    CHECK(denial == copy.find("ann")->check(*parse_call(command).outer(), command));
     CHECK(!denial || !user->has_all_rights());
   }
 }

@@ -45,7 +45,7 @@ std::string in_cell(std::string_view text) {
   return escaped;
 }
 
-std::string page_row(const kv::CommandSpec& spec) {
+std::string page_row(const kv::Command& spec) {
   const auto has = [&](kv::Flags flag) { return (spec.flags & flag) != 0; };
   const char* kind = has(kv::flag::kWrite) ? "w" : has(kv::flag::kReadonly) ? "r" : "";
   std::string call = frontend::shown_name(spec.name);
@@ -100,12 +100,12 @@ std::string missing_commands() {
 
 std::string commands_page() {
   std::map<std::string_view, std::string> groups;
-  for (const kv::CommandSpec* spec : frontend::all_specs()) {
+  for (const kv::Command* spec : frontend::all_specs()) {
     const frontend::LocalCommand* local = frontend::find_local(spec->name);
     const bool is_container =
         local != nullptr && local->kind == frontend::LocalCommand::Kind::kContainer;
     // A container such as CLIENT needs a subcommand; only COMMAND can also be called alone.
-    if (!is_container || local->run != nullptr) groups[spec->group] += page_row(*spec);
+    if (!is_container || local->run != nullptr) groups[spec->group->name] += page_row(*spec);
   }
   std::string page = kIntroduction;
   for (const auto& [name, rows] : groups) {

@@ -7,7 +7,7 @@
 
 #include "base/overload.hpp"
 #include "kv/acl/users.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::cli {
 
@@ -53,12 +53,12 @@ void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::
   for (std::uint32_t i = 0; i < batch.count; ++i) {
     kv::get_command(in, args);
     if (!in.ok()) return;
-    const kv::PlacedCommand placed(args);
+    const kv::Call placed = kv::parse_logged_call(args);
     content.text +=
         fmt::format("\n           node {} #{}:", batch.source.value(), batch.first_seq + i);
     if (placed.database != 0) content.text += fmt::format(" database {}:", placed.database);
     boost::json::array words;
-    for (const std::string_view arg : kv::without_passwords(placed.words)) {
+    for (const std::string_view arg : kv::without_passwords(placed.outer(), placed.words)) {
       content.text += fmt::format(" \"{}\"", readable(arg));
       words.emplace_back(readable(arg));
     }

@@ -6,22 +6,17 @@
 #include "base/planted.hpp"
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
-#include "frontend/redis_commands.hpp"
-#include "frontend/reply_writer.hpp"
+#include "frontend/multi_exec.hpp"
+#include "frontend/reporting.hpp"
 #include "frontend/text.hpp"
-#include "kv/core/key_positions.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
 
 using Event = resp::RequestParser::Event;
+using LocalKind = LocalCommand::Kind;
 using Path = ReplyQueue::Path;
-
-kv::Reply not_authenticated() {
-  return kv::Reply::error("NOAUTH Authentication required.");
-}
 
 // A malicious web page can make a browser send HTTP requests to this port. Like Redis, close such a
 // connection without a reply.
@@ -29,510 +24,462 @@ bool is_http(std::string_view name) {
   return same_word(name, "post") || same_word(name, "host:");
 }
 
-}  // namespace
-
-std::size_t Connection::request_bytes(kv::Args args) {
-  constexpr std::size_t kOverhead = 128;  // besides the arguments' bytes
-  std::size_t bytes = kOverhead;
-  for (const std::string_view arg : args) bytes += arg.size() + sizeof(arg);
-  return bytes;
+// A node executes its clients' writes in order. So once a write was executed, each earlier one was
+// executed as well, or never will be.
+void note_outcome(ClientState& client, Path path, const kv::Reply& reply,
+                  const replica::Timings& timings) {
+  const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
+  if (error != nullptr && error->text.starts_with("UNKNOWN ")) {
+    client.has_unknown_write = true;
+  } else if (path == Path::kLog && timings.committed > Instant()) {
+    client.has_unknown_write = false;
+  }
 }
+
+// The call that was answered. It has views of `words` and of the other arguments. It has no row if
+// the request was not a command on data or a subscription.
+kv::Call call_of(const replica::Completion& completion, const ReplyQueue::Purpose& purpose,
+                 std::vector<std::string_view>& words) {
+  if (const auto* subscribe = std::get_if<ReplyQueue::Subscribe>(&purpose.kind)) {
+    words = views(subscribe->words);
+    return {.words = words, .row = &subscribe->command->spec, .args = words};
+  }
+  Reader in(completion.timings.command);
+  kv::get_command(in, words);
+  return words.empty() ? kv::Call() : kv::parse_logged_call(words);
+}
+
+}  // namespace
 
 Connection::Connection(std::uint64_t id, std::string address, const Settings& settings,
                        NodeServices& services, Instant now)
-    : settings_(settings), services_(services), now_(now) {
-  client_.id = id;
-  client_.address = std::move(address);
-  client_.connected_at = client_.last_received_at = now;
-  log_in_at_first(client_, settings, services);
-  apply_limits();
-  ++services_.shared.statistics.clients;
+    : c_{settings, services, now} {
+  c_.client.id = id;
+  c_.client.address = std::move(address);
+  c_.client.connected_at = c_.client.last_received_at = now;
+  log_in_at_first(c_.client, settings, services);
+  c_.apply_limits();
+  ++services.shared.statistics.clients;
 }
 
 Connection::~Connection() {
-  --services_.shared.statistics.clients;
-  if (client_.is_monitor) --services_.shared.statistics.monitors;
-  services_.shared.waiters.remove(client_.id);
-  services_.shared.subscriptions.remove_client(client_.id);
-  services_.shared.tracking.stop(client_.id, client_.tracking);
-  if (services_.shared.pause) services_.shared.pause->clients.erase(client_.id);
+  --c_.services.shared.statistics.clients;
+  if (c_.client.is_monitor) --c_.services.shared.statistics.monitors;
+  c_.services.shared.waiters.remove(c_.client.id);
+  c_.services.shared.subscriptions.remove_client(c_.client.id);
+  c_.services.shared.tracking.stop(c_.client.id, c_.client.tracking);
+  if (c_.services.shared.pause) c_.services.shared.pause->clients.erase(c_.client.id);
 }
 
 void Connection::log_in(std::string_view user) {
-  client_.certificate_user = user;
-  log_in_at_first(client_, settings_, services_);
-  apply_limits();
+  c_.client.certificate_user = user;
+  log_in_at_first(c_.client, c_.settings, c_.services);
+  c_.apply_limits();
 }
 
 bool Connection::is_denied() const {
-  return !client_.authenticated && is_kept_out(client_, settings_, services_);
+  return !c_.client.authenticated && is_kept_out(c_.client, c_.settings, c_.services);
 }
 
 Instant Connection::idle_until() const {
-  const bool waits = !replies_.empty() || client_.is_monitor ||
-                     services_.shared.subscriptions.has_client(client_.id);
-  const Duration limit = client_.authenticated ? settings_.idle_time_max : settings_.login_time_max;
-  return waits || limit == Duration() ? Instant::max() : client_.last_received_at + limit;
+  const bool waits = !c_.out.replies.empty() || c_.client.is_monitor ||
+                     c_.services.shared.subscriptions.has_client(c_.client.id);
+  const Duration limit =
+      c_.client.authenticated ? c_.settings.idle_time_max : c_.settings.login_time_max;
+  return waits || limit == Duration() ? Instant::max() : c_.client.last_received_at + limit;
 }
 
 void Connection::receive(Instant now, std::string_view bytes) {
-  services_.shared.statistics.received(now, bytes.size());
-  now_ = client_.last_received_at = now;
-  if (client_.closing || overflowed_) return;
-  // One failed confirmation refuses a whole pipeline. The next commands get another attempt.
-  if (confirmation_ && confirmation_->reply.is_error()) confirmation_.reset();
-  parser_.feed(bytes);
+  c_.services.shared.statistics.received(now, bytes.size());
+  c_.now = c_.client.last_received_at = now;
+  if (c_.client.closing || c_.out.overflowed) return;
+  login_.input_arrived();
+  c_.parser.feed(bytes);
   process_input();
 }
 
 void Connection::complete(Instant now, replica::Completion&& completion) {
-  auto& [key, reply, timings, keys_read, encoded] = completion;
-  const std::uint64_t request = key.request;
-  now_ = now;
-  if (overflowed_) return;
-  if (wait_ && wait_->request == request && keeps_waiting(reply)) return;
-  const bool confirms = confirmation_ && confirmation_->request == request;
-  if (confirms) confirmation_->reply = reply;
-  if (confirms || request == users_asked_) {
-    replies_.complete(request, kv::Reply::null());  // is not sent
+  const std::uint64_t request = completion.key.request;
+  kv::Reply& reply = completion.reply;
+  ReplyQueue& replies = c_.out.replies;
+  c_.now = now;
+  if (c_.out.overflowed) return;
+  if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(reply)) return;
+  const auto special = replies.take_purpose(request);
+  ReplyQueue::Purpose plain;
+  ReplyQueue::Purpose& purpose = special ? *special : plain;
+  if (const auto* read = std::get_if<ReplyQueue::LoginRead>(&purpose.kind)) {
+    login_.read_answered(*read, reply);
+    replies.complete(request, kv::Reply::null());  // is not sent
     return process_input();
   }
-  if (auto watch = watching_.extract(request)) {
-    reply = finish_watch(watch.mapped(), std::move(reply));
+  if (const auto* watch = std::get_if<ReplyQueue::Watch>(&purpose.kind)) {
+    reply = finish_watch(c_, *watch, std::move(reply));
   }
-  std::optional<PendingExec> exec;
-  if (pending_exec_ && pending_exec_->request == request) {
-    exec = std::exchange(pending_exec_, {});
-    const bool was_executed = std::holds_alternative<kv::Reply::Array>(reply.value);
-    if (was_executed) client_.database = exec->database;
+  if (login_.have_rights_changed_since(request)) {
+    std::vector<std::string_view> words;
+    if (auto refusal = login_.check_again(request, call_of(completion, purpose, words))) {
+      reply = std::move(*refusal);
+    }
   }
-  const std::string_view name = replies_.name_of(request);
-  if (request < rights_changed_at_) reply = check_again(request, std::move(reply), timings);
-  count(name, reply, timings);
-  note_outcome(replies_.path_of(request), reply, timings);
-  if (exec && !exec->deferred.empty()) {
-    finish_subscribing_exec(*exec, std::move(reply));
-  } else if (encoded && !reply.is_error()) {
-    replies_.complete(request, std::move(encoded));
-  } else if (subscribing_.empty()) {
-    if (replies_.path_of(request) == Path::kLog) count_receivers(reply);
-    replies_.complete(request, std::move(reply));
-  } else {
-    replies_.complete(request, kv::Reply::null());  // is not sent
-    finish_subscribe(name, reply);
-  }
-  if (const auto keys = caching_.extract(request)) {
-    remember_keys(keys.mapped());
-    remember_keys(keys_read);
+  count_request(c_, replies.row_of(request), reply, completion.timings);
+  note_outcome(c_.client, replies.path_of(request), reply, completion.timings);
+  deliver(completion, purpose);
+  if (purpose.cached_keys) {
+    subscriber_.remember_keys(*purpose.cached_keys);
+    subscriber_.remember_keys(completion.keys_read);
   }
   // The transaction's own messages come next. Later commands must not overtake them, so those wait
   // for resume().
-  if (subscription_changes_) return replies_.write_to(output_, output_bytes_max());
-  process_input();
+  subscriber_.changes() != nullptr ? c_.write_replies() : process_input();
+}
+
+void Connection::deliver(replica::Completion& completion, ReplyQueue::Purpose& purpose) {
+  auto& [key, reply, timings, keys_read, encoded] = completion;
+  ReplyQueue& replies = c_.out.replies;
+  const auto* subscribe = std::get_if<ReplyQueue::Subscribe>(&purpose.kind);
+  const auto* exec = std::get_if<ReplyQueue::Exec>(&purpose.kind);
+  if (subscribe != nullptr || exec != nullptr) c_.changes_context = false;
+  if (exec != nullptr && std::holds_alternative<kv::Reply::Array>(reply.value)) {
+    c_.client.database = exec->database;
+  }
+  if (subscribe != nullptr) {
+    replies.complete(key.request, kv::Reply::null());  // is not sent
+    subscriber_.finish(*subscribe, reply);
+  } else if (exec != nullptr && !exec->deferred.empty()) {
+    replies.complete(key.request, kv::Reply::null());
+    subscriber_.finish(*exec, std::move(reply));
+    // The user may have lost the right to a channel while the transaction was on its way.
+    if (login_.have_rights_changed_since(key.request)) users_changed(c_.now);
+  } else if (encoded && !reply.is_error()) {
+    replies.complete(key.request, std::move(encoded));
+  } else {
+    if (replies.path_of(key.request) == Path::kLog) subscriber_.count_receivers(reply);
+    replies.complete(key.request, std::move(reply));
+  }
 }
 
 // The limit applies to the lines that wait already, so one long line does not close the connection.
 bool Connection::send_monitor_line(std::string_view line) {
-  if (!client_.is_monitor || client_.closing || overflowed_) return false;
-  const std::size_t unread = output_.size() + replies_.reply_bytes();
-  if (unread > settings_.monitor_bytes_max) return close_as_slow(unread), true;
+  if (!c_.client.is_monitor || c_.client.closing || c_.out.overflowed) return false;
+  const std::size_t unread = c_.out.bytes.size() + c_.out.replies.reply_bytes();
+  if (unread > c_.settings.monitor_bytes_max) return close_as_slow(unread), true;
   std::string message;
-  resp::ReplyWriter(message, client_.protocol).status(line);
-  replies_.put_message(message, output_);
+  resp::ReplyWriter(message, c_.client.protocol).status(line);
+  c_.out.replies.put_message(message, c_.out.bytes);
   return true;
 }
 
 // The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
 bool Connection::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
-  const bool can_be_told = client_.wants_moves && client_.protocol == resp::Protocol::kResp3;
-  if (!can_be_told || client_.closing || overflowed_) return false;
+  const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3;
+  if (!can_be_told || c_.client.closing || c_.out.overflowed) return false;
   std::string message;
-  resp::ReplyWriter writer(message, client_.protocol);
+  resp::ReplyWriter writer(message, c_.client.protocol);
   writer.push(4);
   writer.bulk("MOVING");
   writer.integer(number);
   writer.integer(seconds);
-  client_.wants_no_address ? writer.null() : writer.bulk(address.to_string());
-  replies_.put_message(message, output_);
+  c_.client.wants_no_address ? writer.null() : writer.bulk(address.to_string());
+  c_.out.replies.put_message(message, c_.out.bytes);
   return true;
 }
 
+void Connection::push(Instant now, kv::Args parts) {
+  c_.now = now;
+  subscriber_.push(parts);
+  if (!c_.client.closing) close_if_slow();
+}
+
+void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
+  c_.now = now;
+  subscriber_.invalidate(keys, is_redirected);
+  if (!c_.client.closing) close_if_slow();
+}
+
+void Connection::redirect_broke(Instant now) {
+  c_.now = now;
+  subscriber_.redirect_broke();
+}
+
+void Connection::users_changed(Instant now) {
+  c_.now = now;
+  if (login_.users_changed()) return;
+  c_.client.closing = true;
+  end_of_input();  // ends its waiting, too
+}
+
+void Connection::end_of_input() {
+  input_ended_ = true;
+  blocked_.client_is_gone();
+}
+
+bool Connection::try_again(Instant now) {
+  c_.now = now;
+  auto reply = blocked_.try_again();
+  if (reply) complete(now, blocked_.request(), std::move(*reply));
+  return reply.has_value();
+}
+
+bool Connection::end_wait(Instant now, kv::Reply reply) {
+  if (!blocked_.exists()) return false;
+  c_.now = now;
+  if (auto due = blocked_.end(std::move(reply))) complete(now, blocked_.request(), std::move(*due));
+  return true;
+}
+
+void Connection::end_pause(Instant now) {
+  c_.now = now;
+  if (c_.hold == Hold::kUntilPauseEnds) process_input();
+}
+
+void Connection::end_login_delay(Instant now) {
+  c_.now = now;
+  if (c_.hold == Hold::kUntilLoginMayBeTried) process_input();
+}
+
 void Connection::resume(Instant now) {
-  now_ = now;
-  sending_bytes_ = 0;
-  if (slow_since_) close_if_slow();
+  c_.now = now;
+  c_.out.sending_bytes = 0;
+  if (c_.out.slow_since) close_if_slow();
   process_input();
 }
 
 std::string Connection::take_output() {
-  services_.shared.statistics.sent(now_, output_.size());
-  sending_bytes_ = output_.size();
-  output_allowance_ = 0;
-  return std::exchange(output_, {});
+  c_.services.shared.statistics.sent(c_.now, c_.out.bytes.size());
+  c_.out.sending_bytes = c_.out.bytes.size();
+  c_.out.allowance = 0;
+  return std::exchange(c_.out.bytes, {});
 }
 
 // While the client waits, further input is read but not parsed. Otherwise the node would not notice
 // that the client is gone.
 bool Connection::wants_read() const {
   constexpr std::size_t kReadAheadMax = 64 << 10;
-  return !input_ended_ && hold_ == Hold::kNone && may_parse() &&
-         (!wait_ || parser_.unread_bytes() < kReadAheadMax);
+  return !input_ended_ && c_.hold == Hold::kNone && may_parse() &&
+         (!blocked_.exists() || c_.parser.unread_bytes() < kReadAheadMax);
 }
 
 void Connection::set_backlog(Instant now, std::size_t bytes) {
-  if (bytes > backlog_bytes_) client_.last_received_at = now;
-  backlog_bytes_ = bytes;
+  if (bytes > c_.backlog_bytes) c_.client.last_received_at = now;
+  c_.backlog_bytes = bytes;
 }
 
 void Connection::allow_more_output(Instant now, std::size_t bytes) {
-  now_ = now;
-  output_allowance_ += bytes;
+  c_.now = now;
+  c_.out.allowance += bytes;
   process_input();
 }
 
 bool Connection::should_close() const {
-  const bool ends = client_.closing || (input_ended_ && hold_ == Hold::kNone);
-  return overflowed_ || (ends && replies_.empty() && output_.empty());
+  const bool ends = c_.client.closing || (input_ended_ && c_.hold == Hold::kNone);
+  return c_.out.overflowed || (ends && c_.out.replies.empty() && c_.out.bytes.empty());
 }
 
 std::string Connection::describe(Instant now) const {
-  return frontend::describe(client_, load(), now);
+  return frontend::describe(c_.client, c_.load(), now);
+}
+
+std::size_t Connection::memory() const {
+  return c_.backlog_bytes + c_.parser.buffered_bytes() + c_.out.unread() +
+         c_.client.transaction.bytes() + c_.services.shared.subscriptions.bytes_of(c_.client.id);
 }
 
 void Connection::process_input() {
   for (;;) {
-    replies_.write_to(output_, output_bytes_max());
+    c_.write_replies();
     close_if_slow();
-    if (!may_parse() || wait_) return;
-    if (hold_ == Hold::kNone) {
-      const Event event = parser_.next();
-      if (event == Event::kNeedMore) return;
-      if (event == Event::kError) return fail(parser_.error());
-      if (event == Event::kTooLarge) {
-        client_.transaction.mark_failed();
-        add_reply(too_large(parser_.excess(), settings_));
-        continue;
-      }
-      if (services_.shared.statistics.monitors > 0) tell_monitors(parser_.args());
-    } else if (!is_released()) {
-      return;
+    if (!may_parse() || blocked_.exists() || !is_released()) return;
+    const bool is_new = std::exchange(c_.hold, Hold::kNone) == Hold::kNone;
+    const Event event = is_new ? c_.parser.next() : Event::kCommand;
+    if (event == Event::kNeedMore) return;
+    if (event == Event::kError) return c_.fail(c_.parser.error());
+    if (event == Event::kTooLarge) {
+      c_.client.transaction.mark_failed();
+      c_.add_reply(too_large(c_.parser.excess(), c_.settings));
+      continue;
     }
-    hold_ = Hold::kNone;
-    if (!run_command()) return;
+    ClientCall call = resolve(c_.parser.args());
+    if (is_new && c_.services.shared.statistics.monitors > 0) tell_monitors(c_, call);
+    c_.hold = run_command(call);
+    if (c_.hold != Hold::kNone) return;
     // CLIENT CACHING is about the next command or transaction only.
-    const bool is_over = client_.tracking.caching_given && !client_.transaction.is_open() &&
-                         client_.last_command != "client|caching";
-    if (is_over) client_.tracking.caching_given = false;
+    if (!c_.is_caching_announced && !c_.client.transaction.is_open()) {
+      c_.client.tracking.caching_given = false;
+    }
   }
 }
 
 bool Connection::may_parse() const {
-  return !client_.closing && !overflowed_ && replies_.size() < settings_.pending_requests_max &&
-         (replies_.empty() || replies_.bytes() < settings_.pending_bytes_max) && !is_output_full();
+  return !c_.client.closing && !c_.out.overflowed &&
+         c_.out.replies.size() < c_.settings.pending_requests_max &&
+         (c_.out.replies.empty() || c_.out.replies.bytes() < c_.settings.pending_bytes_max) &&
+         !is_output_full();
 }
 
 bool Connection::is_released() {
-  switch (hold_) {
+  switch (c_.hold) {
     case Hold::kNone:
       return true;
     case Hold::kUntilReadsAnswered:
-      return replies_.waiting(Path::kRead) == 0;
+      return c_.out.replies.waiting(Path::kRead) == 0;
     case Hold::kUntilAllAnswered:
-      return replies_.empty();
+      return c_.out.replies.empty();
     case Hold::kUntilPauseEnds:
-      return !is_paused(parser_.args());
+      return !is_paused(c_, resolve(c_.parser.args()));
     case Hold::kUntilLoginMayBeTried:
-      return login_at_ <= now_;
+      return login_.may_try_login();
   }
   return true;
 }
 
-bool Connection::wants_data(kv::Args args) const {
-  const LocalCommand* local = find_local(args[0]);
-  const bool subscribes = local != nullptr && local->kind == LocalKind::kSubscribe;
-  return subscribes || kv::find_command(args) != nullptr;
-}
-
-bool Connection::run_command() {
+Hold Connection::run_command(ClientCall& call) {
   // The command must wait for the replies to SELECT and SUBSCRIBE. The first one chooses the
   // database for it, and the second one may forbid it.
-  if (pending_exec_ || !subscribing_.empty()) return hold(Hold::kUntilAllAnswered);
-  subscription_changes_.reset();
-  const kv::Args args = parser_.args();
-  if (is_for_operator_ && wants_data(args)) return fail(kTooManyClients), false;
-  if (is_paused(args)) {
-    services_.shared.pause->clients.insert(client_.id);
-    return hold(Hold::kUntilPauseEnds);
+  if (c_.changes_context) return Hold::kUntilAllAnswered;
+  subscriber_.forget_changes();
+  if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
+    return c_.fail(kTooManyClients), Hold::kNone;
   }
-  if (client_.authenticated && client_.is_unconfirmed && !credentials_in(args)) {
-    const Login login = confirm_login(args);
-    if (login != Login::kSuffices) return login == Login::kRefused || hold(Hold::kUntilAllAnswered);
+  if (is_paused(c_, call)) {
+    c_.services.shared.pause->clients.insert(c_.client.id);
+    return Hold::kUntilPauseEnds;
   }
-  if (must_queue(args)) return queue(args), true;
-  const kv::CommandSpec* spec = kv::find_command(args);
-  if (spec == nullptr) return run_local(args);
-  const kv::Args once = kv::command_in_once(args);
-  if (once.size() == 1 && same_word(once[0], "exec")) {
-    auto refusal = client_.is_restricted ? refuse_access(*spec, args) : std::nullopt;
-    if (client_.is_restricted && !refusal) refusal = refuse_access(find_local("exec")->spec, once);
-    if (!refusal) return run_exec(args.first(args.size() - 1));
-    client_.transaction.mark_failed();
-    return reject(spec->name, std::move(*refusal)), true;
+  if (c_.client.authenticated && c_.client.is_unconfirmed && !credentials_in(call.words)) {
+    const LoginGuard::Verdict verdict = login_.confirm(call);
+    if (verdict == LoginGuard::Verdict::kIsBeingConfirmed) return Hold::kUntilAllAnswered;
+    if (verdict == LoginGuard::Verdict::kRefused) return Hold::kNone;
   }
-  return run_data(*spec, args).has_value();
+  if (must_queue(c_, call)) return queue(c_, call), Hold::kNone;
+  if (!call.is_on_data()) return run_local(call);
+  if (!call.is_exec_in_once()) return run_data(call);
+  auto refusal = refuse_access(c_, call);
+  if (!refusal) refusal = refuse_access(c_, call.local->spec, call.args);
+  if (!refusal) return run_exec(c_, call);
+  c_.client.transaction.mark_failed();
+  return c_.reject(call.outer()->name, std::move(*refusal)), Hold::kNone;
 }
 
-std::optional<std::uint64_t> Connection::run_data(const kv::CommandSpec& spec, kv::Args args) {
-  const bool behind_write = replies_.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite);
+// `watch` is set for the read that WATCH makes.
+Hold Connection::run_data(ClientCall& call, ReplyQueue::Watch* watch) {
+  const kv::Command& spec = *call.outer();
+  const kv::StateMachine& machine = c_.services.machine;
+  call.database = c_.client.database;
+  const bool behind_write =
+      c_.out.replies.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite);
   // A script in ONCE always counts as a write.
-  const bool is_script = (spec.flags & kv::flag::kRunsScript) != 0;
   const bool may_write =
-      is_script ? !services_.machine.is_read(args) : kv::is_writing_call(spec, args);
-  // In the log, a long read would delay the clients of all nodes.
-  if (behind_write && !may_write && is_long(spec, args)) {
-    return hold(Hold::kUntilAllAnswered), std::nullopt;
+      spec.has(kv::flag::kRunsScript) ? !machine.is_read(call) : spec.writes(call.words);
+  // In the log, a long read would delay the clients of all nodes. The estimate does not know the
+  // results of this client's pending writes. If they are long or move a value, they may create a
+  // large collection.
+  if (behind_write && !may_write && spec.work.may_be_long() &&
+      c_.work_in_log + machine.estimate_work(call) >= kv::kShortReadWorkMax) {
+    return Hold::kUntilAllAnswered;
   }
   const Path path = may_write || behind_write ? Path::kLog : Path::kRead;
-  if (path == Path::kLog && !may_use_log()) return std::nullopt;
-  client_.last_command = spec.name;
-  auto refusal = refuse_data(spec, args);
-  if (!refusal) refusal = refuse_for_memory(spec, args, services_);
-  if (refusal) return reject(spec.name, std::move(*refusal)), 0;
-  const auto request = replies_.expect(path, next_form(), request_bytes(args), spec.name);
-  // A read that follows a pending WATCH must not return older data than the version WATCH records.
-  const bool may_be_stale = client_.max_stale > Duration() && watching_.empty();
-  const kv::ScriptLimits limits =
-      kv::runs_script(spec, args) ? script_limits(client_, services_) : kv::ScriptLimits();
-  const kv::PlacedWords placed(client_.database, args, limits);
-  if (begins_to_wait(request, spec, args, placed.words())) {
+  if (const Hold hold = path == Path::kLog ? c_.hold_for_log() : Hold::kNone; hold != Hold::kNone) {
+    return hold;
+  }
+  auto refusal = refuse_data(c_, call);
+  if (!refusal) refusal = refuse_for_memory(call, c_.services);
+  if (refusal) {
+    c_.note_command(spec);
+    if (watch != nullptr) c_.client.transaction.fail_watch();
+    return c_.reject(spec.name, std::move(*refusal)), Hold::kNone;
+  }
+  const replica::RequestKey key{c_.client.id, c_.expect(path, c_.next_form(), spec, call.words)};
+  if (call.has(kv::flag::kRunsScript)) call.limits = script_limits(c_.client, c_.services);
+  if (blocked_.begin(key.request, call)) {
     // The command is sent later.
   } else if (path == Path::kLog) {
-    note_work(spec, args);
-    services_.replica.submit({client_.id, request}, Write{placed.words(), now_});
+    c_.note_work(call);
+    c_.services.replica.submit(key, Write{call, c_.now});
   } else {
-    services_.replica.submit({client_.id, request},
-                             Read{placed.words(), may_be_stale ? client_.max_stale : Duration(),
-                                  long_read_encoder(), now_});
+    // A read that follows a pending WATCH must not return older data than the version WATCH
+    // records.
+    const Duration max_stale = c_.pending_watches == 0 ? c_.client.max_stale : Duration();
+    c_.services.replica.submit(key, Read{call, max_stale, c_.long_read_encoder(), c_.now});
   }
-  if (client_.tracking.remembers_keys()) note_read_keys(request, args);
-  return request;
-}
-
-// Holds the command and returns false if it can't go through the log yet. A write must not overtake
-// earlier reads. And all writers wait for the commands that are in the log before theirs, so one
-// client may not put many long ones there at once.
-bool Connection::may_use_log() {
-  if (replies_.waiting(Path::kRead) > 0) return hold(Hold::kUntilReadsAnswered);
-  if (replies_.waiting(Path::kLog) == 0) work_in_log_ = 0;
-  return work_in_log_ <= kv::kWorkAtOnce || hold(Hold::kUntilAllAnswered);
-}
-
-// The estimate does not know the results of this client's pending writes. If they are long or move
-// a value, they may create a large collection.
-bool Connection::is_long(const kv::CommandSpec& spec, kv::Args args) const {
-  if ((spec.flags & kv::flag::kMayTakeLong) == 0) return false;
-  return work_in_log_ + services_.machine.estimate_work(client_.database, args) >=
-         kv::kShortReadWorkMax;
-}
-
-// A key may change while a long read is executed. A client with its own cache would get the
-// invalidation before the reply, and keep the old value for ever. So its reads are executed at
-// once.
-replica::ReplyEncoder Connection::long_read_encoder() const {
-  return client_.tracking.is_on ? nullptr : encoder_for(client_.protocol);
-}
-
-void Connection::note_work(const kv::CommandSpec& spec, kv::Args args) {
-  const kv::KeyedCommand inside = kv::keyed_command(spec, args);
-  if (inside.spec == nullptr) return;
-  const bool moves_value = inside.spec->keys.last == 2 && inside.spec->group == "generic";
-  if (moves_value) work_in_log_ = std::max(work_in_log_, kv::kShortReadWorkMax);
-  if ((inside.spec->flags & kv::flag::kMayTakeLong) == 0) return;
-  work_in_log_ += services_.machine.estimate_work(client_.database, inside.args);
-}
-
-std::optional<kv::Reply> Connection::refuse_data(const kv::CommandSpec& spec, kv::Args args) const {
-  if (!kv::arity_matches(spec, args.size())) return kv::wrong_arity(spec.name);
-  if (!client_.authenticated) return not_authenticated();
-  if (client_.is_restricted) {
-    if (auto refusal = refuse_access(spec, args)) return refusal;
+  if (watch != nullptr) {
+    c_.out.replies.purpose_of(key.request).kind = std::move(*watch);
+    ++c_.pending_watches;
+  } else if (c_.client.tracking.remembers_keys()) {
+    c_.note_read_keys(key.request, call);
   }
-  if (auto refusal = refuse_subscriber(spec)) return refusal;
-  return refuse_data_command(spec, args, client_, settings_, services_);
+  return Hold::kNone;
 }
 
-// A node executes its clients' writes in order. So once a write was executed, each earlier one was
-// executed as well, or never will be.
-void Connection::note_outcome(Path path, const kv::Reply& reply, const replica::Timings& timings) {
-  const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
-  if (error != nullptr && error->text.starts_with("UNKNOWN ")) {
-    client_.has_unknown_write = true;
-  } else if (path == Path::kLog && timings.committed > Instant()) {
-    client_.has_unknown_write = false;
+Hold Connection::run_local(const ClientCall& call) {
+  if (is_http(call.args[0])) {
+    c_.client.closing = true;
+    return Hold::kNone;
   }
+  if (auto refusal = refuse_local(c_, call)) {
+    c_.client.transaction.mark_failed();
+    return c_.reject({}, std::move(*refusal)), Hold::kNone;
+  }
+  const LocalCommand& command = *call.local;
+  const bool subscribes = call.is(LocalKind::kSubscribe);
+  if ((command.needs_earlier_replies() || subscribes) && !c_.out.replies.empty()) {
+    return Hold::kUntilAllAnswered;
+  }
+  if (call.is(LocalKind::kBeforeAuth)) {
+    if (const Hold hold = login_.hold_for_login(call.args); hold != Hold::kNone) return hold;
+  }
+  if (call.is(LocalKind::kExec)) return run_exec(c_, call);
+  if (call.is(LocalKind::kWatch)) return run_watch(call.args);
+  if (call.is(LocalKind::kWait)) {
+    blocked_.begin(command, call.args);
+  } else if (subscribes) {
+    subscriber_.run(command, call.args);
+  } else if (command.submit != nullptr) {
+    c_.submit_local(command, call.args);
+  } else {
+    c_.add_reply(c_.execute_local(command, call.args));
+  }
+  return Hold::kNone;
 }
 
-std::expected<const LocalCommand*, kv::Reply> Connection::resolve_local(kv::Args args) const {
-  const LocalCommand* command = find_local(args[0]);
-  if (command == nullptr) {
-    report_missing(find_redis_command(args[0]));
-    return std::unexpected(kv::unknown_command(args));
+Hold Connection::run_watch(kv::Args args) {
+  if (c_.client.transaction.is_open()) {
+    return c_.add_reply(kv::Reply::error("ERR WATCH inside MULTI is not allowed")), Hold::kNone;
   }
-  if (command->kind == LocalKind::kContainer && args.size() > 1) {
-    const LocalCommand& container = *command;
-    command = find_local(args[0], args[1]);
-    if (command == nullptr) {
-      report_missing(find_redis_command(args[0], args[1]));
-      return std::unexpected(unknown_subcommand(container, args[1]));
-    }
+  if (c_.client.transaction.bytes() + Transaction::bytes_of(args) >
+      c_.settings.transaction_bytes_max) {
+    return c_.add_reply(transaction_too_large(c_.settings)), Hold::kNone;
   }
-  if (!kv::arity_matches(command->spec, args.size())) {
-    return std::unexpected(kv::wrong_arity(command->spec.name));
-  }
-  const bool is_allowed_before_auth = (command->spec.flags & kv::flag::kNoAuth) != 0;
-  if (!client_.authenticated && !is_allowed_before_auth)
-    return std::unexpected(not_authenticated());
-  if (client_.is_restricted) {
-    if (auto refusal = refuse_access(command->spec, args)) {
-      return std::unexpected(std::move(*refusal));
-    }
-  }
-  if (auto refusal = refuse_subscriber(command->spec)) return std::unexpected(std::move(*refusal));
-  return command;
+  ReplyQueue::Watch watch;
+  for (const auto key : args.subspan(1))
+    watch.keys.push_back({c_.client.database, std::string(key)});
+  std::vector<std::string_view> words(args.begin(), args.end());
+  words[0] = kv::kVersions;
+  ClientCall versions{kv::parse_logged_call(words)};
+  return run_data(versions, &watch);
 }
 
-void Connection::report_missing(std::string_view command) const {
-  if (command.empty() || !client_.authenticated) return;
-  std::string client = client_.address;
-  for (const std::string& label : {client_.name, client_.lib_name}) {
-    if (!label.empty()) client += " " + quoted(label);
-  }
-  services_.audit.report_missing_command(client, command);
-}
-
-bool Connection::run_local(kv::Args args) {
-  if (is_http(args[0])) {
-    client_.closing = true;
-    return true;
-  }
-  const auto command = resolve_local(args);
-  if (!command) {
-    client_.transaction.mark_failed();
-    return reject({}, command.error()), true;
-  }
-  const LocalKind kind = (*command)->kind;
-  const bool is_subscribe = kind == LocalKind::kSubscribe;
-  if (((*command)->needs_earlier_replies() || is_subscribe) && !replies_.empty()) {
-    return hold(Hold::kUntilAllAnswered);
-  }
-  if (kind == LocalKind::kBeforeAuth) {
-    if (must_delay_login(args)) return hold(Hold::kUntilLoginMayBeTried);
-    if (must_ask_for_user(args)) return hold(Hold::kUntilAllAnswered);
-    login_at_.reset();
-  }
-  if (kind == LocalKind::kExec) return run_exec({});
-  if (kind == LocalKind::kWatch) return run_watch(args);
-  if (kind == LocalKind::kWait) return run_wait(**command, args);
-  if (is_subscribe) return run_subscribe(**command, args);
-  if ((*command)->submit != nullptr) return submit(**command, args), true;
-  add_reply(execute_local(**command, args));
-  return true;
-}
-
-kv::Reply Connection::run_now(const LocalCommand& command, kv::Args args) {
-  const ConnectionLoad current_load = load();
-  LocalCall call{args, client_, current_load, settings_, services_, now_};
-  return command.run(call);
-}
-
-kv::Reply Connection::execute_local(const LocalCommand& command, kv::Args args) {
-  client_.last_command = command.spec.name;
-  report_change(command.spec, args);
-  // Fast commands are not measured: reading the clock would take as long as they do.
-  const bool is_fast = (command.spec.flags & kv::flag::kFast) != 0;
-  const auto unix_time = [&] {
-    return Duration(is_fast ? 0 : static_cast<Duration::rep>(services_.process.unix_time_us()));
-  };
-  const Duration began = unix_time();
-  kv::Reply reply = run_now(command, args);
-  const TimeSpent spent{.total = std::max(unix_time() - began, Duration())};
-  apply_limits();
-  services_.shared.statistics.answered(now_, command.spec.name, spent.total, reply);
-  note_time(args, spent);
-  return reply;
-}
-
-// Treats the request like a write, so that later commands need not wait for its reply. The reply
-// may take minutes, for example that of RAFT ADD.
-void Connection::submit(const LocalCommand& command, kv::Args args) {
-  client_.last_command = command.spec.name;
-  report_change(command.spec, args);
-  const ConnectionLoad current_load = load();
-  LocalCall call{args, client_, current_load, settings_, services_, now_};
-  const auto request =
-      replies_.expect(Path::kLog, next_form(), request_bytes(args), command.spec.name);
-  if (auto reply = command.submit(call, request)) {
-    reply->is_error() ? services_.shared.statistics.rejected(command.spec.name, *reply)
-                      : services_.shared.statistics.answered(now_, command.spec.name, {}, *reply);
-    replies_.complete(request, std::move(*reply));
-  }
-}
-
-bool Connection::hold(Hold until) {
-  hold_ = until;
-  return false;
-}
-
-void Connection::reject(std::string_view name, kv::Reply reply) {
-  services_.shared.statistics.rejected(name, reply);
-  add_reply(std::move(reply));
-}
-
-void Connection::add_reply(kv::Reply reply) {
-  replies_.put(std::move(reply), next_form());
-}
-
-void Connection::fail(const std::string& protocol_error) {
-  add_reply(kv::Reply::error(protocol_error));
-  client_.closing = true;
-  replies_.write_to(output_, output_bytes_max());
+void Connection::close_if_slow() {
+  if (c_.out.overflowed) return;
+  const Tunables& tunables = c_.services.shared.statistics.tunables;
+  const bool subscribes = c_.services.shared.subscriptions.has_client(c_.client.id);
+  const OutputLimit& limit = subscribes ? tunables.subscriber_output : tunables.normal_output;
+  const std::size_t unread = c_.out.unread();
+  if (limit.bytes_max != 0 && unread > limit.bytes_max) return close_as_slow(unread);
+  if (limit.bytes_slow == 0 || unread <= limit.bytes_slow) return c_.out.slow_since.reset();
+  if (!c_.out.slow_since) c_.out.slow_since = c_.now;
+  const auto slow_time =
+      std::chrono::duration_cast<std::chrono::seconds>(c_.now - *c_.out.slow_since);
+  if (static_cast<std::uint64_t>(slow_time.count()) >= limit.slow_seconds) close_as_slow(unread);
 }
 
 void Connection::close_as_slow(std::size_t unread) {
-  services_.audit.report_closed_client(
-      client_.address, "it did not read " + std::to_string(unread) + " bytes that were sent to it");
+  c_.services.audit.report_closed_client(
+      c_.client.address,
+      "it did not read " + std::to_string(unread) + " bytes that were sent to it");
   end_of_input();
-  overflowed_ = true;
-  replies_ = {};
-  std::string().swap(output_);
-}
-
-void Connection::apply_limits() {
-  resp::RequestLimits limits;
-  limits.authenticated = client_.authenticated;
-  limits.argument_bytes_max = std::max(settings_.value_bytes_max, settings_.key_bytes_max);
-  limits.command_bytes_max = settings_.command_bytes_max;
-  parser_.set_limits(limits);
-}
-
-// Must be called exactly once for each command. For a local command it is called after the command
-// ran, because CLIENT REPLY decides whether its own reply is sent.
-ReplyQueue::Form Connection::next_form() {
-  const bool silent = client_.replies_off || client_.skips_this_reply || client_.skips_next_reply;
-  client_.skips_this_reply = std::exchange(client_.skips_next_reply, false);
-  return {client_.protocol, silent};
-}
-
-std::size_t Connection::memory() const {
-  return backlog_bytes_ + parser_.buffered_bytes() + sending_bytes_ + output_.size() +
-         replies_.reply_bytes() + client_.transaction.bytes() +
-         services_.shared.subscriptions.bytes_of(client_.id);
-}
-
-ConnectionLoad Connection::load() const {
-  return {backlog_bytes_ + parser_.buffered_bytes(),
-          sending_bytes_ + output_.size() + replies_.reply_bytes(),
-          services_.shared.subscriptions.counts_of(client_.id), waits_for_others()};
+  c_.out.overflowed = true;
+  c_.out.replies = ReplyQueue();
+  std::string().swap(c_.out.bytes);
 }
 
 }  // namespace holdfast::frontend

@@ -1,16 +1,18 @@
 #include "frontend/data_checks.hpp"
 
-#include "base/integer.hpp"
+#include <algorithm>
+
 #include "frontend/cluster_view.hpp"
-#include "frontend/local_command.hpp"
+#include "frontend/redis_commands.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
-#include "kv/core/key_positions.hpp"
-#include "kv/machine/full_memory.hpp"
+#include "kv/machine/rights.hpp"
 
 namespace holdfast::frontend {
-
 namespace {
+
+using kv::Denial;
+using kv::Reply;
 
 kv::Reply longer_than(const char* what, std::size_t bytes_max) {
   return kv::Reply::error(std::string("ERR ") + what + " is longer than the limit of " +
@@ -29,28 +31,6 @@ std::optional<kv::Reply> moved(std::string_view key, const ClientState& client,
                           address->to_string());
 }
 
-// Whether the command names a database that this node does not offer. The replicas can't decide
-// this, because each node has its own setting. They report all other errors, so this returns false
-// if Redis would report another error first.
-bool names_missing_database(const kv::CommandSpec& spec, kv::Args args, const Settings& settings) {
-  const auto number_at = [&](std::size_t at) {
-    const auto number = parse_integer(args[at]);
-    return number && *number >= INT32_MIN && *number <= INT32_MAX ? number : std::nullopt;
-  };
-  const auto is_missing = [&](std::size_t at) { return number_at(at) >= settings.databases; };
-  if (kv::same_word(spec.name, "move")) return is_missing(2);
-  if (kv::same_word(spec.name, "swapdb")) {
-    return number_at(1) && number_at(2) && (is_missing(1) || is_missing(2));
-  }
-  if (!kv::same_word(spec.name, "copy")) return false;
-  for (std::size_t at = 3; at < args.size(); ++at) {
-    if (same_word(args[at], "replace")) continue;
-    if (!same_word(args[at], "db") || ++at == args.size() || !number_at(at)) return false;
-    if (is_missing(at)) return true;
-  }
-  return false;
-}
-
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
 bool is_over_maxmemory(const NodeServices& services) {
   const std::uint64_t bound = services.shared.statistics.tunables.maxmemory;
@@ -59,44 +39,133 @@ bool is_over_maxmemory(const NodeServices& services) {
   return bound != 0 && !replicas_decide && services.process.used_memory() > bound;
 }
 
+std::string_view reason_of(const Denial& denial) {
+  switch (denial.reason) {
+    case Denial::Reason::kCommand:
+      return "command";
+    case Denial::Reason::kKey:
+      return "key";
+    case Denial::Reason::kChannel:
+      break;
+  }
+  return "channel";
+}
+
+// Tells the node if the client asked for a command of Redis that Holdfast does not have.
+void report_missing(const Conversation& c, std::string_view command) {
+  if (command.empty() || !c.client.authenticated) return;
+  std::string client = c.client.address;
+  for (const std::string& label : {c.client.name, c.client.lib_name}) {
+    if (!label.empty()) client += " " + quoted(label);
+  }
+  c.services.audit.report_missing_command(client, command);
+}
+
+// The checks that commands on data and local ones have in common.
+std::optional<Reply> refuse_any(const Conversation& c, const kv::Call& call) {
+  const kv::Command& spec = *call.outer();
+  if (!spec.accepts(call.words.size())) return kv::wrong_arity(spec.name);
+  if (!c.client.authenticated && !spec.has(kv::flag::kNoAuth)) {
+    return Reply::error("NOAUTH Authentication required.");
+  }
+  if (auto refusal = refuse_access(c, call)) return refusal;
+  // RESP2 has no pushes. So after SUBSCRIBE, a client could not tell replies from messages.
+  const bool may_be_mixed =
+      c.client.protocol == resp::Protocol::kResp3 || spec.has(kv::flag::kForSubscribers);
+  if (may_be_mixed || !c.services.shared.subscriptions.has_client(c.client.id)) return std::nullopt;
+  return Reply::error("ERR Can't execute '" + std::string(spec.name) +
+                      "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
+                      "in this context");
+}
+
+// Whether the command must wait for the end of CLIENT PAUSE WRITE. As in Redis, PFCOUNT counts as a
+// write, and the commands that load or remove scripts don't.
+bool is_paused_write(const Conversation& c, const kv::Call& call) {
+  const kv::Command* spec = call.outer();
+  if (spec == nullptr || !spec->accepts(call.words.size()) || spec->has(kv::flag::kOnlyCaches)) {
+    return false;
+  }
+  return spec->is_write() ? !c.services.machine.has_no_writes_flag(call)
+                          : spec->keys.use == kv::Use::kReadAndCache;
+}
+
 }  // namespace
 
-std::optional<kv::Reply> refuse_data_command(const kv::CommandSpec& spec, kv::Args args,
-                                             const ClientState& client, const Settings& settings,
-                                             const NodeServices& services) {
-  // Names that begin with '|' are for the nodes' own commands (kv/machine/transaction.hpp).
-  const kv::Args once = kv::command_in_once(args);
-  if (!once.empty() && once[0].starts_with('|')) return kv::unknown_command(once);
-  if (!once.empty() && kv::find_command(once) == nullptr && find_local(once[0]) != nullptr) {
-    return kv::Reply::error("ERR " + quoted(lower(once[0])) +
-                            " is not allowed in ONCE: it is not a data command");
+std::optional<Reply> refuse_access(const Conversation& c, const kv::Call& call) {
+  // An internal command comes from WATCH, which was checked.
+  if (!c.client.is_restricted || call.outer()->is_internal()) return std::nullopt;
+  const kv::User* user = c.services.machine.users().find(c.client.user);
+  const auto denial =
+      user == nullptr ? std::optional(Denial{.object = call.outer()->name}) : user->check(call);
+  if (!denial) return std::nullopt;
+  Statistics& statistics = c.services.shared.statistics;
+  statistics.acl_log.add({.reason = reason_of(*denial),
+                          .context = c.client.transaction.is_open() ? "multi" : "toplevel",
+                          .object = std::string(denial->object),
+                          .user = c.client.user,
+                          .client = describe(c.client, c.load(), c.now),
+                          .at = c.now},
+                         statistics.tunables.acllog_length_max);
+  return kv::no_permission(*denial);
+}
+
+std::optional<Reply> refuse_data(const Conversation& c, const ClientCall& call) {
+  if (auto refusal = refuse_any(c, call)) return refusal;
+  if (call.row == nullptr) {
+    // Names that begin with '|' are for the nodes' own commands (kv/machine/transaction.hpp).
+    if (call.args[0].starts_with('|')) return kv::unknown_command(call.args);
+    if (call.first == nullptr) return std::nullopt;
+    return Reply::error("ERR " + frontend::quoted(lower(call.args[0])) +
+                        " is not allowed in ONCE: it is not a data command");
   }
-  const kv::KeyedCommand keyed = kv::keyed_command(spec, args);
-  if (keyed.spec == nullptr) return std::nullopt;
-  if (names_missing_database(*keyed.spec, keyed.args, settings)) {
-    return kv::Reply::error("ERR DB index is out of range");
+  if (!call.is_valid()) return std::nullopt;
+  // The replicas can't decide this, because each node has its own number of databases.
+  const auto names_database_from = call.row->names_database_from;
+  if (names_database_from != nullptr && names_database_from(call.args, c.settings.databases)) {
+    return kv::no_such_database();
   }
   bool too_long = false;
   std::optional<std::string_view> first_key;
-  kv::for_each_key(*keyed.spec, keyed.args, [&](std::size_t at) {
-    too_long = too_long || keyed.args[at].size() > settings.key_bytes_max;
-    if (!first_key) first_key = keyed.args[at];
+  kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+    too_long = too_long || call.args[at].size() > c.settings.key_bytes_max;
+    if (!first_key) first_key = call.args[at];
   });
-  if (too_long) return longer_than("key", settings.key_bytes_max);
-  const bool stays_here = client.read_only && !spec.is_write();
+  if (too_long) return longer_than("key", c.settings.key_bytes_max);
+  const bool stays_here = c.client.read_only && !call.outer()->is_write();
   if (stays_here || !first_key) return std::nullopt;
-  return moved(*first_key, client, settings, services);
+  return moved(*first_key, c.client, c.settings, c.services);
 }
 
-std::optional<kv::Reply> refuse_for_memory(const kv::CommandSpec& spec, kv::Args args,
-                                           const NodeServices& services) {
-  if (!is_over_maxmemory(services)) return std::nullopt;
-  const kv::CommandSpec* executed = kv::keyed_command(spec, args).spec;
-  const bool may_grow = executed != nullptr && (executed->flags & kv::flag::kDenyOom) != 0;
-  if (!may_grow || has_recorded_reply(args, services)) return std::nullopt;
-  if (services.machine.rules() >= kv::kRulesAtRealSize && kv::takes_out(*executed))
+std::optional<Reply> refuse_local(const Conversation& c, const ClientCall& call) {
+  const kv::Args args = call.args;
+  if (call.local != nullptr)
+    return refuse_any(c, {.words = args, .row = &call.local->spec, .args = args});
+  if (call.first == nullptr) {
+    report_missing(c, find_redis_command(args[0]));
+    return kv::unknown_command(args);
+  }
+  report_missing(c, find_redis_command(args[0], args[1]));
+  return unknown_subcommand(*call.first, args[1]);
+}
+
+std::optional<Reply> refuse_for_memory(const kv::Call& call, const NodeServices& services) {
+  if (!call.has(kv::flag::kDenyOom) || !is_over_maxmemory(services)) return std::nullopt;
+  if (has_recorded_reply(call, services)) return std::nullopt;
+  if (services.machine.rules() >= kv::kRulesAtRealSize && call.row->takes_out())
     return std::nullopt;
   return kv::out_of_memory();
+}
+
+// CLIENT UNPAUSE always runs. In Redis, nobody can end a pause of all commands.
+bool is_paused(const Conversation& c, const ClientCall& call) {
+  const auto& pause = c.services.shared.pause;
+  if (!pause || pause->until <= c.now) return false;
+  if (!pause->only_writes) return call.args.size() != 2 || !call.is(LocalCommand::Kind::kUnpause);
+  if (!call.is(LocalCommand::Kind::kExec)) return is_paused_write(c, call);
+  return std::ranges::any_of(c.client.transaction.commands(), [&](const auto& queued) {
+    const auto words = views(queued.words);
+    return is_paused_write(c, {.words = words, .row = queued.row, .args = words});
+  });
 }
 
 kv::ScriptLimits script_limits(const ClientState& client, const NodeServices& services) {
@@ -105,11 +174,8 @@ kv::ScriptLimits script_limits(const ClientState& client, const NodeServices& se
   return limits;
 }
 
-bool has_recorded_reply(kv::Args args, const NodeServices& services) {
-  if (args.size() < 3 || !same_word(args[0], "once")) return false;
-  const auto session = parse_unsigned<std::uint64_t>(args[1]);
-  const auto request = parse_unsigned<std::uint64_t>(args[2]);
-  return session && request && services.machine.has_recorded_reply(*session, *request);
+bool has_recorded_reply(const kv::Call& call, const NodeServices& services) {
+  return call.once && services.machine.has_recorded_reply(call.once->session, call.once->request);
 }
 
 kv::Reply transaction_too_large(const Settings& settings) {

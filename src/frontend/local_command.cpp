@@ -32,39 +32,40 @@ const LocalCommand* find_local(std::string_view container, std::string_view subc
 }
 
 Specs all_specs() {
-  const auto stored = kv::all_commands();
-  Specs specs(stored.begin(), stored.end());
+  Specs specs;
+  for (const kv::Command& row : kv::all_commands()) specs.push_back(&row);
   for (const LocalCommand& row : local_commands()) specs.push_back(&row.spec);
-  std::ranges::sort(specs, {}, &kv::CommandSpec::name);
+  std::ranges::sort(specs, {}, &kv::Command::name);
   return specs;
 }
 
 Specs top_specs() {
   Specs specs = all_specs();
-  std::erase_if(specs, [](const kv::CommandSpec* spec) { return spec->is_subcommand(); });
+  std::erase_if(specs, [](const kv::Command* spec) { return spec->is_subcommand(); });
   return specs;
 }
 
-Specs subcommands(const kv::CommandSpec& container) {
+Specs subcommands(const kv::Command& container) {
   const std::string prefix = std::string(container.name) + "|";
   Specs specs = all_specs();
   std::erase_if(specs, [&](const auto* spec) { return !spec->name.starts_with(prefix); });
   return specs;
 }
 
-const kv::CommandSpec* find_spec(std::string_view name) {
+const kv::Command* find_spec(std::string_view name) {
   const Specs specs = all_specs();
-  const auto at = std::ranges::lower_bound(specs, lower(name), {}, &kv::CommandSpec::name);
+  const auto at = std::ranges::lower_bound(specs, lower(name), {}, &kv::Command::name);
   return at != specs.end() && same_word((*at)->name, name) ? *at : nullptr;
 }
 
-const kv::CommandSpec* find_spec(kv::Args args) {
-  if (const kv::CommandSpec* spec = kv::find_command(args)) return spec;
-  const LocalCommand* row = find_local(args[0]);
-  if (row != nullptr && row->kind == LocalCommand::Kind::kContainer && args.size() > 1) {
-    row = find_local(args[0], args[1]);
-  }
-  return row == nullptr ? nullptr : &row->spec;
+ClientCall resolve(kv::Args words) {
+  ClientCall call{kv::parse_call(words)};
+  if (call.row != nullptr) return call;
+  call.first = call.local = find_local(call.args[0]);
+  const bool is_container =
+      call.first != nullptr && call.first->kind == LocalCommand::Kind::kContainer;
+  if (is_container && call.args.size() > 1) call.local = find_local(call.args[0], call.args[1]);
+  return call;
 }
 
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand) {

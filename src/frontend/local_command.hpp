@@ -8,7 +8,7 @@
 #include "frontend/client_state.hpp"
 #include "frontend/node_services.hpp"
 #include "frontend/settings.hpp"
-#include "kv/core/command.hpp"
+#include "kv/machine/command_table.hpp"
 
 namespace holdfast::frontend {
 
@@ -38,17 +38,41 @@ struct LocalCommand {
     kSubscribe,      // SUBSCRIBE, UNSUBSCRIBE and the like
     kAfterPrevious,  // runs when all earlier requests are answered, as its reply depends on them
     kWait,           // WAIT and WAITAOF
-    kContainer,      // has subcommands; some of them may be data commands in `kv`
+    kMonitor,
+    kCaching,  // CLIENT CACHING, which is about the next command
+    kUnpause,
+    kContainer,  // has subcommands; some of them may be data commands in `kv`
   };
 
-  kv::CommandSpec spec;
+  kv::Command spec;
   LocalHandler run = nullptr;
   Kind kind = Kind::kPlain;
   // Used instead of `run`, except in a transaction. Without `run`, the command is refused there.
   SubmitHandler submit = nullptr;
+  bool is_never_queued = false;  // it ends a transaction, or has its own error in one
+  Subscriptions::Kind topic =
+      {};  // for kSubscribe, which ends subscriptions if spec has no channels
 
   bool needs_earlier_replies() const { return kind == Kind::kAfterPrevious || kind == Kind::kWait; }
 };
+
+// A client's request, for a command on data or for a local one.
+struct ClientCall : kv::Call {
+  // These are set only if `row` is null. With `once`, they describe the command inside.
+  const LocalCommand* first = nullptr;  // named by the first word
+  const LocalCommand* local = nullptr;  // the same, or its subcommand; null if that is unknown
+
+  bool is_on_data() const { return outer() != nullptr; }
+  bool is(LocalCommand::Kind kind) const {
+    return !once && local != nullptr && local->kind == kind;
+  }
+  bool is_exec_in_once() const {
+    return once && args.size() == 1 && local != nullptr && local->kind == LocalCommand::Kind::kExec;
+  }
+  // The row of the whole request. Null if there is none.
+  const kv::Command* spec() const { return is_on_data() || !local ? outer() : &local->spec; }
+};
+ClientCall resolve(kv::Args words);
 
 // The rows of all files in frontend/commands, sorted by name.
 std::span<const LocalCommand> local_commands();
@@ -56,14 +80,12 @@ std::span<const LocalCommand> local_commands();
 const LocalCommand* find_local(std::string_view name);
 const LocalCommand* find_local(std::string_view container, std::string_view subcommand);
 // The rows of this table and of the data commands, sorted by name.
-using Specs = std::vector<const kv::CommandSpec*>;
+using Specs = std::vector<const kv::Command*>;
 Specs all_specs();
 Specs top_specs();  // without subcommands
-Specs subcommands(const kv::CommandSpec& container);
+Specs subcommands(const kv::Command& container);
 // Finds a row by its full name, such as "get" or "client|info". Returns null if there is none.
-const kv::CommandSpec* find_spec(std::string_view name);
-// Finds the command, or subcommand, that a client's arguments name. Returns null if there is none.
-const kv::CommandSpec* find_spec(kv::Args args);
+const kv::Command* find_spec(std::string_view name);
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand);
 
 }  // namespace holdfast::frontend

@@ -17,7 +17,7 @@
 #include "frontend/shared/subscriptions.hpp"
 #include "frontend/shared/tracking.hpp"
 #include "frontend/shared/waiters.hpp"
-#include "kv/core/batch.hpp"
+#include "kv/core/call.hpp"
 #include "replica/replica.hpp"
 
 namespace holdfast::frontend {
@@ -25,11 +25,11 @@ namespace holdfast::frontend {
 // `at` is a recent time, from which the request's timeout counts. Without it, the node reads its
 // clock, which takes a twentieth of a short command's time.
 struct Write {
-  kv::Args args;
+  const kv::Call& call;
   std::optional<Instant> at = {};
 };
 struct Read {
-  kv::Args args;
+  const kv::Call& call;
   // Zero means linearizable. Otherwise the read may use a state that was the newest one at most
   // this long ago.
   Duration max_stale = {};

@@ -8,8 +8,8 @@
 namespace holdfast::frontend {
 
 std::uint64_t ReplyQueue::expect(Path path, Form form, std::size_t request_bytes,
-                                 std::string_view name) {
-  places_.emplace_back(std::nullopt, path, form, request_bytes, name);
+                                 const kv::Command& row) {
+  places_.emplace_back(std::nullopt, path, form, request_bytes, &row);
   ++waiting_[static_cast<std::size_t>(path)];
   request_bytes_ += request_bytes;
   return first_ + places_.size() - 1;

@@ -4,12 +4,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
+#include <vector>
 
 #include "base/page_buffer.hpp"
-#include "kv/core/reply.hpp"
+#include "frontend/transaction.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {
@@ -26,15 +30,44 @@ class ReplyQueue {
     bool silent = false;
   };
 
+  // Requests whose reply is more than bytes for the client.
+  struct LoginRead {  // tells that the node knows the newest users
+    bool confirms = false;
+  };
+  struct Watch {
+    std::vector<Transaction::WatchedKey> keys;
+  };
+  struct Subscribe {
+    const LocalCommand* command = nullptr;
+    Transaction::Words words;
+  };
+  struct Exec {  // changes the client's subscriptions or its database, if it is executed
+    std::uint32_t database = 0;
+    // SUBSCRIBE and its relatives, and the PINGs after them, by their positions in the transaction.
+    std::map<std::size_t, Transaction::Queued> deferred = {};
+    Form form = {};  // of the reply to EXEC
+  };
+  struct Purpose {
+    std::variant<std::monostate, LoginRead, Watch, Subscribe, Exec> kind;
+    std::optional<kv::KeyNames> cached_keys;  // for the client's own cache; see CLIENT TRACKING
+  };
+
   // Reserves the place of a pending reply, and returns the request's number. `request_bytes` is the
   // memory that the request takes elsewhere until it is answered.
-  // REQUIRES: `name`, the command's name, outlives the queue, as names in the command tables do.
-  std::uint64_t expect(Path path, Form form, std::size_t request_bytes, std::string_view name);
+  std::uint64_t expect(Path path, Form form, std::size_t request_bytes, const kv::Command& row);
+  // Most requests have no Purpose, so purpose_of() makes it, and take_purpose() may return null.
+  Purpose& purpose_of(std::uint64_t request) {
+    auto& purpose = places_[request - first_].purpose;
+    return *(purpose ? purpose : purpose = std::make_unique<Purpose>());
+  }
+  std::unique_ptr<Purpose> take_purpose(std::uint64_t request) {
+    return std::move(places_[request - first_].purpose);
+  }
   // Appends a reply that is already known.
   void put(kv::Reply reply, Form form);
   // The number that the next request will get.
   std::uint64_t next_number() const { return first_ + places_.size(); }
-  std::string_view name_of(std::uint64_t request) const { return places_[request - first_].name; }
+  const kv::Command& row_of(std::uint64_t request) const { return *places_[request - first_].row; }
   Path path_of(std::uint64_t request) const { return places_[request - first_].path; }
   // Sets the reply to a pending request.
   // REQUIRES: expect() returned this number, and the request has no reply yet.
@@ -67,7 +100,8 @@ class ReplyQueue {
     Path path = Path::kRead;
     Form form;
     std::size_t bytes = 0;  // of the request while it is pending, then of the reply
-    std::string_view name;
+    const kv::Command* row = nullptr;
+    std::unique_ptr<Purpose> purpose = {};
     std::shared_ptr<PageBuffer> encoded = {};  // instead of `reply`
     std::string messages = {};                 // see put_message()
   };

@@ -7,14 +7,21 @@
 #include <utility>
 #include <vector>
 
-#include "kv/core/batch.hpp"
+#include "kv/core/command.hpp"
 
 namespace holdfast::frontend {
+
+struct LocalCommand;
 
 // The commands that a client queued after MULTI, and the keys that it watches.
 class Transaction {
  public:
   using Words = std::vector<std::string>;
+  struct Queued {
+    Words words;
+    const kv::Command* row = nullptr;  // one of these two is set
+    const LocalCommand* local = nullptr;
+  };
 
   bool is_open() const { return is_open_; }
   void open() { is_open_ = true; }
@@ -26,11 +33,11 @@ class Transaction {
   void mark_out_of_memory() { was_out_of_memory_ = true; }
   bool was_out_of_memory() const { return was_out_of_memory_; }
 
-  void add(kv::Args args) {
-    commands_.emplace_back(args.begin(), args.end());
+  void add(kv::Args args, const kv::Command* row, const LocalCommand* local) {
+    commands_.push_back({{args.begin(), args.end()}, row, local});
     bytes_ += bytes_of(args);
   }
-  const std::vector<Words>& commands() const { return commands_; }
+  const std::vector<Queued>& commands() const { return commands_; }
   // The memory of the queued commands and watched keys.
   std::size_t bytes() const { return bytes_; }
   static std::size_t bytes_of(kv::Args args) {
@@ -65,7 +72,7 @@ class Transaction {
   bool is_open_ = false;
   bool has_failed_ = false;
   bool was_out_of_memory_ = false;
-  std::vector<Words> commands_;
+  std::vector<Queued> commands_;
   std::size_t bytes_ = 0;
   std::map<WatchedKey, std::uint64_t> watches_;  // watched keys and their versions
   bool has_failed_watch_ = false;

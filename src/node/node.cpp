@@ -112,7 +112,7 @@ void Node::process() {
 }
 
 void Node::begin_work() {
-  if (node_.rules() < kv::kRulesWithWorkLimits) return;  // a peer may not know the message
+  if (node_.rules() < kv::kRulesBeyondStrings) return;  // a peer may not know the message
   node_.environment.begin_work({node_.raft().term(), node_.raft().is_leader()},
                                node_.replica.work_patience());
 }

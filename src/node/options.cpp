@@ -3,7 +3,7 @@
 #include <set>
 
 #include "base/integer.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::node {
 

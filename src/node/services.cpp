@@ -16,15 +16,14 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
   std::visit(
       Overload{
           [&](const frontend::Write& write) {
-            const auto sender = sender_of(key.client);
-            if (!sender) return node_.replica.submit_write(now(write.at), key, write.args);
-            const kv::PlacedWords placed(*sender, write.args);
-            node_.replica.submit_write(now(write.at), key, placed.words());
+            kv::Call call = write.call;
+            call.sender = sender_of(key.client);
+            node_.replica.submit_write(now(write.at), key, call);
           },
           [&](const frontend::Read& read) {
             // The age of a stale read must be exact.
             const Instant at = read.max_stale > Duration() ? now() : now(read.at);
-            node_.replica.submit_read(at, key, read.args, read.max_stale, read.encode);
+            node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);
           },
           [&](replica::MemberRequest change) {
             const wire::Hello* hello = node_.peers.hello_of(change.node);
@@ -37,7 +36,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
       request);
 }
 
-// The user that the client's writes must name in the log; see kv::PlacedCommand.
+// The user that the client's writes must name in the log; see kv::LoggedWords.
 std::optional<kv::Sender> Services::sender_of(std::uint64_t client) const {
   if (node_.rules() < kv::kRulesAtRealSize) return std::nullopt;
   const frontend::ClientState& state = clients_.state_of(client);

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 #include "node/delivery.hpp"
 #include "node/shutdown.hpp"
 

@@ -11,9 +11,6 @@
 
 namespace holdfast::replica {
 
-// The rules from which on followers send wire::WallClock; see kv::kRules.
-inline constexpr std::uint32_t kRulesWithWallClocks = 3;
-
 // A clock that showed `ms` at the instant `at`.
 struct ClockReading {
   std::uint64_t ms = 0;

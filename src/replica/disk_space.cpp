@@ -19,7 +19,7 @@ void DiskSpace::note_full_peer(Instant now, NodeId peer) {
   full_peers_[peer] = now + (kReportsLostMax + 1) * config_.resend_interval;
 }
 
-std::optional<kv::Reply> DiskSpace::refuse(kv::Args write,
+std::optional<kv::Reply> DiskSpace::refuse(const kv::Call& write,
                                            const raft::Membership& membership) const {
   // This also holds for a follower. The leader could commit the write, but this node could not
   // store the entry and so would never learn the reply.

@@ -30,7 +30,7 @@ class DiskSpace {
   void note_full_peer(Instant now, NodeId peer);
 
   // The reply to a client's write if it is refused because of a full disk.
-  std::optional<kv::Reply> refuse(kv::Args write, const raft::Membership& membership) const;
+  std::optional<kv::Reply> refuse(const kv::Call& write, const raft::Membership& membership) const;
   // While this disk is full, tells the other members, and transfers leadership if this node leads.
   // Does both again every Config::resend_interval. If no other node has room, this one stays the
   // leader as long as it can write. To be called in each turn.

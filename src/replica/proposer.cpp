@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::replica {
 

@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::replica {
 
@@ -27,7 +27,7 @@ std::size_t long_read_bytes(const Completion& completion) {
 
 }  // namespace
 
-std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, kv::Args args,
+std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                         Duration max_stale, ReplyEncoder encode) {
   if (bytes_ >= config_.pending_bytes_max) {
     return kv::Reply::error("TRYAGAIN too many reads are waiting");
@@ -40,7 +40,7 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, kv::Args ar
   read.deadline = now + config_.request_timeout;
   read.encode = encode;
   Writer writer(read.command);
-  kv::put_command(args, writer);
+  kv::put_command(kv::LoggedWords(call).words(), writer);
   bytes_ += cost(read);
   return std::nullopt;
 }
@@ -106,7 +106,7 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
       for (const Read& read : next.first(std::min(next.size(), kv::kPrefetchMax))) {
         Reader reader(read.command);
         kv::get_command(reader, args_);
-        const kv::PlacedCommand placed(args_);
+        const kv::Call placed = kv::read_markers(args_);
         database = placed.database;
         if (!placed.probable_key().empty()) keys.push_back(placed.probable_key());
       }
@@ -133,7 +133,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   std::uint64_t work = 0;
   kv::DetachedRead detached;
   done.reply =
-      state.read(args_,
+      state.read(kv::parse_logged_call(args_),
                  {.now_ms = cluster_time_ms_,
                   .seed = prng_.next(),
                   .work_done = &work,

@@ -35,8 +35,8 @@ class ReadQueue {
   // Returns an error reply if too many reads are waiting. With `max_stale` above zero the read may
   // see a state that was the newest at most that long ago, which often needs no request. With
   // `encode` it may become a LongRead.
-  std::optional<kv::Reply> add(Instant now, RequestKey key, kv::Args args, Duration max_stale,
-                               ReplyEncoder encode = nullptr);
+  std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
+                               Duration max_stale, ReplyEncoder encode = nullptr);
   // The id of a read-index request that the caller must make now; zero if none is needed. While too
   // many requests are open it is zero as well, and the reads that arrive then share the next one.
   std::uint64_t next_read_request(Instant now);

@@ -133,17 +133,17 @@ Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, In
 
 Replica::~Replica() = default;
 
-void Replica::submit_write(Instant now, RequestKey key, kv::Args args) {
+void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   state_->now = now;
   State& s = *state_;
-  if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(args, s.core.membership())))
+  if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call, s.core.membership())))
     return;
-  if (s.writes.has_opened() && s.refuses(key, s.check_rules(args))) return;
+  if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
   // A node that replays its log may know neither the users nor the rules yet. All its clients are
   // `default` then, and the replicas must check their writes.
   const bool names_user =
       s.machine.rules() >= kv::kRulesAtRealSize || !s.machine.users().changed_at();
-  s.refuses(key, s.writes.add(now, key, args, names_user));
+  s.refuses(key, s.writes.add(now, key, call, names_user));
 }
 
 // The waiting writes are left out, because their memory is free when they have been applied.
@@ -159,12 +159,12 @@ void Replica::cancel_write(RequestKey key) {
   state_->writes.cancel(key);
 }
 
-void Replica::submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale,
+void Replica::submit_read(Instant now, RequestKey key, const kv::Call& call, Duration max_stale,
                           ReplyEncoder encode) {
   state_->now = now;
   State& s = *state_;
   if (s.refuses(key, s.refuse_all())) return;
-  s.refuses(key, s.reads.add(now, key, args, max_stale, encode));
+  s.refuses(key, s.reads.add(now, key, call, max_stale, encode));
 }
 
 void Replica::read_done(Completion completion) {
@@ -284,7 +284,7 @@ void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
   // Any voter may be elected at any moment, and then needs the clocks of the others.
   for (const raft::Member& member : s.core.membership().members) {
     const bool may_lead = member.votes || member.id == s.core.leader();
-    if (may_lead && member.id != s.core.id() && s.machine.rules() >= kRulesWithWallClocks) {
+    if (may_lead && member.id != s.core.id() && s.machine.rules() >= kv::kRulesBeyondStrings) {
       s.output.messages.push_back({member.id, wire::WallClock{unix_ms}});
     }
   }
@@ -512,7 +512,7 @@ bool Replica::State::apply(const raft::Committed& next) {
     output.snapshot_jobs.emplace_back(job::ReturnMemory{});
     // Only now this node has applied all entries from before its start, so only now it knows which
     // rules are in force. Writes that arrived earlier were not checked.
-    writes.refuse_if([this](kv::Args args) { return check_rules(args); });
+    writes.refuse_if([this](kv::Args args) { return check_rules(kv::parse_logged_call(args)); });
   }
   if (const auto digest = machine.digest_to_compare()) compare_state(*digest);
   if (!was_paused) note_time(next.entry.term);

@@ -51,7 +51,7 @@ class Replica {
   // Submits a write on any node; a follower forwards it to the leader. `args` are the command's
   // name and arguments. Writes are applied in the order in which they are submitted.
   // REQUIRES: the command exists, writes, and has a valid number of arguments.
-  void submit_write(Instant now, RequestKey key, kv::Args args);
+  void submit_write(Instant now, RequestKey key, const kv::Call& call);
   // Tells the setting `maxmemory`, and the memory that the node uses now. Writes that are sent from
   // now on may use the difference; see kv::MemoryBudget.
   void set_memory(std::uint64_t maxmemory, std::uint64_t used_bytes);
@@ -62,7 +62,7 @@ class Replica {
   // Submits a read on any node. The read is linearizable: it sees every write that any node
   // acknowledged before `now`. With `max_stale` above zero it may miss writes that were
   // acknowledged in the last `max_stale` before `now`. With `encode` it may become a LongRead.
-  void submit_read(Instant now, RequestKey key, kv::Args args, Duration max_stale = {},
+  void submit_read(Instant now, RequestKey key, const kv::Call& call, Duration max_stale = {},
                    ReplyEncoder encode = nullptr);
   // See raft::Core::begin_cluster().
   void begin_cluster(Instant now, const raft::Membership& membership);

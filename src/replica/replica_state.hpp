@@ -26,8 +26,8 @@ struct Replica::State {
   void notice_membership();
   bool find_out_whether_joining() const;
   std::optional<kv::Reply> refuse_all() const;
-  std::optional<kv::Reply> check_rules(kv::Args args) const {
-    return machine.check_rules(args, proposer.known_rules());
+  std::optional<kv::Reply> check_rules(const kv::Call& call) const {
+    return machine.check_rules(call, proposer.known_rules());
   }
   // Completes the request if there is a refusal.
   bool refuses(RequestKey key, std::optional<kv::Reply>&& refusal) {
@@ -86,7 +86,7 @@ struct Replica::State {
   bool is_joining = false;                     // this node was added, but is no full member yet
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
-  std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/machine/work.hpp
+  std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
   std::uint64_t keys_expired = 0;              // see Status::keys_expired
 };
 

@@ -40,8 +40,10 @@ std::string null_command() {
 
 }  // namespace
 
-std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, kv::Args args,
+std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                          bool names_user) {
+  const kv::LoggedWords logged(call);
+  const kv::Args args = logged.words();
   std::size_t size = 0;
   for (const std::string_view arg : args) size += arg.size();
   if (size > config_.command_bytes_max) {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/core/batch.hpp"
+#include "kv/core/call.hpp"
 #include "replica/extension.hpp"
 #include "replica/types.hpp"
 
@@ -39,7 +39,8 @@ class WriteQueue {
 
   // Returns an error reply if the command or the queue is too large. `names_user`: the command has
   // a kv::Sender, or its user is `default`.
-  std::optional<kv::Reply> add(Instant now, RequestKey key, kv::Args args, bool names_user = true);
+  std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
+                               bool names_user = true);
   // These are for the next batches; see kv::CommandBatch::memory.
   void set_rules(std::uint32_t rules) { has_budgets_ = rules >= kv::kRulesAtRealSize; }
   void set_memory_budget(const kv::MemoryBudget& budget) { memory_ = budget; }

@@ -26,15 +26,17 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     replica::MemberRequest change;
   };
 
-  FakeNode() { machine.raise_rules(kv::kRulesWithUsers); }
+  FakeNode() { machine.raise_rules(kv::kRulesBeyondStrings); }
 
   void submit(replica::RequestKey key, const Request& request) override {
     std::visit(Overload{
-                   [&](const Write& write) { record(key.request, true, write.args); },
+                   [&](const Write& write) {
+                     record(key.request, true, kv::LoggedWords(write.call).words());
+                   },
                    [&](const Read& read) {
                      if (read.max_stale > Duration()) max_stale = read.max_stale;
                      encode = read.encode;
-                     record(key.request, false, read.args);
+                     record(key.request, false, kv::LoggedWords(read.call).words());
                    },
                    [&](const replica::MemberRequest& change) {
                      changes.push_back({key.request, change});

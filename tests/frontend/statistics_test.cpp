@@ -50,7 +50,8 @@ TEST(CommandStatistics, CallsFailuresAndRejections_AreCounted) {
 TEST(CommandStatistics, TimesBetweenPowersOfTwo_HaveTheirOwnPercentilesAndShareABucket) {
   Client client;
   for (const std::int64_t us : {0LL, 512LL, 600LL, 900LL, 5'000'000'000LL}) {
-    client.node.shared.statistics.answered(kStart, "get", microseconds(us), Reply::null());
+    client.node.shared.statistics.answered(kStart, *find_spec("get"), microseconds(us),
+                                           Reply::null());
   }
   EXPECT_THAT(client.call({"INFO", "latencystats"}), HasSubstr("_get:p50=607,p99=3600000000,"));
   EXPECT_THAT(client.call({"LATENCY", "HISTOGRAM", "get"}),

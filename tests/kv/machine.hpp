@@ -18,7 +18,7 @@ inline std::vector<std::string_view> views(const Words& words) {
 }
 
 // Returns a command's name as a client sends it.
-inline Words words_of(const CommandSpec& spec) {
+inline Words words_of(const Command& spec) {
   const auto bar = spec.name.find('|');
   if (bar == std::string_view::npos) return {std::string(spec.name)};
   return {std::string(spec.name.substr(0, bar)), std::string(spec.name.substr(bar + 1))};

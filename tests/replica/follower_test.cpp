@@ -56,7 +56,7 @@ class Follower : public testing::Test {
 
   void read(Duration max_stale = {}) {
     const std::vector<std::string_view> get{"GET", "k"};
-    node->submit_read(now, {1, ++request}, get, max_stale);
+    node->submit_read(now, {1, ++request}, kv::parse_logged_call(get), max_stale);
   }
   void grant(std::uint64_t read_id, Index index) {
     receive(raft::ReadIndexResponse{
@@ -88,7 +88,7 @@ TEST_F(Follower, LargeWriteUnderWay_IsSentAgainOnlyWhenItIsOverdue) {
   forwards = 0;
   const std::string value(4 << 20, 'x');
   const std::vector<std::string_view> set{"SET", "k", value};
-  node->submit_write(now, {1, ++request}, set);
+  node->submit_write(now, {1, ++request}, kv::parse_logged_call(set));
   for (int i = 0; i < 20; ++i) {
     turn();
     wait(milliseconds(100));

@@ -37,7 +37,7 @@ class Leader : public testing::Test {
   }
   void write(const std::string& value = "v") {
     const std::vector<std::string_view> set{"SET", "k", value};
-    node->submit_write(now, {1, ++request}, set);
+    node->submit_write(now, {1, ++request}, kv::parse_logged_call(set));
   }
   void forward_from(std::uint64_t from) {
     std::string batch;

@@ -14,7 +14,7 @@ class LongReadQueue : public testing::Test {
     machine.run({"SADD", "set", "m"});
   }
   void add(RequestKey key, const kv::Words& words) {
-    queue.add({}, key, kv::views(words), {},
+    queue.add({}, key, kv::parse_logged_call(kv::views(words)), {},
               [](const kv::Reply&, PageBuffer& out) { out.append("r"); });
     queue.granted({}, {.read_id = queue.next_read_request({}), .index = Index(1)});
   }

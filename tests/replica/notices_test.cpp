@@ -23,10 +23,10 @@ class Notices : public testing::Test {
   }
 
   void write(std::uint64_t client, std::vector<std::string_view> args) {
-    replica_->submit_write(now_, {client, 1}, args);
+    replica_->submit_write(now_, {client, 1}, kv::parse_logged_call(args));
   }
   void read(std::uint64_t client, std::vector<std::string_view> args) {
-    replica_->submit_read(now_, {client, 1}, args);
+    replica_->submit_read(now_, {client, 1}, kv::parse_logged_call(args));
   }
   void forget(std::uint64_t client) { replica_->forget_client(client); }
   // Runs turns until nothing happens any more. Returns what happened, in order: "client 5" for a

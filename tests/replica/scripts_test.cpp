@@ -40,7 +40,7 @@ TEST_P(LongScripts, AreExecutedInDifferentTurnsAndDoNotTimeOut) {
 
   const std::array<std::string_view, 3> script{"EVAL", "for i = 1, 1e6 do end", "0"};
   for (std::uint64_t client = 1; client <= 3; ++client) {
-    replica.submit_write(now, {client, 1}, script);
+    replica.submit_write(now, {client, 1}, kv::parse_logged_call(script));
   }
   std::vector<std::size_t> answered;
   for (int i = 0; i < 20; ++i) {
@@ -65,8 +65,9 @@ TEST(LongReads, OfOneClient_LetOtherClientsComeInBetween) {
   const Config config;
   ReadQueue reads(1, config);
   const std::array<std::string_view, 3> script{"EVAL_RO", "for i = 1, 1e6 do end", "0"};
-  for (std::uint64_t request = 1; request <= 3; ++request) reads.add({}, {1, request}, script, {});
-  reads.add({}, {2, 9}, std::array<std::string_view, 1>{"DBSIZE"}, {});
+  for (std::uint64_t request = 1; request <= 3; ++request)
+    reads.add({}, {1, request}, kv::parse_logged_call(script), {});
+  reads.add({}, {2, 9}, kv::parse_logged_call(std::array<std::string_view, 1>{"DBSIZE"}), {});
   reads.granted({}, {.read_id = reads.next_read_request({}), .index = Index(1)});
   std::string order;
   do {

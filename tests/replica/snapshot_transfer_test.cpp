@@ -58,7 +58,8 @@ TEST_F(SnapshotMadeOften, LogGrowsFasterThanPeerReceives_LogIsNotKeptForThePeer)
   ASSERT_EQ(offered, Index(5));
   for (std::uint64_t i = 0; i < 50; ++i) {
     if (warnings.empty()) receive_ack(i);
-    node->submit_write(now, {1, i + 1}, std::vector<std::string_view>{"SET", "k", value});
+    node->submit_write(now, {1, i + 1},
+                       kv::parse_logged_call(std::vector<std::string_view>{"SET", "k", value}));
     receive_rejection();
     for (int turns = 0; turns < 3; ++turns) pass(milliseconds(5));
     log_bytes_max = std::max(log_bytes_max, node->status().log_bytes);

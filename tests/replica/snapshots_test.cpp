@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "kv/machine/transaction.hpp"
 #include "replica/snapshot_sent.hpp"
 
 namespace holdfast::replica {
@@ -70,7 +71,7 @@ class SnapshotArrives : public testing::Test {
   }
   void write() {
     const std::vector<std::string_view> args{"APPEND", "k", "v"};
-    node->submit_write(now, {1, ++request}, args);
+    node->submit_write(now, {1, ++request}, kv::parse_logged_call(args));
   }
   void turn() {
     Output output = node->take_output(now);
@@ -213,7 +214,8 @@ class SnapshotIsWhole : public SnapshotArrives {
   }
   // Submits GET k, and confirms the index of the last applied entry for it.
   void read(Duration max_stale) {
-    node->submit_read(now, {1, ++request}, std::vector<std::string_view>{"GET", "k"}, max_stale);
+    node->submit_read(now, {1, ++request},
+                      kv::parse_logged_call(std::vector<std::string_view>{"GET", "k"}), max_stale);
     Output output = node->take_output(now);
     for (Completion& done : output.completions) answers.push_back(std::move(done));
     for (const Outgoing& out : output.messages) {
@@ -337,7 +339,7 @@ class SnapshotAfterWork : public SnapshotSent {
     return config;
   }
   void write(const std::vector<std::string_view>& args) {
-    node->submit_write(now, {1, ++request}, args);
+    node->submit_write(now, {1, ++request}, kv::parse_logged_call(args));
     pass_making();
   }
   // Returns how many snapshots were made.
@@ -374,7 +376,7 @@ TEST_F(SnapshotMadeOften, RequestWhileASnapshotIsMade_IsCompletedByTheNextOne) {
   for (int i = 0; i < 10 && !is_held; ++i) pass(milliseconds(1));
   ASSERT_TRUE(is_held);
   const Index first = made.last.index;
-  node->submit_write(now, {1, 1}, set);
+  node->submit_write(now, {1, 1}, kv::parse_logged_call(set));
   for (int i = 0; i < 5; ++i) pass(milliseconds(1));
   ASSERT_EQ(answered, (std::vector<RequestKey>{{1, 1}}));
   node->submit_snapshot(now, {1, 2});
@@ -391,7 +393,7 @@ TEST_F(SnapshotMadeOften, RequestWhileASnapshotIsMade_IsCompletedByTheNextOne) {
 TEST_F(SnapshotSent, UnsavedChanges_AreThoseThatNoCompleteSnapshotHas) {
   std::uint64_t request = 0;
   const auto write = [&](std::array<std::string_view, 3> words) {
-    node->submit_write(now, {1, ++request}, words);
+    node->submit_write(now, {1, ++request}, kv::parse_logged_call(words));
     for (int i = 0; i < 100 && answered.size() < request; ++i) pass(milliseconds(1));
     ASSERT_EQ(answered.size(), request);
   };
@@ -412,7 +414,8 @@ TEST_F(SnapshotSent, LargeState_IsCopiedAtALimitedRate) {
   const std::string value(1 << 20, 'v');
   for (std::uint64_t i = 1; i <= 4; ++i) {
     const std::string key = "k" + std::to_string(i);
-    node->submit_write(now, {1, i}, std::array<std::string_view, 3>{"SET", key, value});
+    node->submit_write(now, {1, i},
+                       kv::parse_logged_call(std::array<std::string_view, 3>{"SET", key, value}));
   }
   for (int i = 0; i < 100 && answered.size() < 4; ++i) pass(milliseconds(1));
   ASSERT_EQ(answered.size(), 4U);
@@ -433,8 +436,11 @@ TEST_F(SnapshotSent, LargeState_IsCopiedAtALimitedRate) {
 TEST_F(SnapshotSent, DiskIsFull_SnapshotIsMadeIfItIsMuchSmallerThanTheLog) {
   for (const bool deletes : {false, true}) {
     const std::string value(1 << 20, 'v');
-    node->submit_write(now, {1, 1}, std::array<std::string_view, 3>{"SET", "k", value});
-    if (deletes) node->submit_write(now, {1, 2}, std::array<std::string_view, 2>{"DEL", "k"});
+    node->submit_write(now, {1, 1},
+                       kv::parse_logged_call(std::array<std::string_view, 3>{"SET", "k", value}));
+    if (deletes)
+      node->submit_write(now, {1, 2},
+                         kv::parse_logged_call(std::array<std::string_view, 2>{"DEL", "k"}));
     for (int i = 0; i < 20; ++i) pass(milliseconds(1));
     ASSERT_EQ(made.last.index, Index()) << "the disk has room";
     node->set_disk_room(storage::DiskRoom::kReserve);

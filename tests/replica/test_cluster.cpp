@@ -37,12 +37,12 @@ void TestCluster::set_disk_room(std::uint64_t id, storage::DiskRoom room) {
 }
 
 std::uint64_t TestCluster::write(std::uint64_t node, std::vector<std::string_view> args) {
-  at(node).submit_write(now_, {1, ++next_request_}, args);
+  at(node).submit_write(now_, {1, ++next_request_}, kv::parse_logged_call(args));
   return next_request_;
 }
 
 std::uint64_t TestCluster::read(std::uint64_t node, std::vector<std::string_view> args) {
-  at(node).submit_read(now_, {1, ++next_request_}, args);
+  at(node).submit_read(now_, {1, ++next_request_}, kv::parse_logged_call(args));
   return next_request_;
 }
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "kv/machine/transaction.hpp"
+
 namespace holdfast::replica {
 namespace {
 
@@ -20,7 +22,8 @@ class WriteQueueTest : public testing::Test {
 
   void add(int count) {
     const std::vector<std::string_view> set{"SET", "k", "v"};
-    for (int i = 0; i < count; ++i) EXPECT_FALSE(queue.add(now, {1, ++request}, set));
+    for (int i = 0; i < count; ++i)
+      EXPECT_FALSE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
   }
   void number_all() {
     while (!queue.next_batch(now).empty()) {
@@ -98,7 +101,8 @@ TEST_F(WriteQueueTest, Batch_HoldsWhatFitsAndStartsWithTheRequestedRoom) {
   config.batch_bytes_max = 130;  // two commands of 60 bytes
   const std::string value(40, 'x');
   const std::vector<std::string_view> set{"SET", "k", value};
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(queue.add(now, {1, ++request}, set));
+  for (int i = 0; i < 3; ++i)
+    EXPECT_FALSE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
   std::vector<std::uint64_t> counts;
   for (std::string batch = queue.next_batch(now, 5); !batch.empty();
        batch = queue.next_batch(now, 5)) {

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "cli/backup/rdb_file.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::cli {
 

@@ -7,7 +7,7 @@
 
 #include "base/checksum.hpp"
 #include "frontend/text.hpp"
-#include "kv/core/key_positions.hpp"
+#include "kv/machine/command_table.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::cli {
@@ -20,16 +20,13 @@ StreamCommand::StreamCommand(std::uint64_t n, std::uint64_t at,
       is_select(frontend::same_word(args[0], "select")),
       writes_(!is_select) {
   resp::write_request(args, request);
-  const kv::CommandSpec* named = kv::find_command(args);
-  if (named == nullptr || !kv::arity_matches(*named, args.size())) return;
-  const kv::KeyedCommand keyed = kv::keyed_command(*named, args);
-  if (keyed.spec == nullptr) return;
-  writes_ = keyed.spec->is_write();
+  const kv::Call call = kv::parse_call(args);
+  if (!call.is_valid()) return;
+  writes_ = call.row->is_write();
   // These can also write to another database, and scripts can write any key.
-  if (keyed.spec->name == "move" || keyed.spec->name == "copy") return;
-  if ((keyed.spec->flags & kv::flag::kRunsScript) != 0) return;
-  kv::for_each_key(*keyed.spec, keyed.args,
-                   [&](std::size_t i) { keys_.push_back(checksum(keyed.args[i], database)); });
+  if (call.row->names_database_from != nullptr || call.has(kv::flag::kRunsScript)) return;
+  kv::for_each_key(call.row->keys, call.args,
+                   [&](std::size_t i) { keys_.push_back(checksum(call.args[i], database)); });
   writes_all_ = keys_.empty();
 }
 

@@ -57,7 +57,7 @@ bool is_known_command(std::string_view name) {
 }
 
 bool has_subcommands(std::string_view name) {
-  if (const kv::CommandSpec* spec = find_spec(name)) return !subcommands(*spec).empty();
+  if (const kv::Command* spec = find_spec(name)) return !subcommands(*spec).empty();
   static const std::vector<std::string_view> kMissing = missing_redis_commands();
   const std::string prefix = std::string(name) + '|';
   return std::ranges::any_of(kMissing,
@@ -122,8 +122,9 @@ std::string seconds_since(Instant then, Instant now) {
 }
 
 std::optional<Reply> refuse_without_rules(const LocalCall& call) {
-  if (call.services.replica.status().rules_for_writes >= kv::kRulesWithUsers) return std::nullopt;
-  return kv::not_in_force(call.args);
+  if (call.services.replica.status().rules_for_writes >= kv::kRulesBeyondStrings)
+    return std::nullopt;
+  return kv::not_in_force(call.args[0]);
 }
 
 // ACL SETUSER name [rule …]
@@ -150,7 +151,7 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
   }
   std::vector<std::string_view> write{kv::kSetUser, name, default_password};
   write.insert(write.end(), hashed.begin(), hashed.end());
-  call.services.replica.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
   return std::nullopt;
 }
 
@@ -163,7 +164,7 @@ std::optional<Reply> submit_acl_deluser(LocalCall& call, std::uint64_t request) 
   if (auto refusal = refuse_without_rules(call)) return refusal;
   std::vector<std::string_view> write{kv::kDeleteUsers};
   write.insert(write.end(), names.begin(), names.end());
-  call.services.replica.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
   return std::nullopt;
 }
 
@@ -206,14 +207,14 @@ Reply do_acl_cat(LocalCall& call) {
   if (call.args.size() > 3) return wrong_arguments("CAT");
   Reply::Array names;
   if (call.args.size() == 2) {
-    for (const std::string_view name : kv::category_names()) {
+    for (const std::string_view name : kv::kCategoryNames) {
       names.push_back(Reply::bulk(std::string(name)));
     }
     return Reply::array(std::move(names));
   }
   const auto category = kv::find_category(call.args[2]);
   if (!category) return Reply::error("ERR Unknown category " + quoted(call.args[2]));
-  for (const kv::CommandSpec* spec : all_specs()) {
+  for (const kv::Command* spec : all_specs()) {
     const bool is_listed = (kv::categories_of(*spec) & *category) != 0;
     if (is_listed) names.push_back(Reply::bulk(std::string(spec->name)));
   }
@@ -264,9 +265,9 @@ Reply do_acl_dryrun(LocalCall& call) {
   const auto user = find_user(call.args[2], call.settings, call.services);
   if (!user) return Reply::error("ERR User " + quoted(call.args[2]) + " not found");
   const kv::Args command = call.args.subspan(3);
-  const kv::CommandSpec* spec = find_spec(command);
+  const kv::Command* spec = resolve(command).spec();
   if (spec == nullptr) return Reply::error("ERR Command " + quoted(command[0]) + " not found");
-  if (!kv::arity_matches(*spec, command.size())) return kv::wrong_arity(spec->name);
+  if (!spec->accepts(command.size())) return kv::wrong_arity(spec->name);
   const auto denial = user->check(*spec, command);
   if (!denial) return Reply::ok();
   const std::string text = "This user has no permissions to ";
@@ -292,40 +293,49 @@ Reply do_acl_load(LocalCall&) {
       "them on all nodes");
 }
 
+bool is_secret_of_user(kv::Args args, std::size_t at) {
+  return at > 2 && kv::is_secret_rule(args[at]);
+}
+
 }  // namespace
 
-constexpr std::array kAclTable = {
-    row("acl", -2, kNone, nullptr, "server", "6.0.0", "", "A container for access list commands.",
-        Kind::kContainer),
-    row("acl|cat", -2, kNone, do_acl_cat, "server", "6.0.0", "[category]",
-        "Lists the ACL categories, or the commands inside a category."),
-    with_submit(submit_acl_deluser,
-                row("acl|deluser", -3, kAdmin | kLogged, nullptr, "server", "6.0.0",
-                    "username [username ...]",
-                    "Deletes users on all nodes, and terminates their connections.")),
-    row("acl|dryrun", -4, kAdmin, do_acl_dryrun, "server", "7.0.0",
-        "username command [argument ...]",
-        "Simulates the execution of a command by a user, without executing the command."),
-    row("acl|genpass", -2, kNone, do_acl_genpass, "server", "6.0.0", "[bits]",
-        "Generates a random password that can be used for a user."),
-    row("acl|getuser", 3, kAdmin, do_acl_getuser, "server", "6.0.0", "username",
-        "Lists the rules of a user."),
-    help_of("acl|help", "server", "6.0.0"),
-    row("acl|list", 2, kAdmin, do_acl_list, "server", "6.0.0", "",
-        "Describes all users by the rules that make them."),
-    row("acl|load", 2, kAdmin, do_acl_load, "server", "6.0.0", "",
-        "Refused: users are replicated data, and there is no file."),
-    row("acl|log", -2, kAdmin, do_acl_log, "server", "6.0.0", "[count | RESET]",
-        "Lists what clients of this node were not allowed to do."),
-    row("acl|save", 2, kAdmin, do_acl_save, "server", "6.0.0", "",
-        "Accepted, but has no effect: users are always saved."),
-    with_submit(submit_acl_setuser, row("acl|setuser", -3, kAdmin | kLogged, nullptr, "server",
-                                        "6.0.0", "username [rule ...]",
-                                        "Creates or changes a user and its rights on all nodes.")),
-    row("acl|users", 2, kAdmin, do_acl_users, "server", "6.0.0", "", "Lists all users."),
-    row("acl|whoami", 2, kNone, do_acl_whoami, "server", "6.0.0", "",
-        "Returns the user of the connection."),
+// clang-format off
+constexpr LocalCommand kAclTable[] = {
+    {.spec = {.name = "acl", .arity = -2, .since = "6.0.0", .summary = "Users and their rights."},
+     .kind = Kind::kContainer},
+    {.spec = {.name = "acl|cat", .arity = -2, .since = "6.0.0", .syntax = "[category]",
+     .summary = "Names the categories for rules, or the commands of one."}, .run = do_acl_cat},
+    {.spec = {.name = "acl|deluser", .arity = -3, .flags = kAdmin | kLogged, .since = "6.0.0",
+     .syntax = "username [username ...]",
+     .summary = "Removes users from all nodes, and disconnects their clients."},
+     .submit = submit_acl_deluser},
+    {.spec = {.name = "acl|dryrun", .arity = -4, .flags = kAdmin, .since = "7.0.0",
+     .syntax = "username command [argument ...]",
+     .summary = "Tells whether a user would be allowed to send a command."}, .run = do_acl_dryrun},
+    {.spec = {.name = "acl|genpass", .arity = -2, .since = "6.0.0", .syntax = "[bits]",
+     .summary = "Makes up a password of random hexadecimal digits."}, .run = do_acl_genpass},
+    {.spec = {.name = "acl|getuser", .arity = 3, .flags = kAdmin, .since = "6.0.0",
+     .syntax = "username", .summary = "Shows what one user may do."}, .run = do_acl_getuser},
+    help_of("acl|help", group::kServer, "6.0.0"),
+    {.spec = {.name = "acl|list", .arity = 2, .flags = kAdmin, .since = "6.0.0",
+     .summary = "Describes all users by the rules that make them."}, .run = do_acl_list},
+    {.spec = {.name = "acl|load", .arity = 2, .flags = kAdmin, .since = "6.0.0",
+     .summary = "Refused: users are replicated data, and there is no file."}, .run = do_acl_load},
+    {.spec = {.name = "acl|log", .arity = -2, .flags = kAdmin, .since = "6.0.0",
+     .syntax = "[count | RESET]",
+     .summary = "Lists what clients of this node were not allowed to do."}, .run = do_acl_log},
+    {.spec = {.name = "acl|save", .arity = 2, .flags = kAdmin, .since = "6.0.0",
+     .summary = "Accepted, but has no effect: users are always saved."}, .run = do_acl_save},
+    {.spec = {.name = "acl|setuser", .arity = -3, .flags = kAdmin | kLogged,
+     .is_secret = is_secret_of_user, .since = "6.0.0", .syntax = "username [rule ...]",
+     .summary = "Applies rules to a new or existing user, on all nodes."},
+     .submit = submit_acl_setuser},
+    {.spec = {.name = "acl|users", .arity = 2, .flags = kAdmin, .since = "6.0.0",
+     .summary = "Names the users."}, .run = do_acl_users},
+    {.spec = {.name = "acl|whoami", .arity = 2, .since = "6.0.0",
+     .summary = "Tells as whom the client is logged in."}, .run = do_acl_whoami},
 };
-constinit const LocalRows kAclRows = kAclTable;
+// clang-format on
+constexpr LocalRows kAclRows{group::kServer, kAclTable};
 
 }  // namespace holdfast::frontend

@@ -348,52 +348,62 @@ Reply do_client_kill(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kClientTable = {
-    in_categories({}, row("client", -2, kNone, nullptr, "connection", "2.4.0", "",
-                          "A container for client connection commands.", Kind::kContainer)),
-    row("client|capa", -3, kNone, do_client_capa, "connection", "8.0.0",
-        "capability [capability ...]", "Has no effect, except on the filter CAPA."),
-    row("client|getname", 2, kNone, do_client_getname, "connection", "2.6.9", "",
-        "Returns the name of the connection."),
-    help_of("client|help", "connection", "5.0.0"),
-    row("client|id", 2, kNone, do_client_id, "connection", "5.0.0", "",
-        "Returns the unique client ID of the connection."),
-    row("client|info", 2, kNone, do_client_info, "connection", "6.2.0", "",
-        "Returns information about the connection."),
-    row("client|maint_notifications", -3, kNone, do_client_maint_notifications, "connection",
-        "8.4.0", "<ON | OFF> [MOVING-ENDPOINT-TYPE type]",
-        "Controls whether the client is notified when it should move to another node."),
-    row("client|no-evict", 3, kAdmin, do_client_no_evict, "connection", "7.0.0", "ON | OFF",
-        "Keeps the client connected even if all clients take too much memory."),
-    row("client|no-touch", 3, kNone, do_client_on_off, "connection", "7.2.0", "ON | OFF",
-        "Accepted, but has no effect: accesses to keys are not recorded."),
-    row("client|pause", -3, kAdmin, do_client_pause, "connection", "3.0.0", "timeout [WRITE | ALL]",
-        "Suspends the commands of this node's clients."),
-    row("client|reply", 3, kNone, do_client_reply, "connection", "3.2.0", "ON | OFF | SKIP",
-        "Instructs the server whether to reply to commands."),
-    row("client|setinfo", 4, kNone, do_client_setinfo, "connection", "7.2.0",
-        "LIB-NAME name | LIB-VER version",
-        "Sets information specific to the client or connection."),
-    row("client|setname", 3, kNone, do_client_setname, "connection", "2.6.9", "name",
-        "Sets the connection name."),
-    row("client|unblock", -3, kAdmin, do_client_unblock, "connection", "5.0.0",
-        "client-id [TIMEOUT | ERROR]", "Unblocks a client blocked by a blocking command."),
-    row("client|unpause", 2, kAdmin, do_client_unpause, "connection", "6.2.0", "",
-        "Resumes processing commands from paused clients."),
-    row("client|kill", -3, kAdmin, do_client_kill, "connection", "2.4.0",
-        "address | "
-        "[ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] [LADDR "
-        "address] "
-        "[USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [LIB-NAME name] "
-        "[LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
-        "Terminates open connections. NOT- before a filter negates it."),
-    row("client|list", -2, kAdmin, do_client_list, "connection", "2.4.0",
-        "[ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] [LADDR "
-        "address] "
-        "[USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [LIB-NAME name] "
-        "[LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
-        "Lists open connections. NOT- before a filter negates it."),
+// clang-format off
+constexpr LocalCommand kClientTable[] = {
+    {.spec = {.name = "client", .arity = -2, .categories = 0, .since = "2.4.0",
+     .summary = "The connections of this node."}, .kind = Kind::kContainer},
+    {.spec = {.name = "client|capa", .arity = -3, .since = "8.0.0",
+     .syntax = "capability [capability ...]",
+     .summary = "Has no effect, except on the filter CAPA."}, .run = do_client_capa},
+    {.spec = {.name = "client|getname", .arity = 2, .since = "2.6.9",
+     .summary = "Tells what CLIENT SETNAME has stored."}, .run = do_client_getname},
+    help_of("client|help", group::kConnection, "5.0.0"),
+    {.spec = {.name = "client|id", .arity = 2, .since = "5.0.0",
+     .summary = "Tells the number that this node has given the connection."}, .run = do_client_id},
+    {.spec = {.name = "client|info", .arity = 2, .since = "6.2.0",
+     .summary = "Shows this connection's line of CLIENT LIST."}, .run = do_client_info},
+    {.spec = {.name = "client|maint_notifications", .arity = -3, .since = "8.4.0",
+     .syntax = "<ON | OFF> [MOVING-ENDPOINT-TYPE type]",
+     .summary = "Controls whether the client is notified when it should move to another node."},
+     .run = do_client_maint_notifications},
+    {.spec = {.name = "client|no-evict", .arity = 3, .flags = kAdmin, .since = "7.0.0",
+     .syntax = "ON | OFF",
+     .summary = "Keeps the client connected even if all clients take too much memory."},
+     .run = do_client_no_evict},
+    {.spec = {.name = "client|no-touch", .arity = 3, .since = "7.2.0", .syntax = "ON | OFF",
+     .summary = "Accepted, but has no effect: accesses to keys are not recorded."},
+     .run = do_client_on_off},
+    {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .since = "3.0.0",
+     .syntax = "timeout [WRITE | ALL]", .summary = "Suspends the commands of this node's clients."},
+     .run = do_client_pause},
+    {.spec = {.name = "client|reply", .arity = 3, .since = "3.2.0", .syntax = "ON | OFF | SKIP",
+     .summary = "Switches replies on or off, or skips the next one."}, .run = do_client_reply},
+    {.spec = {.name = "client|setinfo", .arity = 4, .since = "7.2.0",
+     .syntax = "LIB-NAME name | LIB-VER version",
+     .summary = "Notes the client's library and its version for CLIENT LIST."},
+     .run = do_client_setinfo},
+    {.spec = {.name = "client|setname", .arity = 3, .since = "2.6.9", .syntax = "name",
+     .summary = "Labels the connection for CLIENT LIST and the logs."}, .run = do_client_setname},
+    {.spec = {.name = "client|unblock", .arity = -3, .flags = kAdmin, .since = "5.0.0",
+     .syntax = "client-id [TIMEOUT | ERROR]",
+     .summary = "Ends the waiting of another client, as if by its timeout or with an error."},
+     .run = do_client_unblock},
+    {.spec = {.name = "client|unpause", .arity = 2, .flags = kAdmin, .since = "6.2.0",
+     .summary = "Ends CLIENT PAUSE early."}, .run = do_client_unpause, .kind = Kind::kUnpause},
+    {.spec = {.name = "client|kill", .arity = -3, .flags = kAdmin, .since = "2.4.0",
+     .syntax = "address | [ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] "
+         "[LADDR address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS "
+         "flags] [LIB-NAME name] [LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
+     .summary = "Disconnects the clients that fit the filters. NOT- negates a filter."},
+     .run = do_client_kill},
+    {.spec = {.name = "client|list", .arity = -2, .flags = kAdmin, .since = "2.4.0",
+     .syntax = "[ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] [LADDR "
+         "address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] "
+         "[LIB-NAME name] [LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
+     .summary = "Shows a line for each client of this node. NOT- negates a filter."},
+     .run = do_client_list},
 };
-constinit const LocalRows kClientRows = kClientTable;
+// clang-format on
+constexpr LocalRows kClientRows{group::kConnection, kClientTable};
 
 }  // namespace holdfast::frontend

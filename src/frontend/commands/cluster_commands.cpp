@@ -119,33 +119,37 @@ Reply do_asking(LocalCall&) {
 
 }  // namespace
 
-constexpr std::array kClusterTable = {
-    in_categories({"connection"}, row("asking", 1, kFast, do_asking, "cluster", "3.0.0", "",
-                                      "Accepted, but has no effect: slots never migrate.")),
-    row("cluster", -2, kNone, nullptr, "cluster", "3.0.0", "",
-        "A container for Redis Cluster commands.", Kind::kContainer),
-    help_of("cluster|help", "cluster", "5.0.0"),
-    row("cluster|info", 2, kNone, do_cluster_info, "cluster", "3.0.0", "",
-        "Returns information about the state of a node."),
-    row("cluster|keyslot", 3, kNone, do_cluster_keyslot, "cluster", "3.0.0", "key",
-        "Returns the hash slot for a key."),
-    row("cluster|myid", 2, kNone, do_cluster_myid, "cluster", "3.0.0", "",
-        "Returns the ID of a node."),
-    row("cluster|nodes", 2, kNone, do_cluster_nodes, "cluster", "3.0.0", "",
-        "Returns the cluster configuration for a node."),
-    row("cluster|shards", 2, kNone, do_cluster_shards, "cluster", "7.0.0", "",
-        "Returns the mapping of cluster slots to shards."),
-    row("cluster|slots", 2, kNone, do_cluster_slots, "cluster", "3.0.0", "",
-        "Returns the mapping of cluster slots to nodes."),
-    in_categories(
-        {"connection"},
-        row("readonly", -1, kFast, do_readonly, "cluster", "3.0.0", "[MAXSTALE milliseconds]",
-            "Enables read-only queries for a connection to a Redis Cluster replica node.")),
-    in_categories(
-        {"connection"},
-        row("readwrite", 1, kFast, do_readwrite, "cluster", "3.0.0", "",
-            "Enables read-write queries for a connection to a Redis Cluster replica node.")),
+// clang-format off
+constexpr LocalCommand kClusterTable[] = {
+    {.spec = {.name = "asking", .arity = 1, .flags = kFast,
+     .categories = categories({"connection"}), .since = "3.0.0",
+     .summary = "Accepted, but has no effect: slots never migrate."}, .run = do_asking},
+    {.spec = {.name = "cluster", .arity = -2, .since = "3.0.0",
+     .summary = "Holdfast as clients of Redis Cluster see it."}, .kind = Kind::kContainer},
+    help_of("cluster|help", group::kCluster, "5.0.0"),
+    {.spec = {.name = "cluster|info", .arity = 2, .since = "3.0.0",
+     .summary = "Sums up the cluster in the fields of Redis Cluster."}, .run = do_cluster_info},
+    {.spec = {.name = "cluster|keyslot", .arity = 3, .since = "3.0.0", .syntax = "key",
+     .summary = "Computes the slot to which a key hashes."}, .run = do_cluster_keyslot},
+    {.spec = {.name = "cluster|myid", .arity = 2, .since = "3.0.0",
+     .summary = "Tells the name that this node has in CLUSTER NODES."}, .run = do_cluster_myid},
+    {.spec = {.name = "cluster|nodes", .arity = 2, .since = "3.0.0",
+     .summary = "Shows one line for each member, as Redis Cluster does."}, .run = do_cluster_nodes},
+    {.spec = {.name = "cluster|shards", .arity = 2, .since = "7.0.0",
+     .summary = "Shows the single shard, which has all slots and all nodes."},
+     .run = do_cluster_shards},
+    {.spec = {.name = "cluster|slots", .arity = 2, .since = "3.0.0",
+     .summary = "Shows the single range of slots, and who serves it."}, .run = do_cluster_slots},
+    {.spec = {.name = "readonly", .arity = -1, .flags = kFast,
+     .categories = categories({"connection"}), .since = "3.0.0",
+     .syntax = "[MAXSTALE milliseconds]",
+     .summary = "Lets this node serve the client's reads; with MAXSTALE, from its own copy."},
+     .run = do_readonly},
+    {.spec = {.name = "readwrite", .arity = 1, .flags = kFast,
+     .categories = categories({"connection"}), .since = "3.0.0",
+     .summary = "Ends the effect of READONLY."}, .run = do_readwrite},
 };
-constinit const LocalRows kClusterRows = kClusterTable;
+// clang-format on
+constexpr LocalRows kClusterRows{group::kCluster, kClusterTable};
 
 }  // namespace holdfast::frontend

@@ -5,16 +5,17 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/commands/syntax.hpp"
 #include "frontend/text.hpp"
-#include "kv/acl/categories.hpp"
+#include "kv/core/categories.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/key_positions.hpp"
 
 namespace holdfast::frontend {
 namespace {
 
-using kv::CommandSpec;
+using kv::Command;
 
-Reply status_set(std::string_view words) {
+Reply flags_of(kv::Use use) {
+  std::string_view words = kv::traits_of(use).flags;
   std::vector<Reply> list;
   while (!words.empty()) {
     const auto end = std::min(words.find(' '), words.size());
@@ -24,26 +25,26 @@ Reply status_set(std::string_view words) {
   return Reply::set(std::move(list));
 }
 
-Reply flags_of(const CommandSpec& spec) {
+Reply flags_of(const Command& spec) {
   using namespace kv::flag;
-  constexpr std::array<std::pair<kv::Flags, const char*>, 11> kNames{{
+  constexpr std::array<std::pair<kv::Flags, const char*>, 12> kNames{{
       {kWrite, "write"},
       {kReadonly, "readonly"},
       {kDenyOom, "denyoom"},
       {kAdmin, "admin"},
-      {kLoading, "loading"},
-      {kStale, "stale"},
+      {kLocal, "loading"},
+      {kLocal, "stale"},
       {kFast, "fast"},
       {kNoAuth, "no_auth"},
       {kMovableKeys, "movablekeys"},
       {kNoScript, "noscript"},
       {kBlocking, "blocking"},
+      {kPubsub, "pubsub"},
   }};
   std::vector<Reply> names;
   for (const auto& [flag, name] : kNames) {
     if ((spec.flags & flag) != 0) names.push_back(Reply::status(name));
   }
-  if (spec.group == "pubsub") names.push_back(Reply::status("pubsub"));
   return Reply::set(std::move(names));
 }
 
@@ -59,25 +60,25 @@ Reply search_step(const char* type, std::initializer_list<std::pair<const char*,
 }
 
 // Returns one key specification.
-Reply key_spec(std::string_view use, Reply begin_search, Reply find_keys) {
-  return Reply::map({Reply::bulk("flags"), status_set(use), Reply::bulk("begin_search"),
+Reply key_spec(kv::Use use, Reply begin_search, Reply find_keys) {
+  return Reply::map({Reply::bulk("flags"), flags_of(use), Reply::bulk("begin_search"),
                      std::move(begin_search), Reply::bulk("find_keys"), std::move(find_keys)});
 }
 // The search for the keys begins at position `first`.
-Reply key_spec(std::string_view use, int first, Reply find_keys) {
+Reply key_spec(kv::Use use, int first, Reply find_keys) {
   return key_spec(use, search_step("index", {{"index", first}}), std::move(find_keys));
 }
 
 // `last` counts from `first`, or from the end of the arguments if it is negative.
-Reply key_range(std::string_view use, int first, int last, int step) {
+Reply key_range(kv::Use use, int first, int last, int step) {
   return key_spec(use, first,
                   search_step("range", {{"lastkey", last}, {"keystep", step}, {"limit", 0}}));
 }
 
-Reply key_ranges(const CommandSpec& spec) {
-  const auto& [first, last, step, use, count_at, after, after_from, may_store, counted_step] =
-      spec.keys;
-  const auto use_at = [&](int at) { return kv::key_use(spec, static_cast<std::size_t>(at)); };
+Reply key_ranges(const Command& spec) {
+  const auto& [first, last, step, use, later_use, count_at, counted_step, after, after_from,
+               may_store, use_in] = spec.keys;
+  const auto use_at = [&](int at) { return spec.keys.use_at(static_cast<std::size_t>(at)); };
   if (count_at != 0) {
     const Reply counted =
         search_step("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", counted_step}});
@@ -99,26 +100,26 @@ Reply key_ranges(const CommandSpec& spec) {
     return Reply::set(
         {key_range(use_at(first), first, 0, step), key_spec(use_at(first + 1), unknown, unknown)});
   }
-  const bool is_split = use.find('|') != std::string_view::npos;
+  const bool is_split = later_use.has_value();
   const auto from = [end = last](int at) { return end < 0 ? end : end - at; };
   if (!is_split) return Reply::set({key_range(use, first, from(first), step)});
   return Reply::set({key_range(use_at(first), first, 0, step),
                      key_range(use_at(first + step), first + step, from(first + step), step)});
 }
 
-bool is_in_category(const CommandSpec& spec, std::string_view name) {
+bool is_in_category(const Command& spec, std::string_view name) {
   return (kv::categories_of(spec) & kv::find_category(name).value_or(0)) != 0;
 }
 
 // [name, arity, flags, first key, last key, step, ACL categories, tips, key specs, subcommands]
-Reply info_entry(const CommandSpec& spec) {
+Reply info_entry(const Command& spec) {
   std::vector<Reply> categories;
-  for (const std::string_view name : kv::category_names()) {
+  for (const std::string_view name : kv::kCategoryNames) {
     if (!is_in_category(spec, name)) continue;
     categories.push_back(Reply::status("@" + std::string(name)));
   }
   Reply::Array subs;
-  for (const CommandSpec* sub : subcommands(spec)) subs.push_back(info_entry(*sub));
+  for (const Command* sub : subcommands(spec)) subs.push_back(info_entry(*sub));
   return Reply::array({Reply::bulk(std::string(spec.name)), Reply::integer(spec.arity),
                        flags_of(spec), Reply::integer(spec.keys.first),
                        Reply::integer(spec.keys.last), Reply::integer(spec.keys.step),
@@ -128,7 +129,7 @@ Reply info_entry(const CommandSpec& spec) {
 }
 
 // `pattern` is parsed from `value`; nullopt matches nothing.
-bool in_filter(const CommandSpec& spec, std::string_view by, std::string_view value,
+bool in_filter(const Command& spec, std::string_view by, std::string_view value,
                const std::optional<kv::Glob>& pattern) {
   if (same_word(by, "pattern")) return pattern && pattern->matches(spec.name);
   if (same_word(by, "module")) return false;
@@ -140,20 +141,21 @@ bool in_filter(const CommandSpec& spec, std::string_view by, std::string_view va
 template <class Visit>
 std::optional<Reply> for_each_asked_key(LocalCall& call, Visit visit) {
   const kv::Args asked = call.args.subspan(2);
-  const CommandSpec* spec = find_spec(asked);
+  const ClientCall keyed = resolve(asked);
+  const Command* spec = keyed.spec();
   if (spec == nullptr) return Reply::error("ERR Invalid command specified");
-  if (spec->keys.first == 0 && (spec->flags & kv::flag::kMovableKeys) == 0) {
+  if (spec->keys.first == 0 && !spec->has(kv::flag::kMovableKeys)) {
     return Reply::error("ERR The command has no key arguments");
   }
-  if (!kv::arity_matches(*spec, asked.size())) {
+  if (!spec->accepts(asked.size())) {
     return Reply::error("ERR Invalid number of arguments specified for command");
   }
-  const kv::KeyedCommand keyed = kv::keyed_command(*spec, asked);
-  bool has_keys = keyed.spec != nullptr && keyed.spec->keys.count_at != 0;  // may have none
-  if (keyed.spec != nullptr) {
-    kv::for_each_key(*keyed.spec, keyed.args, [&](std::size_t at) {
+  const Command* executed = !keyed.once ? spec : keyed.is_valid() ? keyed.row : nullptr;
+  bool has_keys = executed != nullptr && executed->keys.count_at != 0;  // may have none
+  if (executed != nullptr) {
+    kv::for_each_key(executed->keys, keyed.args, [&](std::size_t at) {
       has_keys = true;
-      visit(*keyed.spec, keyed.args, at);
+      visit(*executed, keyed.args, at);
     });
   }
   if (!has_keys) return Reply::error("ERR Invalid arguments specified for command");
@@ -162,7 +164,7 @@ std::optional<Reply> for_each_asked_key(LocalCall& call, Visit visit) {
 
 Reply do_command(LocalCall&) {
   Reply::Array entries;
-  for (const CommandSpec* spec : top_specs()) entries.push_back(info_entry(*spec));
+  for (const Command* spec : top_specs()) entries.push_back(info_entry(*spec));
   return Reply::array(std::move(entries));
 }
 
@@ -175,7 +177,7 @@ Reply do_command_info(LocalCall& call) {
   if (call.args.size() == 2) return do_command(call);
   Reply::Array entries;
   for (const std::string_view name : call.args.subspan(2)) {
-    const CommandSpec* spec = find_spec(name);
+    const Command* spec = find_spec(name);
     entries.push_back(spec != nullptr ? info_entry(*spec) : Reply::null());
   }
   return Reply::array(std::move(entries));
@@ -192,7 +194,7 @@ Reply do_command_list(LocalCall& call) {
   }
   const auto pattern = kv::Glob::parse(filtered ? args[4] : "", kv::Case::kIgnored);
   Reply::Array names;
-  for (const CommandSpec* spec : all_specs()) {
+  for (const Command* spec : all_specs()) {
     if (filtered && !in_filter(*spec, args[3], args[4], pattern)) continue;
     names.push_back(Reply::bulk(std::string(spec->name)));
   }
@@ -201,7 +203,7 @@ Reply do_command_list(LocalCall& call) {
 
 Reply do_command_getkeys(LocalCall& call) {
   Reply::Array keys;
-  auto refusal = for_each_asked_key(call, [&](const CommandSpec&, kv::Args args, std::size_t at) {
+  auto refusal = for_each_asked_key(call, [&](const Command&, kv::Args args, std::size_t at) {
     keys.push_back(Reply::bulk(std::string(args[at])));
   });
   return refusal ? std::move(*refusal) : Reply::array(std::move(keys));
@@ -210,11 +212,10 @@ Reply do_command_getkeys(LocalCall& call) {
 // [[key, [flag, …]], …]
 Reply do_command_getkeysandflags(LocalCall& call) {
   Reply::Array keys;
-  auto refusal =
-      for_each_asked_key(call, [&](const CommandSpec& spec, kv::Args args, std::size_t at) {
-        keys.push_back(Reply::array(
-            {Reply::bulk(std::string(args[at])), status_set(kv::key_use(spec, args, at))}));
-      });
+  auto refusal = for_each_asked_key(call, [&](const Command& spec, kv::Args args, std::size_t at) {
+    keys.push_back(
+        Reply::array({Reply::bulk(std::string(args[at])), flags_of(spec.keys.use_at(at, args))}));
+  });
   return refusal ? std::move(*refusal) : Reply::array(std::move(keys));
 }
 
@@ -235,7 +236,7 @@ bool is_integer(std::string_view name) {
   return std::ranges::binary_search(kIntegers, name);
 }
 
-std::string_view type_of(const CommandSpec& spec, const Argument& argument) {
+std::string_view type_of(const Command& spec, const Argument& argument) {
   switch (argument.type) {
     case Argument::Type::kToken:
       return "pure-token";
@@ -249,19 +250,18 @@ std::string_view type_of(const CommandSpec& spec, const Argument& argument) {
   if (spec.keys.first > 0 && is_key(argument.name)) return "key";
   if (argument.name.starts_with("unix-")) return "unix-time";
   if (argument.name == "pattern") return "pattern";
-  if (argument.name == "increment" && spec.name == "incrbyfloat") return "double";
+  if (argument.name == "increment" && spec.has(flag::kFloatIncrement)) return "double";
   return is_integer(argument.name) ? "integer" : "string";
 }
 
 // Returns the index of the key's specification in the list that COMMAND INFO returns.
-std::int64_t key_specification(const CommandSpec& spec, bool is_first_key) {
-  const bool differ = spec.keys.use.find('|') != std::string_view::npos;
-  return differ && !is_first_key ? 1 : 0;
+std::int64_t key_specification(const Command& spec, bool is_first_key) {
+  return spec.keys.later_use && !is_first_key ? 1 : 0;
 }
 
-Reply describe_all(const CommandSpec& spec, const std::vector<Argument>& arguments, bool& any_key);
+Reply describe_all(const Command& spec, const std::vector<Argument>& arguments, bool& any_key);
 
-Reply describe(const CommandSpec& spec, const Argument& argument, bool& any_key) {
+Reply describe(const Command& spec, const Argument& argument, bool& any_key) {
   Fields fields;
   const std::string_view type = type_of(spec, argument);
   fields.add("name", argument.name);
@@ -281,7 +281,7 @@ Reply describe(const CommandSpec& spec, const Argument& argument, bool& any_key)
   return fields.take();
 }
 
-Reply describe_all(const CommandSpec& spec, const std::vector<Argument>& arguments, bool& any_key) {
+Reply describe_all(const Command& spec, const std::vector<Argument>& arguments, bool& any_key) {
   Reply::Array described;
   for (const Argument& argument : arguments) {
     described.push_back(describe(spec, argument, any_key));
@@ -289,18 +289,18 @@ Reply describe_all(const CommandSpec& spec, const std::vector<Argument>& argumen
   return Reply::array(std::move(described));
 }
 
-Reply docs_of(const CommandSpec& spec) {
+Reply docs_of(const Command& spec) {
   Fields fields;
   fields.add("summary", spec.summary);
   fields.add("since", spec.since);
-  fields.add("group", spec.group);
+  fields.add("group", spec.group->name);
   if (const auto arguments = parse_syntax(spec.syntax); !arguments.empty()) {
     bool any_key = false;
     fields.add("arguments", describe_all(spec, arguments, any_key));
   }
   const Specs subs = subcommands(spec);
   Fields docs;
-  for (const CommandSpec* sub : subs) docs.add(sub->name, docs_of(*sub));
+  for (const Command* sub : subs) docs.add(sub->name, docs_of(*sub));
   if (!subs.empty()) fields.add("subcommands", docs.take());
   return fields.take();
 }
@@ -309,41 +309,43 @@ Reply docs_of(const CommandSpec& spec) {
 Reply do_command_docs(LocalCall& call) {
   Specs wanted = call.args.size() == 2 ? top_specs() : Specs();
   for (const std::string_view name : call.args.subspan(2)) {
-    if (const CommandSpec* spec = find_spec(name)) wanted.push_back(spec);
+    if (const Command* spec = find_spec(name)) wanted.push_back(spec);
   }
   Fields docs;
-  for (const CommandSpec* spec : wanted) docs.add(spec->name, docs_of(*spec));
+  for (const Command* spec : wanted) docs.add(spec->name, docs_of(*spec));
   return docs.take();
 }
 
 }  // namespace
 
-constexpr std::array kCommandTable = {
-    in_categories({"connection"},
-                  row("command", -1, kNone, do_command, "server", "2.8.13", "",
-                      "Returns detailed information about all commands.", Kind::kContainer)),
-    in_categories({"connection"}, row("command|count", 2, kNone, do_command_count, "server",
-                                      "2.8.13", "", "Returns a count of commands.")),
-    in_categories({"connection"}, row("command|getkeys", -3, kNone, do_command_getkeys, "server",
-                                      "2.8.13", "command [argument ...]",
-                                      "Extracts the key names from an arbitrary command.")),
-    in_categories({"connection"},
-                  row("command|getkeysandflags", -3, kNone, do_command_getkeysandflags, "server",
-                      "7.0.0", "command [argument ...]",
-                      "Extracts the key names and access flags for an arbitrary command.")),
-    in_categories({"connection"}, help_of("command|help", "server", "5.0.0")),
-    in_categories({"connection"},
-                  row("command|info", -2, kNone, do_command_info, "server", "2.8.13",
-                      "[command ...]", "Returns information about one, multiple or all commands.")),
-    in_categories({"connection"},
-                  row("command|list", -2, kNone, do_command_list, "server", "7.0.0",
-                      "[FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]",
-                      "Returns a list of command names.")),
-    in_categories(
-        {"connection"},
-        row("command|docs", -2, kNone, do_command_docs, "server", "7.0.0", "[command ...]",
-            "Returns documentary information about one, multiple or all commands.")),
+// clang-format off
+constexpr LocalCommand kCommandTable[] = {
+    {.spec = {.name = "command", .arity = -1, .categories = categories({"connection"}),
+     .since = "2.8.13", .summary = "The same as COMMAND INFO without names."}, .run = do_command,
+     .kind = Kind::kContainer},
+    {.spec = {.name = "command|count", .arity = 2, .categories = categories({"connection"}),
+     .since = "2.8.13", .summary = "Counts the commands, without subcommands."},
+     .run = do_command_count},
+    {.spec = {.name = "command|getkeys", .arity = -3, .categories = categories({"connection"}),
+     .since = "2.8.13", .syntax = "command [argument ...]",
+     .summary = "Tells which words of a request are keys."}, .run = do_command_getkeys},
+    {.spec = {.name = "command|getkeysandflags", .arity = -3,
+     .categories = categories({"connection"}), .since = "7.0.0", .syntax = "command [argument ...]",
+     .summary = "Like COMMAND GETKEYS, and tells how each key is used."},
+     .run = do_command_getkeysandflags},
+    help_of("command|help", group::kServer, "5.0.0", categories({"connection"})),
+    {.spec = {.name = "command|info", .arity = -2, .categories = categories({"connection"}),
+     .since = "2.8.13", .syntax = "[command ...]",
+     .summary = "Shows the arity, flags, keys and categories of commands."},
+     .run = do_command_info},
+    {.spec = {.name = "command|list", .arity = -2, .categories = categories({"connection"}),
+     .since = "7.0.0", .syntax = "[FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]",
+     .summary = "Names the commands, or those that fit a filter."}, .run = do_command_list},
+    {.spec = {.name = "command|docs", .arity = -2, .categories = categories({"connection"}),
+     .since = "7.0.0", .syntax = "[command ...]",
+     .summary = "Shows the summary and the arguments of commands."}, .run = do_command_docs},
 };
-constinit const LocalRows kCommandRows = kCommandTable;
+// clang-format on
+constexpr LocalRows kCommandRows{group::kServer, kCommandTable};
 
 }  // namespace holdfast::frontend

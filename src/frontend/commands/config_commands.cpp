@@ -312,7 +312,7 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
       return refuse("Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
     }
     change.replicated.emplace_back(kKeyEvents, value);
-    if (call.services.replica.status().rules_for_writes >= kv::kRulesWithMessages)
+    if (call.services.replica.status().rules_for_writes >= kv::kRulesBeyondStrings)
       return std::nullopt;
     return refuse("some nodes run a version of Holdfast without keyspace notifications");
   }
@@ -386,7 +386,7 @@ std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
   for (const auto& [name, value] : change->replicated) write.insert(write.end(), {name, value});
   // Older rules have a command for this one setting.
   if (write.size() == 3 && write[1] == kKeyEvents) write = {kv::kSetKeyEvents, write[2]};
-  call.services.replica.submit({call.client.id, request}, Write{write});
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
   return std::nullopt;
 }
 
@@ -409,23 +409,32 @@ Reply do_config_rewrite(LocalCall&) {
   return Reply::error("ERR The server is running without a config file");
 }
 
+// Redis has its password among the settings, so operators may try to set it there.
+bool is_secret_of_setting(kv::Args args, std::size_t at) {
+  return same_word(args[at - 1], "requirepass") || same_word(args[at - 1], "masterauth");
+}
+
 }  // namespace
 
-constexpr std::array kConfigTable = {
-    row("config", -2, kNone, nullptr, "server", "2.0.0", "",
-        "A container for server configuration commands.", Kind::kContainer),
-    row("config|get", -3, kAdmin, do_config_get, "server", "2.0.0", "pattern [pattern ...]",
-        "Returns the effective values of configuration parameters."),
-    help_of("config|help", "server", "5.0.0"),
-    row("config|resetstat", 2, kAdmin, do_config_resetstat, "server", "2.0.0", "",
-        "Resets the server's statistics."),
-    row("config|rewrite", 2, kAdmin, do_config_rewrite, "server", "2.8.0", "",
-        "Refused: there is no configuration file."),
-    with_submit(submit_config_set,
-                row("config|set", -4, kAdmin | kLogged, do_config_set, "server", "2.0.0",
-                    "parameter value [parameter value ...]",
-                    "Changes settings of this node, or replicated ones of all nodes.")),
+// clang-format off
+constexpr LocalCommand kConfigTable[] = {
+    {.spec = {.name = "config", .arity = -2, .since = "2.0.0", .summary = "Settings."},
+     .kind = Kind::kContainer},
+    {.spec = {.name = "config|get", .arity = -3, .flags = kAdmin, .since = "2.0.0",
+     .syntax = "pattern [pattern ...]", .summary = "Shows the settings whose names fit patterns."},
+     .run = do_config_get},
+    help_of("config|help", group::kServer, "5.0.0"),
+    {.spec = {.name = "config|resetstat", .arity = 2, .flags = kAdmin, .since = "2.0.0",
+     .summary = "Puts this node's counters in INFO back to zero."}, .run = do_config_resetstat},
+    {.spec = {.name = "config|rewrite", .arity = 2, .flags = kAdmin, .since = "2.8.0",
+     .summary = "Refused: there is no configuration file."}, .run = do_config_rewrite},
+    {.spec = {.name = "config|set", .arity = -4, .flags = kAdmin | kLogged,
+     .is_secret = is_secret_of_setting, .since = "2.0.0",
+     .syntax = "parameter value [parameter value ...]",
+     .summary = "Changes settings of this node, or replicated ones of all nodes."},
+     .run = do_config_set, .submit = submit_config_set},
 };
-constinit const LocalRows kConfigRows = kConfigTable;
+// clang-format on
+constexpr LocalRows kConfigRows{group::kServer, kConfigTable};
 
 }  // namespace holdfast::frontend

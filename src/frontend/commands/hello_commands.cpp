@@ -3,7 +3,7 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -45,17 +45,14 @@ struct HelloOptions {
 
 // Parses the options after the protocol version. Returns an error reply if they are malformed.
 std::optional<Reply> parse_hello(kv::Args args, HelloOptions& options) {
-  for (std::size_t at = 2; at < args.size();) {
-    const std::size_t more = args.size() - at - 1;
-    if (same_word(args[at], "auth") && more >= 2) {
-      options.auth = Credentials{args[at + 1], args[at + 2]};
-      at += 3;
-    } else if (same_word(args[at], "setname") && more >= 1) {
-      options.name = args[at + 1];
+  for (kv::OptionReader in(args.subspan(std::min<std::size_t>(2, args.size()))); in.has_more();) {
+    if (in.take("auth", 2)) {
+      options.auth = Credentials{in.word(), in.word()};
+    } else if (in.take("setname", 1)) {
+      options.name = in.word();
       if (auto error = refuse_client_name("Client names", *options.name)) return error;
-      at += 2;
     } else {
-      return Reply::error("ERR Syntax error in HELLO option " + quoted(args[at]));
+      return Reply::error("ERR Syntax error in HELLO option " + frontend::quoted(in.word()));
     }
   }
   return std::nullopt;
@@ -175,22 +172,31 @@ std::optional<Credentials> credentials_in(kv::Args args) {
   return Credentials{args.size() == 3 ? args[1] : kv::kDefaultUser, args.back()};
 }
 
-constexpr std::array kHelloTable = {
-    row("auth", -2, kFast, do_auth, "connection", "1.0.0", "[username] password",
-        "Authenticates the connection.", Kind::kBeforeAuth),
-    row("echo", 2, kFast, do_echo, "connection", "1.0.0", "message", "Returns the given string."),
-    row("hello", -1, kFast, do_hello, "connection", "6.0.0",
-        "[protocol [AUTH username password] [SETNAME name]]", "Handshakes with the server.",
-        Kind::kBeforeAuth),
-    row("ping", -1, kFast | flag::kForSubscribers, do_ping, "connection", "1.0.0", "[message]",
-        "Returns the server's liveliness response."),
-    row("quit", -1, kFast | flag::kForSubscribers, do_quit, "connection", "1.0.0", "",
-        "Closes the connection.", Kind::kBeforeAuth),
-    row("reset", 1, kFast | flag::kNoAuth | flag::kForSubscribers, do_reset, "connection", "6.2.0",
-        "", "Resets the connection.", Kind::kAfterPrevious),
-    row("select", 2, kFast, do_select, "connection", "1.0.0", "index",
-        "Changes the selected database."),
+// clang-format off
+constexpr LocalCommand kHelloTable[] = {
+    {.spec = {.name = "auth", .arity = -2, .flags = kFast | flag::kHasPassword, .since = "1.0.0",
+     .syntax = "[username] password",
+     .summary = "Logs in with a password, as `default` or as another user."}, .run = do_auth,
+     .kind = Kind::kBeforeAuth},
+    {.spec = {.name = "echo", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "message",
+     .summary = "Replies with its argument."}, .run = do_echo},
+    {.spec = {.name = "hello", .arity = -1, .flags = kFast | flag::kHasPassword, .since = "6.0.0",
+     .syntax = "[protocol [AUTH username password] [SETNAME name]]",
+     .summary = "Chooses RESP2 or RESP3, can log in, and describes the node."}, .run = do_hello,
+     .kind = Kind::kBeforeAuth},
+    {.spec = {.name = "ping", .arity = -1, .flags = kFast | flag::kForSubscribers, .since = "1.0.0",
+     .syntax = "[message]", .summary = "Replies with PONG or its argument, even without a leader."},
+     .run = do_ping},
+    {.spec = {.name = "quit", .arity = -1, .flags = kFast | flag::kForSubscribers, .since = "1.0.0",
+     .summary = "Disconnects after the replies that are due."}, .run = do_quit,
+     .kind = Kind::kBeforeAuth, .is_never_queued = true},
+    {.spec = {.name = "reset", .arity = 1, .flags = kFast | flag::kNoAuth | flag::kForSubscribers,
+     .since = "6.2.0", .summary = "Makes the connection like a new one."}, .run = do_reset,
+     .kind = Kind::kAfterPrevious, .is_never_queued = true},
+    {.spec = {.name = "select", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "index",
+     .summary = "Chooses the database for the following commands."}, .run = do_select},
 };
-constinit const LocalRows kHelloRows = kHelloTable;
+// clang-format on
+constexpr LocalRows kHelloRows{group::kConnection, kHelloTable};
 
 }  // namespace holdfast::frontend

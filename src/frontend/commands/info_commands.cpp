@@ -322,10 +322,13 @@ Reply do_info(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kInfoTable = {
-    in_categories({"dangerous"}, row("info", -1, kNone, do_info, "server", "1.0.0", "[section ...]",
-                                     "Returns information and statistics about the server.")),
+// clang-format off
+constexpr LocalCommand kInfoTable[] = {
+    {.spec = {.name = "info", .arity = -1, .categories = categories({"dangerous"}),
+     .since = "1.0.0", .syntax = "[section ...]",
+     .summary = "Reports on this node, in sections of `name:value` lines."}, .run = do_info},
 };
-constinit const LocalRows kInfoRows = kInfoTable;
+// clang-format on
+constexpr LocalRows kInfoRows{group::kServer, kInfoTable};
 
 }  // namespace holdfast::frontend

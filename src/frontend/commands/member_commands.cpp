@@ -182,25 +182,37 @@ std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
 
 }  // namespace
 
-constexpr std::array kMemberTable = {
-    logged(submitted("raft|add", -4, submit_raft_add, "node address [LEARNER | REPLACES node]",
-                     "Adds a node to the cluster, as a voter unless LEARNER is given.")),
-    submitted("raft|fetch", -4, submit_raft_fetch, "offset size [snapshot]",
-              "Returns a part of this replica's newest snapshot file."),
-    logged(submitted("raft|join", -5, submit_raft_join, "node address directory [LEARNER]",
-                     "Adds the node that sends this command. It must not have any data yet.")),
-    row("raft|members", 2, kAdmin, do_raft_members, "raft", "7.2.0", "",
-        "Returns the members of the cluster."),
-    logged(submitted("raft|move", 4, submit_raft_move, "node address",
-                     "Changes the address of a member.")),
-    logged(submitted("raft|promote", 3, submit_raft_promote, "node", "Makes a learner a voter.")),
-    logged(submitted("raft|remove", 3, submit_raft_remove, "node",
-                     "Removes a member from the cluster.")),
-    submitted("raft|snapshot", 2, submit_raft_snapshot, "", "Makes a snapshot of this replica."),
-    with_submit(submit_raft_snapshot,
-                row("save", 1, kAdmin, nullptr, "server", "1.0.0", "",
-                    "Makes a snapshot of this node. `holdfast backup` copies one.")),
+// clang-format off
+constexpr LocalCommand kMemberTable[] = {
+    {.spec = {.name = "raft|add", .arity = -4, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "node address [LEARNER | REPLACES node]",
+     .summary = "Adds a node to the cluster, as a voter unless LEARNER is given."},
+     .submit = submit_raft_add},
+    {.spec = {.name = "raft|fetch", .arity = -4, .flags = kAdmin, .since = "7.2.0",
+     .syntax = "offset size [snapshot]",
+     .summary = "Returns a part of this replica's newest snapshot file."},
+     .submit = submit_raft_fetch},
+    {.spec = {.name = "raft|join", .arity = -5, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "node address directory [LEARNER]",
+     .summary = "Adds the node that sends this command. It must not have any data yet."},
+     .submit = submit_raft_join},
+    {.spec = {.name = "raft|members", .arity = 2, .flags = kAdmin, .since = "7.2.0",
+     .summary = "Returns the members of the cluster."}, .run = do_raft_members},
+    {.spec = {.name = "raft|move", .arity = 4, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "node address", .summary = "Changes the address of a member."},
+     .submit = submit_raft_move},
+    {.spec = {.name = "raft|promote", .arity = 3, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "node", .summary = "Makes a learner a voter."}, .submit = submit_raft_promote},
+    {.spec = {.name = "raft|remove", .arity = 3, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "node", .summary = "Removes a member from the cluster."},
+     .submit = submit_raft_remove},
+    {.spec = {.name = "raft|snapshot", .arity = 2, .flags = kAdmin, .since = "7.2.0",
+     .summary = "Makes a snapshot of this replica."}, .submit = submit_raft_snapshot},
+    {.spec = {.name = "save", .arity = 1, .flags = kAdmin, .group = &group::kServer,
+     .since = "1.0.0", .summary = "Makes a snapshot of this node. `holdfast backup` copies one."},
+     .submit = submit_raft_snapshot},
 };
-constinit const LocalRows kMemberRows = kMemberTable;
+// clang-format on
+constexpr LocalRows kMemberRows{group::kRaft, kMemberTable};
 
 }  // namespace holdfast::frontend

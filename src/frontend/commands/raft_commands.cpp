@@ -183,31 +183,36 @@ Reply do_waitaof(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kRaftTable = {
-    row("raft", -2, kNone, nullptr, "raft", "7.2.0", "",
-        "A container for commands about the replicas.", Kind::kContainer),
-    row("raft|cut", -3, kAdmin, do_raft_cut, "raft", "7.2.0", "node [node ...]",
-        "Drops all messages to and from some nodes, for tests."),
-    row("raft|heal", 2, kAdmin, do_raft_heal, "raft", "7.2.0", "", "Ends the effect of RAFT CUT."),
-    help_of("raft|help", "raft", "7.2.0"),
-    row("raft|status", -2, kAdmin, do_raft_status, "raft", "7.2.0", "[DIGEST]",
-        "Returns the state of this replica."),
-    row("raft|transfer", -2, kAdmin | kLogged, do_raft_transfer, "raft", "7.2.0", "[node]",
-        "Transfers leadership to another node."),
-    in_categories({"admin", "dangerous"}, row("role", 1, kFast, do_role, "server", "2.8.12", "",
-                                              "Returns the replication role.")),
-    in_categories(
-        {"blocking", "connection"},
-        row("wait", 3, kNone, do_wait, "generic", "3.0.0", "replicas timeout",
-            "Blocks until that many nodes besides the leader have all earlier writes of the "
-            "connection.",
-            Kind::kWait)),
-    in_categories(
-        {"blocking", "connection"},
-        row("waitaof", 4, kNone, do_waitaof, "generic", "7.2.0", "local replicas timeout",
-            "Blocks until that many nodes have all earlier writes of the connection on disk.",
-            Kind::kWait)),
+// clang-format off
+constexpr LocalCommand kRaftTable[] = {
+    {.spec = {.name = "raft", .arity = -2, .since = "7.2.0",
+     .summary = "Members, leadership and snapshots."}, .kind = Kind::kContainer},
+    {.spec = {.name = "raft|cut", .arity = -3, .flags = kAdmin, .since = "7.2.0",
+     .syntax = "node [node ...]",
+     .summary = "Drops all messages to and from some nodes, for tests."}, .run = do_raft_cut},
+    {.spec = {.name = "raft|heal", .arity = 2, .flags = kAdmin, .since = "7.2.0",
+     .summary = "Ends the effect of RAFT CUT."}, .run = do_raft_heal},
+    help_of("raft|help", group::kRaft, "7.2.0"),
+    {.spec = {.name = "raft|status", .arity = -2, .flags = kAdmin, .since = "7.2.0",
+     .syntax = "[DIGEST]", .summary = "Returns the state of this replica."}, .run = do_raft_status},
+    {.spec = {.name = "raft|transfer", .arity = -2, .flags = kAdmin | kLogged, .since = "7.2.0",
+     .syntax = "[node]", .summary = "Transfers leadership to another node."},
+     .run = do_raft_transfer},
+    {.spec = {.name = "role", .arity = 1, .flags = kFast, .group = &group::kServer,
+     .categories = categories({"admin", "dangerous"}), .since = "2.8.12",
+     .summary = "Tells whether the client should see this node as master or replica."},
+     .run = do_role},
+    {.spec = {.name = "wait", .arity = 3, .group = &group::kGeneric,
+     .categories = categories({"blocking", "connection"}), .since = "3.0.0",
+     .syntax = "replicas timeout", .summary = "Blocks until that many nodes besides the leader "
+         "have all earlier writes of the connection."}, .run = do_wait, .kind = Kind::kWait},
+    {.spec = {.name = "waitaof", .arity = 4, .group = &group::kGeneric,
+     .categories = categories({"blocking", "connection"}), .since = "7.2.0",
+     .syntax = "local replicas timeout",
+     .summary = "Blocks until that many nodes have all earlier writes of the connection on disk."},
+     .run = do_waitaof, .kind = Kind::kWait},
 };
-constinit const LocalRows kRaftRows = kRaftTable;
+// clang-format on
+constexpr LocalRows kRaftRows{group::kRaft, kRaftTable};
 
 }  // namespace holdfast::frontend

@@ -13,7 +13,13 @@ std::span<const LocalCommand> local_commands() {
     for (const LocalRows& rows : {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows,
                                   kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows,
                                   kServerRows, kSlowlogRows, kTrackingRows, kTransactionRows}) {
-      all.insert(all.end(), rows.begin(), rows.end());
+      for (LocalCommand row : rows.rows) {
+        if (row.spec.group == nullptr) row.spec.group = &rows.group;
+        row.spec.flags |= flag::kLocal | row.spec.group->flags;
+        if (row.kind == Kind::kBeforeAuth) row.spec.flags |= flag::kNoAuth;
+        if (row.kind == Kind::kSubscribe) row.spec.flags |= flag::kForSubscribers;
+        all.push_back(row);
+      }
     }
     std::ranges::sort(all, {}, [](const LocalCommand& command) { return command.spec.name; });
     return all;
@@ -22,11 +28,11 @@ std::span<const LocalCommand> local_commands() {
 }
 
 Reply do_help(LocalCall& call) {
-  const kv::CommandSpec& container = find_local(call.args[0])->spec;
+  const kv::Command& container = find_local(call.args[0])->spec;
   Reply::Array lines;
   lines.push_back(Reply::status(shown_name(container.name) +
                                 " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-  for (const kv::CommandSpec* spec : subcommands(container)) {
+  for (const kv::Command* spec : subcommands(container)) {
     const std::string syntax(spec->syntax);
     lines.push_back(Reply::status(shown_name(spec->name.substr(container.name.size() + 1)) +
                                   (syntax.empty() ? "" : " " + syntax)));

@@ -1,10 +1,8 @@
 #pragma once
 
-#include <array>
-
 #include "frontend/local_command.hpp"
-#include "kv/acl/categories.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/core/categories.hpp"
+#include "kv/core/option_reader.hpp"
 
 // Each file of this folder ends with the rows of its commands. A row without a handler is a
 // container, or a command that Connection executes itself, such as EXEC or SUBSCRIBE.
@@ -12,7 +10,10 @@
 namespace holdfast::frontend {
 
 using kv::Reply;
-using LocalRows = std::span<const LocalCommand>;
+struct LocalRows {
+  const kv::Group& group;  // of the rows that name none
+  std::span<const LocalCommand> rows;
+};
 extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows,
     kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows, kSlowlogRows, kTrackingRows,
     kTransactionRows;
@@ -20,55 +21,23 @@ extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfi
 Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
 
 using Kind = LocalCommand::Kind;
-using kv::Flags;
-using kv::in_categories;
+using Topic = Subscriptions::Kind;
+using kv::categories;
 namespace flag = kv::flag;
+namespace group = kv::group;
+using flag::kAdmin;
+using flag::kFast;
+using flag::kLogged;
 
-constexpr Flags kNone = 0;
-constexpr Flags kFast = flag::kFast;
-constexpr Flags kAdmin = flag::kAdmin;
-constexpr Flags kLogged = flag::kLogged;
-constexpr Flags kLocal = flag::kLoading | flag::kStale;
-
-constexpr LocalCommand row(std::string_view name, int arity, Flags flags, LocalHandler run,
-                           std::string_view group, std::string_view since, std::string_view syntax,
-                           std::string_view summary, Kind kind = Kind::kPlain) {
-  flags |= kLocal | (kind == Kind::kBeforeAuth ? flag::kNoAuth : kNone);
-  if (kind == Kind::kSubscribe) flags |= flag::kForSubscribers;
-  return {{name, arity, flags, {}, group, since, syntax, summary}, run, kind};
-}
-
-constexpr LocalCommand submitted(std::string_view name, int arity, SubmitHandler submit,
-                                 std::string_view syntax, std::string_view summary) {
-  return {{name, arity, kAdmin | kLocal, {}, "raft", "7.2.0", syntax, summary},
-          nullptr,
-          Kind::kPlain,
-          submit};
-}
-
-constexpr LocalCommand subscribe(std::string_view name, int arity, std::string_view since,
-                                 std::string_view syntax, std::string_view summary) {
-  return row(name, arity, kNone, nullptr, "pubsub", since, syntax, summary, Kind::kSubscribe);
-}
-
-constexpr LocalCommand help_of(std::string_view name, std::string_view group,
-                               std::string_view since) {
-  return row(name, 2, kNone, do_help, group, since, "", "Lists the subcommands.");
-}
-
-constexpr LocalCommand with_submit(SubmitHandler submit, LocalCommand command) {
-  command.submit = submit;
-  return command;
-}
-
-constexpr LocalCommand logged(LocalCommand command) {
-  command.spec.flags |= kLogged;
-  return command;
-}
-
-constexpr LocalCommand with_keys(kv::Keys keys, LocalCommand command) {
-  command.spec.keys = keys;
-  return command;
+constexpr LocalCommand help_of(std::string_view name, const kv::Group& group,
+                               std::string_view since, std::optional<kv::Categories> in = {}) {
+  return {{.name = name,
+           .arity = 2,
+           .group = &group,
+           .categories = in,
+           .since = since,
+           .summary = "Lists the subcommands."},
+          do_help};
 }
 
 // Returns nothing unless the text is a number from 1 to kNodeIdMax.

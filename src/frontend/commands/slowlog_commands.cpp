@@ -146,30 +146,38 @@ Reply do_latency_doctor(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kSlowlogTable = {
-    row("latency", -2, kNone, nullptr, "server", "2.8.13", "",
-        "A container for latency diagnostics commands.", Kind::kContainer),
-    row("latency|doctor", 2, kAdmin, do_latency_doctor, "server", "2.8.13", "",
-        "Returns a human-readable latency analysis report."),
-    help_of("latency|help", "server", "2.8.13"),
-    row("latency|histogram", -2, kAdmin, do_latency_histogram, "server", "7.0.0", "[command ...]",
-        "Returns the cumulative distribution of latencies of a subset or all commands."),
-    row("latency|history", 3, kAdmin, do_latency_history, "server", "2.8.13", "event",
-        "Returns timestamp-latency samples for an event."),
-    row("latency|latest", 2, kAdmin, do_latency_latest, "server", "2.8.13", "",
-        "Returns the latest latency samples for all events."),
-    row("latency|reset", -2, kAdmin, do_latency_reset, "server", "2.8.13", "[event ...]",
-        "Resets the latency data for one or more events."),
-    row("slowlog", -2, kNone, nullptr, "server", "2.2.12", "", "A container for slow log commands.",
-        Kind::kContainer),
-    row("slowlog|get", -2, kAdmin, do_slowlog_get, "server", "2.2.12", "[count [PHASES]]",
-        "Returns the slow log's entries, with PHASES also how long each phase took."),
-    help_of("slowlog|help", "server", "6.2.0"),
-    row("slowlog|len", 2, kAdmin, do_slowlog_len, "server", "2.2.12", "",
-        "Returns the number of entries in the slow log."),
-    row("slowlog|reset", 2, kAdmin, do_slowlog_reset, "server", "2.2.12", "",
-        "Clears all entries from the slow log."),
+// clang-format off
+constexpr LocalCommand kSlowlogTable[] = {
+    {.spec = {.name = "latency", .arity = -2, .since = "2.8.13",
+     .summary = "Spikes and distributions of response times."}, .kind = Kind::kContainer},
+    {.spec = {.name = "latency|doctor", .arity = 2, .flags = kAdmin, .since = "2.8.13",
+     .summary = "Says in words what has been slow."}, .run = do_latency_doctor},
+    help_of("latency|help", group::kServer, "2.8.13"),
+    {.spec = {.name = "latency|histogram", .arity = -2, .flags = kAdmin, .since = "7.0.0",
+     .syntax = "[command ...]",
+     .summary = "Shows for commands how many calls ended within each time."},
+     .run = do_latency_histogram},
+    {.spec = {.name = "latency|history", .arity = 3, .flags = kAdmin, .since = "2.8.13",
+     .syntax = "event", .summary = "Shows the recent spikes of one event."},
+     .run = do_latency_history},
+    {.spec = {.name = "latency|latest", .arity = 2, .flags = kAdmin, .since = "2.8.13",
+     .summary = "Shows the last and the worst spike of each event."}, .run = do_latency_latest},
+    {.spec = {.name = "latency|reset", .arity = -2, .flags = kAdmin, .since = "2.8.13",
+     .syntax = "[event ...]", .summary = "Forgets the spikes of some events, or of all."},
+     .run = do_latency_reset},
+    {.spec = {.name = "slowlog", .arity = -2, .since = "2.2.12",
+     .summary = "Requests that took long."}, .kind = Kind::kContainer},
+    {.spec = {.name = "slowlog|get", .arity = -2, .flags = kAdmin, .since = "2.2.12",
+     .syntax = "[count [PHASES]]",
+     .summary = "Shows the newest slow requests; with PHASES, where their time went."},
+     .run = do_slowlog_get},
+    help_of("slowlog|help", group::kServer, "6.2.0"),
+    {.spec = {.name = "slowlog|len", .arity = 2, .flags = kAdmin, .since = "2.2.12",
+     .summary = "Counts the slow requests that are kept."}, .run = do_slowlog_len},
+    {.spec = {.name = "slowlog|reset", .arity = 2, .flags = kAdmin, .since = "2.2.12",
+     .summary = "Forgets the slow requests."}, .run = do_slowlog_reset},
 };
-constinit const LocalRows kSlowlogRows = kSlowlogTable;
+// clang-format on
+constexpr LocalRows kSlowlogRows{group::kServer, kSlowlogTable};
 
 }  // namespace holdfast::frontend

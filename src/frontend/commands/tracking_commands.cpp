@@ -23,26 +23,18 @@ std::optional<Reply> parse_redirect(const LocalCall& call, std::string_view word
 // reported.
 std::optional<Reply> parse_options(const LocalCall& call, TrackingMode& mode,
                                    std::vector<std::string>& prefixes) {
-  const kv::Args args = call.args;
-  for (std::size_t at = 3; at < args.size(); ++at) {
-    const bool has_value = at + 1 < args.size();
-    if (same_word(args[at], "redirect") && has_value) {
-      if (auto error = parse_redirect(call, args[++at], mode)) return error;
-    } else if (same_word(args[at], "prefix") && has_value) {
-      prefixes.emplace_back(args[++at]);
-    } else if (same_word(args[at], "bcast")) {
-      mode.broadcasts = true;
-    } else if (same_word(args[at], "optin")) {
-      mode.opts_in = true;
-    } else if (same_word(args[at], "optout")) {
-      mode.opts_out = true;
-    } else if (same_word(args[at], "noloop")) {
-      mode.no_loop = true;
-    } else {
-      return syntax_error();
+  kv::OptionReader in(call.args.subspan(3));
+  while (in.has_more()) {
+    if (in.take("redirect", 1)) {
+      in.fail(parse_redirect(call, in.word(), mode));
+    } else if (in.take("prefix", 1)) {
+      prefixes.emplace_back(in.word());
+    } else if (!in.set("bcast", mode.broadcasts) && !in.set("optin", mode.opts_in) &&
+               !in.set("optout", mode.opts_out) && !in.set("noloop", mode.no_loop)) {
+      in.fail();
     }
   }
-  return std::nullopt;
+  return in.error;
 }
 
 // Checks whether the options fit each other and the mode that the client is in.
@@ -179,18 +171,22 @@ Reply do_client_trackinginfo(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kTrackingTable = {
-    row("client|caching", 3, kNone, do_client_caching, "connection", "6.0.0", "YES | NO",
-        "Instructs the server whether to track the keys in the next request."),
-    row("client|getredir", 2, kNone, do_client_getredir, "connection", "6.0.0", "",
-        "Returns the client ID to which the connection's tracking notifications are redirected."),
-    row("client|tracking", -3, kNone, do_client_tracking, "connection", "6.0.0",
-        "<ON | OFF> [REDIRECT client-id] [PREFIX prefix ...] [BCAST] [OPTIN] "
-        "[OPTOUT] [NOLOOP]",
-        "Controls server-assisted client-side caching for the connection."),
-    row("client|trackinginfo", 2, kNone, do_client_trackinginfo, "connection", "6.2.0", "",
-        "Returns information about server-assisted client-side caching for the connection."),
+// clang-format off
+constexpr LocalCommand kTrackingTable[] = {
+    {.spec = {.name = "client|caching", .arity = 3, .since = "6.0.0", .syntax = "YES | NO",
+     .summary = "Makes the next read an exception to OPTIN or OPTOUT."}, .run = do_client_caching,
+     .kind = Kind::kCaching},
+    {.spec = {.name = "client|getredir", .arity = 2, .since = "6.0.0",
+     .summary = "Tells which client gets this one's invalidations."}, .run = do_client_getredir},
+    {.spec = {.name = "client|tracking", .arity = -3, .since = "6.0.0",
+     .syntax = "<ON | OFF> [REDIRECT client-id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] "
+         "[NOLOOP]", .summary = "Asks for a message when a key in the client's own cache changes."},
+     .run = do_client_tracking},
+    {.spec = {.name = "client|trackinginfo", .arity = 2, .since = "6.2.0",
+     .summary = "Shows the options of CLIENT TRACKING that are in effect."},
+     .run = do_client_trackinginfo},
 };
-constinit const LocalRows kTrackingRows = kTrackingTable;
+// clang-format on
+constexpr LocalRows kTrackingRows{group::kConnection, kTrackingTable};
 
 }  // namespace holdfast::frontend

@@ -22,19 +22,25 @@ Reply do_unwatch(LocalCall& call) {
 
 }  // namespace
 
-constexpr std::array kTransactionTable = {
-    row("discard", 1, kFast, do_discard, "transactions", "2.0.0", "", "Discards a transaction.",
-        Kind::kAfterPrevious),
-    row("exec", 1, kNone, nullptr, "transactions", "1.2.0", "",
-        "Executes all commands in a transaction.", Kind::kExec),
-    row("multi", 1, kFast, do_multi, "transactions", "1.2.0", "", "Starts a transaction."),
-    row("unwatch", 1, kFast, do_unwatch, "transactions", "2.2.0", "",
-        "Forgets about watched keys of a transaction.", Kind::kAfterPrevious),
-    with_keys(
-        {1, -1, 1, "RO"},
-        row("watch", -2, kFast, nullptr, "transactions", "2.2.0", "key [key ...]",
-            "Monitors changes to keys to determine the execution of a transaction.", Kind::kWatch)),
+// clang-format off
+constexpr LocalCommand kTransactionTable[] = {
+    {.spec = {.name = "discard", .arity = 1, .flags = kFast, .since = "2.0.0",
+     .summary = "Drops the queued commands, and ends all watches."}, .run = do_discard,
+     .kind = Kind::kAfterPrevious, .is_never_queued = true},
+    {.spec = {.name = "exec", .arity = 1, .flags = flag::kTransaction, .since = "1.2.0",
+     .summary = "Runs the queued commands as one step, unless a watched key has changed."},
+     .kind = Kind::kExec, .is_never_queued = true},
+    {.spec = {.name = "multi", .arity = 1, .flags = kFast, .since = "1.2.0",
+     .summary = "Queues the following commands until EXEC."}, .run = do_multi,
+     .is_never_queued = true},
+    {.spec = {.name = "unwatch", .arity = 1, .flags = kFast, .since = "2.2.0",
+     .summary = "Ends all watches."}, .run = do_unwatch, .kind = Kind::kAfterPrevious},
+    {.spec = {.name = "watch", .arity = -2, .flags = kFast, .keys = {1, -1, 1, kv::Use::kLook},
+     .since = "2.2.0", .syntax = "key [key ...]",
+     .summary = "Makes the next EXEC fail if one of these keys changes before it."},
+     .kind = Kind::kWatch, .is_never_queued = true},
 };
-constinit const LocalRows kTransactionRows = kTransactionTable;
+// clang-format on
+constexpr LocalRows kTransactionRows{group::kTransactions, kTransactionTable};
 
 }  // namespace holdfast::frontend

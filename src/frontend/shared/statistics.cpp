@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/core/text.hpp"
-
 namespace holdfast::frontend {
 
 namespace {
@@ -30,10 +28,10 @@ std::uint64_t PerSecond::at(Instant now) const {
   return now - second_start_ >= kSecond ? current_count_ : previous_count_;
 }
 
-void Statistics::answered(Instant now, std::string_view name, Duration took,
+void Statistics::answered(Instant now, const kv::Command& row, Duration took,
                           const kv::Reply& reply) {
-  CommandCounters*& known = by_address_[name.data()];
-  if (known == nullptr) known = &commands_[name];
+  CommandCounters*& known = by_address_[row.name.data()];
+  if (known == nullptr) known = &commands_[row.name];
   CommandCounters& command = *known;
   const auto us = static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0));
   ++command.calls;
@@ -43,8 +41,7 @@ void Statistics::answered(Instant now, std::string_view name, Duration took,
     ++command.failed;
     count_error(reply);
   }
-  if (kv::same_word(name, "get") || kv::same_word(name, "getex") || kv::same_word(name, "mget"))
-    count_keys(reply);
+  if (row.has(kv::flag::kCountsHits)) count_keys(reply);
   ++total_;
   commands_rate_.add(now, 1);
 }

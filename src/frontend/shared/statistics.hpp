@@ -11,7 +11,7 @@
 #include "base/time.hpp"
 #include "frontend/shared/acl_log.hpp"
 #include "frontend/shared/slowlog.hpp"
-#include "kv/core/reply.hpp"
+#include "kv/core/command.hpp"
 
 namespace holdfast::frontend {
 
@@ -84,7 +84,7 @@ class Statistics {
   };
 
   // REQUIRES: `name` outlives this object, as names in the command tables do.
-  void answered(Instant now, std::string_view name, Duration took, const kv::Reply& reply);
+  void answered(Instant now, const kv::Command& row, Duration took, const kv::Reply& reply);
   void rejected(std::string_view name, const kv::Reply& reply);
   void called_by_scripts(std::string_view name, std::uint64_t count) {
     commands_[name].calls_by_scripts += count;

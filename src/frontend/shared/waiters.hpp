@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/machine/waiting.hpp"
+#include "kv/commands/waiting.hpp"
 
 namespace holdfast::frontend {
 

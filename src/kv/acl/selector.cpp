@@ -23,17 +23,6 @@ bool is_missing_category(std::string_view name) {
   return std::ranges::find(kMissing, name) != kMissing.end();
 }
 
-// Calls visit(position, is_pattern) for each channel that the command publishes to or subscribes
-// to.
-template <class Visit>
-void for_each_channel(const CommandSpec& spec, Args args, Visit visit) {
-  const bool publishes = spec.name == "publish" || spec.name == "spublish";
-  const bool is_pattern = spec.name == "psubscribe";
-  if (!publishes && !is_pattern && spec.name != "subscribe" && spec.name != "ssubscribe") return;
-  const std::size_t end = publishes ? std::min<std::size_t>(args.size(), 2) : args.size();
-  for (std::size_t at = 1; at < end; ++at) visit(at, is_pattern);
-}
-
 }  // namespace
 
 std::string_view to_string(RuleError error) {
@@ -158,7 +147,7 @@ std::optional<RuleError> Selector::add_command(bool allows, std::string_view nam
   return std::nullopt;
 }
 
-bool Selector::concerns(const CommandRule& rule, const CommandSpec& spec, Args args) {
+bool Selector::concerns(const CommandRule& rule, const Command& spec, Args args) {
   if (rule.category != 0) return (categories_of(spec) & rule.category) != 0;
   const std::string_view name = spec.name;
   if (name.starts_with(rule.name)) {
@@ -170,17 +159,11 @@ bool Selector::concerns(const CommandRule& rule, const CommandSpec& spec, Args a
          same_word(args[1], wanted.substr(name.size() + 1));
 }
 
-bool Selector::may_run(const CommandSpec& spec, Args args) const {
+bool Selector::may_run(const Command& spec, Args args) const {
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
     if (concerns(*rule, spec, args)) return rule->allows;
   }
   return all_commands_;
-}
-
-Selector::Access Selector::access_of(const CommandSpec& spec, Args args, std::size_t position) {
-  const std::string_view use = key_use(spec, args, position);
-  const auto has = [&](std::string_view word) { return use.find(word) != std::string_view::npos; };
-  return {.reads = has("access"), .writes = has("insert") || has("update") || has("delete")};
 }
 
 // Some commands only need to know whether a key exists. For these, every right to the key is
@@ -204,29 +187,32 @@ bool Selector::may_use_channel(std::string_view channel, bool is_pattern) const 
          });
 }
 
-std::optional<Denial> Selector::check(const CommandSpec& spec, Args args) const {
-  const bool is_for_all = (spec.flags & flag::kNoAuth) != 0;
+std::optional<Denial> Selector::check(const Command& spec, Args args) const {
+  const bool is_for_all = spec.has(flag::kNoAuth);
   if (!is_for_all && !may_run(spec, args)) return Denial{Denial::Reason::kCommand, 0, spec.name};
   std::optional<Denial> denial;
   const auto deny = [&](Denial::Reason reason, std::size_t position) {
     if (!denial) denial = {reason, position, args[position]};
   };
   if (!all_keys_) {
-    for_each_key(spec, args, [&](std::size_t at) {
-      if (!may_use_key(args[at], access_of(spec, args, at))) deny(Denial::Reason::kKey, at);
+    for_each_key(spec.keys, args, [&](std::size_t at) {
+      const UseTraits& use = traits_of(spec.keys.use_at(at, args));
+      if (!may_use_key(args[at], {use.reads, use.writes})) deny(Denial::Reason::kKey, at);
     });
   }
   // The patterns after BY and GET make SORT read keys that depend on the sorted elements.
-  if ((spec.name == "sort" || spec.name == "sort_ro") && !may_read_all_keys()) {
+  if (spec.has(flag::kKeyPatterns) && !may_read_all_keys()) {
     for (std::size_t at = 3; at < args.size(); ++at) {
       const bool is_pattern = same_word(args[at - 1], "by") || same_word(args[at - 1], "get");
       if (is_pattern && args[at].contains('*')) deny(Denial::Reason::kKey, at);
     }
   }
-  if (!all_channels_) {
-    for_each_channel(spec, args, [&](std::size_t at, bool is_pattern) {
+  if (!all_channels_ && spec.channels != Channels::kNone) {
+    for (std::size_t at = 1; at < args.size(); ++at) {
+      const bool is_pattern = spec.channels == Channels::kAllArePatterns;
       if (!may_use_channel(args[at], is_pattern)) deny(Denial::Reason::kChannel, at);
-    });
+      if (spec.channels == Channels::kFirst) break;
+    }
   }
   return denial;
 }

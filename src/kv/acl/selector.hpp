@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/acl/categories.hpp"
+#include "kv/core/command.hpp"
 #include "kv/core/glob.hpp"
 
 namespace holdfast::kv {
@@ -52,7 +52,7 @@ class Selector {
   // replica accepts it, even one whose version of Holdfast does not have the command.
   [[nodiscard]] std::optional<RuleError> apply(std::string_view rule, CommandNameCheck check_name);
 
-  std::optional<Denial> check(const CommandSpec& spec, Args args) const;
+  std::optional<Denial> check(const Command& spec, Args args) const;
   // `is_pattern`: the channel is a pattern of PSUBSCRIBE, which a pattern of the selector must
   // equal.
   bool may_use_channel(std::string_view channel, bool is_pattern) const;
@@ -84,14 +84,13 @@ class Selector {
     Categories category = 0;  // zero: the rule names a command
   };
 
-  static Access access_of(const CommandSpec& spec, Args args, std::size_t position);
-  static bool concerns(const CommandRule& rule, const CommandSpec& spec, Args args);
+  static bool concerns(const CommandRule& rule, const Command& spec, Args args);
   std::optional<RuleError> add_keys(std::string_view rule);
   std::optional<RuleError> add_channels(std::string_view pattern);
   std::optional<RuleError> add_command(bool allows, std::string_view name,
                                        CommandNameCheck check_name);
   void set_all_commands(bool allows);
-  bool may_run(const CommandSpec& spec, Args args) const;
+  bool may_run(const Command& spec, Args args) const;
   bool may_use_key(std::string_view key, Access access) const;
   bool may_read_all_keys() const;
 

@@ -106,10 +106,16 @@ bool User::accepts(std::string_view password_hash) const {
   return is_on_ && is_known;
 }
 
-std::optional<Denial> User::check(const CommandSpec& spec, Args args) const {
-  const KeyedCommand inside_once = keyed_command(spec, args);
-  if (inside_once.spec != nullptr && inside_once.spec != &spec) {
-    if (const auto denial = check(*inside_once.spec, inside_once.args)) return denial;
+std::optional<Denial> User::check(const Call& call) const {
+  if (call.once && call.is_valid()) {
+    if (const auto denial = check(*call.row, call.args)) return denial;
+  }
+  return call.outer() == nullptr ? std::nullopt : check(*call.outer(), call.words);
+}
+
+std::optional<Denial> User::check(const Command& spec, Args args) const {
+  if (spec.is_internal()) {
+    return spec.checked_as == nullptr ? std::nullopt : check(*spec.checked_as, args.first(1));
   }
   std::optional<Denial> greatest;
   for (const Selector& selector : selectors_) {

@@ -8,6 +8,7 @@
 
 #include "base/ids.hpp"
 #include "kv/acl/selector.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::kv {
 
@@ -35,7 +36,9 @@ class User {
 
   // Returns nullopt if the user may execute the command. If arguments are missing, the keys and
   // channels among those that are there are checked.
-  std::optional<Denial> check(const CommandSpec& spec, Args args) const;
+  std::optional<Denial> check(const Command& spec, Args args) const;
+  // The same for a whole request. With ONCE, both commands must be allowed.
+  std::optional<Denial> check(const Call& call) const;
   // Whether the user may be subscribed to the channel, or to the pattern if `is_pattern`.
   bool may_use_channel(std::string_view channel, bool is_pattern) const;
   // True if check() always returns nullopt.

@@ -2,30 +2,9 @@
 
 #include <algorithm>
 
-#include "kv/commands/handlers.hpp"
 #include "kv/core/text.hpp"
-#include "kv/machine/transaction.hpp"
 
 namespace holdfast::kv {
-namespace {
-
-// Whether this argument is a password or the hash of one. REQUIRES: `at` is at least 2.
-bool is_secret(Args args, std::size_t at) {
-  const auto is_command = [&](std::string_view name, std::string_view subcommand) {
-    return same_word(args[0], name) && same_word(args[1], subcommand);
-  };
-  // Redis has its password among the settings, so operators may try to set it there.
-  if (is_command("config", "set")) {
-    return same_word(args[at - 1], "requirepass") || same_word(args[at - 1], "masterauth");
-  }
-  const bool is_rule = args[0] == kSetUser || (is_command("acl", "setuser") && at > 2);
-  if (is_rule && args[at].find_first_of("><#!") == 0) return true;
-  if (!is_rule || args[at].find_first_of("+-~%&(") == 0 || args[at].ends_with(')')) return false;
-  // Somebody may have forgotten the '>' before a password, so everything unknown is hidden.
-  return User().apply(args[at]).has_value();
-}
-
-}  // namespace
 
 const User* Users::find(std::string_view name) const {
   const auto found = users_.find(name);
@@ -96,26 +75,11 @@ Reply refused_rule(std::string_view rule, RuleError error) {
                       "': " + std::string(to_string(error)));
 }
 
-std::vector<std::string_view> without_passwords(Args args) {
-  std::vector<std::string_view> words(args.begin(), args.end());
-  for (std::size_t at = 2; at < words.size(); ++at) {
-    if (is_secret(args, at)) words[at] = "(redacted)";
-  }
-  return words;
-}
-
-// |set-user NAME DEFAULT-PASSWORD [rule …]
-Reply do_set_user(Execution& execution, Args args) {
-  return execution.users.set(execution.index, args[1], args[2], args.subspan(3));
-}
-
-// |delete-users NAME …
-Reply do_delete_users(Execution& execution, Args args) {
-  std::int64_t count = 0;
-  for (const std::string_view name : args.subspan(1)) {
-    if (execution.users.erase(execution.index, name)) ++count;
-  }
-  return Reply::integer(count);
+bool is_secret_rule(std::string_view rule) {
+  if (rule.find_first_of("><#!") == 0) return true;
+  if (rule.find_first_of("+-~%&(") == 0 || rule.ends_with(')')) return false;
+  // Somebody may have forgotten the '>' before a password, so everything unknown is hidden.
+  return User().apply(rule).has_value();
 }
 
 }  // namespace holdfast::kv

@@ -12,8 +12,6 @@
 
 namespace holdfast::kv {
 
-inline constexpr std::uint32_t kRulesWithUsers = 4;  // see kRules
-
 // The users of the cluster, which are part of the replicated state. The user `default` is missing
 // until ACL SETUSER changes it. Until then, it has all rights, and each node has its own setting
 // for its password (--password).
@@ -44,9 +42,7 @@ class Users {
 // The reply to ACL SETUSER if this rule is refused.
 Reply refused_rule(std::string_view rule, RuleError error);
 
-// Returns the words of a command as operators may see them, in logs for example: in ACL SETUSER, in
-// the log entry that it makes, and in CONFIG SET, passwords and their hashes are replaced by
-// "(redacted)".
-std::vector<std::string_view> without_passwords(Args args);
+// Whether this argument of ACL SETUSER is a password or the hash of one.
+bool is_secret_rule(std::string_view rule);
 
 }  // namespace holdfast::kv

@@ -10,6 +10,7 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/bits.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
@@ -217,8 +218,6 @@ std::string combine(BitOperation operation, Args sources) {
   std::unreachable();
 }
 
-}  // namespace
-
 Reply do_bitcount(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (auto error = refuse_bit_span(args.subspan(2), RangeCommand::kBitcount, rules)) {
     return std::move(*error);
@@ -280,7 +279,7 @@ Reply do_setbit(Execution& execution, Args args) {
   const bool exists = *offset / 8 < old_value.size();
   const bool old = exists && get_bit(old_value, *offset);
   const bool is_same = exists && old == (*bit == 1);
-  if (is_same && execution.rules >= kRulesCloserToRedis) return flag_reply(old);
+  if (is_same && execution.rules >= kRulesBeyondStrings) return flag_reply(old);
   set_bit(execution.keyspace().edit(args[1], *offset / 8 + 1, *offset / 8, 1), *offset, *bit == 1);
   execution.keyspace().report(EventClass::kString, "setbit", args[1]);
   return flag_reply(old);
@@ -304,5 +303,47 @@ Reply do_bitop(Execution& execution, Args args) {
   }
   return size_reply(result.size());
 }
+
+// The bytes that BITCOUNT or BITPOS reads at most. `range` is its start and its end.
+std::uint64_t bytes_in_range(std::uint64_t size, Args range) {
+  if (range.size() < 2) return size;
+  const auto first = parse_integer(range[0]), last = parse_integer(range[1]);
+  // Indexes of bits make a range that is eight times too long, or reach further than `size`.
+  if (!first || !last || (*first < 0) != (*last < 0) || *first > *last) return size;
+  return std::min(size, static_cast<std::uint64_t>(*last - *first) + 1);
+}
+
+// `kRangeAt` is the position of the range's start.
+template <std::size_t kRangeAt>
+constexpr Work kOnBytesInRange{
+    .on_data = work_of_values, .in_step = [](const Sizing& call, std::uint64_t bytes) {
+      return bytes_in_range(bytes, call.args.subspan(kRangeAt)) / kCopiedBytesInUnit;
+    }};
+constexpr Work kOnCombinedBytes{
+    .on_data = work_of_values,
+    .in_step = [](const Sizing&, std::uint64_t bytes) { return bytes / kCopiedBytesInUnit; }};
+
+}  // namespace
+
+// clang-format off
+constexpr Command kBitCommands[] = {
+    {.name = "bitcount", .arity = -2, .keys = one_key(Use::kRead), .run = do_bitcount,
+     .work = kOnBytesInRange<2>, .since = "2.6.0", .syntax = "key [start end [BYTE | BIT]]",
+     .summary = "Counts the ones among the bits of a string."},
+    {.name = "bitop", .arity = -4, .flags = kGrows, .keys = {2, -1, 1, Use::kOverwrite, Use::kRead},
+     .run = do_bitop, .work = kOnCombinedBytes, .since = "2.6.0",
+     .syntax = "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destination key [key ...]",
+     .summary = "Combines strings bit by bit into another key."},
+    {.name = "bitpos", .arity = -3, .keys = one_key(Use::kRead), .run = do_bitpos,
+     .work = kOnBytesInRange<3>, .since = "2.8.7", .syntax = "key bit [start [end [BYTE | BIT]]]",
+     .summary = "Tells where the first 1 or 0 of a string is."},
+    {.name = "getbit", .arity = 3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_getbit,
+     .since = "2.2.0", .syntax = "key offset", .summary = "Reads one bit of a string."},
+    {.name = "setbit", .arity = 4, .flags = kGrows, .keys = one_key(Use::kReadUpdate),
+     .run = do_setbit, .since = "2.2.0", .syntax = "key offset value",
+     .summary = "Writes one bit of a string, which grows as needed."},
+};
+// clang-format on
+extern constexpr Rows kBitRows{group::kBitmap, kFirstRules, kBitCommands};
 
 }  // namespace holdfast::kv

@@ -5,6 +5,7 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/bits.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -97,59 +98,38 @@ std::optional<Overflow> parse_overflow(std::string_view word) {
   return std::nullopt;
 }
 
-class FieldParser {
- public:
-  FieldParser(Args words, std::uint64_t bytes_max) : words_(words), bytes_max_(bytes_max) {}
-
-  std::expected<FieldOperations, Reply> parse() {
-    FieldOperations operations;
-    while (!words_.empty()) {
-      if (auto error = take(operations)) return std::unexpected(std::move(*error));
-    }
-    return operations;
-  }
-
- private:
+std::expected<FieldOperations, Reply> parse_operations(Args words, std::uint64_t bytes_max) {
   using Kind = FieldOperation::Kind;
-
-  bool at(std::string_view word, std::size_t size) const {
-    return words_.size() >= size && same_word(words_[0], word);
-  }
-
-  std::optional<Reply> take(FieldOperations& out) {
-    if (at("get", 3)) return take_operation(Kind::kGet, 3, out);
-    if (at("set", 4)) return take_operation(Kind::kSet, 4, out);
-    if (at("incrby", 4)) return take_operation(Kind::kIncrease, 4, out);
-    if (!at("overflow", 2)) return syntax_error();
-    const auto overflow = parse_overflow(words_[1]);
-    if (!overflow) return Reply::error("ERR Invalid OVERFLOW type specified");
-    overflow_ = *overflow;
-    words_ = words_.subspan(2);
-    return std::nullopt;
-  }
-
-  std::optional<Reply> take_operation(Kind kind, std::size_t size, FieldOperations& out) {
-    FieldOperation operation{.kind = kind, .field = {}, .overflow = overflow_};
-    if (!parse_type(words_[1], operation.field)) {
-      return Reply::error(
+  FieldOperations operations;
+  Overflow overflow = Overflow::kWrap;
+  OptionReader in(words);
+  const auto add = [&](Kind kind) {
+    FieldOperation operation{.kind = kind, .field = {}, .overflow = overflow};
+    if (!parse_type(in.word(), operation.field)) {
+      return in.fail(
           "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported "
           "but i64 is.");
     }
-    if (!parse_field_offset(words_[2], operation.field, bytes_max_)) return not_a_bit_offset();
-    if (kind != Kind::kGet) {
-      const auto number = parse_integer(words_[3]);
-      if (!number) return not_an_integer();
-      operation.number = *number;
+    if (!parse_field_offset(in.word(), operation.field, bytes_max)) in.fail(not_a_bit_offset());
+    if (kind != Kind::kGet) operation.number = in.integer();
+    operations.push_back(operation);
+  };
+  while (in.has_more()) {
+    if (in.take("get", 2)) {
+      add(Kind::kGet);
+    } else if (in.take("set", 3)) {
+      add(Kind::kSet);
+    } else if (in.take("incrby", 3)) {
+      add(Kind::kIncrease);
+    } else if (in.take("overflow", 1)) {
+      overflow = in.checked(parse_overflow(in.word()),
+                            [] { return "ERR Invalid OVERFLOW type specified"; });
+    } else {
+      in.fail();
     }
-    out.push_back(operation);
-    words_ = words_.subspan(size);
-    return std::nullopt;
   }
-
-  Args words_;
-  std::uint64_t bytes_max_;
-  Overflow overflow_ = Overflow::kWrap;
-};
+  return in.result(std::move(operations));
+}
 
 Reply wide_reply(Wide number) {
   return Reply::integer(static_cast<std::int64_t>(number));
@@ -185,10 +165,8 @@ Reply read_all(std::string_view value, const FieldOperations& operations) {
   return Reply::array(std::move(replies));
 }
 
-}  // namespace
-
 Reply do_bitfield_ro(const Keyspace& keyspace, Args args) {
-  const auto operations = FieldParser(args.subspan(2), kBitBytesMax).parse();
+  const auto operations = parse_operations(args.subspan(2), kBitBytesMax);
   if (!operations) return operations.error();
   if (std::ranges::any_of(*operations, is_change)) {
     return Reply::error("ERR BITFIELD_RO only supports the GET subcommand");
@@ -199,8 +177,8 @@ Reply do_bitfield_ro(const Keyspace& keyspace, Args args) {
 }
 
 Reply do_bitfield(Execution& execution, Args args) {
-  const auto operations = FieldParser(args.subspan(2), execution.value_bytes_max).parse();
-  if (!operations && FieldParser(args.subspan(2), kBitBytesMax).parse())
+  const auto operations = parse_operations(args.subspan(2), execution.value_bytes_max);
+  if (!operations && parse_operations(args.subspan(2), kBitBytesMax))
     stop_for_value_size(execution);
   if (!operations) return operations.error();
   std::uint64_t first_bit = UINT64_MAX, bits = 0;
@@ -219,7 +197,7 @@ Reply do_bitfield(Execution& execution, Args args) {
   const auto edit = [&] {
     value = execution.keyspace().edit(args[1], size, first_bit / 8, (bits + 7) / 8 - first_bit / 8);
   };
-  if (size > old.size() || execution.rules < kRulesCloserToRedis) edit();
+  if (size > old.size() || execution.rules < kRulesBeyondStrings) edit();
   Reply::Array replies;
   for (const auto& operation : *operations) {
     const std::string_view current = value ? std::string_view(value->data(), size) : old;
@@ -235,5 +213,30 @@ Reply do_bitfield(Execution& execution, Args args) {
   if (value) execution.keyspace().report(EventClass::kString, "setbit", args[1]);
   return Reply::array(std::move(replies));
 }
+
+Use use_in_bitfield(Args args) {
+  const auto changes = [](auto word) {
+    return same_word(word, "set") || same_word(word, "incrby");
+  };
+  return std::ranges::any_of(args.subspan(std::min<std::size_t>(2, args.size())), changes)
+             ? Use::kReadUpdate
+             : Use::kRead;
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kBitfieldCommands[] = {
+    {.name = "bitfield", .arity = -2, .flags = kGrows,
+     .keys = {.first = 1, .last = 1, .step = 1, .use = Use::kReadUpdate, .use_in = use_in_bitfield},
+     .run = do_bitfield, .since = "3.2.0", .syntax = "key [GET type offset | [OVERFLOW <WRAP | SAT "
+         "| FAIL>] <SET type offset value | INCRBY type offset increment> ...]",
+     .summary = "Reads, writes and adds to integers of any width inside a string."},
+    {.name = "bitfield_ro", .arity = -2, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_bitfield_ro, .since = "6.0.0", .syntax = "key [GET type offset ...]",
+     .summary = "Reads integers of any width from a string."},
+};
+// clang-format on
+extern constexpr Rows kBitfieldRows{group::kBitmap, kFirstRules, kBitfieldCommands};
 
 }  // namespace holdfast::kv

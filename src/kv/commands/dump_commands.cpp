@@ -1,7 +1,7 @@
 #include <expected>
 
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/rdb/dump.hpp"
 
@@ -15,39 +15,22 @@ struct RestoreOptions {
   bool has_frequency = false;
 };
 
-// Checks the argument of IDLETIME or FREQ. These options have no effect, because no key is ever
-// evicted.
-std::optional<Reply> check_eviction_option(std::string_view text, bool is_idle) {
-  constexpr std::int64_t kFrequencyMax = 255;
-  const auto number = parse_integer(text);
-  if (!number) return not_an_integer();
-  if (is_idle && *number < 0) return Reply::error("ERR Invalid IDLETIME value, must be >= 0");
-  if (!is_idle && (*number < 0 || *number > kFrequencyMax)) {
-    return Reply::error("ERR Invalid FREQ value, must be >= 0 and <= 255");
-  }
-  return std::nullopt;
-}
-
+// IDLETIME and FREQ have no effect, because no key is ever evicted.
 std::expected<RestoreOptions, Reply> parse_restore_options(Args words) {
   RestoreOptions options;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const bool has_value = i + 1 < words.size();
-    const bool is_idle = same_word(words[i], "idletime") && has_value && !options.has_frequency;
-    const bool is_frequency = same_word(words[i], "freq") && has_value && !options.has_idle;
-    if (same_word(words[i], "replace")) {
-      options.replace = true;
-    } else if (same_word(words[i], "absttl")) {
-      options.absolute = true;
-    } else if (is_idle || is_frequency) {
-      if (auto error = check_eviction_option(words[++i], is_idle))
-        return std::unexpected(std::move(*error));
-      options.has_idle |= is_idle;
-      options.has_frequency |= is_frequency;
-    } else {
-      return std::unexpected(syntax_error());
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (!options.has_frequency && in.take("idletime", 1)) {
+      in.integer("ERR Invalid IDLETIME value, must be >= 0", 0);
+      options.has_idle = true;
+    } else if (!options.has_idle && in.take("freq", 1)) {
+      in.integer("ERR Invalid FREQ value, must be >= 0 and <= 255", 0, 255);
+      options.has_frequency = true;
+    } else if (!in.set("replace", options.replace) && !in.set("absttl", options.absolute)) {
+      in.fail();
     }
   }
-  return options;
+  return in.result(options);
 }
 
 // Returns the expiry as cluster time; zero means never.
@@ -74,18 +57,6 @@ Reply refusal(const Execution& execution, DumpError error) {
   return syntax_error();
 }
 
-// Before kRulesCloserToRedis, a stream from Redis 5 or 6 was restored without the numbers of
-// entries that its groups have read.
-void apply_old_rules(std::string_view payload, EntryHandle& entry) {
-  constexpr char kOldStream = 15;
-  if (!payload.starts_with(kOldStream)) return;
-  for (auto& [name, group] : find_in<collection::Stream>(entry.edit())->groups) {
-    group.entries_read.reset();
-  }
-}
-
-}  // namespace
-
 Reply do_dump(const Keyspace& keyspace, Args args) {
   const Entry* entry = keyspace.find(args[1]);
   if (entry == nullptr) return Reply::null();
@@ -106,11 +77,10 @@ Reply do_restore(Execution& execution, Args args) {
   if (!expires_ms) return expires_ms.error();
   auto entry = load_dump(args[1], args[3], execution.value_bytes_max);
   const bool has_footer = entry || entry.error() != DumpError::kFooter;
-  if (execution.rules < kRulesWithTypes && has_footer && !args[3].starts_with('\0')) {
+  if (execution.rules < kRulesBeyondStrings && has_footer && !args[3].starts_with('\0')) {
     return refusal(execution, DumpError::kBody);
   }
   if (!entry) return refusal(execution, entry.error());
-  if (execution.rules < kRulesCloserToRedis) apply_old_rules(args[3], *entry);
   if (*expires_ms != 0 && *expires_ms <= now_ms) {
     delete_key(execution.keyspace(), args[1]);
   } else {
@@ -120,5 +90,27 @@ Reply do_restore(Execution& execution, Args args) {
   }
   return Reply::ok();
 }
+
+// The payload may be compressed. RESTORE has a limit and an error of its own.
+std::uint64_t work_of_payload(const Sizing& call) {
+  const std::uint64_t work = unpacked_size(call.args[3]);
+  return call.rules < kRulesBeyondStrings ? work : std::min(work, kWorkMax);
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kDumpCommands[] = {
+    {.name = "dump", .arity = 2, .keys = one_key(Use::kRead), .run = do_dump, .work = kOnValues,
+     .since = "2.6.0", .syntax = "key",
+     .summary = "Packs a value in the format of Redis, for RESTORE."},
+    {.name = "restore", .arity = -4, .flags = kGrows, .keys = one_key(Use::kOverwrite),
+     .run = do_restore, .work = {work_of_payload},
+     .categories = categories({"keyspace", "write", "dangerous"}), .since = "2.6.0",
+     .syntax = "key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+     .summary = "Unpacks what DUMP has packed, here or in Redis."},
+};
+// clang-format on
+extern constexpr Rows kDumpRows{group::kGeneric, kFirstRules, kDumpCommands};
 
 }  // namespace holdfast::kv

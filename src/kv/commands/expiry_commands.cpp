@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/expiry.hpp"
 
@@ -23,17 +23,11 @@ Reply unsupported(std::string_view option) {
 }
 
 std::optional<Reply> parse_conditions(Args words, Conditions& out) {
-  for (const std::string_view word : words) {
-    bool* condition = same_word(word, "nx")   ? &out.nx
-                      : same_word(word, "xx") ? &out.xx
-                      : same_word(word, "gt") ? &out.gt
-                      : same_word(word, "lt") ? &out.lt
-                                              : nullptr;
-    if (condition == nullptr) {
-      return unsupported(word);
-    }
-    *condition = true;
+  OptionReader in(words);
+  while (in.set("nx", out.nx) || in.set("xx", out.xx) || in.set("gt", out.gt) ||
+         in.set("lt", out.lt)) {
   }
+  if (in.has_more()) return unsupported(in.word());
   if (out.nx && (out.xx || out.gt || out.lt)) {
     return Reply::error("ERR NX and XX, GT or LT options at the same time are not compatible");
   }
@@ -88,8 +82,6 @@ Reply reply_for_expiry(const Keyspace& keyspace, std::string_view key,
   return size_reply(from_expiry(entry->expires_ms));
 }
 
-}  // namespace
-
 Reply do_expire(Execution& execution, Args args) {
   return expire(execution, args, {.in_seconds = true, .from_ms = execution.keyspace().now_ms()},
                 "expire");
@@ -135,5 +127,38 @@ Reply do_pttl(const Keyspace& keyspace, const ReadContext& context, Args args) {
     return left_ms(keyspace, context, expires_ms);
   });
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kExpiryCommands[] = {
+    {.name = "expire", .arity = -3, .flags = kFast, .keys = one_key(Use::kUpdate), .run = do_expire,
+     .since = "1.0.0", .syntax = "key seconds [NX | XX | GT | LT]",
+     .summary = "Lets a key expire after so many seconds."},
+    {.name = "expireat", .arity = -3, .flags = kFast, .keys = one_key(Use::kUpdate),
+     .run = do_expireat, .since = "1.2.0", .syntax = "key unix-seconds [NX | XX | GT | LT]",
+     .summary = "Lets a key expire at a moment, in Unix seconds."},
+    {.name = "expiretime", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_expiretime, .since = "7.0.0", .syntax = "key",
+     .summary = "Tells when a key will expire, in Unix seconds."},
+    {.name = "persist", .arity = 2, .flags = kFast, .keys = one_key(Use::kUpdate),
+     .run = do_persist, .since = "2.2.0", .syntax = "key",
+     .summary = "Makes a key permanent again."},
+    {.name = "pexpire", .arity = -3, .flags = kFast, .keys = one_key(Use::kUpdate),
+     .run = do_pexpire, .since = "2.6.0", .syntax = "key milliseconds [NX | XX | GT | LT]",
+     .summary = "Lets a key expire after so many milliseconds."},
+    {.name = "pexpireat", .arity = -3, .flags = kFast, .keys = one_key(Use::kUpdate),
+     .run = do_pexpireat, .since = "2.6.0", .syntax = "key unix-milliseconds [NX | XX | GT | LT]",
+     .summary = "Lets a key expire at a moment, in Unix milliseconds."},
+    {.name = "pexpiretime", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_pexpiretime, .since = "7.0.0", .syntax = "key",
+     .summary = "Tells when a key will expire, in Unix milliseconds."},
+    {.name = "pttl", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead), .run = do_pttl,
+     .since = "2.6.0", .syntax = "key", .summary = "Tells how many milliseconds a key has left."},
+    {.name = "ttl", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead), .run = do_ttl,
+     .since = "1.0.0", .syntax = "key", .summary = "Tells how many seconds a key has left."},
+};
+// clang-format on
+extern constexpr Rows kExpiryRows{group::kGeneric, kFirstRules, kExpiryCommands};
 
 }  // namespace holdfast::kv

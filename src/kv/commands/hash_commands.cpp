@@ -2,7 +2,6 @@
 #include <cmath>
 
 #include "base/integer.hpp"
-#include "kv/commands/hash_handlers.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_options.hpp"
@@ -205,91 +204,53 @@ Reply do_hincrbyfloat(Execution& execution, Args args) {
   return Reply::bulk(text);
 }
 
-constexpr std::array kHashRows = with_types(std::array{
-    writes("hdel", -3, kFrees | kFast, one_key("RW delete"), do_hdel, "hash", "2.0.0",
-           "key field [field ...]",
-           "Deletes one or more fields and their values from a hash. Deletes the hash if no fields "
-           "remain."),
-    reads("hexists", 3, kFast, one_key("RO"), do_hexists, "hash", "2.0.0", "key field",
-          "Determines whether a field exists in a hash."),
-    writes("hexpire", -6, kGrows | kFast, one_key("RW update"), do_hexpire, "hash", "7.4.0",
-           "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-           "Sets the expiration time of hash fields in seconds."),
-    writes("hexpireat", -6, kGrows | kFast, one_key("RW update"), do_hexpireat, "hash", "7.4.0",
-           "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-           "Sets the expiration time of hash fields to a Unix time in seconds."),
-    reads("hexpiretime", -5, kFast, one_key("RO access"), do_hexpiretime, "hash", "7.4.0",
-          "key FIELDS numfields field [field ...]",
-          "Returns the expiration time of hash fields as a Unix time in seconds."),
-    reads("hget", 3, kFast, one_key("RO access"), do_hget, "hash", "2.0.0", "key field",
-          "Returns the value of a field in a hash."),
-    reads("hgetall", 2, kNone, one_key("RO access"), do_hgetall, "hash", "2.0.0", "key",
-          "Returns all fields and values in a hash.", Work::kNamedValues),
-    writes("hgetdel", -5, kFrees | kFast, one_key("RW access delete"), do_hgetdel, "hash", "8.0.0",
-           "key FIELDS numfields field [field ...]",
-           "Returns the values of one or more fields of a hash, and deletes these fields."),
-    writes("hgetex", -5, kFast, one_key("RW access update"), do_hgetex, "hash", "8.0.0",
-           "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-           "unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
-           "Returns the values of one or more fields of a hash, and sets their expiration time."),
-    writes("hincrby", 4, kGrows | kFast, one_key("RW access update"), do_hincrby, "hash", "2.0.0",
-           "key field increment",
-           "Increments the integer value of a field in a hash by a number. Uses 0 as initial value "
-           "if the field doesn't exist."),
-    writes("hincrbyfloat", 4, kGrows | kFast, one_key("RW access update"), do_hincrbyfloat, "hash",
-           "2.6.0", "key field increment",
-           "Increments the floating point value of a field by a number. Uses 0 as initial value if "
-           "the field doesn't exist."),
-    reads("hkeys", 2, kNone, one_key("RO access"), do_hkeys, "hash", "2.0.0", "key",
-          "Returns all fields in a hash.", Work::kNamedValues),
-    reads("hlen", 2, kFast, one_key("RO"), do_hlen, "hash", "2.0.0", "key",
-          "Returns the number of fields in a hash."),
-    reads("hmget", -3, kFast, one_key("RO access"), do_hmget, "hash", "2.0.0",
-          "key field [field ...]", "Returns the values of one or more fields of a hash."),
-    writes("hmset", -4, kGrows | kFast, one_key("RW update"), do_hmset, "hash", "2.0.0",
-           "key field value [field value ...]", "Sets the values of multiple fields."),
-    writes("hpersist", -5, kFast, one_key("RW update"), do_hpersist, "hash", "7.4.0",
-           "key FIELDS numfields field [field ...]", "Removes the expiration time of hash fields."),
-    writes("hpexpire", -6, kGrows | kFast, one_key("RW update"), do_hpexpire, "hash", "7.4.0",
-           "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-           "Sets the expiration time of hash fields in milliseconds."),
-    writes("hpexpireat", -6, kGrows | kFast, one_key("RW update"), do_hpexpireat, "hash", "7.4.0",
-           "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-           "Sets the expiration time of hash fields to a Unix time in milliseconds."),
-    reads("hpexpiretime", -5, kFast, one_key("RO access"), do_hpexpiretime, "hash", "7.4.0",
-          "key FIELDS numfields field [field ...]",
-          "Returns the expiration time of hash fields as a Unix time in milliseconds."),
-    reads("hpttl", -5, kFast, one_key("RO access"), do_hpttl, "hash", "7.4.0",
-          "key FIELDS numfields field [field ...]",
-          "Returns the time to live of hash fields in milliseconds."),
-    reads("hrandfield", -2, kNone, one_key("RO access"), do_hrandfield, "hash", "6.2.0",
-          "key [count [WITHVALUES]]", "Returns one or more random fields from a hash.",
-          Work::kRandomPicks),
-    reads("hscan", -3, kNone, one_key("RO access"), do_hscan, "hash", "2.8.0",
-          "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
-          "Iterates over fields and values of a hash.", Work::kScannedPart),
-    writes("hset", -4, kGrows | kFast, one_key("RW update"), do_hset, "hash", "2.0.0",
-           "key field value [field value ...]",
-           "Creates or modifies the value of a field in a hash."),
-    writes(
-        "hsetex", -6, kGrows | kFast, one_key("RW update"), do_hsetex, "hash", "8.0.0",
-        "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-        "unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
-        "Sets the values of one or more fields of a hash, and their expiration time."),
-    writes("hsetnx", 4, kGrows | kFast, one_key("RW insert"), do_hsetnx, "hash", "2.0.0",
-           "key field value",
-           "Sets the value of a field in a hash only when the field doesn't exist."),
-    reads("hstrlen", 3, kFast, one_key("RO"), do_hstrlen, "hash", "3.2.0", "key field",
-          "Returns the length of the value of a field."),
-    reads("httl", -5, kFast, one_key("RO access"), do_httl, "hash", "7.4.0",
-          "key FIELDS numfields field [field ...]",
-          "Returns the time to live of hash fields in seconds."),
-    reads("hvals", 2, kNone, one_key("RO access"), do_hvals, "hash", "2.0.0", "key",
-          "Returns all values in a hash.", Work::kNamedValues),
-});
-
 }  // namespace
 
-constinit const std::span<const Command> kHashCommands = kHashRows;
+// clang-format off
+constexpr Command kHashCommands[] = {
+    {.name = "hdel", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
+     .run = do_hdel, .since = "2.0.0", .syntax = "key field [field ...]",
+     .summary = "Removes fields; the hash goes with its last one."},
+    {.name = "hexists", .arity = 3, .flags = kFast, .keys = one_key(Use::kLook), .run = do_hexists,
+     .since = "2.0.0", .syntax = "key field", .summary = "Tells whether a hash has a field."},
+    {.name = "hget", .arity = 3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_hget,
+     .since = "2.0.0", .syntax = "key field", .summary = "Reads one field."},
+    {.name = "hgetall", .arity = 2, .keys = one_key(Use::kRead), .run = do_hgetall,
+     .work = kOnValues, .since = "2.0.0", .syntax = "key", .summary = "Reads a whole hash."},
+    {.name = "hincrby", .arity = 4, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_hincrby, .since = "2.0.0", .syntax = "key field increment",
+     .summary = "Adds an integer to a field, which starts at 0."},
+    {.name = "hincrbyfloat", .arity = 4, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_hincrbyfloat, .since = "2.6.0", .syntax = "key field increment",
+     .summary = "Adds a decimal number to a field, which starts at 0."},
+    {.name = "hkeys", .arity = 2, .keys = one_key(Use::kRead), .run = do_hkeys, .work = kOnValues,
+     .since = "2.0.0", .syntax = "key", .summary = "Names the fields of a hash."},
+    {.name = "hlen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_hlen,
+     .since = "2.0.0", .syntax = "key", .summary = "Counts the fields of a hash."},
+    {.name = "hmget", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_hmget,
+     .since = "2.0.0", .syntax = "key field [field ...]", .summary = "Reads several fields."},
+    {.name = "hmset", .arity = -4, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hmset, .since = "2.0.0", .syntax = "key field value [field value ...]",
+     .summary = "Like HSET, but replies with OK."},
+    {.name = "hrandfield", .arity = -2, .keys = one_key(Use::kRead), .run = do_hrandfield,
+     .work = kOnRandomPicks, .since = "6.2.0", .syntax = "key [count [WITHVALUES]]",
+     .summary = "Picks fields by chance."},
+    {.name = "hscan", .arity = -3, .keys = one_key(Use::kRead), .run = do_hscan,
+     .work = kOnScannedPart, .since = "2.8.0",
+     .syntax = "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+     .summary = "Walks through a hash, a few fields with each call."},
+    {.name = "hset", .arity = -4, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hset, .since = "2.0.0", .syntax = "key field value [field value ...]",
+     .summary = "Writes fields, and tells how many are new."},
+    {.name = "hsetnx", .arity = 4, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_hsetnx, .since = "2.0.0", .syntax = "key field value",
+     .summary = "Writes a field, unless it is there."},
+    {.name = "hstrlen", .arity = 3, .flags = kFast, .keys = one_key(Use::kLook), .run = do_hstrlen,
+     .since = "3.2.0", .syntax = "key field", .summary = "Counts the bytes of a field's value."},
+    {.name = "hvals", .arity = 2, .keys = one_key(Use::kRead), .run = do_hvals, .work = kOnValues,
+     .since = "2.0.0", .syntax = "key", .summary = "Reads a hash without the names of its fields."},
+};
+// clang-format on
+extern constexpr Rows kHashRows{group::kHash, kRulesBeyondStrings, kHashCommands};
 
 }  // namespace holdfast::kv

@@ -2,7 +2,7 @@
 #include <set>
 
 #include "base/integer.hpp"
-#include "kv/commands/hash_handlers.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/expiry.hpp"
@@ -182,55 +182,39 @@ std::expected<FieldOptions, Reply> parse_field_options(Args args, std::size_t wo
   const bool sets = words_each == 2;
   int lifetimes = 0;
   int conditions = 0;
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    const std::string_view word = args[i];
-    if (same_word(word, "fields")) {
-      if (!options.words.empty()) {
-        return std::unexpected(Reply::error("ERR multiple FIELDS arguments"));
-      }
-      if (i + 2 >= args.size()) return std::unexpected(wrong_arity(command));
-      const auto count = parse_integer(args[i + 1]);
-      if (!count || *count < 1 || *count > INT32_MAX) {
-        return std::unexpected(Reply::error("ERR invalid number of fields"));
-      }
-      const std::size_t size = static_cast<std::size_t>(*count) * words_each;
-      if (size > args.size() - i - 2) return std::unexpected(wrong_arity(command));
-      options.words = args.subspan(i + 2, size);
-      i += 1 + size;
-    } else if (const auto form = parse_expiry_form(word, now_ms)) {
-      if (++i == args.size()) return std::unexpected(Reply::error("ERR missing expire time"));
-      const auto expires_ms = parse_field_expiry(args[i], *form, command);
-      if (!expires_ms) return std::unexpected(expires_ms.error());
-      options.expires_ms = *expires_ms;
+  OptionReader in(args.subspan(2));
+  while (in.has_more()) {
+    if (in.take("fields")) {
+      if (!options.words.empty()) in.fail("ERR multiple FIELDS arguments");
+      if (in.rest().size() < 2) in.fail(wrong_arity(command));
+      if (in.error) break;
+      const std::size_t size = words_each * in.count("ERR invalid number of fields", 1, INT32_MAX);
+      if (size > in.rest().size()) in.fail(wrong_arity(command));
+      if (!in.error) options.words = in.words(size);
+    } else if (const auto form = parse_expiry_form(in.rest()[0], now_ms)) {
+      if (in.rest().size() < 2) return std::unexpected(Reply::error("ERR missing expire time"));
+      options.expires_ms = in.checked(parse_field_expiry(in.words(2)[1], *form, command));
       ++lifetimes;
-    } else if (!sets && same_word(word, "persist")) {
-      options.expires_ms = 0;
+    } else if (sets ? in.set("keepttl", options.keeps_expiry)
+                    : in.set("persist", options.expires_ms, std::uint64_t{0})) {
       ++lifetimes;
-    } else if (sets && same_word(word, "keepttl")) {
-      options.keeps_expiry = true;
-      ++lifetimes;
-    } else if (sets && (same_word(word, "fnx") || same_word(word, "fxx"))) {
-      options.fields =
-          same_word(word, "fnx") ? FieldOptions::Fields::kNone : FieldOptions::Fields::kAll;
+    } else if (sets && (in.set("fnx", options.fields, FieldOptions::Fields::kNone) ||
+                        in.set("fxx", options.fields, FieldOptions::Fields::kAll))) {
       ++conditions;
-    } else if (sets && options.key == FieldOptions::Key::kAny &&
-               (same_word(word, "nx") || same_word(word, "xx"))) {
-      options.key =
-          same_word(word, "nx") ? FieldOptions::Key::kMissing : FieldOptions::Key::kExists;
-    } else {
-      return std::unexpected(Reply::error("ERR unknown argument: " + printable(word, word.size())));
+    } else if (!sets || options.key != FieldOptions::Key::kAny ||
+               !(in.set("nx", options.key, FieldOptions::Key::kMissing) ||
+                 in.set("xx", options.key, FieldOptions::Key::kExists))) {
+      in.fail(Reply::error("ERR unknown argument: " + printable(in.word(), SIZE_MAX)));
     }
   }
   if (lifetimes > 1) {
-    return std::unexpected(Reply::error("ERR Only one of EX, PX, EXAT, PXAT or " +
-                                        std::string(sets ? "KEEPTTL" : "PERSIST") +
-                                        " arguments can be specified"));
+    in.fail(Reply::error("ERR Only one of EX, PX, EXAT, PXAT or " +
+                         std::string(sets ? "KEEPTTL" : "PERSIST") +
+                         " arguments can be specified"));
   }
-  if (conditions > 1) {
-    return std::unexpected(Reply::error("ERR Only one of FXX or FNX arguments can be specified"));
-  }
-  if (options.words.empty()) return std::unexpected(Reply::error("ERR missing FIELDS argument"));
-  return options;
+  if (conditions > 1) in.fail("ERR Only one of FXX or FNX arguments can be specified");
+  if (options.words.empty()) in.fail("ERR missing FIELDS argument");
+  return in.result(options);
 }
 
 bool allows(const FieldOptions& options, const LiveHash& hash) {
@@ -257,8 +241,6 @@ ReplyItems values_of(const Execution& execution, const LiveHash& hash, Args name
   }
   return values;
 }
-
-}  // namespace
 
 Reply do_hexpiretime(const Keyspace& keyspace, Args args) {
   return reply_for_fields(keyspace, args, whole_seconds);
@@ -366,5 +348,56 @@ Reply do_hsetex(Execution& execution, Args args) {
   });
   return Reply::integer(1);
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kHashExpiryCommands[] = {
+    {.name = "hexpire", .arity = -6, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hexpire, .since = "7.4.0",
+     .syntax = "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+     .summary = "Lets fields expire after so many seconds."},
+    {.name = "hexpireat", .arity = -6, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hexpireat, .since = "7.4.0",
+     .syntax = "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+     .summary = "Lets fields expire at a moment, in Unix seconds."},
+    {.name = "hexpiretime", .arity = -5, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_hexpiretime, .since = "7.4.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Tells when fields will expire, in Unix seconds."},
+    {.name = "hgetdel", .arity = -5, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_hgetdel, .since = "8.0.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Reads fields and removes them."},
+    {.name = "hgetex", .arity = -5, .flags = kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_hgetex, .since = "8.0.0", .syntax = "key [EX seconds | PX milliseconds | EXAT "
+         "unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field "
+         "...]", .summary = "Reads fields, and changes or removes their expiry."},
+    {.name = "hpersist", .arity = -5, .flags = kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hpersist, .since = "7.4.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Makes fields permanent again."},
+    {.name = "hpexpire", .arity = -6, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hpexpire, .since = "7.4.0",
+     .syntax = "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+     .summary = "Lets fields expire after so many milliseconds."},
+    {.name = "hpexpireat", .arity = -6, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hpexpireat, .since = "7.4.0",
+     .syntax = "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+     .summary = "Lets fields expire at a moment, in Unix milliseconds."},
+    {.name = "hpexpiretime", .arity = -5, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_hpexpiretime, .since = "7.4.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Tells when fields will expire, in Unix milliseconds."},
+    {.name = "hpttl", .arity = -5, .flags = kFast, .keys = one_key(Use::kRead), .run = do_hpttl,
+     .since = "7.4.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Tells how many milliseconds fields have left."},
+    {.name = "hsetex", .arity = -6, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_hsetex, .since = "8.0.0", .syntax = "key [NX | XX] [FNX | FXX] [EX seconds | PX "
+         "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS "
+         "numfields field value [field value ...]",
+     .summary = "Writes fields, perhaps on a condition or with an expiry."},
+    {.name = "httl", .arity = -5, .flags = kFast, .keys = one_key(Use::kRead), .run = do_httl,
+     .since = "7.4.0", .syntax = "key FIELDS numfields field [field ...]",
+     .summary = "Tells how many seconds fields have left."},
+};
+// clang-format on
+extern constexpr Rows kHashExpiryRows{group::kHash, kRulesBeyondStrings, kHashExpiryCommands};
 
 }  // namespace holdfast::kv

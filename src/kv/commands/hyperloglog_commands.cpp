@@ -88,21 +88,28 @@ Reply do_pfmerge(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-constexpr std::array kHyperLogLogRows = with_types(std::array{
-    writes("pfadd", -2, kGrows | kFast, one_key("RW insert"), do_pfadd, "hyperloglog", "2.8.9",
-           "key [element ...]",
-           "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist."),
-    reads("pfcount", -2, kNone, all_keys("RW access"), do_pfcount, "hyperloglog", "2.8.9",
-          "key [key ...]",
-          "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
-          Work::kNamedValues),
-    writes("pfmerge", -2, kGrows, Keys{1, -1, 1, "RW access insert|RO access"}, do_pfmerge,
-           "hyperloglog", "2.8.9", "destkey [sourcekey ...]",
-           "Merges one or more HyperLogLog values into a single key.", Work::kNamedValues),
-});
+constexpr std::uint64_t kRegisterByteWork = 3;
+constexpr Work kOnRegisters{
+    .on_data = work_of_values,
+    .in_step = [](const Sizing&, std::uint64_t bytes) { return kRegisterByteWork * bytes; }};
 
 }  // namespace
 
-constinit const std::span<const Command> kHyperLogLogCommands = kHyperLogLogRows;
+// clang-format off
+constexpr Command kHyperLogLogCommands[] = {
+    {.name = "pfadd", .arity = -2, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_pfadd, .since = "2.8.9", .syntax = "key [element ...]",
+     .summary = "Notes elements in a sketch that counts distinct ones."},
+    {.name = "pfcount", .arity = -2, .keys = all_keys(Use::kReadAndCache), .run = do_pfcount,
+     .work = kOnRegisters, .since = "2.8.9", .syntax = "key [key ...]",
+     .summary = "Estimates how many distinct elements sketches have seen."},
+    {.name = "pfmerge", .arity = -2, .flags = kGrows,
+     .keys = {1, -1, 1, Use::kReadInsert, Use::kRead}, .run = do_pfmerge, .work = kOnRegisters,
+     .since = "2.8.9", .syntax = "destkey [sourcekey ...]",
+     .summary = "Adds what several sketches have seen to one of them."},
+};
+// clang-format on
+extern constexpr Rows kHyperLogLogRows{group::kHyperLogLog, kRulesBeyondStrings,
+                                       kHyperLogLogCommands};
 
 }  // namespace holdfast::kv

@@ -1,7 +1,7 @@
 #include <expected>
 
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::kv {
@@ -34,27 +34,17 @@ struct CopyOptions {
 };
 
 std::expected<CopyOptions, Reply> parse_copy_options(const Execution& execution, Args words) {
+  const std::uint32_t databases = execution.rules < kRulesBeyondStrings ? 1 : kDatabasesMax;
   CopyOptions options{.database = execution.database};
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (same_word(words[i], "replace")) {
-      options.replace = true;
-    } else if (same_word(words[i], "db") && i + 1 < words.size()) {
-      const std::uint32_t count = execution.rules < kRulesWithDatabases ? 1 : kDatabasesMax;
-      const auto database = parse_database(words[++i], count);
-      if (!database) return std::unexpected(database.error());
-      options.database = *database;
-    } else {
-      return std::unexpected(syntax_error());
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (in.take("db", 1)) {
+      options.database = in.checked(parse_database(in.word(), databases));
+    } else if (!in.set("replace", options.replace)) {
+      in.fail();
     }
   }
-  return options;
-}
-
-}  // namespace
-
-bool are_flush_options(Args words) {
-  return words.empty() ||
-         (words.size() == 1 && (same_word(words[0], "async") || same_word(words[0], "sync")));
+  return in.result(options);
 }
 
 Reply do_count_keys_in_slot(const Keyspace& keyspace, Args args) {
@@ -176,5 +166,96 @@ Reply do_swapdb(Execution& execution, Args args) {
   execution.databases.swap(static_cast<std::uint32_t>(*first), static_cast<std::uint32_t>(*second));
   return Reply::ok();
 }
+
+std::uint64_t work_of_slot(const Sizing& call) {
+  return work_of_keys(call, 0, parse_unsigned<std::uint64_t>(call.args[3]).value_or(0));
+}
+constexpr Work kOnAllSlots{[](const Sizing&) { return kAllSlotsWork; }};
+
+// Redis reads the number of a database as a 32-bit integer.
+std::optional<std::int64_t> database_number(std::string_view word) {
+  const auto number = parse_integer(word);
+  return number && *number >= INT32_MIN && *number <= INT32_MAX ? number : std::nullopt;
+}
+bool moves_beyond(Args args, std::uint32_t count) {
+  return database_number(args[2]) >= count;
+}
+bool swaps_beyond(Args args, std::uint32_t count) {
+  const auto first = database_number(args[1]), second = database_number(args[2]);
+  return first && second && std::max(*first, *second) >= count;
+}
+bool copies_beyond(Args args, std::uint32_t count) {
+  for (std::size_t at = 3; at < args.size(); ++at) {
+    if (same_word(args[at], "replace")) continue;
+    if (!same_word(args[at], "db") || ++at == args.size() || !database_number(args[at])) break;
+    if (database_number(args[at]) >= count) return true;
+  }
+  return false;
+}
+
+constexpr Categories kDangerousWrite = categories({"keyspace", "write", "dangerous"});
+
+}  // namespace
+
+bool are_flush_options(Args words) {
+  return words.empty() ||
+         (words.size() == 1 && (same_word(words[0], "async") || same_word(words[0], "sync")));
+}
+
+// clang-format off
+constexpr Command kKeyCommands[] = {
+    {.name = "cluster|countkeysinslot", .arity = 3, .run = do_count_keys_in_slot,
+     .group = &group::kCluster, .categories = 0, .since = "3.0.0", .syntax = "slot",
+     .summary = "Counts the keys that hash to a slot."},
+    {.name = "cluster|getkeysinslot", .arity = 4, .run = do_get_keys_in_slot,
+     .work = {work_of_slot}, .group = &group::kCluster, .categories = 0, .since = "3.0.0",
+     .syntax = "slot count", .summary = "Names some of the keys that hash to a slot."},
+    {.name = "copy", .arity = -3, .flags = kGrows | flag::kMovesValue,
+     .keys = two_keys(Use::kRead, Use::kOverwrite), .run = do_copy,
+     .names_database_from = copies_beyond, .since = "6.2.0",
+     .syntax = "source destination [DB destination-db] [REPLACE]",
+     .summary = "Duplicates a value, with its expiry, under another name."},
+    {.name = "dbsize", .arity = 1, .flags = kFast, .run = do_dbsize, .group = &group::kServer,
+     .categories = categories({"keyspace", "read"}), .since = "1.0.0",
+     .summary = "Counts the keys of the selected database."},
+    {.name = "del", .arity = -2, .flags = kFrees, .keys = all_keys(Use::kDelete), .run = do_del,
+     .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Removes keys, and tells how many existed."},
+    {.name = "exists", .arity = -2, .flags = kFast, .keys = all_keys(Use::kLook), .run = do_exists,
+     .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Counts how many of the named keys are there."},
+    {.name = "flushall", .arity = -1, .flags = kFrees, .run = do_flushall, .work = kOnAllSlots,
+     .group = &group::kServer, .categories = kDangerousWrite, .since = "1.0.0",
+     .syntax = "[ASYNC | SYNC]", .summary = "Empties every database."},
+    {.name = "flushdb", .arity = -1, .flags = kFrees, .run = do_flushdb, .work = kOnAllSlots,
+     .group = &group::kServer, .categories = kDangerousWrite, .since = "1.0.0",
+     .syntax = "[ASYNC | SYNC]", .summary = "Empties the selected database."},
+    {.name = "move", .arity = 3, .flags = kFast, .keys = one_key(Use::kReadUpdate), .run = do_move,
+     .names_database_from = moves_beyond, .rules = kRulesBeyondStrings, .since = "1.0.0",
+     .syntax = "key db", .summary = "Transfers a key to a database that does not have it."},
+    {.name = "rename", .arity = 3, .flags = flag::kMovesValue,
+     .keys = two_keys(Use::kTake, Use::kOverwrite), .run = do_rename, .since = "1.0.0",
+     .syntax = "key newkey", .summary = "Gives a key another name, replacing what had that name."},
+    {.name = "renamenx", .arity = 3, .flags = kFast | flag::kMovesValue,
+     .keys = two_keys(Use::kTake, Use::kCreate), .run = do_renamenx, .since = "1.0.0",
+     .syntax = "key newkey", .summary = "Gives a key another name, if that name is free."},
+    {.name = "revision", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook),
+     .run = do_revision, .since = "0.1.0", .syntax = "key", .summary = "Returns the number of the "
+         "key's last change, which is above that of every earlier change."},
+    {.name = "swapdb", .arity = 3, .flags = kFast, .run = do_swapdb,
+     .names_database_from = swaps_beyond, .rules = kRulesBeyondStrings, .group = &group::kServer,
+     .categories = kDangerousWrite, .since = "4.0.0", .syntax = "index1 index2",
+     .summary = "Exchanges the contents of two databases."},
+    {.name = "touch", .arity = -2, .flags = kFast, .keys = all_keys(Use::kLook), .run = do_exists,
+     .since = "3.2.1", .syntax = "key [key ...]",
+     .summary = "Like EXISTS, because accesses are not recorded."},
+    {.name = "type", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_type,
+     .since = "1.0.0", .syntax = "key",
+     .summary = "Tells whether a key holds a string, a list, a hash and so on."},
+    {.name = "unlink", .arity = -2, .flags = kFrees | kFast, .keys = all_keys(Use::kDelete),
+     .run = do_del, .since = "4.0.0", .syntax = "key [key ...]", .summary = "The same as DEL."},
+};
+// clang-format on
+extern constexpr Rows kKeyRows{group::kGeneric, kFirstRules, kKeyCommands};
 
 }  // namespace holdfast::kv

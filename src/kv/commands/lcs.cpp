@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -23,25 +24,19 @@ struct LcsOptions {
 };
 
 std::optional<Reply> parse_lcs_options(Args words, LcsOptions& out) {
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (same_word(words[i], "len")) {
-      out.length = true;
-    } else if (same_word(words[i], "idx")) {
-      out.matches = true;
-    } else if (same_word(words[i], "withmatchlen")) {
-      out.match_lengths = true;
-    } else if (same_word(words[i], "minmatchlen") && i + 1 < words.size()) {
-      const auto shortest = parse_integer(words[++i]);
-      if (!shortest) return not_an_integer();
-      out.shortest_match = std::max<std::int64_t>(*shortest, 0);
-    } else {
-      return syntax_error();
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (in.take("minmatchlen", 1)) {
+      out.shortest_match = std::max<std::int64_t>(in.integer(), 0);
+    } else if (!in.set("len", out.length) && !in.set("idx", out.matches) &&
+               !in.set("withmatchlen", out.match_lengths)) {
+      in.fail();
     }
   }
   if (out.length && out.matches) {
-    return Reply::error("ERR If you want both the length and indexes, please just use IDX.");
+    in.fail("ERR If you want both the length and indexes, please just use IDX.");
   }
-  return std::nullopt;
+  return in.error;
 }
 
 // A run of bytes that both values have, and where it begins in each of them.
@@ -118,8 +113,6 @@ std::string text_of(const CommonSubsequence& common, std::string_view a) {
   return text;
 }
 
-}  // namespace
-
 Reply do_lcs(const Keyspace& keyspace, Args args) {
   const auto first = find_string(keyspace, args[1]);
   const auto second = find_string(keyspace, args[2]);
@@ -138,5 +131,26 @@ Reply do_lcs(const Keyspace& keyspace, Args args) {
   if (options.matches) return list_matches(common, options);
   return options.length ? size_reply(common.size()) : Reply::bulk(text_of(common, a));
 }
+
+// An empty value counts as one byte, because LCS still processes the other value. LCS has a limit
+// and an error of its own.
+std::uint64_t work_of_pairs(const Sizing& call) {
+  constexpr std::uint64_t kPairWork = 16;
+  const std::uint64_t work = kPairWork * (work_of_value(call.keyspace, call.args[1]) + 1) *
+                             (work_of_value(call.keyspace, call.args[2]) + 1);
+  return call.rules < kRulesBeyondStrings ? work : std::min(work, kWorkMax);
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kLcsCommands[] = {
+    {.name = "lcs", .arity = -3, .keys = {1, 2, 1, Use::kRead}, .run = do_lcs,
+     .work = {work_of_pairs}, .since = "7.0.0",
+     .syntax = "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
+     .summary = "Finds the longest subsequence that two strings share."},
+};
+// clang-format on
+extern constexpr Rows kLcsRows{group::kString, kFirstRules, kLcsCommands};
 
 }  // namespace holdfast::kv

@@ -17,6 +17,8 @@
 namespace holdfast::kv {
 namespace {
 
+constexpr std::uint64_t kListElementWork = 2;  // to compare an element
+
 using collection::Direction;
 using collection::List;
 
@@ -81,31 +83,24 @@ struct PositionOptions {
 
 std::expected<PositionOptions, Reply> parse_position_options(Args words) {
   PositionOptions options;
-  for (std::size_t i = 0; i < words.size(); i += 2) {
-    const bool is_rank = same_word(words[i], "rank");
-    const bool is_count = same_word(words[i], "count");
-    const bool is_known = is_rank || is_count || same_word(words[i], "maxlen");
-    if (!is_known || i + 1 == words.size()) return std::unexpected(syntax_error());
-    const auto number = parse_integer(words[i + 1]);
-    if (is_rank) {
-      if (!number) return std::unexpected(not_an_integer());
-      if (*number == INT64_MIN) return std::unexpected(cannot_be_negated());
-      if (*number == 0) {
-        return std::unexpected(Reply::error(
-            "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
-            "use negative to start from the end of the list"));
-      }
-      options.rank = *number;
-    } else if (!number || *number < 0) {
-      return std::unexpected(
-          Reply::error(is_count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative"));
-    } else if (is_count) {
-      options.count = all_if_zero(*number);
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (in.take("rank", 1)) {
+      options.rank = in.integer();
+      if (options.rank == INT64_MIN) in.fail(cannot_be_negated());
+      if (options.rank != 0) continue;
+      in.fail(
+          "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
+          "use negative to start from the end of the list");
+    } else if (in.take("count", 1)) {
+      options.count = all_if_zero(in.count("ERR COUNT can't be negative"));
+    } else if (in.take("maxlen", 1)) {
+      options.searched_max = all_if_zero(in.count("ERR MAXLEN can't be negative"));
     } else {
-      options.searched_max = all_if_zero(*number);
+      in.fail();
     }
   }
-  return options;
+  return in.result(options);
 }
 
 std::vector<std::uint64_t> find_positions(const List& list, std::string_view element,
@@ -241,21 +236,6 @@ Reply do_rpop(Execution& execution, Args args) {
   return pop(execution, args, End::kLast);
 }
 
-// LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]
-Reply do_lmpop(Execution& execution, Args args) {
-  const auto options = parse_pop_options(args.subspan(1), kListEnds);
-  if (!options) return options.error();
-  for (const std::string_view key : options->keys) {
-    const auto list = find_typed<List>(execution.keyspace(), key);
-    if (!list) return list.error();
-    if (*list == nullptr) continue;
-    Reply popped = pop_many(execution, key, **list, options->end, options->count);
-    if (popped.is_error()) return popped;
-    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
-  }
-  return Reply::null_array();
-}
-
 // Redis reports the push first, so it is executed first. The result is the same, also within a
 // single list.
 Reply move(Execution& execution, Args keys, End from, End to) {
@@ -270,16 +250,6 @@ Reply move(Execution& execution, Args keys, End from, End to) {
   push(keyspace, keys[1], {&value, 1}, to);
   erase(keyspace, keys[0], from, 1);
   return moved;
-}
-
-// LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>
-Reply do_lmove(Execution& execution, Args args) {
-  const auto from = parse_end(args[3], kListEnds);
-  const auto to = parse_end(args[4], kListEnds);
-  return from && to ? move(execution, args.subspan(1), *from, *to) : syntax_error();
-}
-Reply do_rpoplpush(Execution& execution, Args args) {
-  return move(execution, args.subspan(1), End::kLast, End::kFirst);
 }
 
 // LINSERT key <BEFORE | AFTER> pivot element
@@ -353,70 +323,15 @@ Reply do_ltrim(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-constexpr std::array kListRows = with_types(std::array{
-    reads("lindex", 3, kNone, one_key("RO access"), do_lindex, "list", "1.0.0", "key index",
-          "Returns an element from a list by its index."),
-    writes("linsert", 5, kGrows, one_key("RW insert"), do_linsert, "list", "2.2.0",
-           "key <BEFORE | AFTER> pivot element",
-           "Inserts an element before or after another element in a list.", Work::kListSearch),
-    reads("llen", 2, kFast, one_key("RO"), do_llen, "list", "1.0.0", "key",
-          "Returns the length of a list."),
-    writes("lmove", 5, kGrows, kSourceAndDestination, do_lmove, "list", "6.2.0",
-           "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
-           "Returns an element after popping it from one list and pushing it to another. Deletes "
-           "the list if the last element was moved."),
-    writes("lmpop", -4, kFrees | kMovable, counted_keys("RW access delete", 1), do_lmpop, "list",
-           "7.0.0", "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
-           "Returns multiple elements from a list after removing them. Deletes the list if the "
-           "last element was popped."),
-    writes("lpop", -2, kFrees | kFast, one_key("RW access delete"), do_lpop, "list", "1.0.0",
-           "key [count]",
-           "Returns the first elements in a list after removing it. Deletes the list if the last "
-           "element was popped."),
-    reads("lpos", -3, kNone, one_key("RO access"), do_lpos, "list", "6.0.6",
-          "key element [RANK rank] [COUNT count] [MAXLEN length]",
-          "Returns the index of matching elements in a list.", Work::kListSearch),
-    writes("lpush", -3, kGrows | kFast, one_key("RW insert"), do_lpush, "list", "1.0.0",
-           "key element [element ...]",
-           "Prepends one or more elements to a list. Creates the key if it doesn't exist."),
-    writes("lpushx", -3, kGrows | kFast, one_key("RW insert"), do_lpushx, "list", "2.2.0",
-           "key element [element ...]",
-           "Prepends one or more elements to a list only when the list exists."),
-    reads("lrange", 4, kNone, one_key("RO access"), do_lrange, "list", "1.0.0", "key start stop",
-          "Returns a range of elements from a list.", Work::kListRange),
-    writes("lrem", 4, kFrees, one_key("RW delete"), do_lrem, "list", "1.0.0", "key count element",
-           "Removes elements from a list. Deletes the list if the last element was removed.",
-           Work::kListSearch),
-    writes("lset", 4, kGrows, one_key("RW update"), do_lset, "list", "1.0.0", "key index element",
-           "Sets the value of an element in a list by its index."),
-    writes("ltrim", 4, kFrees, one_key("RW delete"), do_ltrim, "list", "1.0.0", "key start stop",
-           "Removes elements from both ends a list. Deletes the list if all elements were "
-           "trimmed."),
-    writes("rpop", -2, kFrees | kFast, one_key("RW access delete"), do_rpop, "list", "1.0.0",
-           "key [count]",
-           "Returns and removes the last elements of a list. Deletes the list if the last element "
-           "was popped."),
-    writes("rpoplpush", 3, kGrows, kSourceAndDestination, do_rpoplpush, "list", "1.2.0",
-           "source destination",
-           "Returns the last element of a list after removing and pushing it to another list. "
-           "Deletes the list if the last element was popped."),
-    writes("rpush", -3, kGrows | kFast, one_key("RW insert"), do_rpush, "list", "1.0.0",
-           "key element [element ...]",
-           "Appends one or more elements to a list. Creates the key if it doesn't exist."),
-    writes("rpushx", -3, kGrows | kFast, one_key("RW insert"), do_rpushx, "list", "2.2.0",
-           "key element [element ...]", "Appends an element to a list only when the list exists."),
-});
-
-}  // namespace
-
 // LINSERT and LREM often find their element near the end at which they begin. So this looks
 // at a part of a long list, which takes little time compared with a search of the whole.
-std::uint64_t count_for_list_search(const Keyspace& keyspace, Args args) {
+std::uint64_t work_to_find(const Sizing& call, std::uint64_t /*work*/) {
+  const Args args = call.args;
   constexpr std::uint64_t kShortCount = 256, kPartDivisor = 8, kBytesOfElement = 256;
-  const List* list = find_typed<List>(keyspace, args[1]).value_or(nullptr);
+  const List* list = find_typed<List>(call.keyspace, args[1]).value_or(nullptr);
   if (list == nullptr) return 0;
   const std::uint64_t count = list->count();
-  const std::uint64_t all = std::max(count, list->weight() / kBytesOfElement);
+  const std::uint64_t all = std::max(count, list->weight() / kBytesOfElement) * kListElementWork;
   const bool removes = same_word(args[0], "lrem");
   const bool is_backward = removes && args[2] == "-1";
   const bool wants_one = !removes || args[2] == "1" || is_backward;
@@ -424,9 +339,105 @@ std::uint64_t count_for_list_search(const Keyspace& keyspace, Args args) {
   const std::uint64_t begin = is_backward ? count - 1 : 0;
   const auto found = list->find(args[3], begin, count / kPartDivisor,
                                 is_backward ? Direction::kBackward : Direction::kForward);
-  return found ? 2 * (is_backward ? begin - *found : *found) : all;
+  return found ? 2 * kListElementWork * (is_backward ? begin - *found : *found) : all;
 }
 
-constinit const std::span<const Command> kListCommands = kListRows;
+std::uint64_t work_to_compare_all(const Sizing& call) {
+  return kCompareWork * elements_at(call.keyspace, call.args[1]);
+}
+constexpr Work kOnOneSearch{.on_data = work_to_compare_all, .in_step = work_to_find};
+
+std::uint64_t count_in_range(const Sizing& call, std::uint64_t size) {
+  const auto range = resolve_indexes(parse_integer(call.args[2]).value_or(0),
+                                     parse_integer(call.args[3]).value_or(0), size);
+  return range ? range->count : 0;
+}
+
+}  // namespace
+
+// LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>
+Reply do_lmove(Execution& execution, Args args) {
+  const auto from = parse_end(args[3], kListEnds);
+  const auto to = parse_end(args[4], kListEnds);
+  return from && to ? move(execution, args.subspan(1), *from, *to) : syntax_error();
+}
+
+// LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]
+Reply do_lmpop(Execution& execution, Args args) {
+  const auto options = parse_pop_options(args.subspan(1), kListEnds);
+  if (!options) return options.error();
+  for (const std::string_view key : options->keys) {
+    const auto list = find_typed<List>(execution.keyspace(), key);
+    if (!list) return list.error();
+    if (*list == nullptr) continue;
+    Reply popped = pop_many(execution, key, **list, options->end, options->count);
+    if (popped.is_error()) return popped;
+    return Reply::array_of(Reply::bulk_of(key), std::move(popped));
+  }
+  return Reply::null_array();
+}
+
+Reply do_rpoplpush(Execution& execution, Args args) {
+  return move(execution, args.subspan(1), End::kLast, End::kFirst);
+}
+
+// clang-format off
+constexpr Command kListCommands[] = {
+    {.name = "lindex", .arity = 3, .keys = one_key(Use::kRead), .run = do_lindex, .since = "1.0.0",
+     .syntax = "key index", .summary = "Reads the element at a position."},
+    {.name = "linsert", .arity = 5, .flags = kGrows, .keys = one_key(Use::kInsert),
+     .run = do_linsert, .work = kOnOneSearch, .since = "2.2.0",
+     .syntax = "key <BEFORE | AFTER> pivot element",
+     .summary = "Puts an element next to the first one that equals the pivot."},
+    {.name = "llen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_llen,
+     .since = "1.0.0", .syntax = "key", .summary = "Counts the elements of a list."},
+    {.name = "lmove", .arity = 5, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
+     .run = do_lmove, .since = "6.2.0",
+     .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
+     .summary = "Moves an element from an end of one list to an end of another."},
+    {.name = "lmpop", .arity = -4, .flags = kFrees, .keys = counted_keys(Use::kTake, 1),
+     .run = do_lmpop, .since = "7.0.0",
+     .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+     .summary = "Takes elements from the first of the lists that has any."},
+    {.name = "lpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_lpop, .since = "1.0.0", .syntax = "key [count]",
+     .summary = "Takes elements from the head of a list."},
+    {.name = "lpos", .arity = -3, .keys = one_key(Use::kRead), .run = do_lpos,
+     .work = {work_to_compare_all}, .since = "6.0.6",
+     .syntax = "key element [RANK rank] [COUNT count] [MAXLEN length]",
+     .summary = "Tells where a value occurs in a list."},
+    {.name = "lpush", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_lpush, .since = "1.0.0", .syntax = "key element [element ...]",
+     .summary = "Puts elements at the head of a list, which may be new."},
+    {.name = "lpushx", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_lpushx, .since = "2.2.0", .syntax = "key element [element ...]",
+     .summary = "Like LPUSH, but never creates the list."},
+    {.name = "lrange", .arity = 4, .keys = one_key(Use::kRead), .run = do_lrange,
+     .work = {.replied = count_in_range}, .since = "1.0.0", .syntax = "key start stop",
+     .summary = "Reads the elements between two positions."},
+    {.name = "lrem", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove), .run = do_lrem,
+     .work = kOnOneSearch, .since = "1.0.0", .syntax = "key count element",
+     .summary = "Removes some or all occurrences of a value."},
+    {.name = "lset", .arity = 4, .flags = kGrows, .keys = one_key(Use::kUpdate), .run = do_lset,
+     .since = "1.0.0", .syntax = "key index element",
+     .summary = "Replaces the element at a position."},
+    {.name = "ltrim", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove), .run = do_ltrim,
+     .since = "1.0.0", .syntax = "key start stop",
+     .summary = "Keeps only the elements between two positions."},
+    {.name = "rpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_rpop, .since = "1.0.0", .syntax = "key [count]",
+     .summary = "Takes elements from the tail of a list."},
+    {.name = "rpoplpush", .arity = 3, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
+     .run = do_rpoplpush, .since = "1.2.0", .syntax = "source destination",
+     .summary = "Moves the tail of one list to the head of another."},
+    {.name = "rpush", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_rpush, .since = "1.0.0", .syntax = "key element [element ...]",
+     .summary = "Puts elements at the tail of a list, which may be new."},
+    {.name = "rpushx", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_rpushx, .since = "2.2.0", .syntax = "key element [element ...]",
+     .summary = "Like RPUSH, but never creates the list."},
+};
+// clang-format on
+extern constexpr Rows kListRows{group::kList, kRulesBeyondStrings, kListCommands};
 
 }  // namespace holdfast::kv

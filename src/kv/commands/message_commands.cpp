@@ -1,4 +1,4 @@
-#include "kv/commands/handlers.hpp"
+#include "kv/commands/rows.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -8,8 +8,6 @@ Reply publish(const Execution& execution, Args args, bool is_sharded) {
   return {Reply::Receivers{std::string(args[1]), is_sharded}};
 }
 
-}  // namespace
-
 Reply do_publish(Execution& execution, Args args) {
   return publish(execution, args, false);
 }
@@ -18,12 +16,19 @@ Reply do_spublish(Execution& execution, Args args) {
   return publish(execution, args, true);
 }
 
-// The node that got CONFIG SET has checked the letters. A node with a newer version may know more.
-Reply do_set_key_events(Execution& execution, Args args) {
-  const auto setting = EventSetting::parse(args[1]);
-  if (!setting) return Reply::error("ERR unknown class of keyspace events");
-  execution.notifier.setting = *setting;
-  return Reply::ok();
-}
+}  // namespace
+
+// clang-format off
+constexpr Command kMessageCommands[] = {
+    {.name = "publish", .arity = 3, .flags = kFast, .channels = Channels::kFirst, .run = do_publish,
+     .categories = categories({"pubsub"}), .since = "2.0.0", .syntax = "channel message",
+     .summary = "Sends a message through the log to subscribers at all nodes."},
+    {.name = "spublish", .arity = 3, .flags = kFast, .channels = Channels::kFirst,
+     .run = do_spublish, .categories = categories({"pubsub"}), .since = "7.0.0",
+     .syntax = "shardchannel message",
+     .summary = "Like PUBLISH, for the subscribers of SSUBSCRIBE."},
+};
+// clang-format on
+extern constexpr Rows kMessageRows{group::kPubsub, kRulesBeyondStrings, kMessageCommands};
 
 }  // namespace holdfast::kv

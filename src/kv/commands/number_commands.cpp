@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/store/typed.hpp"
 
@@ -32,8 +33,6 @@ Reply add(Execution& execution, std::string_view key, std::int64_t delta) {
     return std::move(*refusal);
   return Reply::integer(sum);
 }
-
-}  // namespace
 
 Reply do_decr(Execution& execution, Args args) {
   return add(execution, args[1], -1);
@@ -70,5 +69,29 @@ Reply do_incrbyfloat(Execution& execution, Args args) {
     return std::move(*refusal);
   return Reply::bulk(text);
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kNumberCommands[] = {
+    {.name = "decr", .arity = 2, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_decr, .since = "1.0.0", .syntax = "key",
+     .summary = "Subtracts 1 from a counter, which starts at 0."},
+    {.name = "decrby", .arity = 3, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_decrby, .since = "1.0.0", .syntax = "key decrement",
+     .summary = "Subtracts an integer from a counter, which starts at 0."},
+    {.name = "incr", .arity = 2, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_incr, .since = "1.0.0", .syntax = "key",
+     .summary = "Adds 1 to a counter, which starts at 0."},
+    {.name = "incrby", .arity = 3, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_incrby, .since = "1.0.0", .syntax = "key increment",
+     .summary = "Adds an integer to a counter, which starts at 0."},
+    {.name = "incrbyfloat", .arity = 3, .flags = kGrows | kFast | flag::kFloatIncrement,
+     .keys = one_key(Use::kReadUpdate), .run = do_incrbyfloat, .since = "2.6.0",
+     .syntax = "key increment",
+     .summary = "Adds a decimal number to a counter, which starts at 0."},
+};
+// clang-format on
+extern constexpr Rows kNumberRows{group::kString, kFirstRules, kNumberCommands};
 
 }  // namespace holdfast::kv

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/rdb/listpack.hpp"
 
@@ -86,8 +86,6 @@ Reply reply_for(const Keyspace& keyspace, std::string_view key, const MakeReply&
   return entry == nullptr ? Reply::null() : make_reply(*entry);
 }
 
-}  // namespace
-
 // Reports the encoding that Redis would use for a value that was written at once.
 Reply do_object_encoding(const Keyspace& keyspace, Args args) {
   return reply_for(keyspace, args[2],
@@ -117,12 +115,9 @@ Reply do_object_refcount(const Keyspace& keyspace, Args args) {
 Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args args) {
   constexpr std::size_t kOverheadBytes = 56;  // of a key, for its entry and the pointer to it
   constexpr std::size_t kElementBytes = 32;   // a guess
-  for (std::size_t i = 3; i < args.size(); i += 2) {
-    if (!same_word(args[i], "samples") || i + 1 == args.size()) return syntax_error();
-    const auto samples = parse_integer(args[i + 1]);
-    if (!samples) return not_an_integer();
-    if (*samples < 0) return syntax_error();
-  }
+  OptionReader in(args.subspan(3));
+  while (in.take("samples", 1)) in.integer(kSyntaxError, 0);
+  if (auto error = in.finish()) return std::move(*error);
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
     const bool is_guessed = context.is_replicated && entry.type() != Type::kString;
     const std::size_t bytes =
@@ -130,5 +125,27 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
     return size_reply(kOverheadBytes + entry.key().size() + bytes);
   });
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kObjectCommands[] = {
+    {.name = "memory|usage", .arity = -3, .keys = second_key(Use::kLook), .run = do_memory_usage,
+     .group = &group::kServer, .since = "4.0.0", .syntax = "key [SAMPLES count]",
+     .summary = "Tells about how many bytes a key takes."},
+    {.name = "object|encoding", .arity = 3, .keys = second_key(Use::kLook),
+     .run = do_object_encoding, .since = "2.2.3", .syntax = "key",
+     .summary = "Names the encoding that Redis would use for a value."},
+    {.name = "object|freq", .arity = 3, .keys = second_key(Use::kLook), .run = do_object_freq,
+     .since = "4.0.0", .syntax = "key", .summary = "Refused: no access frequency is kept."},
+    {.name = "object|idletime", .arity = 3, .keys = second_key(Use::kLook),
+     .run = do_object_idletime, .since = "2.2.3", .syntax = "key",
+     .summary = "Returns 0: the time since the last access is not kept."},
+    {.name = "object|refcount", .arity = 3, .keys = second_key(Use::kLook),
+     .run = do_object_refcount, .since = "2.2.3", .syntax = "key",
+     .summary = "Replies with 1: keys do not share values."},
+};
+// clang-format on
+extern constexpr Rows kObjectRows{group::kGeneric, kFirstRules, kObjectCommands};
 
 }  // namespace holdfast::kv

@@ -5,8 +5,8 @@
 
 #include "base/checksum.hpp"
 #include "base/prng.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/scan_options.hpp"
-#include "kv/core/common_replies.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/text.hpp"
 
@@ -102,8 +102,6 @@ std::optional<std::string_view> draw_from(const Keyspace& keyspace, std::uint16_
   return std::ranges::min(keys, {}, number_of).key;
 }
 
-}  // namespace
-
 Reply do_keys(const Keyspace& keyspace, Args args) {
   const auto pattern = Glob::parse(args[1], Case::kExact);
   if (!pattern) return pattern_too_long();
@@ -162,5 +160,32 @@ Reply do_scan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   }
   return scan_reply(page.next_cursor(), Reply::array(std::move(keys)));
 }
+
+constexpr Work kOnAllKeys{
+    [](const Sizing& call) { return work_of_keys(call, kAllSlotsWork, UINT64_MAX); }};
+// Among many keys, a scan meets few empty slots.
+constexpr Work kOnSomeKeys{
+    .on_data =
+        [](const Sizing& call) { return work_of_keys(call, kSlotCount, scan_count(call.args)); },
+    .in_step =
+        [](const Sizing& call, std::uint64_t work) {
+          return call.keyspace.size() > kSlotCount ? work - kSlotCount : work;
+        }};
+
+}  // namespace
+
+// clang-format off
+constexpr Command kScanCommands[] = {
+    {.name = "keys", .arity = 2, .run = do_keys, .work = kOnAllKeys,
+     .categories = categories({"keyspace", "read", "dangerous"}), .since = "1.0.0",
+     .syntax = "pattern", .summary = "Names every key that fits a pattern, in one reply."},
+    {.name = "randomkey", .arity = 1, .run = do_randomkey, .work = kOnSomeKeys, .since = "1.0.0",
+     .summary = "Picks any key of the selected database."},
+    {.name = "scan", .arity = -2, .run = do_scan, .work = kOnSomeKeys, .since = "2.8.0",
+     .syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+     .summary = "Walks through the keys, a few with each call."},
+};
+// clang-format on
+extern constexpr Rows kScanRows{group::kGeneric, kFirstRules, kScanCommands};
 
 }  // namespace holdfast::kv

@@ -6,37 +6,27 @@
 #include <string>
 
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
-#include "kv/core/text.hpp"
+#include "kv/core/option_reader.hpp"
 
 namespace holdfast::kv {
 
 std::expected<ScanOptions, Reply> parse_scan_options(Args words, ScanOf of) {
   ScanOptions options;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string_view word = words[i];
-    if ((of == ScanOf::kFields && same_word(word, "novalues")) ||
-        (of == ScanOf::kScoredMembers && same_word(word, "noscores"))) {
-      options.no_values = true;
-      continue;
-    }
-    if (++i == words.size()) return std::unexpected(syntax_error());
-    const std::string_view value = words[i];
-    if (same_word(word, "count")) {
-      const auto count = parse_integer(value);
-      if (!count) return std::unexpected(not_an_integer());
-      if (*count < 1) return std::unexpected(syntax_error());
-      options.count = static_cast<std::size_t>(*count);
-    } else if (same_word(word, "match")) {
-      options.pattern = Glob::parse(value, Case::kExact);
-      if (!options.pattern) return std::unexpected(pattern_too_long());
-    } else if (of == ScanOf::kKeys && same_word(word, "type")) {
-      options.type = value;
-    } else {
-      return std::unexpected(syntax_error());
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (in.take("count", 1)) {
+      options.count = static_cast<std::size_t>(in.integer(kSyntaxError, 1));
+    } else if (in.take("match", 1)) {
+      options.pattern = Glob::parse(in.word(), Case::kExact);
+      if (!options.pattern) in.fail(pattern_too_long());
+    } else if (of == ScanOf::kKeys && in.take("type", 1)) {
+      options.type = in.word();
+    } else if (!(of == ScanOf::kFields && in.set("novalues", options.no_values)) &&
+               !(of == ScanOf::kScoredMembers && in.set("noscores", options.no_values))) {
+      in.fail();
     }
   }
-  return options;
+  return in.result(std::move(options));
 }
 
 // Redis reads a cursor with strtoull(). So unlike parse_integer(), this accepts a plus sign and

@@ -2,7 +2,6 @@
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_options.hpp"
-#include "kv/commands/set_operations.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/store/typed.hpp"
 
@@ -162,58 +161,38 @@ Reply do_spop(Execution& execution, Args args) {
                    : pop_one(execution, args[1], **set);
 }
 
-constexpr Keys kStoredAndSources{1, -1, 1, "OW update|RO access"};
-
-constexpr std::array kSetRows = with_types(std::array{
-    writes("sadd", -3, kGrows | kFast, one_key("RW insert"), do_sadd, "set", "1.0.0",
-           "key member [member ...]",
-           "Adds one or more members to a set. Creates the key if it doesn't exist."),
-    reads("scard", 2, kFast, one_key("RO"), do_scard, "set", "1.0.0", "key",
-          "Returns the number of members in a set."),
-    reads("sdiff", -2, kNone, all_keys("RO access"), do_sdiff, "set", "1.0.0", "key [key ...]",
-          "Returns the difference of multiple sets.", Work::kDifference),
-    writes("sdiffstore", -3, kGrows, kStoredAndSources, do_sdiffstore, "set", "1.0.0",
-           "destination key [key ...]", "Stores the difference of multiple sets in a key.",
-           Work::kDifference),
-    reads("sinter", -2, kNone, all_keys("RO access"), do_sinter, "set", "1.0.0", "key [key ...]",
-          "Returns the intersect of multiple sets.", Work::kIntersection),
-    reads("sintercard", -3, kMovable, counted_keys("RO access", 1), do_sintercard, "set", "7.0.0",
-          "numkeys key [key ...] [LIMIT limit]",
-          "Returns the number of members of the intersect of multiple sets.", Work::kIntersection),
-    writes("sinterstore", -3, kGrows, kStoredAndSources, do_sinterstore, "set", "1.0.0",
-           "destination key [key ...]", "Stores the intersect of multiple sets in a key.",
-           Work::kIntersection),
-    reads("sismember", 3, kFast, one_key("RO"), do_sismember, "set", "1.0.0", "key member",
-          "Determines whether a member belongs to a set."),
-    reads("smembers", 2, kNone, one_key("RO access"), do_sinter, "set", "1.0.0", "key",
-          "Returns all members of a set.", Work::kNamedValues),
-    reads("smismember", -3, kFast, one_key("RO access"), do_smismember, "set", "6.2.0",
-          "key member [member ...]", "Determines whether multiple members belong to a set."),
-    writes("smove", 4, kFast, Keys{1, 2, 1, "RW access delete|RW insert"}, do_smove, "set", "1.0.0",
-           "source destination member", "Moves a member from one set to another."),
-    writes("spop", -2, kFrees | kFast, one_key("RW access delete"), do_spop, "set", "1.0.0",
-           "key [count]",
-           "Returns one or more random members from a set after removing them. Deletes the set if "
-           "the last member was popped.",
-           Work::kRandomPicks),
-    reads("srandmember", -2, kNone, one_key("RO access"), do_srandmember, "set", "1.0.0",
-          "key [count]", "Returns one or more random members of a set.", Work::kRandomPicks),
-    writes("srem", -3, kFrees | kFast, one_key("RW delete"), do_srem, "set", "1.0.0",
-           "key member [member ...]",
-           "Removes one or more members from a set. Deletes the set if the last member was "
-           "removed."),
-    reads("sscan", -3, kNone, one_key("RO access"), do_sscan, "set", "2.8.0",
-          "key cursor [MATCH pattern] [COUNT count]", "Iterates over members of a set.",
-          Work::kScannedPart),
-    reads("sunion", -2, kNone, all_keys("RO access"), do_sunion, "set", "1.0.0", "key [key ...]",
-          "Returns the union of multiple sets.", Work::kUnion),
-    writes("sunionstore", -3, kGrows, kStoredAndSources, do_sunionstore, "set", "1.0.0",
-           "destination key [key ...]", "Stores the union of multiple sets in a key.",
-           Work::kUnion),
-});
-
 }  // namespace
 
-constinit const std::span<const Command> kSetCommands = kSetRows;
+// clang-format off
+constexpr Command kSetCommands[] = {
+    {.name = "sadd", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_sadd, .since = "1.0.0", .syntax = "key member [member ...]",
+     .summary = "Puts members into a set, and tells how many are new."},
+    {.name = "scard", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_scard,
+     .since = "1.0.0", .syntax = "key", .summary = "Counts the members of a set."},
+    {.name = "sismember", .arity = 3, .flags = kFast, .keys = one_key(Use::kLook),
+     .run = do_sismember, .since = "1.0.0", .syntax = "key member",
+     .summary = "Tells whether a set has a member."},
+    {.name = "smismember", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_smismember, .since = "6.2.0", .syntax = "key member [member ...]",
+     .summary = "Like SISMEMBER, for several members."},
+    {.name = "smove", .arity = 4, .flags = kFast, .keys = two_keys(Use::kTake, Use::kInsert),
+     .run = do_smove, .since = "1.0.0", .syntax = "source destination member",
+     .summary = "Takes a member out of one set and puts it into another."},
+    {.name = "spop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_spop, .work = kOnRandomPicks, .since = "1.0.0", .syntax = "key [count]",
+     .summary = "Takes members out of a set by chance."},
+    {.name = "srandmember", .arity = -2, .keys = one_key(Use::kRead), .run = do_srandmember,
+     .work = kOnRandomPicks, .since = "1.0.0", .syntax = "key [count]",
+     .summary = "Picks members by chance, and leaves them in the set."},
+    {.name = "srem", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
+     .run = do_srem, .since = "1.0.0", .syntax = "key member [member ...]",
+     .summary = "Removes members; the set goes with its last one."},
+    {.name = "sscan", .arity = -3, .keys = one_key(Use::kRead), .run = do_sscan,
+     .work = kOnScannedPart, .since = "2.8.0", .syntax = "key cursor [MATCH pattern] [COUNT count]",
+     .summary = "Walks through a set, a few members with each call."},
+};
+// clang-format on
+extern constexpr Rows kSetRows{group::kSet, kRulesBeyondStrings, kSetCommands};
 
 }  // namespace holdfast::kv

@@ -1,4 +1,3 @@
-#include "kv/commands/set_operations.hpp"
 
 #include <algorithm>
 #include <expected>
@@ -6,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
@@ -143,8 +143,6 @@ Reply store(Operation operation, Execution& execution, Args args, std::string_vi
   return size_reply(count);
 }
 
-}  // namespace
-
 // Unlike the other operations, this one needs no memory for the result as a set.
 Reply do_sinter(const Keyspace& keyspace, Args args) {
   const auto sets = find_sets(keyspace, args.subspan(1));
@@ -171,18 +169,16 @@ Reply do_sintercard(const Keyspace& keyspace, Args args) {
     return Reply::error("ERR Number of keys can't be greater than number of args");
   }
   const Args keys = rest.first(static_cast<std::size_t>(*key_count));
-  std::int64_t limit = 0;  // none
-  for (Args words = rest.subspan(keys.size()); !words.empty(); words = words.subspan(2)) {
-    if (!same_word(words[0], "limit") || words.size() == 1) return syntax_error();
-    limit = parse_integer(words[1]).value_or(-1);
-    if (limit < 0) return Reply::error("ERR LIMIT can't be negative");
-  }
+  std::uint64_t limit = 0;  // none
+  OptionReader in(rest.subspan(keys.size()));
+  while (in.take("limit", 1)) limit = in.count("ERR LIMIT can't be negative");
+  if (auto error = in.finish()) return std::move(*error);
   const auto sets = find_sets(keyspace, keys);
   if (!sets) return sets.error();
-  std::int64_t count = 0;
+  std::uint64_t count = 0;
   const auto tried = visit_intersection(*sets, [&](std::string_view) { return ++count != limit; });
   keyspace.note_work(kFindWork * tried * sets->size());
-  return Reply::integer(count);
+  return size_reply(count);
 }
 
 Reply do_sinterstore(Execution& execution, Args args) {
@@ -196,5 +192,41 @@ Reply do_sunionstore(Execution& execution, Args args) {
 Reply do_sdiffstore(Execution& execution, Args args) {
   return store(difference_of, execution, args, "sdiffstore");
 }
+
+constexpr Keys kStoredAndSources{1, -1, 1, Use::kOverwrite, Use::kRead};
+
+}  // namespace
+
+// clang-format off
+constexpr Command kSetOperationsCommands[] = {
+    {.name = "sdiff", .arity = -2, .keys = all_keys(Use::kRead), .run = do_sdiff,
+     .work = kOnDifference, .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Finds the members that only the first of the sets has."},
+    {.name = "sdiffstore", .arity = -3, .flags = kGrows, .keys = kStoredAndSources,
+     .run = do_sdiffstore, .work = kOnDifference, .since = "1.0.0",
+     .syntax = "destination key [key ...]",
+     .summary = "Like SDIFF, but writes the result to a key."},
+    {.name = "sinter", .arity = -2, .keys = all_keys(Use::kRead), .run = do_sinter,
+     .work = kOnIntersection, .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Finds the members that all of the sets have."},
+    {.name = "sintercard", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_sintercard,
+     .work = kOnIntersection, .since = "7.0.0", .syntax = "numkeys key [key ...] [LIMIT limit]",
+     .summary = "Counts the members that all of the sets have."},
+    {.name = "sinterstore", .arity = -3, .flags = kGrows, .keys = kStoredAndSources,
+     .run = do_sinterstore, .work = kOnIntersection, .since = "1.0.0",
+     .syntax = "destination key [key ...]",
+     .summary = "Like SINTER, but writes the result to a key."},
+    {.name = "smembers", .arity = 2, .keys = one_key(Use::kRead), .run = do_sinter,
+     .work = kOnValues, .since = "1.0.0", .syntax = "key", .summary = "Reads a whole set."},
+    {.name = "sunion", .arity = -2, .keys = all_keys(Use::kRead), .run = do_sunion,
+     .work = kOnUnion<Type::kSet>, .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Finds the members that any of the sets has."},
+    {.name = "sunionstore", .arity = -3, .flags = kGrows, .keys = kStoredAndSources,
+     .run = do_sunionstore, .work = kOnUnion<Type::kSet>, .since = "1.0.0",
+     .syntax = "destination key [key ...]",
+     .summary = "Like SUNION, but writes the result to a key."},
+};
+// clang-format on
+extern constexpr Rows kSetOperationsRows{group::kSet, kRulesBeyondStrings, kSetOperationsCommands};
 
 }  // namespace holdfast::kv

@@ -78,29 +78,24 @@ struct SortOptions {
 
 std::expected<SortOptions, Reply> parse_sort_options(Args words, bool may_store) {
   SortOptions options;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::size_t following = words.size() - i - 1;
-    if (same_word(words[i], "asc") || same_word(words[i], "desc")) {
-      options.is_descending = same_word(words[i], "desc");
-    } else if (same_word(words[i], "alpha")) {
-      options.is_alphabetical = true;
-    } else if (same_word(words[i], "limit") && following >= 2) {
-      const auto offset = parse_integer(words[++i]);
-      const auto count = parse_integer(words[++i]);
-      if (!offset || !count) return std::unexpected(not_an_integer());
-      options.offset = *offset;
-      options.count = *count;
-    } else if (may_store && same_word(words[i], "store") && following >= 1) {
-      options.store = words[++i];
-    } else if (same_word(words[i], "by") && following >= 1) {
-      options.by = Pattern(words[++i]);
-    } else if (same_word(words[i], "get") && following >= 1) {
-      options.gets.emplace_back(words[++i]);
-    } else {
-      return std::unexpected(syntax_error());
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (in.take("limit", 2)) {
+      options.offset = in.integer();
+      options.count = in.integer();
+    } else if (may_store && in.take("store", 1)) {
+      options.store = in.word();
+    } else if (in.take("by", 1)) {
+      options.by = Pattern(in.word());
+    } else if (in.take("get", 1)) {
+      options.gets.emplace_back(in.word());
+    } else if (!in.set("asc", options.is_descending, false) &&
+               !in.set("desc", options.is_descending) &&
+               !in.set("alpha", options.is_alphabetical)) {
+      in.fail();
     }
   }
-  return options;
+  return in.result(std::move(options));
 }
 
 struct Element {
@@ -244,28 +239,11 @@ Reply do_sort_ro(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   return sort(keyspace, args[1], *options, ReplyItems());
 }
 
-constexpr std::array kSortRows = with_types(std::array{
-    in_categories(
-        {"list", "set", "sortedset", "write", "dangerous"},
-        writes(
-            "sort", -2, kGrows | kMovable, kSourceAndStored, do_sort, "generic", "1.0.0",
-            "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE "
-            "destination]",
-            "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
-            Work::kSort)),
-    in_categories(
-        {"list", "set", "sortedset", "read", "dangerous"},
-        reads("sort_ro", -2, kMovable, one_key("RO access"), do_sort_ro, "generic", "7.0.0",
-              "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
-              "Returns the sorted elements of a list, a set, or a sorted set.", Work::kSort)),
-});
-
-}  // namespace
-
 // A pattern adds a look-up for each element, and a long pattern counts as several.
-std::uint64_t count_for_sort(const Keyspace& keyspace, Args args) {
+std::uint64_t work_of_sort(const Sizing& call) {
+  const Args args = call.args;
   const auto options = parse_sort_options(args.subspan(2), true);
-  const Entry* entry = keyspace.find(args[1]);
+  const Entry* entry = call.keyspace.find(args[1]);
   if (!options || entry == nullptr || entry->type() == Type::kString) return 0;
   const auto look_ups = [](const Pattern& pattern) { return 1 + pattern.bytes() / 256; };
   const std::uint64_t size = count_in(entry->content());
@@ -276,9 +254,26 @@ std::uint64_t count_for_sort(const Keyspace& keyspace, Args args) {
   std::uint64_t count = keeps_order ? replied : std::max(size, weight_of(entry->content()) / 256);
   if (has_weights) count += size * look_ups(*options->by);
   for (const Pattern& get : options->gets) count += replied * look_ups(get);
-  return count;
+  return kInsertWork * count;
 }
 
-constinit const std::span<const Command> kSortCommands = kSortRows;
+}  // namespace
+
+// clang-format off
+constexpr Command kSortCommands[] = {
+    {.name = "sort", .arity = -2, .flags = kGrows | flag::kKeyPatterns, .keys = kSourceAndStored,
+     .run = do_sort, .work = {work_of_sort},
+     .categories = categories({"list", "set", "sortedset", "write", "dangerous"}), .since = "1.0.0",
+     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] "
+         "[STORE destination]",
+     .summary = "Orders a list, set or sorted set by value or by other keys."},
+    {.name = "sort_ro", .arity = -2, .flags = flag::kKeyPatterns | flag::kMovableKeys,
+     .keys = one_key(Use::kRead), .run = do_sort_ro, .work = {work_of_sort},
+     .categories = categories({"list", "set", "sortedset", "read", "dangerous"}), .since = "7.0.0",
+     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
+     .summary = "Like SORT, without STORE."},
+};
+// clang-format on
+extern constexpr Rows kSortRows{group::kGeneric, kRulesBeyondStrings, kSortCommands};
 
 }  // namespace holdfast::kv

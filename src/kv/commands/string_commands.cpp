@@ -4,6 +4,7 @@
 
 #include "base/checksum.hpp"
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/set_options.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/text.hpp"
@@ -92,8 +93,6 @@ Reply set_with_lifetime(Execution& execution, Args args, bool in_seconds,
   store(execution.keyspace(), args[1], args[3], *expires_ms);
   return Reply::ok();
 }
-
-}  // namespace
 
 Reply do_get(const Keyspace& keyspace, Args args) {
   const auto entry = find_string(keyspace, args[1]);
@@ -261,7 +260,7 @@ Reply do_psetex(Execution& execution, Args args) {
 
 Reply do_set(Execution& execution, Args args) {
   const unsigned too_new =
-      execution.rules < kRulesCloserToRedis ? SetOptions::kIfNe | SetOptions::kOfDigests : 0;
+      execution.rules < kRulesBeyondStrings ? SetOptions::kIfNe | SetOptions::kOfDigests : 0;
   const auto options = parse_set_options(args.subspan(3), SetOptions::kForSet & ~too_new);
   if (!options) return syntax_error();
   const auto expires_ms = expiry_in(*options, execution.keyspace(), "set");
@@ -310,5 +309,88 @@ Reply do_setrange(Execution& execution, Args args) {
   execution.keyspace().report(EventClass::kString, "setrange", args[1]);
   return size_reply(value.size());
 }
+
+// A comparison reveals something about the old value, too.
+Use use_in_set(Args args) {
+  const auto reads = [](std::string_view word) {
+    return std::ranges::any_of(std::array{"get", "ifeq", "ifne", "ifdeq", "ifdne"},
+                               [&](const char* option) { return same_word(word, option); });
+  };
+  return std::ranges::any_of(args.subspan(std::min<std::size_t>(3, args.size())), reads)
+             ? Use::kReadUpdate
+             : Use::kOverwrite;
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kStringCommands[] = {
+    {.name = "append", .arity = 3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
+     .run = do_append, .since = "2.0.0", .syntax = "key value",
+     .summary = "Adds bytes to the end of a string; a missing key counts as empty."},
+    {.name = "delex", .arity = -2, .flags = kFast | kFrees, .keys = one_key(Use::kTake),
+     .run = do_delex, .rules = kRulesBeyondStrings, .since = "8.4.0",
+     .syntax = "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
+     .summary = "Deletes a key if its value, or the digest of its value, meets a condition."},
+    {.name = "delifeq", .arity = 3, .flags = kFrees | kFast, .keys = one_key(Use::kDelete),
+     .run = do_delifeq, .since = "9.0.0", .syntax = "key value",
+     .summary = "Deletes a key if its value equals the given one, as in Valkey."},
+    {.name = "digest", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead), .run = do_digest,
+     .work = kOnValues, .rules = kRulesBeyondStrings, .since = "8.4.0", .syntax = "key",
+     .summary = "Hashes a string with XXH3, for IFDEQ and IFDNE."},
+    {.name = "get", .arity = 2, .flags = kFast | flag::kCountsHits, .keys = one_key(Use::kRead),
+     .run = do_get, .since = "1.0.0", .syntax = "key", .summary = "Reads a string."},
+    {.name = "getdel", .arity = 2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_getdel, .since = "6.2.0", .syntax = "key",
+     .summary = "Reads a string and removes its key."},
+    {.name = "getex", .arity = -2, .flags = kFast | flag::kCountsHits,
+     .keys = one_key(Use::kReadUpdate), .run = do_getex, .since = "6.2.0",
+     .syntax = "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | "
+         "PERSIST]", .summary = "Reads a string, and changes or removes its expiry."},
+    {.name = "getrange", .arity = 4, .keys = one_key(Use::kRead), .run = do_getrange,
+     .since = "2.4.0", .syntax = "key start end",
+     .summary = "Reads the bytes of a string between two positions."},
+    {.name = "getset", .arity = 3, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_getset, .since = "1.0.0", .syntax = "key value",
+     .summary = "Replaces a string, and replies with the old one."},
+    {.name = "mget", .arity = -2, .flags = kFast | flag::kCountsHits, .keys = all_keys(Use::kRead),
+     .run = do_mget, .since = "1.0.0", .syntax = "key [key ...]",
+     .summary = "Reads several strings at one moment."},
+    {.name = "mset", .arity = -3, .flags = kGrows, .keys = {1, -1, 2, Use::kOverwrite},
+     .run = do_mset, .since = "1.0.1", .syntax = "key value [key value ...]",
+     .summary = "Writes several strings in one step."},
+    {.name = "msetex", .arity = -4, .flags = kGrows,
+     .keys = {.use = Use::kOverwrite, .count_at = 1, .counted_step = 2}, .run = do_msetex,
+     .rules = kRulesBeyondStrings, .since = "8.4.0", .syntax = "numkeys key value [key value ...] "
+         "[NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | "
+         "KEEPTTL]", .summary = "Writes several strings with a common expiry in one step."},
+    {.name = "msetnx", .arity = -3, .flags = kGrows, .keys = {1, -1, 2, Use::kCreate},
+     .run = do_msetnx, .since = "1.0.1", .syntax = "key value [key value ...]",
+     .summary = "Writes several strings, or none if one of the keys is there."},
+    {.name = "psetex", .arity = 4, .flags = kGrows, .keys = one_key(Use::kOverwrite),
+     .run = do_psetex, .since = "2.6.0", .syntax = "key milliseconds value",
+     .summary = "Writes a string that lives for so many milliseconds."},
+    {.name = "set", .arity = -3, .flags = kGrows,
+     .keys = {.first = 1, .last = 1, .step = 1, .use = Use::kReadUpdate, .use_in = use_in_set},
+     .run = do_set, .since = "1.0.0", .syntax = "key value [NX | XX | IFEQ value | IFNE value | "
+         "IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | "
+         "PXAT unix-milliseconds | KEEPTTL]",
+     .summary = "Writes a string, perhaps on a condition or with an expiry."},
+    {.name = "setex", .arity = 4, .flags = kGrows, .keys = one_key(Use::kOverwrite),
+     .run = do_setex, .since = "2.0.0", .syntax = "key seconds value",
+     .summary = "Writes a string that lives for so many seconds."},
+    {.name = "setnx", .arity = 3, .flags = kGrows | kFast, .keys = one_key(Use::kCreate),
+     .run = do_setnx, .since = "1.0.0", .syntax = "key value",
+     .summary = "Writes a string, unless its key is there."},
+    {.name = "setrange", .arity = 4, .flags = kGrows, .keys = one_key(Use::kUpdate),
+     .run = do_setrange, .since = "2.2.0", .syntax = "key offset value",
+     .summary = "Writes bytes into a string, which grows as needed."},
+    {.name = "strlen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_strlen,
+     .since = "2.2.0", .syntax = "key", .summary = "Counts the bytes of a string."},
+    {.name = "substr", .arity = 4, .keys = one_key(Use::kRead), .run = do_getrange,
+     .since = "1.0.0", .syntax = "key start end", .summary = "The older name of GETRANGE."},
+};
+// clang-format on
+extern constexpr Rows kStringRows{group::kString, kFirstRules, kStringCommands};
 
 }  // namespace holdfast::kv

@@ -2,7 +2,6 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "kv/machine/transaction.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -17,18 +16,6 @@ enum class BatchKind : std::uint8_t {
 };
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
-
-// Returns true if `bytes` holds exactly `count` commands, all known and with a valid number of
-// arguments.
-bool commands_are_valid(std::string_view bytes, std::uint32_t count) {
-  Reader in(bytes);
-  std::vector<std::string_view> args;
-  for (std::uint32_t i = 0; i < count; ++i) {
-    get_command(in, args);
-    if (!in.ok() || !is_executable(args)) return false;
-  }
-  return in.finished();
-}
 
 std::optional<Batch> get_command_batch(Reader& in, bool has_budget) {
   CommandBatch batch;
@@ -61,6 +48,7 @@ std::optional<Batch> get_open_epoch(Reader& in) {
 
 std::optional<Batch> get_raise_rules(Reader& in) {
   const RaiseRules batch{.version = in.u32()};
+  if (are_unreleased_rules(batch.version)) in.fail();
   if (!in.ok()) return std::nullopt;
   return batch;
 }
@@ -133,16 +121,6 @@ void put_batch(const Batch& batch, Writer& out) {
                  },
              },
              batch);
-}
-
-std::optional<Batch> get_batch(Reader& in) {
-  auto batch = get_validated_batch(in);
-  const auto* commands = batch ? std::get_if<CommandBatch>(&*batch) : nullptr;
-  if (commands != nullptr && !commands_are_valid(commands->commands, commands->count)) {
-    in.fail();
-    return std::nullopt;
-  }
-  return batch;
 }
 
 std::optional<Batch> get_validated_batch(Reader& in) {

@@ -11,42 +11,11 @@
 #include "base/codec.hpp"
 #include "base/ids.hpp"
 #include "kv/core/memory_budget.hpp"
+#include "kv/core/rules.hpp"
 
 namespace holdfast::kv {
 
 using Args = std::span<const std::string_view>;
-
-// The newest version of the rules by which this version of Holdfast executes log entries.
-//
-// Replicas execute the log, so all of them must follow the same rules, whatever version of Holdfast
-// they run. The rules in force are part of the state. The leader raises them by a log entry
-// (RaiseRules) when all members know newer ones. Until then, this version must do exactly what the
-// version before it does:
-//  - A new command has the new version in its row of the command table.
-//  - A change in what a command does depends on Execution::rules.
-//  - New kinds of batches, peer messages and log records, and new fields of snapshots, are written
-//    only when the new rules are in force. So every node that reads them knows them.
-//  - The same holds for changes of Sessions::digest() and of src/kv/machine/history.cpp, because
-//  replicas
-//    compare these digests.
-//
-//   1  the first version
-//   2  the state has a history (see State::history), and replicas compare it
-//   3  there are lists, hashes, sets, sorted sets and streams; several databases (see
-//      PlacedCommand), MOVE and SWAPDB; PUBLISH, SPUBLISH and the setting notify-keyspace-events;
-//      followers tell the leader their wall clocks; scripts and functions. What a script does
-//      depends on its interpreter (src/script) as well, so changes there need new rules, too
-//   4  users; limits for the work of each request and entry; busy nodes send wire::Alive; DELEX,
-//      DIGEST, MSETEX, further conditions of SET, and NOSCORES of ZSCAN. As in Redis: SETBIT and
-//      BITFIELD of bits that are already so, XTRIM with "~", ranges of names in sorted sets with
-//      different scores, BLPOP in scripts, and RESTORE of a stream of Redis 6
-//   5  a limit of Holdfast's own undoes the whole request (see Journal); the limits are replicated
-//      settings; a batch has a budget of memory; rights are checked when a request is executed.
-//      Scripts count their steps by their real cost. Commands answer as in Redis 8 and Valkey 9
-//      where these agree against Redis 7.0
-inline constexpr std::uint32_t kRules = 5;
-inline constexpr std::uint32_t kRulesAtRealSize = 5;
-inline constexpr std::uint32_t kRulesCloserToRedis = 4;  // the changes of commands listed above
 
 // A log entry consists of a header (see EntryHeader) and batches. A batch holds commands that the
 // clients of one node sent; that node is the batch's source. Its commands have consecutive sequence
@@ -63,7 +32,7 @@ struct CommandBatch {
   std::uint32_t count = 0;
   std::string_view commands;  // `count` commands, written by put_command()
   // A source node that knows kRulesAtRealSize to be in force sets this, with or without a limit.
-  // Its commands then also name their users, whose rights the replicas check; see PlacedCommand.
+  // Its commands then also name their users, whose rights the replicas check; see LoggedWords.
   std::optional<MemoryBudget> memory = {};
 };
 
@@ -99,11 +68,7 @@ void put_batch(const Batch& batch, Writer& out);
 // Writes a batch without its commands. The caller appends these; they take `commands_bytes`.
 void put_batch_head(const CommandBatch& batch, std::size_t commands_bytes, Writer& out);
 // Reads a batch whose views point into the reader's input. Returns nullopt and fails `in` if the
-// bytes are malformed. Also checks every command in the batch, so that a batch from a peer can be
-// applied if it passes.
-std::optional<Batch> get_batch(Reader& in);
-// Like get_batch(), but does not check the commands. For bytes that get_batch() has accepted
-// before.
+// bytes are malformed. It does not check the commands; get_batch() in kv/machine does.
 std::optional<Batch> get_validated_batch(Reader& in);
 
 // The beginning of a log entry. Batches follow until the end of the entry.

@@ -7,21 +7,25 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "kv/core/batch.hpp"
+#include "kv/core/categories.hpp"
+#include "kv/core/key_positions.hpp"
 #include "kv/core/reply.hpp"
+#include "kv/core/work.hpp"
 
 namespace holdfast::kv {
 
 // The flags of a command. COMMAND reports those that Redis has, too.
-using Flags = std::uint16_t;
+using Flags = std::uint32_t;
 namespace flag {
 inline constexpr Flags kWrite = 1 << 0;  // goes through the log
 inline constexpr Flags kReadonly = 1 << 1;
 inline constexpr Flags kDenyOom = 1 << 2;  // may make the data larger
 inline constexpr Flags kAdmin = 1 << 3;
-inline constexpr Flags kLoading = 1 << 4;  // answered by this node alone, even without a leader
-inline constexpr Flags kStale = 1 << 5;
+inline constexpr Flags kLocal = 1 << 4;  // answered by this node alone, even without a leader
+inline constexpr Flags kPubsub = 1 << 5;
 inline constexpr Flags kFast = 1 << 6;         // run time does not depend on the size of the data
 inline constexpr Flags kNoAuth = 1 << 7;       // allowed before authentication
 inline constexpr Flags kMovableKeys = 1 << 8;  // COMMAND GETKEYS must find the keys
@@ -29,15 +33,49 @@ inline constexpr Flags kFreesSpace = 1 << 9;   // a write that is accepted while
 inline constexpr Flags kForSubscribers = 1 << 10;  // allowed after SUBSCRIBE with RESP2
 inline constexpr Flags kNoScript = 1 << 11;        // not allowed in scripts
 inline constexpr Flags kRunsScript = 1 << 12;
-inline constexpr Flags kBlocking = 1
-                                   << 13;  // waits if it finds nothing; see kv/machine/waiting.hpp
-inline constexpr Flags kLogged = 1 << 14;  // changes users, members or settings: the node logs it
-inline constexpr Flags kMayTakeLong = 1
-                                      << 15;  // its work can be estimated; see kv/machine/work.hpp
+inline constexpr Flags kBlocking = 1 << 13;  // waits if it finds nothing; see Command::waits
+inline constexpr Flags kLogged = 1 << 14;    // changes users, members or settings: the node logs it
+inline constexpr Flags kAlone = 1 << 15;     // not allowed in ONCE or in a transaction
+inline constexpr Flags kOnce = 1 << 16;      // has another command inside it; see Call
+inline constexpr Flags kTransaction = 1 << 17;
+inline constexpr Flags kMovesValue = 1 << 18;    // puts the value of one key under another
+inline constexpr Flags kKeyPatterns = 1 << 19;   // reads the keys that the options BY and GET make
+inline constexpr Flags kWaitsIfAsked = 1 << 20;  // waits only with the option BLOCK
+inline constexpr Flags kCountsHits = 1 << 21;    // counts for keyspace_hits and keyspace_misses
+inline constexpr Flags kOnlyCaches = 1 << 22;    // a write that CLIENT PAUSE WRITE lets pass
+inline constexpr Flags kHasPassword = 1 << 23;   // MONITOR and the slow log never show it
+inline constexpr Flags kFloatIncrement = 1 << 24;  // for the types in COMMAND DOCS
 }  // namespace flag
 
-// A set of ACL categories, such as @read, with one bit for each; see kv/acl/categories.hpp.
-using Categories = std::uint32_t;
+// A part of the documentation, and what its commands have in common.
+struct Group {
+  std::string_view name;
+  Categories categories = 0;
+  Flags flags = 0;
+};
+namespace group {
+inline constexpr Group kBitmap{"bitmap", categories({"bitmap"})};
+inline constexpr Group kCluster{"cluster"};
+inline constexpr Group kConnection{"connection", categories({"connection"})};
+inline constexpr Group kGeneric{"generic", categories({"keyspace"})};
+inline constexpr Group kGeo{"geo", categories({"geo"})};
+inline constexpr Group kHash{"hash", categories({"hash"})};
+inline constexpr Group kHyperLogLog{"hyperloglog", categories({"hyperloglog"})};
+inline constexpr Group kList{"list", categories({"list"})};
+inline constexpr Group kPubsub{"pubsub", categories({"pubsub"}), flag::kPubsub};
+inline constexpr Group kRaft{"raft"};
+inline constexpr Group kScripting{"scripting", categories({"scripting"})};
+inline constexpr Group kServer{"server"};
+inline constexpr Group kSessions{"sessions"};
+inline constexpr Group kSet{"set", categories({"set"})};
+inline constexpr Group kSortedSet{"sorted-set", categories({"sortedset"})};
+inline constexpr Group kStream{"stream", categories({"stream"})};
+inline constexpr Group kString{"string", categories({"string"})};
+inline constexpr Group kTransactions{"transactions", categories({"transaction"})};
+}  // namespace group
+
+// The arguments that are channels, for the rights of users.
+enum class Channels : std::uint8_t { kNone, kFirst, kAll, kAllArePatterns };
 
 using KeyNames = std::set<std::string, std::less<>>;
 
@@ -51,48 +89,80 @@ struct ReadContext {
   std::uint64_t seed = 0;  // random number from which RANDOMKEY chooses a key
   // True for a command in a log entry: all replicas must then give the same reply.
   bool is_replicated = false;
-  // The work of a read is added here; see kv/machine/work.hpp. Null: nobody needs it.
+  // The work of a read is added here; see kv/core/work.hpp. Null: nobody needs it.
   std::uint64_t* work_done = nullptr;
   // The keys that scripts read are added here, for the clients' own caches. Null: nobody needs
   // them.
   KeyNames* keys_read = nullptr;
 };
 
-// The positions of the keys among the arguments, and how the command uses the keys.
-struct Keys {
-  int first = 0;  // position of the first key; 0: there are none
-  int last = 0;   // position of the last key; negative: from the end
-  int step = 0;
-  // Flags as in COMMAND GETKEYSANDFLAGS. If there is a '|', the text before it is for the first key
-  // and the text after it for all others.
-  std::string_view use;
-  // Position of the argument that tells how many keys follow it; 0: there is none. If there is one,
-  // only the first key is before it.
-  int count_at = 0;
-  // The keys are the first half of the arguments after this word, which is in lower case. It is not
-  // before the position `after_from`. Empty: there is no such word.
-  std::string_view after = "";
-  int after_from = 0;
-  bool may_store = false;  // another key may follow the word STORE or STOREDIST, as in SORT
-  int counted_step = 1;    // the distance between the keys that follow `count_at`
-};
+struct Execution;
+struct Reading;
+struct Waiting;
 
-// One row of a command table. Dispatch, arity errors, COMMAND, docs/commands.md and cluster
-// redirects are all made from these rows.
-struct CommandSpec {
-  std::string_view name;  // lower case; a subcommand is "container|subcommand"
-  int arity;              // number of words with the name; negative: at least as many
-  Flags flags;
-  Keys keys;
-  std::string_view group;   // as in COMMAND DOCS
-  std::string_view since;   // version of Redis, Valkey or Holdfast that added it
-  std::string_view syntax;  // arguments, without the name
-  std::string_view summary;
+// The functions that execute commands; see kv/commands/execution.hpp.
+// REQUIRES: the number of arguments matches the command's arity.
+using ReadHandler = Reply (*)(const Keyspace& keyspace, Args args);
+using ContextReadHandler = Reply (*)(const Keyspace& keyspace, const ReadContext& context,
+                                     Args args);
+// For reads whose replies have changed with the rules. Scripts and transactions see these replies,
+// so they must follow the rules in force, just as writes do.
+using RulesReadHandler = Reply (*)(const Keyspace& keyspace, std::uint32_t rules, Args args);
+using WriteHandler = Reply (*)(Execution& execution, Args args);
+// For commands that use scripts. `execution` is null if the command is executed as a read. A script
+// must not change anything then.
+using ScriptHandler = Reply (*)(const Reading& reading, Execution* execution, Args args);
+
+// A row of a command table: everything that code outside the command's file knows about it.
+// Dispatch, rights, limits, COMMAND and docs/commands.md are all made from these rows.
+struct Command {
+  // In lower case. A subcommand is "container|subcommand". Names that begin with '|' belong to
+  // internal commands, which only nodes can send; see kv/machine/transaction.hpp.
+  std::string_view name;
+  int arity = 0;  // number of words with the name; negative: at least as many
+  Flags flags = 0;
+  Keys keys = {};
+  Channels channels = Channels::kNone;
+  std::variant<std::monostate, ReadHandler, ContextReadHandler, RulesReadHandler, WriteHandler,
+               ScriptHandler>
+      run = {};
+  Work work = {};
+  // How a call waits; nullopt if it does not, or is malformed. `words` end with `args`, and are
+  // sent again for each try; the function may rewrite them.
+  std::optional<Waiting> (*waits)(const Keyspace&, Args args, std::span<std::string> words) = {};
+  // Whether a call names a database from `count` on, and has no error that Redis reports earlier.
+  bool (*names_database_from)(Args args, std::uint32_t count) = {};
+  bool (*is_secret)(Args args, std::size_t at) = {};  // whether the argument is a password
+  const Command* checked_as = nullptr;  // for an internal command: the one whose right it needs
+  std::uint32_t rules = 0;              // the first version that has it; zero: as in its file
+  const Group* group = nullptr;         // null: as in its file
   std::optional<Categories> categories = {};  // nullopt: they follow from the group and the flags
+  std::string_view since = {};                // version of Redis, Valkey or Holdfast that added it
+  std::string_view syntax = {};               // arguments, without the name
+  std::string_view summary = {};
 
-  constexpr bool is_write() const { return (flags & flag::kWrite) != 0; }
-  constexpr bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+  constexpr bool has(Flags any) const { return (flags & any) != 0; }
+  constexpr bool is_write() const { return has(flag::kWrite); }
+  constexpr bool is_internal() const { return name.starts_with('|'); }
+  constexpr bool is_subcommand() const { return name.contains('|'); }
+  constexpr bool accepts(std::size_t words) const {
+    return arity >= 0 ? words == static_cast<std::size_t>(arity)
+                      : words >= static_cast<std::size_t>(-arity);
+  }
+  // Whether it takes something out of its first key, as LPOP and LMOVE do.
+  constexpr bool takes_out() const { return traits_of(keys.use).takes_out; }
+  // Whether this call may write. SORT and GEORADIUS only read unless they store their result.
+  bool writes(Args args) const {
+    return is_write() && (!keys.may_store || std::ranges::any_of(args, is_store_option));
+  }
 };
+
+// The categories of a command, which are those of Redis 7 if it has the command, too.
+Categories categories_of(const Command& row);
+
+// Returns the words of a command as operators may see them, in logs for example: passwords and
+// their hashes are replaced by "(redacted)". `row` is null for an unknown command.
+std::vector<std::string_view> without_passwords(const Command* row, Args args);
 
 inline constexpr std::size_t kSlotCount = 16384;
 // One call of prefetch() uses at most this many keys and ignores the rest.
@@ -100,24 +170,12 @@ inline constexpr std::size_t kPrefetchMax = 32;
 // Fewer keys than this stay in the processor's caches, so they need not be prefetched.
 inline constexpr std::size_t kPrefetchKeysMin = 1000;
 
-// Finds the row for a client's command, ignoring case. `args` is the whole command, whose second
-// word may name a subcommand. Returns null if there is no such command.
-const CommandSpec* find_command(Args args);
-// All rows, sorted by name.
-std::span<const CommandSpec* const> all_commands();
-
-bool arity_matches(const CommandSpec& spec, std::size_t argument_count);
-
 // Errors with the texts of Redis, because clients look for these.
 Reply wrong_arity(std::string_view lower_case_name);
 Reply unknown_command(Args args);
 // The error for a command that needs newer rules than those in force; see kRules. The text depends
 // on the client's words only, because versions of Holdfast without the command give it as well.
-Reply not_in_force(Args args);
-
-// Returns the command inside `ONCE …`, for example to find its keys. Empty if `args` is not a
-// well-formed ONCE.
-Args command_in_once(Args args);
+Reply not_in_force(std::string_view first_word);
 
 // The hash slot of a key in Redis Cluster, 0 to 16,383: the CRC16 of the key, or of its {hash tag}
 // if it has one.

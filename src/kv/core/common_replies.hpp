@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "kv/commands/handlers.hpp"
+#include "kv/core/reply.hpp"
 
 // Replies that several commands share, with the texts of Redis 7.
 
@@ -51,17 +51,6 @@ inline Reply out_of_memory() {
 inline Reply discarded_because_of(const std::string& error) {
   return Reply::error("EXECABORT Transaction discarded because of: " + error);
 }
-// Must be called if --max-value-bytes refuses a string that Redis accepts by default.
-inline void stop_for_value_size(const Execution& execution) {
-  if (execution.step != nullptr) execution.step->stop(Limit::kValueSize);
-}
-// `size` is needed only if it may be above the limit of Redis.
-inline Reply too_long(const Execution& execution, std::uint64_t size = 0) {
-  constexpr std::uint64_t kRedisBytesMax = 512 << 20;
-  if (size <= kRedisBytesMax) stop_for_value_size(execution);
-  return Reply::error("ERR string exceeds maximum allowed size (" +
-                      std::to_string(execution.value_bytes_max) + " bytes)");
-}
 inline Reply reply_too_long() {
   return Reply::error("ERR reply exceeds maximum allowed size (" + std::to_string(kReplyBytesMax) +
                       " bytes)");
@@ -77,16 +66,6 @@ inline Reply size_reply(std::size_t n) {
 }
 inline Reply flag_reply(bool value) {
   return Reply::integer(value ? 1 : 0);
-}
-inline Reply value_or_null(const Entry* entry) {
-  return entry == nullptr ? Reply::null() : Reply::bulk(entry->value());
-}
-inline std::string_view view_or_empty(const Entry* entry) {
-  return entry == nullptr ? std::string_view() : entry->view();
-}
-// Whether a write command may reply with this value.
-inline bool may_reply_with(std::string_view value, const Execution& execution) {
-  return value.size() <= execution.replied_bytes_max;
 }
 
 }  // namespace holdfast::kv

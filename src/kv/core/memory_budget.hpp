@@ -10,6 +10,11 @@
 
 namespace holdfast::kv {
 
+// No node fits into less memory than this. Operators and the tests of applications set such a
+// `maxmemory` to get OOM errors on purpose. So commands are then refused by their flags, as in
+// Redis, whether or not they would make the data larger.
+inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
+
 struct MemoryBudget {
   std::uint64_t maxmemory = 0;  // the setting of the source node; zero: there is no limit
   std::uint64_t footprint_max = 0;

@@ -19,12 +19,12 @@ enum class Tag : std::uint8_t {
   kVerbatim = 7,
   kNullArray = 8,
   kSet = 9,
-  kReceivers = 10,  // only in force with kRulesWithMessages
+  kReceivers = 10,  // only in force with kRulesBeyondStrings
   kShardReceivers = 11,
-  kBoolean = 12,  // this and the next ones only with kRulesWithScripts
+  kBoolean = 12,  // this and the next ones only with kRulesBeyondStrings
   kDouble = 13,
   kBigNumber = 14,
-  kPairs = 15,  // this and the next ones only with kRulesWithTypes
+  kPairs = 15,  // this and the next ones only with kRulesBeyondStrings
   kStreams = 16,
   kDecimal = 17,
 };

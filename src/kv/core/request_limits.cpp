@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
 #include "kv/core/text.hpp"
 #include "script/limits.hpp"
 
@@ -32,28 +30,6 @@ const LimitSetting* find_limit_setting(std::string_view name) {
   const auto* found = std::ranges::find_if(
       kLimitSettings, [&](const LimitSetting& setting) { return same_word(name, setting.name); });
   return found == kLimitSettings.end() ? nullptr : found;
-}
-
-// |configure name value [name value …]. The node that got CONFIG SET has checked the values.
-Reply do_configure(Execution& execution, Args args) {
-  if (args.size() % 2 == 0) return syntax_error();
-  RequestLimits limits = execution.request_limits;
-  EventSetting key_events = execution.notifier.setting;
-  for (std::size_t at = 1; at < args.size(); at += 2) {
-    if (args[at] == kKeyEventsSetting) {
-      const auto parsed = EventSetting::parse(args[at + 1]);
-      if (!parsed) return syntax_error();
-      key_events = *parsed;
-      continue;
-    }
-    const LimitSetting* setting = find_limit_setting(args[at]);
-    const auto value = parse_unsigned<std::uint64_t>(args[at + 1]);
-    if (setting == nullptr || !value || !setting->allows(*value)) return syntax_error();
-    limits.*setting->field = *value;
-  }
-  execution.request_limits = limits;
-  execution.notifier.setting = key_events;
-  return Reply::ok();
 }
 
 }  // namespace holdfast::kv

@@ -17,7 +17,7 @@ struct RequestLimits {
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
 
-  std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/machine/work.hpp
+  std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/core/work.hpp
   bool operator==(const RequestLimits&) const = default;
 };
 

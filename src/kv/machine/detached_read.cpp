@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/commands/handlers.hpp"
-#include "kv/core/key_positions.hpp"
+#include "kv/commands/estimates.hpp"
+#include "kv/machine/request.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -13,25 +13,24 @@ namespace {
 // The patterns of SORT may name any key.
 bool has_key_patterns(const Command& command, Args args) {
   const auto is_pattern = [](std::string_view word) { return word.contains('*'); };
-  return command.work == Work::kSort && std::ranges::any_of(args.subspan(2), is_pattern);
+  return command.has(flag::kKeyPatterns) && std::ranges::any_of(args.subspan(2), is_pattern);
 }
 
 }  // namespace
 
 DetachedRead try_detach(const Command& command, const Reading& reading, Args args,
                         std::uint64_t work_max) {
-  if (std::holds_alternative<ScriptHandler>(command.handler)) return {};
+  if (std::holds_alternative<ScriptHandler>(command.run)) return {};
   const Keyspace& keyspace = reading.databases[reading.database];
   const std::uint64_t work = work_with_reply(command, keyspace, args);
   if (work <= work_max) return {};
   // Random picks keep the lower limit, because they can fill the memory from a tiny collection.
-  const std::uint64_t limit =
-      std::max(reading.request_limits.work(),
-               command.work == Work::kRandomPicks ? kWorkMax : kLongReadWorkMax);
+  const std::uint64_t limit = std::max(reading.request_limits.work(),
+                                       command.work.fills_memory ? kWorkMax : kLongReadWorkMax);
   if (work_of(command, keyspace, kRules, args) > limit) return {};
 
   std::vector<const Entry*> entries;
-  for_each_key(command.spec, args, [&](std::size_t at) {
+  for_each_key(command.keys, args, [&](std::size_t at) {
     if (const Entry* entry = keyspace.find(args[at])) entries.push_back(entry);
   });
   // Strings can't be shared with another thread; see Value.

@@ -7,16 +7,13 @@
 
 namespace holdfast::kv {
 
-struct Command;
-struct Reading;
-
 // A long read, such as HGETALL of a large hash, together with copies of its collections. The copies
 // share their memory with the originals (see collection::Tree), so they are made at once. The read
 // can then be executed on any thread while the state changes. Its reply is the one that it would
 // have got when it was detached.
 struct DetachedRead {
   std::move_only_function<Reply() const> execute;
-  std::uint64_t work = 0;  // an estimate; see kv/machine/work.hpp
+  std::uint64_t work = 0;  // an estimate; see kv/core/work.hpp
 
   explicit operator bool() const { return execute != nullptr; }
 };

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/text.hpp"
 #include "kv/machine/script_calls.hpp"
@@ -56,8 +56,6 @@ Reply describe(const Libraries::Library& library, bool with_code) {
   }
   return Reply::map(std::move(items));
 }
-
-}  // namespace
 
 // FUNCTION LOAD [REPLACE] source
 Reply do_function_load(Execution& execution, Args args) {
@@ -119,10 +117,8 @@ Reply do_function_restore(Execution& execution, Args args) {
     constexpr std::uint64_t kLibraryWork = kWorkMax / 1024;
     const std::uint64_t work =
         std::max<std::uint64_t>(kLibraryWork, (*library)->code.memory_bytes());
-    if (execution.rules >= kRulesWithWorkLimits) {
-      if (work > execution.work_left) return Reply::error("ERR the payload has too many libraries");
-      execution.work_left -= work;
-    }
+    if (work > execution.work_left) return Reply::error("ERR the payload has too many libraries");
+    execution.work_left -= work;
     libraries.push_back(*library);
   }
   execution.journal.before_change_of_code();
@@ -136,15 +132,13 @@ Reply do_function_restore(Execution& execution, Args args) {
 Reply do_function_list(const Reading& reading, Execution*, Args args) {
   bool with_code = false;
   std::optional<Glob> pattern;
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    if (!with_code && same_word(args[i], "withcode")) {
-      with_code = true;
-    } else if (!pattern && same_word(args[i], "libraryname")) {
-      if (++i == args.size()) return Reply::error("ERR library name argument was not given");
-      pattern = Glob::parse(args[i], Case::kIgnored);
+  for (OptionReader in(args.subspan(2)); in.has_more();) {
+    if (!pattern && in.take("libraryname")) {
+      if (!in.has_more()) return Reply::error("ERR library name argument was not given");
+      pattern = Glob::parse(in.word(), Case::kIgnored);
       if (!pattern) return Reply::array({});  // longer than any name can be
-    } else {
-      return Reply::error("ERR Unknown argument " + printable(args[i], 128));
+    } else if (with_code || !in.set("withcode", with_code)) {
+      return Reply::error("ERR Unknown argument " + printable(in.word(), 128));
     }
   }
   Reply::Array found;
@@ -162,5 +156,35 @@ Reply do_function_stats(const Reading& reading, Execution*, Args) {
   return Reply::map({Reply::bulk("running_script"), Reply::null(), Reply::bulk("engines"),
                      Reply::map({Reply::bulk("LUA"), counts})});
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kFunctionCommands[] = {
+    {.name = "function|delete", .arity = 3, .flags = kNoScript, .run = do_function_delete,
+     .since = "7.0.0", .syntax = "library-name", .summary = "Unloads one library on all nodes."},
+    {.name = "function|dump", .arity = 2, .flags = kNoScript, .run = do_function_dump,
+     .categories = kOnlyScripting, .since = "7.0.0",
+     .summary = "Packs every library, for FUNCTION RESTORE."},
+    {.name = "function|flush", .arity = -2, .flags = kNoScript, .run = do_function_flush,
+     .since = "7.0.0", .syntax = "[ASYNC | SYNC]",
+     .summary = "Unloads every library on all nodes."},
+    {.name = "function|list", .arity = -2, .flags = kNoScript, .run = do_function_list,
+     .categories = kOnlyScripting, .since = "7.0.0",
+     .syntax = "[LIBRARYNAME library-name-pattern] [WITHCODE]",
+     .summary = "Describes the loaded libraries and their functions."},
+    {.name = "function|load", .arity = -3, .flags = kGrows | kNoScript, .run = do_function_load,
+     .since = "7.0.0", .syntax = "[REPLACE] function-code",
+     .summary = "Compiles a Lua library, and stores it on all nodes."},
+    {.name = "function|restore", .arity = -3, .flags = kGrows | kNoScript,
+     .run = do_function_restore, .since = "7.0.0",
+     .syntax = "serialized-value [FLUSH | APPEND | REPLACE]",
+     .summary = "Loads the libraries that FUNCTION DUMP has packed."},
+    {.name = "function|stats", .arity = 2, .flags = kNoScript, .run = do_function_stats,
+     .categories = kOnlyScripting, .since = "7.0.0",
+     .summary = "Counts the loaded libraries and functions."},
+};
+// clang-format on
+extern constexpr Rows kFunctionRows{group::kScripting, kRulesBeyondStrings, kFunctionCommands};
 
 }  // namespace holdfast::kv

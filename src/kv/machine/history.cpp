@@ -30,12 +30,12 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   out.put(session_time_ms);
   out.put(keys);
   out.put(sessions.digest());
-  if (rules >= kRulesWithDatabases) {
+  if (rules >= kRulesBeyondStrings) {
     out.put(notifier.setting.bits());
     out.put(scripts.digest());
     out.put(libraries.digest());
+    out.put(checksum(users.encoded()));
   }
-  if (rules >= kRulesWithUsers) out.put(checksum(users.encoded()));
   if (rules >= kRulesAtRealSize) {
     for (const LimitSetting& setting : limit_settings()) out.put(request_limits.*setting.field);
   }

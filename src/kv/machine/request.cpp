@@ -1,23 +1,33 @@
 // Executes a client's request within its limits, as a whole or not at all.
 
+#include "kv/machine/request.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
 
-#include "kv/core/common_replies.hpp"
-#include "kv/machine/transaction.hpp"
+#include "base/check.hpp"
+#include "base/overload.hpp"
+#include "kv/commands/estimates.hpp"
 
 namespace holdfast::kv {
 namespace {
 
 bool is_script(const Command& command) {
-  return (command.spec.flags & flag::kRunsScript) != 0;
+  return command.has(flag::kRunsScript);
+}
+
+ReadContext next_context(Execution& execution) {
+  return {.now_ms = execution.keyspace().now_ms(),
+          .seed = execution.next_seed(),
+          .is_replicated = true,
+          .keys_read = execution.keys_read};
 }
 
 Reply too_much_work(const Command& command, std::uint32_t rules) {
   std::string text =
-      "ERR '" + std::string(command.spec.name) +
+      "ERR '" + std::string(command.name) +
       "' would take too much work, and keep other clients waiting for seconds. It was not "
       "executed. Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
   if (rules >= kRulesAtRealSize) {
@@ -28,7 +38,7 @@ Reply too_much_work(const Command& command, std::uint32_t rules) {
 
 // With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
 Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
-  if (execution.rules < kRulesWithWorkLimits) return execute(command, execution, args);
+  if (execution.rules < kRulesBeyondStrings) return execute(command, execution, args);
   if (execution.work_done >= kEntryWorkMax) {
     return Reply::error("BUSY earlier requests took too long; this one was not executed");
   }
@@ -61,7 +71,7 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Gro
   const std::uint64_t revision = execution.databases.revision();
   const std::size_t lasting = lasting_keys(execution.databases);
   Reply reply = execute(command, execution, args);
-  growth.note_write(command.spec,
+  growth.note_write(command,
                     {.footprint = footprint_of(execution.databases, execution.libraries),
                      .has_changed_keys = execution.databases.revision() != revision,
                      .has_added_lasting_key = lasting_keys(execution.databases) > lasting});
@@ -89,7 +99,7 @@ Reply execute_within_memory(const Command& command, Execution& execution, Args a
 Reply execute_single(const Command& command, Execution& execution, Args args) {
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > execution.request_limits.work()) return too_much_work(command, execution.rules);
-  const bool may_grow = execution.memory.is_set() && (command.spec.flags & flag::kDenyOom) != 0;
+  const bool may_grow = execution.memory.is_set() && command.has(flag::kDenyOom);
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = may_grow ? execute_within_memory(command, execution, args)
                          : execute(command, execution, args);
@@ -157,14 +167,53 @@ Reply execute_write_in_step(const Command& command, Execution& execution, Args a
 
 }  // namespace
 
+Reply execute(const Command& command, Execution& execution, Args args) {
+  return std::visit(Overload{
+                        [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
+                        [&](ContextReadHandler handler) {
+                          return handler(execution.keyspace(), next_context(execution), args);
+                        },
+                        [&](RulesReadHandler handler) {
+                          return handler(execution.keyspace(), execution.rules, args);
+                        },
+                        [&](WriteHandler handler) { return handler(execution, args); },
+                        [&](ScriptHandler handler) {
+                          return handler(reading_of(execution, next_context(execution)), &execution,
+                                         args);
+                        },
+                        [](std::monostate) -> Reply { std::unreachable(); },
+                    },
+                    command.run);
+}
+
+Reply execute(const Command& command, const Reading& reading, Args args) {
+  if (const auto* handler = std::get_if<ScriptHandler>(&command.run)) {
+    return (*handler)(reading, nullptr, args);
+  }
+  return execute(command, reading.databases[reading.database], reading.rules, reading.context,
+                 args);
+}
+
+Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+              const ReadContext& context, Args args) {
+  return std::visit(
+      Overload{
+          [&](ReadHandler handler) { return handler(keyspace, args); },
+          [&](ContextReadHandler handler) { return handler(keyspace, context, args); },
+          [&](RulesReadHandler handler) { return handler(keyspace, rules, args); },
+          [&](auto) -> Reply {
+            check_failed("read() was called with a command that writes", command.name);
+          },
+      },
+      command.run);
+}
+
 Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.work_left = kWorkMax;
   execution.is_refused_for_memory = false;
-  // ONCE itself is never refused, because a repeated request must get its recorded reply. It calls
-  // this function for the command inside it.
-  if (!command.once) return execute(command, execution, args);
+  if (command.has(flag::kAlone)) return execute(command, execution, args);
   if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);
-  const bool has_parts = is_script(command) || command.spec.name == kExec;
+  const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
   return has_parts ? execute_step(command, execution, args)
                    : execute_single(command, execution, args);
 }
@@ -192,7 +241,7 @@ Reply execute_request(const Command& command, const Reading& reading, Args args)
 }
 
 Reply execute_part(const Command& command, Execution& execution, Args args) {
-  const bool writes = command.spec.is_write() && !is_script(command);
+  const bool writes = command.is_write() && !is_script(command);
   return count_part(command, execution.keyspace(), args, *execution.step, [&] {
     return writes ? execute_write_in_step(command, execution, args)
                   : execute(command, execution, args);

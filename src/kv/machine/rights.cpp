@@ -1,7 +1,5 @@
 #include "kv/machine/rights.hpp"
 
-#include <algorithm>
-#include <array>
 #include <string>
 
 #include "kv/core/common_replies.hpp"
@@ -10,26 +8,9 @@
 namespace holdfast::kv {
 namespace {
 
-// An internal command, and the command for operators from which a node makes it.
-struct MadeFrom {
-  std::string_view internal;
-  std::string_view name;
-};
-constexpr std::array<MadeFrom, 4> kMadeFrom{{{kSetUser, "acl|setuser"},
-                                             {kDeleteUsers, "acl|deluser"},
-                                             {kSetKeyEvents, "config|set"},
-                                             {kConfigure, "config|set"}}};
-
-std::optional<Denial> check_command(const User& user, Args words) {
-  if (const CommandSpec* spec = find_command(words)) return user.check(*spec, words);
-  const auto* made = std::ranges::find(kMadeFrom, words[0], &MadeFrom::internal);
-  if (made == kMadeFrom.end()) return std::nullopt;
-  return user.check({made->name, -1, flag::kAdmin, {}, "server", "", "", ""}, words.first(1));
-}
-
 std::optional<Denial> check_transaction(const User& user, const Transaction& transaction) {
   for (const Args words : transaction.commands) {
-    if (auto denial = check_command(user, PlacedCommand(words).words)) return denial;
+    if (auto denial = user.check(parse_logged_call(words))) return denial;
   }
   return std::nullopt;
 }
@@ -49,18 +30,17 @@ Reply no_permission(const Denial& denial) {
   return Reply::error(text + "access one of the channels used as arguments");
 }
 
-std::expected<const User*, Reply> check_rights(const Users& users, const PlacedCommand& request) {
+std::expected<const User*, Reply> check_rights(const Users& users, const Call& request) {
   const auto& sender = request.sender;
   const User* user = users.find(sender ? sender->name : kDefaultUser);
   if (sender && (user == nullptr || user->created_at != sender->created_at)) {
     return std::unexpected(Reply::error("NOPERM the user of this connection was deleted"));
   }
   if (user == nullptr || user->has_all_rights()) return nullptr;
-  if (const auto denial = check_command(*user, request.words)) {
+  if (const auto denial = user->check(request)) {
     return std::unexpected(no_permission(*denial));
   }
-  const Args inside = command_in_once(request.words);
-  const auto transaction = parse_transaction(inside.empty() ? request.words : inside);
+  const auto transaction = parse_transaction(request.args);
   const auto denial = transaction ? check_transaction(*user, *transaction) : std::nullopt;
   if (!denial) return user;
   return std::unexpected(

@@ -3,7 +3,7 @@
 #include <expected>
 
 #include "kv/acl/users.hpp"
-#include "kv/core/placed_command.hpp"
+#include "kv/core/call.hpp"
 #include "kv/core/reply.hpp"
 
 namespace holdfast::kv {
@@ -16,6 +16,6 @@ Reply no_permission(const Denial& denial);
 //
 // Returns the user whose rights limit the scripts of the request, or null if the user has all
 // rights. The error is the reply to the request.
-std::expected<const User*, Reply> check_rights(const Users& users, const PlacedCommand& request);
+std::expected<const User*, Reply> check_rights(const Users& users, const Call& request);
 
 }  // namespace holdfast::kv

@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "kv/core/common_replies.hpp"
-#include "kv/core/key_positions.hpp"
-#include "kv/core/text.hpp"
-#include "kv/machine/full_memory.hpp"
+#include "kv/commands/estimates.hpp"
+#include "kv/machine/command_table.hpp"
 #include "kv/machine/script_replies.hpp"
 
 namespace holdfast::kv {
@@ -16,24 +14,19 @@ namespace {
 
 // When a client sends one of these, its node answers it without the log. A script gets the same
 // answer on every node.
-constexpr std::array<CommandSpec, 4> kOwnCommands{{
-    {"echo", 2, flag::kFast, {}, "connection", "", "", ""},
-    {"ping", -1, flag::kFast, {}, "connection", "", "", ""},
-    {"select", 2, flag::kFast, {}, "connection", "", "", ""},
-    {"time", 1, flag::kFast, {}, "server", "", "", ""},
+constexpr std::array<Command, 4> kOwnCommands{{
+    {.name = "echo", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "ping", .arity = -1, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "select", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "time", .arity = 1, .flags = flag::kFast, .group = &group::kServer},
 }};
 
-const CommandSpec* find_own(Args args) {
-  const auto found = std::ranges::find_if(
-      kOwnCommands, [&](const CommandSpec& own) { return same_word(args[0], own.name); });
-  return found == kOwnCommands.end() ? nullptr : found;
-}
-
-// A script must not send the commands that only nodes make. If the rules in force don't have a
-// command, other nodes may not know it.
+// If the rules in force don't have a command, other nodes may not know it.
 const Command* find_allowed(Args args, std::uint32_t rules) {
-  const Command* command = args[0].starts_with('|') ? nullptr : find_handler(args);
-  return command != nullptr && command->rules <= rules ? command : nullptr;
+  if (const Command* row = parse_call(args).outer()) return row->rules <= rules ? row : nullptr;
+  const auto* own = std::ranges::find_if(
+      kOwnCommands, [&](const Command& row) { return same_word(args[0], row.name); });
+  return own == kOwnCommands.end() ? nullptr : own;
 }
 
 // Comparing long keys with the patterns of a user takes time.
@@ -90,33 +83,31 @@ void ScriptCalls::call(Args args, script::Protocol protocol, script::ReplySink& 
 }
 
 Reply ScriptCalls::run(Args args) {
-  const CommandSpec* own = find_own(args);
-  const Command* command = own != nullptr ? nullptr : find_allowed(args, reading_.rules);
-  if (own == nullptr && command == nullptr) {
-    return Reply::error("ERR Unknown Redis command called from script");
-  }
-  const CommandSpec& spec = own != nullptr ? *own : command->spec;
+  const Command* command = find_allowed(args, reading_.rules);
+  if (command == nullptr) return Reply::error("ERR Unknown Redis command called from script");
+  const Command& spec = *command;
+  const bool is_own = std::holds_alternative<std::monostate>(spec.run);
   std::optional<Reply> refusal = refuse(spec, args);
   const Notifier* notifier = execution_ == nullptr ? nullptr : &execution_->notifier;
   if (notifier != nullptr && !refusal) notifier->called(reading_.database, spec.name, args);
-  Reply reply = refusal ? *refusal : own != nullptr ? answer(own->name, args) : run(*command, args);
+  Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(*command, args);
   if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
   return reply;
 }
 
 Reply ScriptCalls::run(const Command& command, Args args) {
   if (auto refusal = refuse_for_size(command, args)) return std::move(*refusal);
-  if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.spec.is_write()) {
-    for_each_key(command.spec, args, [&](std::size_t at) { keys->emplace(args[at]); });
+  if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.is_write()) {
+    for_each_key(command.keys, args, [&](std::size_t at) { keys->emplace(args[at]); });
   }
   if (execution_ == nullptr) reading_.context.seed += std::uint64_t{1} << 48;
-  if (command.spec.is_write()) rights_.may_grow = true;
+  if (command.is_write()) rights_.may_grow = true;
   if (reading_.step != nullptr) return run_in_step(command, args);
   const std::uint64_t weight = reading_.databases.weight(reading_.rules);
   Reply reply = execution_ == nullptr ? execute(command, reading_, args)
                                       : execute(command, *execution_, args);
-  std::uint64_t work = reading_.databases.growth_since(weight, reading_.rules);
-  if (reading_.rules >= kRulesWithWorkLimits) work += full_bytes(reply);
+  const std::uint64_t work =
+      reading_.databases.growth_since(weight, reading_.rules) + full_bytes(reply);
   work_left() -= std::min(work_left(), work);
   return reply;
 }
@@ -134,14 +125,12 @@ Reply ScriptCalls::run_in_step(const Command& command, Args args) {
   return reply;
 }
 
-std::optional<Reply> ScriptCalls::refuse(const CommandSpec& spec, Args args) {
-  if (!arity_matches(spec, args.size()) || (spec.name == "ping" && args.size() > 2)) {
+std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
+  if (!spec.accepts(args.size()) || (spec.name == "ping" && args.size() > 2)) {
     return Reply::error("ERR Wrong number of args calling Redis command from script");
   }
   // As in Redis 7.2, a script may call BLPOP and the like. They don't wait then.
-  const bool is_allowed_anyway =
-      (spec.flags & flag::kBlocking) != 0 && reading_.rules >= kRulesCloserToRedis;
-  if ((spec.flags & flag::kNoScript) != 0 && !is_allowed_anyway) {
+  if (spec.has(flag::kNoScript) && !spec.has(flag::kBlocking)) {
     return Reply::error("ERR This Redis command is not allowed from script");
   }
   if (rights_.user != nullptr) {
@@ -151,8 +140,8 @@ std::optional<Reply> ScriptCalls::refuse(const CommandSpec& spec, Args args) {
   if (spec.is_write() && !rights_.may_write) {
     return Reply::error("ERR Write commands are not allowed from read-only scripts.");
   }
-  if ((spec.flags & flag::kDenyOom) != 0 && !rights_.may_grow) {
-    if (reading_.step == nullptr || !takes_out(spec)) return out_of_memory();
+  if (spec.has(flag::kDenyOom) && !rights_.may_grow) {
+    if (reading_.step == nullptr || !spec.takes_out()) return out_of_memory();
   }
   return std::nullopt;
 }
@@ -202,12 +191,8 @@ Reply ScriptCalls::select(std::string_view number) {
 }
 
 std::optional<bool> ScriptCalls::may_call(Args args) {
-  const CommandSpec* spec = find_own(args);
-  if (spec == nullptr) {
-    const Command* command = find_allowed(args, reading_.rules);
-    if (command == nullptr) return std::nullopt;
-    spec = &command->spec;
-  }
+  const Command* spec = find_allowed(args, reading_.rules);
+  if (spec == nullptr) return std::nullopt;
   if (rights_.user == nullptr) return true;
   return !take_work(work_of_check(args)) && !rights_.user->check(*spec, args);
 }

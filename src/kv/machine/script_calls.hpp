@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "kv/commands/handlers.hpp"
+#include "kv/machine/request.hpp"
 
 namespace holdfast::kv {
 
@@ -36,7 +36,7 @@ class ScriptCalls final : public script::Commands {
   Reply run(const Command& command, Args args);
   Reply run_in_step(const Command& command, Args args);
   // Each returns an error if the command must not be executed.
-  std::optional<Reply> refuse(const CommandSpec& spec, Args args);
+  std::optional<Reply> refuse(const Command& spec, Args args);
   std::optional<Reply> refuse_for_size(const Command& command, Args args);
   // Subtracts from work_left(), or returns an error if that is less. In a step, it ends the script
   // instead.

@@ -5,7 +5,7 @@
 
 #include "base/integer.hpp"
 #include "base/planted.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/machine/script_calls.hpp"
 #include "kv/machine/script_replies.hpp"
@@ -88,11 +88,6 @@ template <class Execute>
 Reply run_script(const Reading& reading, Execution* execution, Access access,
                  const std::optional<script::Flags>& flags, const KeysAndArgs& words,
                  const Execute& run) {
-  // With newer rules, execute_request() limits the work of a log entry.
-  const bool limits_entry = execution != nullptr && reading.rules < kRulesWithWorkLimits;
-  if (limits_entry && execution->work_done >= kStepsMax * kWorkOfStep) {
-    return Reply::error("BUSY other scripts took too long; this one was not executed");
-  }
   const std::optional<std::string_view>& name = reading.limits.user;
   const User* user = name                   ? reading.users.find(*name)
                      : execution != nullptr ? execution->user
@@ -124,7 +119,6 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
           calls, result);
   const std::uint64_t work = static_cast<std::uint64_t>(outcome.steps) * kWorkOfStep;
   calls.work_left() -= std::min(calls.work_left(), work);
-  if (limits_entry) execution->work_done += work;
   if (std::uint64_t* done = reading.context.work_done) *done += kWorkMax - calls.work_left();
   return result.take();
 }
@@ -166,12 +160,11 @@ Reply fcall(const Reading& reading, Execution* execution, Access access, Args ar
                     [&](auto&&... how) { return found->library->run(*found->function, how...); });
 }
 
-}  // namespace
-
 // EVAL script numkeys [key …] [arg …]
 Reply do_eval(const Reading& reading, Execution* execution, Args args) {
   return eval(reading, execution, Access::kReadWrite, args);
 }
+
 Reply do_eval_ro(const Reading& reading, Execution* execution, Args args) {
   return eval(reading, execution, Access::kReadOnly, args);
 }
@@ -181,10 +174,12 @@ Reply do_evalsha(const Reading& reading, Execution* execution, Args args) {
 Reply do_evalsha_ro(const Reading& reading, Execution* execution, Args args) {
   return evalsha(reading, execution, Access::kReadOnly, args);
 }
+
 // FCALL function numkeys [key …] [arg …]
 Reply do_fcall(const Reading& reading, Execution* execution, Args args) {
   return fcall(reading, execution, Access::kReadWrite, args);
 }
+
 Reply do_fcall_ro(const Reading& reading, Execution* execution, Args args) {
   return fcall(reading, execution, Access::kReadOnly, args);
 }
@@ -220,11 +215,16 @@ Reply do_script_show(const Reading& reading, Execution*, Args args) {
   return source == nullptr ? no_such_script() : Reply::bulk(*source);
 }
 
+constexpr Flags kRunsScript = kNoScript | flag::kRunsScript;
+
+}  // namespace
+
 // A function can be replaced by one that writes, before a read is answered. So FCALL is not a read,
 // whatever the flags of the function are.
-bool StateMachine::is_read(Args args) const {
-  const CommandSpec* spec = find_command(args);
-  if (spec == nullptr || args.size() < 2) return false;
+bool StateMachine::is_read(const Call& call) const {
+  const Command* spec = call.row;
+  const Args args = call.args;
+  if (args.size() < 2) return false;
   if (spec->name == "evalsha_ro" || spec->name == "fcall_ro") return true;
   if (spec->name == "fcall") return false;
   const bool is_by_hash = spec->name == "evalsha";
@@ -236,9 +236,10 @@ bool StateMachine::is_read(Args args) const {
   return !spec->is_write() || (script->flags() && script->flags()->test(script::kNoWrites));
 }
 
-bool StateMachine::has_no_writes_flag(Args args) const {
-  const CommandSpec* spec = find_command(args);
-  if (spec == nullptr || (spec->flags & flag::kRunsScript) == 0 || args.size() < 2) return false;
+bool StateMachine::has_no_writes_flag(const Call& call) const {
+  if (call.once || !call.has(flag::kRunsScript)) return false;
+  const Command* spec = call.row;
+  const Args args = call.args;
   if (spec->name.starts_with("fcall")) {
     const Libraries::Function* found = state_->libraries.find_function(args[1]);
     return found != nullptr && found->function->flags.test(script::kNoWrites);
@@ -248,5 +249,47 @@ bool StateMachine::has_no_writes_flag(Args args) const {
                                             : state_->scripts.compile(args[1]).value_or(nullptr);
   return script != nullptr && script->flags() && script->flags()->test(script::kNoWrites);
 }
+
+// clang-format off
+constexpr Command kScriptCommands[] = {
+    {.name = "eval", .arity = -3, .flags = kRunsScript | flag::kWrite,
+     .keys = counted_keys(Use::kReadUpdate, 2), .run = do_eval, .categories = kOnlyScripting,
+     .since = "2.6.0", .syntax = "script numkeys [key ...] [arg ...]",
+     .summary = "Runs Lua code as one atomic step on every replica."},
+    {.name = "eval_ro", .arity = -3, .flags = kRunsScript, .keys = counted_keys(Use::kRead, 2),
+     .run = do_eval_ro, .categories = kOnlyScripting, .since = "7.0.0",
+     .syntax = "script numkeys [key ...] [arg ...]",
+     .summary = "Runs Lua code that may only read."},
+    {.name = "evalsha", .arity = -3, .flags = kRunsScript | flag::kWrite,
+     .keys = counted_keys(Use::kReadUpdate, 2), .run = do_evalsha, .categories = kOnlyScripting,
+     .since = "2.6.0", .syntax = "sha1 numkeys [key ...] [arg ...]",
+     .summary = "Like EVAL, with the hash of a known script."},
+    {.name = "evalsha_ro", .arity = -3, .flags = kRunsScript, .keys = counted_keys(Use::kRead, 2),
+     .run = do_evalsha_ro, .categories = kOnlyScripting, .since = "7.0.0",
+     .syntax = "sha1 numkeys [key ...] [arg ...]",
+     .summary = "Like EVAL_RO, with the hash of a known script."},
+    {.name = "fcall", .arity = -3, .flags = kRunsScript | flag::kWrite,
+     .keys = counted_keys(Use::kReadUpdate, 2), .run = do_fcall, .categories = kOnlyScripting,
+     .since = "7.0.0", .syntax = "function numkeys [key ...] [arg ...]",
+     .summary = "Runs a function of a loaded library as one atomic step."},
+    {.name = "fcall_ro", .arity = -3, .flags = kRunsScript, .keys = counted_keys(Use::kRead, 2),
+     .run = do_fcall_ro, .categories = kOnlyScripting, .since = "7.0.0",
+     .syntax = "function numkeys [key ...] [arg ...]",
+     .summary = "Runs a function that has the flag no-writes."},
+    {.name = "script|exists", .arity = -3, .flags = kNoScript, .run = do_script_exists,
+     .categories = kOnlyScripting, .since = "2.6.0", .syntax = "sha1 [sha1 ...]",
+     .summary = "Tells for each hash whether its script is known."},
+    {.name = "script|flush", .arity = -2, .flags = kNoScript | flag::kOnlyCaches,
+     .run = do_script_flush, .categories = kOnlyScripting, .since = "2.6.0",
+     .syntax = "[ASYNC | SYNC]", .summary = "Makes all nodes forget their scripts."},
+    {.name = "script|load", .arity = 3, .flags = kNoScript | flag::kOnlyCaches,
+     .run = do_script_load, .categories = kOnlyScripting, .since = "2.6.0", .syntax = "script",
+     .summary = "Stores a script on all nodes, and replies with its hash."},
+    {.name = "script|show", .arity = 3, .flags = kNoScript, .run = do_script_show,
+     .categories = kOnlyScripting, .since = "8.0.0", .syntax = "sha1",
+     .summary = "Shows the source of the script with this hash."},
+};
+// clang-format on
+extern constexpr Rows kScriptRows{group::kScripting, kRulesBeyondStrings, kScriptCommands};
 
 }  // namespace holdfast::kv

@@ -13,8 +13,6 @@
 
 namespace holdfast::kv {
 
-inline constexpr std::uint32_t kRulesWithScripts = 3;  // see kRules
-
 // The scripts that clients have sent. They are a part of the replicated state, so EVALSHA works at
 // every node.
 //

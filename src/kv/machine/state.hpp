@@ -6,13 +6,12 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/commands/handlers.hpp"
+#include "kv/machine/request.hpp"
+#include "kv/machine/sessions.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
-
-inline constexpr std::uint32_t kRulesWithHistory = 2;  // see kRules
 
 // The contents of a StateMachine.
 struct State {
@@ -65,8 +64,8 @@ struct State {
     std::uint64_t draws = 0;  // see Execution
   };
   std::optional<Pause> pause;
-  Index index_before;       // of the entry before it
-  std::uint32_t rules = 1;  // the rules in force; see kRules
+  Index index_before;                 // of the entry before it
+  std::uint32_t rules = kFirstRules;  // the rules in force; see kRules
   // A chain of checksums: each entry's is seeded with the one before. At a checkpoint the chain
   // also gets a digest of the whole state except the keys, and of a part of the keys. So replicas
   // whose logs or states differ have different histories from the next checkpoints on, and for
@@ -76,7 +75,7 @@ struct State {
   std::uint64_t checkpoint_interval;
   // The chunks of the snapshot in progress that were made when it began, until they are taken.
   std::deque<std::string> first_chunks;
-  std::uint64_t work_done = 0;         // by the last entry; see kv/machine/work.hpp
+  std::uint64_t work_done = 0;         // by the last entry; see kv/core/work.hpp
   std::uint64_t changes = 0;           // see StateMachine::change_count()
   std::vector<std::string_view> args;  // reused, so that parsing does not allocate
 };

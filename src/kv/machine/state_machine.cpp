@@ -7,8 +7,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/planted.hpp"
-#include "kv/core/key_positions.hpp"
-#include "kv/core/text.hpp"
+#include "kv/commands/estimates.hpp"
 #include "kv/machine/rights.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/machine/transaction.hpp"
@@ -20,23 +19,16 @@ namespace {
 // that follow. If more are left, the leader proposes another entry.
 constexpr std::size_t kExpiredMax = 1000;
 
-// Returns the command, or the first one inside it, that needs newer rules than `rules`; see kRules.
-// Empty if there is none.
-Args newer_command(Args args, std::uint32_t rules) {
-  const PlacedCommand placed(args);
-  if (!placed.is_in_force(rules)) return args;
-  args = placed.words;
-  const Command* command = find_handler(args);
-  if (command == nullptr) return {};
-  if (command->rules > rules) return args;
-  if (const auto transaction = parse_transaction(args)) {
-    for (const Args words : transaction->commands) {
-      if (const Args newer = newer_command(words, rules); !newer.empty()) return newer;
-    }
+// Refuses the call if it, or a command inside it, needs newer rules than `rules`; see kRules.
+std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
+  if (!has_markers_for(call, rules)) return not_in_force(LoggedWords(call).words()[0]);
+  if (call.row == nullptr) return std::nullopt;
+  if (call.row->rules > rules) return not_in_force(call.args[0]);
+  const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
+  for (const Args words : transaction.commands) {
+    if (auto refusal = refuse_newer(parse_logged_call(words), rules)) return refusal;
   }
-  const Args inside = command_in_once(args);
-  // ONCE inside ONCE is refused later. It could be nested deeply enough to overflow the stack here.
-  return inside.empty() || same_word(inside[0], "once") ? Args() : newer_command(inside, rules);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -44,22 +36,23 @@ Args newer_command(Args args, std::uint32_t rules) {
 Reply State::execute(const CommandBatch& batch, Execution& execution) {
   // The batch was validated before it was proposed, so another node knows the command. If this
   // node doesn't, the command needs newer rules, and the nodes that know it refuse it as well.
-  const PlacedCommand placed(args);
-  const Command* command = find_in_force(placed, rules);
-  if (command == nullptr) return not_in_force(args);
-  execution.database = placed.database;
-  execution.limits = placed.limits;
-  if (rules < kRulesAtRealSize) return execute_request(*command, execution, placed.words);
-  // A request may have arrived just before the rules were raised.
-  constexpr MemoryBudget kFull{.maxmemory = 1, .footprint_max = 0};
-  execution.memory = batch.memory.value_or(placed.limits.memory_is_full ? kFull : MemoryBudget());
-  execution.user = nullptr;
-  if (batch.memory && users.changed_at() && !planted(Bug::kRightsOnlyAtArrival)) {
-    auto user = check_rights(users, placed);
-    if (!user) return std::move(user.error());
-    execution.user = *user;
+  const Call call = parse_logged_call(args);
+  if (!is_in_force(call, rules)) return not_in_force(args[0]);
+  execution.database = call.database;
+  execution.limits = call.limits;
+  if (rules >= kRulesAtRealSize) {
+    // A request may have arrived just before the rules were raised.
+    constexpr MemoryBudget kFull{.maxmemory = 1, .footprint_max = 0};
+    execution.memory = batch.memory.value_or(call.limits.memory_is_full ? kFull : MemoryBudget());
+    execution.user = nullptr;
+    if (batch.memory && users.changed_at() && !planted(Bug::kRightsOnlyAtArrival)) {
+      auto user = check_rights(users, call);
+      if (!user) return std::move(user.error());
+      execution.user = *user;
+    }
   }
-  return execute_request(*command, execution, placed.words);
+  return call.once ? execute_once(call, execution)
+                   : execute_request(*call.row, execution, call.args);
 }
 
 void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end) {
@@ -140,10 +133,10 @@ void State::prefetch(Reader commands, std::size_t count) {
   std::uint32_t database = 0;  // that of the last command; most clients use the same one
   for (count = std::min(count, keys.size()); count > 0; --count) {
     get_command(commands, args);
-    const PlacedCommand placed(args);
-    database = placed.database;
+    const Call call = read_markers(args);
+    database = call.database;
     // A wrong guess costs one lookup.
-    if (!placed.probable_key().empty()) keys[known++] = placed.probable_key();
+    if (!call.probable_key().empty()) keys[known++] = call.probable_key();
   }
   std::as_const(databases)[database].prefetch(std::span(keys).first(known));
 }
@@ -174,7 +167,7 @@ void State::apply(const RaiseRules& batch, ApplyEvents&) {
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
   libraries.set_rules(rules);
-  if (history == 0 && rules >= kRulesWithHistory) history = applied_index.value();
+  if (history == 0 && rules >= kRulesBeyondStrings) history = applied_index.value();
 }
 
 StateMachine::StateMachine(Limits limits) : state_(std::make_unique<State>(limits)) {}
@@ -200,22 +193,21 @@ std::uint64_t StateMachine::apply(Index index, std::string_view payload, ApplyEv
   return state.work_done - work_before;
 }
 
-Reply StateMachine::read(Args args, const ReadContext& context) const {
+Reply StateMachine::read(Args words, const ReadContext& context) const {
   DetachedRead never;
-  return read(args, context, UINT64_MAX, never);
+  return read(parse_logged_call(words), context, UINT64_MAX, never);
 }
 
-Reply StateMachine::read(Args args, const ReadContext& context, std::uint64_t work_max,
+Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint64_t work_max,
                          DetachedRead& detached) const {
-  CHECK(!args.empty());
-  const PlacedCommand placed(args);
-  args = placed.words;
-  const Command* command = find_handler(args);
+  CHECK(!call.once);
+  const Args args = call.args;
+  const Command* command = call.row;
   if (command == nullptr) return unknown_command(args);
-  if (!arity_matches(command->spec, args.size())) return wrong_arity(command->spec.name);
-  if (command->spec.keys.may_store && !is_writing_call(command->spec, args)) {
-    const std::string read_only = std::string(command->spec.name) + "_ro";
-    command = find_handler(std::array<std::string_view, 1>{read_only});
+  if (!call.is_valid()) return wrong_arity(command->name);
+  if (command->keys.may_store && !command->writes(args)) {
+    const std::string read_only = std::string(command->name) + "_ro";
+    command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
   const Reading reading{.databases = state_->databases,
                         .scripts = state_->scripts,
@@ -223,22 +215,22 @@ Reply StateMachine::read(Args args, const ReadContext& context, std::uint64_t wo
                         .users = state_->users,
                         .request_limits = state_->request_limits,
                         .rules = state_->rules,
-                        .database = placed.database,
-                        .limits = placed.limits,
+                        .database = call.database,
+                        .limits = call.limits,
                         .context = context};
-  if (command->work != Work::kNothing) detached = try_detach(*command, reading, args, work_max);
+  if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
   return detached ? Reply::null() : execute_request(*command, reading, args);
 }
 
-std::optional<Reply> StateMachine::check_rules(Args args, std::uint32_t coming) const {
+std::optional<Reply> StateMachine::check_rules(const Call& call, std::uint32_t coming) const {
   const std::uint32_t rules = std::max(state_->rules, coming);
   if (rules >= kRules) return std::nullopt;  // this version has no newer command
-  const Args newer = newer_command(args, rules);
-  return newer.empty() ? std::nullopt : std::optional(not_in_force(newer));
+  return refuse_newer(call, rules);
 }
 
-std::optional<Waiting> StateMachine::waiting_of(std::vector<std::string>& words) const {
-  return kv::waiting_of(state_->databases, words);
+std::optional<Waiting> StateMachine::waiting_of(const Call& call,
+                                                std::span<std::string> words) const {
+  return kv::waiting_of(state_->databases, call, words);
 }
 std::uint64_t StateMachine::available(const Awaited& awaited) const {
   return kv::available(state_->databases, awaited);
@@ -353,10 +345,9 @@ std::uint64_t StateMachine::change_count() const {
 std::uint64_t StateMachine::work_of_last_entry() const {
   return state_->work_done;
 }
-std::uint64_t StateMachine::estimate_work(std::uint32_t database, Args args) const {
-  const Command* command = find_in_force(PlacedCommand(args), kRules);
-  if (command == nullptr) return 0;
-  return work_with_reply(*command, std::as_const(state_->databases)[database], args);
+std::uint64_t StateMachine::estimate_work(const Call& call) const {
+  if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
+  return work_with_reply(*call.row, std::as_const(state_->databases)[call.database], call.args);
 }
 StateMachine::ScriptCounts StateMachine::scripts() const {
   return {.scripts = state_->scripts.size(),

@@ -8,63 +8,14 @@
 #include <vector>
 
 #include "kv/acl/users.hpp"
-#include "kv/core/command.hpp"
+#include "kv/commands/waiting.hpp"
 #include "kv/core/request_limits.hpp"
+#include "kv/machine/command_table.hpp"
 #include "kv/machine/detached_read.hpp"
-#include "kv/machine/waiting.hpp"
-#include "kv/machine/work.hpp"
-#include "kv/store/notifier.hpp"
+#include "kv/store/apply_events.hpp"
 #include "kv/store/session.hpp"
 
 namespace holdfast::kv {
-
-// A message that was published to a channel.
-struct Message {
-  std::string_view channel;
-  std::string_view text;
-  bool is_sharded = false;   // by SPUBLISH
-  std::size_t position = 0;  // see Notifier::position
-};
-
-// Receives the results of applied batches, in the order of the commands.
-class ApplyEvents {
- public:
-  virtual ~ApplyEvents() = default;
-  // A request is about to be executed. Its result is reported next.
-  virtual void executing() {}
-  virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;
-  // A batch was not applied because earlier commands are missing. `expected` is the sequence number
-  // that must come next from this source node.
-  virtual void gap(NodeId source, Index epoch, std::uint64_t expected) = 0;
-  // `nonce` is that of the OpenEpoch batch.
-  virtual void opened(NodeId source, std::uint64_t nonce, Index epoch) = 0;
-
-  // A script has called redis.log().
-  virtual void logged(const Origin& /*origin*/, script::LogLevel /*level*/,
-                      std::string_view /*text*/) {}
-
-  // A script calls a command. `name` is that in the command table.
-  virtual void called(const Origin& /*origin*/, std::uint32_t /*database*/,
-                      std::string_view /*name*/, Args /*args*/) {}
-  // Such a command has replied with an error. Unless it was executed, called() was left out.
-  virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
-                           const Reply& /*error*/, bool /*was_executed*/) {}
-
-  // Clients may also want to know about published messages and about changes of keys. Each is
-  // reported before the result of the command that caused it.
-  struct Interest {
-    bool messages = false;
-    bool changes = false;
-    bool calls = false;  // the arguments of commands that scripts call
-  };
-  Interest interest;  // nothing else is reported
-  // Gets the keys that the scripts of a command have read, before its result is reported. See
-  // ReadContext.
-  KeyNames* keys_read = nullptr;
-  virtual void published(const Origin& /*origin*/, const Message& /*message*/) {}
-  // nullopt: all keys may have changed.
-  virtual void changed(const Origin& /*origin*/, std::optional<std::string_view> /*key*/) {}
-};
 
 struct State;
 
@@ -111,22 +62,23 @@ class StateMachine {
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
   // force have the command.
-  Reply read(Args args, const ReadContext& context = {}) const;
+  Reply read(Args words, const ReadContext& context = {}) const;
   // The same, but a read that takes more than `work_max` may be put into `detached` instead of
   // being executed. The reply is null then.
-  Reply read(Args args, const ReadContext& context, std::uint64_t work_max,
+  Reply read(const Call& call, const ReadContext& context, std::uint64_t work_max,
              DetachedRead& detached) const;
   // Returns an error if the command, or one inside it, needs newer rules than those in force and
   // than `coming`, the rules that the leader is about to put in force. Such a write must not be
   // proposed, because other nodes may not know the command.
-  std::optional<Reply> check_rules(Args args, std::uint32_t coming = 0) const;
+  std::optional<Reply> check_rules(const Call& call, std::uint32_t coming = 0) const;
   // Whether a command that runs a script can be executed as a read. False if that is not known:
   // EVAL must go through the log once, so that all nodes keep the script.
-  bool is_read(Args args) const;
+  // REQUIRES: the call's row has flag::kRunsScript.
+  bool is_read(const Call& call) const;
   // Whether the command runs a script or a function that has the flag no-writes.
-  bool has_no_writes_flag(Args args) const;
-  // See kv/machine/waiting.hpp.
-  std::optional<Waiting> waiting_of(std::vector<std::string>& words) const;
+  bool has_no_writes_flag(const Call& call) const;
+  // See kv/commands/waiting.hpp.
+  std::optional<Waiting> waiting_of(const Call& call, std::span<std::string> words) const;
   std::uint64_t available(const Awaited& awaited) const;
   // Makes reads of these keys that follow soon faster. Uses at most kPrefetchMax keys.
   void prefetch(std::uint32_t database, std::span<const std::string_view> keys) const;
@@ -184,9 +136,9 @@ class StateMachine {
   };
   ScriptCounts scripts() const;
   // The work that the last log entry took, and the work that a command would take now; see
-  // kv/machine/work.hpp.
+  // kv/core/work.hpp.
   std::uint64_t work_of_last_entry() const;
-  std::uint64_t estimate_work(std::uint32_t database, Args args) const;
+  std::uint64_t estimate_work(const Call& call) const;
   std::size_t session_count() const;
   std::size_t session_reply_bytes() const;  // limited by Limits::reply_bytes_max
 

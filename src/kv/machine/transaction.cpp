@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/checksum.hpp"
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
+#include "kv/commands/rows.hpp"
+#include "kv/machine/request.hpp"
 
 // MULTI and EXEC, as they are written to the log.
 
@@ -42,7 +44,7 @@ Reply run(const Command& command, Execution& execution, Args words) {
   }
   work_left -= work;
   std::size_t& reply_bytes_left = execution.replied_bytes_max;
-  const bool reads = !command.spec.is_write();
+  const bool reads = !command.is_write();
   if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = execute(command, execution, words);
@@ -70,16 +72,15 @@ Reply do_exec(Execution& execution, Args args) {
   if (step == nullptr) execution.replied_bytes_max = kTransactionReplyBytesMax;
   const std::uint32_t database_outside = execution.database;
   for (const Args words : transaction->commands) {
-    const PlacedCommand placed(words);
-    const Command* command = find_in_force(placed, execution.rules);
-    execution.database = placed.database;
+    const Call call = parse_logged_call(words);
+    execution.database = call.database;
     execution.notifier.position = replies.size();
-    if (command == nullptr) {
-      replies.push_back(not_in_force(words));
+    if (!is_in_force(call, execution.rules)) {
+      replies.push_back(not_in_force(words[0]));
     } else if (step == nullptr) {
-      replies.push_back(run(*command, execution, placed.words));
+      replies.push_back(run(*call.row, execution, call.args));
     } else {
-      replies.push_back(execute_part(*command, execution, placed.words));
+      replies.push_back(execute_part(*call.row, execution, call.args));
       step->add_reply(full_bytes(replies.back()));
       if (step->reached()) break;
     }
@@ -103,37 +104,21 @@ Reply do_versions(const Keyspace& keyspace, Args args) {
   return Reply::array(std::move(versions));
 }
 
-constexpr std::array kInternal = {
-    Command{{kExec, -2, flag::kWrite, {}, "transactions", "", "", ""}, do_exec},
-    Command{{kLocalReply, 2, flag::kReadonly, {}, "transactions", "", "", ""}, do_local_reply},
-    Command{{kVersions, -2, flag::kReadonly, {1, -1, 1, "RO"}, "transactions", "", "", ""},
-            do_versions},
-    Command{{kSetKeyEvents, 2, flag::kWrite, {}, "server", "", "", ""},
-            do_set_key_events,
-            false,
-            Work::kNothing,
-            kRulesWithMessages},
-    Command{{kConfigure, -3, flag::kWrite, {}, "server", "", "", ""},
-            do_configure,
-            false,
-            Work::kNothing,
-            kRulesAtRealSize},
-    Command{{kSetUser, -3, flag::kWrite, {}, "server", "", "", ""},
-            do_set_user,
-            false,
-            Work::kNothing,
-            kRulesWithUsers},
-    Command{{kDeleteUsers, -2, flag::kWrite, {}, "server", "", "", ""},
-            do_delete_users,
-            false,
-            Work::kNothing,
-            kRulesWithUsers},
-};
+bool is_executable_inside(Args words) {
+  const Call call = parse_logged_call(words);
+  return !call.once && !call.has(flag::kAlone | flag::kTransaction) && is_executable(call);
+}
 
-bool is_executable_inside(Args args) {
-  const Args words = PlacedCommand(args).words;
-  const Command* command = find_handler(words);
-  return command != nullptr && command->once && words[0] != kExec && is_executable(args);
+// Returns true if `bytes` holds exactly `count` commands, all known and with a valid number of
+// arguments.
+bool commands_are_valid(std::string_view bytes, std::uint32_t count) {
+  Reader in(bytes);
+  std::vector<std::string_view> args;
+  for (std::uint32_t i = 0; i < count; ++i) {
+    get_command(in, args);
+    if (!in.ok() || !is_executable(parse_logged_call(args))) return false;
+  }
+  return in.finished();
 }
 
 std::optional<Transaction::Watch> parse_watch(std::string_view key, std::string_view text) {
@@ -145,21 +130,6 @@ std::optional<Transaction::Watch> parse_watch(std::string_view key, std::string_
 }
 
 }  // namespace
-
-const Command* find_internal(std::string_view name) {
-  const auto at =
-      std::ranges::find(kInternal, name, [](const Command& command) { return command.spec.name; });
-  return at == kInternal.end() ? nullptr : &*at;
-}
-
-bool may_be_queued(Args args) {
-  const Command* command = find_handler(args);
-  return command != nullptr && command->once;
-}
-
-const CommandSpec& versions_spec() {
-  return find_internal(kVersions)->spec;
-}
 
 std::optional<Transaction> parse_transaction(Args args) {
   if (args.size() < 2 || args[0] != kExec) return std::nullopt;
@@ -189,8 +159,8 @@ void TransactionWords::watch(std::string_view key, std::uint64_t version, std::u
 }
 
 void TransactionWords::command(Args command, std::uint32_t database) {
-  const PlacedWords placed(database, command);
-  const Args args = placed.words();
+  const LoggedWords logged({.words = command, .database = database});
+  const Args args = logged.words();
   words_.push_back(std::to_string(args.size()));
   for (const std::string_view arg : args) bytes_ += sizeof(std::string) + arg.size();
   words_.insert(words_.end(), args.begin(), args.end());
@@ -203,28 +173,52 @@ void TransactionWords::local_reply(const Reply& reply) {
   command(std::array<std::string_view, 2>{kLocalReply, encoded});
 }
 
-bool frees_space(Args args) {
-  args = PlacedCommand(args).words;
-  if (const auto transaction = parse_transaction(args)) {
-    return std::ranges::all_of(transaction->commands, frees_space);
+// The fingerprint covers only the commands of the transaction. When a client repeats a transaction,
+// the versions of the watched keys may have changed, if only by the transaction itself. The replies
+// of commands that the node answers by itself may differ as well.
+std::uint64_t fingerprint_of(const Transaction& transaction) {
+  std::uint64_t sum = checksum(kExec, transaction.commands.size());
+  for (const Args words : transaction.commands) {
+    const Args covered = words[0] == kLocalReply ? words.first(1) : words;
+    for (const auto word : covered) sum = checksum(word, sum);
   }
-  if (const Args inside = command_in_once(args); !inside.empty()) return frees_space(inside);
-  const Command* command = find_handler(args);
-  return command != nullptr && (command->spec.flags & (flag::kFreesSpace | flag::kReadonly)) != 0;
+  return sum;
 }
 
-bool is_executable(Args args) {
-  args = PlacedCommand(args).words;
-  const Command* command = find_handler(args);
-  if (command == nullptr || !arity_matches(command->spec, args.size())) return false;
-  if (args[0] == kLocalReply) return parse_local_reply(args[1]).has_value();
-  if (args[0] == kExec) {
-    const auto transaction = parse_transaction(args);
-    return transaction && std::ranges::all_of(transaction->commands, is_executable_inside);
+bool frees_space(const Call& call) {
+  if (const auto transaction = parse_transaction(call.args)) {
+    return std::ranges::all_of(transaction->commands, frees_space, parse_logged_call);
   }
-  // Other errors inside ONCE are not checked here. The client gets them as the reply.
-  const Args inside = command_in_once(args);
-  return inside.empty() || !inside[0].starts_with('|') || is_executable(inside);
+  return call.row != nullptr && call.row->has(flag::kFreesSpace | flag::kReadonly);
 }
+
+bool is_executable(const Call& call) {
+  // The client gets the errors of its own command inside ONCE as the reply.
+  if (call.once && !call.args[0].starts_with('|')) return true;
+  if (!call.is_valid()) return false;
+  if (call.args[0] == kLocalReply) return parse_local_reply(call.args[1]).has_value();
+  if (!call.row->has(flag::kTransaction)) return true;
+  const auto transaction = parse_transaction(call.args);
+  return transaction && std::ranges::all_of(transaction->commands, is_executable_inside);
+}
+
+std::optional<Batch> get_batch(Reader& in) {
+  auto batch = get_validated_batch(in);
+  const auto* commands = batch ? std::get_if<CommandBatch>(&*batch) : nullptr;
+  if (commands != nullptr && !commands_are_valid(commands->commands, commands->count)) {
+    in.fail();
+    return std::nullopt;
+  }
+  return batch;
+}
+
+// clang-format off
+constexpr Command kTransactionCommands[] = {
+    {.name = kExec, .arity = -2, .flags = flag::kTransaction, .run = do_exec},
+    {.name = kLocalReply, .arity = 2, .run = do_local_reply},
+    {.name = kVersions, .arity = -2, .keys = all_keys(Use::kLook), .run = do_versions},
+};
+// clang-format on
+extern constexpr Rows kTransactionRows{group::kTransactions, kFirstRules, kTransactionCommands};
 
 }  // namespace holdfast::kv

@@ -6,9 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/core/command.hpp"
-#include "kv/core/placed_command.hpp"
-#include "kv/core/reply.hpp"
+#include "kv/machine/command_table.hpp"
 
 namespace holdfast::kv {
 
@@ -19,7 +17,7 @@ namespace holdfast::kv {
 //       Executes a transaction. WATCHES is the number of watched keys, each followed by its
 //       version, or by VERSION@DATABASE if it is in another database than 0. Then come the
 //       commands, each preceded by its number of words. They may name a database; see
-//       PlacedCommand. If every key still has its version, executes the commands without
+//       LoggedWords. If every key still has its version, executes the commands without
 //       interruption and replies with an array of their replies. Otherwise the reply is a null
 //       array.
 //   |reply encoded-reply
@@ -73,17 +71,19 @@ class TransactionWords {
   std::size_t bytes_ = 0;  // size of the commands
 };
 
-const CommandSpec& versions_spec();
-
-// Returns true if a client's command may be part of a transaction.
-bool may_be_queued(Args args);
+// A session compares this when a client repeats `ONCE … EXEC`.
+std::uint64_t fingerprint_of(const Transaction& transaction);
 
 // Returns true if a node accepts this write while its disk is full. A transaction is accepted if
 // all its writes are.
-bool frees_space(Args args);
+bool frees_space(const Call& call);
 
-// Returns true if these words may be written to the log. They must be a command that this version
+// Returns true if this call may be written to the log. It must be a command that this version
 // knows, with a valid number of arguments; the same holds for the commands inside it.
-bool is_executable(Args args);
+bool is_executable(const Call& call);
+
+// Like get_validated_batch(), but also checks every command in the batch, so that a batch from a
+// peer can be applied if it passes.
+std::optional<Batch> get_batch(Reader& in);
 
 }  // namespace holdfast::kv

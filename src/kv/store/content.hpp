@@ -20,8 +20,6 @@
 
 namespace holdfast::kv {
 
-inline constexpr std::uint32_t kRulesWithTypes = 3;  // see kRules; before, all values were strings
-
 // The types of values. Snapshots contain these numbers.
 enum class Type : std::uint8_t { kString, kList, kSet, kSortedSet, kHash, kStream };
 inline constexpr std::size_t kTypeCount = 6;

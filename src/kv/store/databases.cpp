@@ -6,8 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
-#include "kv/core/placed_command.hpp"
-#include "kv/machine/work.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::kv {
 
@@ -82,7 +81,7 @@ void Databases::undo_step() {
 }
 
 std::uint64_t Databases::weight(std::uint32_t rules) const {
-  if (rules < kRulesWithWorkLimits) return bytes();
+  if (rules < kRulesBeyondStrings) return bytes();
   std::uint64_t sum = 0;
   for (const Keyspace& keyspace : keyspaces_) sum += keyspace.weight();
   return sum;

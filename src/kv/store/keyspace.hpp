@@ -103,7 +103,7 @@ class Keyspace {
   }
 
   // A read that may stop early tells here how much work it has really done; see
-  // kv/machine/work.hpp. take_noted_work() returns the last such number once.
+  // kv/core/work.hpp. take_noted_work() returns the last such number once.
   void note_work(std::uint64_t work) const {
     if (size() > 0) noted_work_ = work;  // an empty keyspace may be shared by threads
   }

@@ -1,6 +1,6 @@
 #include "kv/store/notifier.hpp"
 
-#include "kv/machine/state_machine.hpp"
+#include "kv/store/apply_events.hpp"
 
 namespace holdfast::kv {
 namespace {

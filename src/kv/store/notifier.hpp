@@ -15,8 +15,6 @@ namespace holdfast::kv {
 
 class ApplyEvents;
 
-inline constexpr std::uint32_t kRulesWithMessages = 3;  // see kRules
-
 // The classes of keyspace events that Holdfast has, by the letters of Redis.
 enum class EventClass : char {
   kGeneric = 'g',

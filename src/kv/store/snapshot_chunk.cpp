@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "kv/acl/users.hpp"
+#include "kv/core/call.hpp"
 #include "kv/core/command.hpp"
-#include "kv/core/placed_command.hpp"
 #include "kv/core/reply.hpp"
 
 namespace holdfast::kv {
@@ -111,16 +110,15 @@ void put_header(const StateHeader& header, Writer& out) {
     out.put(source.next_seq);
   }
   put_removals(header.databases[0].removals, out);
-  if (header.rules == 1) return;
+  if (header.rules == kFirstRules) return;
   out.put(header.rules);
   out.put(header.history);
   out.put(header.next_keys.slot);
   out.put(header.next_keys.position);
-  if (header.rules < kRulesWithDatabases) return;
   put_databases(header, out);
   out.put(header.key_events.bits());
   out.put(header.scripts);
-  if (header.rules >= kRulesWithUsers) out.put_bytes(header.users);
+  out.put_bytes(header.users);
   if (header.rules < kRulesAtRealSize) return;
   for (const LimitSetting& setting : limit_settings())
     out.put(header.request_limits.*setting.field);
@@ -150,14 +148,13 @@ StateHeader get_header(Reader& in) {
   header.rules = in.u32();
   header.history = in.u64();
   header.next_keys = {.slot = in.u16(), .position = in.u64()};
-  if (header.next_keys.slot >= kSlotCount) in.fail();
-  if (header.rules < kRulesWithDatabases) return header;
+  if (header.next_keys.slot >= kSlotCount || header.rules < kRulesBeyondStrings) in.fail();
   get_databases(header, in);
   const auto key_events = EventSetting::from_bits(in.u32());
   if (!key_events) in.fail();
   header.key_events = key_events.value_or(EventSetting());
   header.scripts = in.u64();
-  if (header.rules >= kRulesWithUsers) header.users = in.bytes();
+  header.users = in.bytes();
   if (header.rules < kRulesAtRealSize) return header;
   for (const LimitSetting& setting : limit_settings()) {
     header.request_limits.*setting.field = in.u64();

@@ -371,7 +371,7 @@ TEST_F(Acl, GenPass_ReturnsAsManyBitsAsAskedFor) {
 }
 
 TEST_F(Acl, OlderNodesInTheCluster_UsersCannotBeChanged) {
-  client_.node.fake_status.rules_for_writes = kv::kRulesWithUsers - 1;
+  client_.node.fake_status.rules_for_writes = kv::kRulesBeyondStrings - 1;
   EXPECT_THAT(send("ACL SETUSER ann on"), HasSubstr("as soon as all nodes run a version"));
   EXPECT_THAT(send("ACL DELUSER ann"), HasSubstr("as soon as all nodes run a version"));
 }

@@ -211,7 +211,7 @@ TEST(OnTheLeader, KeysOfASlot_AreSubmittedAsReads) {
 // Catches a command that is in one table but missing in the other. That crashed the process.
 TEST(EveryCommand, WithAnyNumberOfArguments_IsAnsweredOrSubmitted) {
   std::vector<std::vector<std::string>> names;
-  for (const kv::CommandSpec* spec : all_specs()) {
+  for (const kv::Command* spec : all_specs()) {
     const std::string name(spec->name);
     const auto bar = name.find('|');
     names.push_back({name.substr(0, bar)});

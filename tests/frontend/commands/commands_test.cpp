@@ -288,7 +288,7 @@ TEST(CommandCommand, SubcommandsOnData_BelongToTheirContainer) {
 
 TEST(LocalCommands, RowsOfAllFiles_HaveDifferentNames) {
   const Specs specs = all_specs();
-  EXPECT_EQ(std::ranges::adjacent_find(specs, {}, &kv::CommandSpec::name), specs.end());
+  EXPECT_EQ(std::ranges::adjacent_find(specs, {}, &kv::Command::name), specs.end());
 }
 
 TEST(Help, EveryContainer_ListsItsSubcommands) {

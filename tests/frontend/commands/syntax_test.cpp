@@ -47,7 +47,7 @@ std::string write_all(const std::vector<Argument>& arguments, const std::string&
 
 // Writing the parsed arguments must give the original text, so the parser loses nothing.
 TEST(Syntax, OfEveryCommand_SurvivesARoundTrip) {
-  for (const kv::CommandSpec* spec : all_specs()) {
+  for (const kv::Command* spec : all_specs()) {
     const auto arguments = parse_syntax(spec->syntax);
     const bool is_choice = arguments.size() == 1 && arguments[0].type == Type::kOneOf &&
                            !arguments[0].optional && !spec->syntax.starts_with('<');

@@ -221,49 +221,48 @@ TEST(CommandsDeathTest, WriteOutsideTheLog_Stops) {
 
 TEST(CommandTable, IsConsistent) {
   std::string_view previous;
-  for (const CommandSpec* spec : all_commands()) {
+  for (const Command& row : all_commands()) {
+    const Command* spec = &row;
     EXPECT_GT(spec->name, previous);
     previous = spec->name;
-    EXPECT_EQ(find_command(views(words_of(*spec))), spec);
+    EXPECT_EQ(parse_call(views(words_of(*spec))).outer(), spec);
     Words upper = words_of(*spec);
     for (std::string& word : upper) std::ranges::transform(word, word.begin(), ::toupper);
-    EXPECT_EQ(find_command(views(upper)), spec);
+    EXPECT_EQ(parse_call(views(upper)).outer(), spec);
     EXPECT_NE(spec->arity, 0);
     EXPECT_EQ(spec->keys.first == 0, spec->keys.step == 0);
-    const bool has_keys =
-        spec->keys.first != 0 || spec->keys.count_at != 0 || !spec->keys.after.empty();
-    EXPECT_EQ(has_keys, !spec->keys.use.empty());
     EXPECT_FALSE(spec->summary.empty());
-    EXPECT_FALSE(spec->group.empty());
+    EXPECT_FALSE(spec->group->name.empty());
     EXPECT_FALSE(spec->since.empty());
   }
   for (const char* name : {"", "ge", "gett", "session ", "cluster|countkeysinslot", "zzz"}) {
-    EXPECT_EQ(find_command(views({name})), nullptr) << name;
+    EXPECT_EQ(parse_call(views({name})).outer(), nullptr) << name;
   }
-  EXPECT_EQ(find_command(views({"cluster", std::string(100, 'a')})), nullptr);
-  EXPECT_EQ(find_command(views({std::string(100, 'a'), "x"})), nullptr);
+  EXPECT_EQ(parse_call(views({"cluster", std::string(100, 'a')})).outer(), nullptr);
+  EXPECT_EQ(parse_call(views({std::string(100, 'a'), "x"})).outer(), nullptr);
 }
 
 TEST(CommandTable, Arity_CountsTheName) {
-  const CommandSpec& get = *find_command(views({"get"}));
-  EXPECT_FALSE(arity_matches(get, 1));
-  EXPECT_TRUE(arity_matches(get, 2));
-  EXPECT_FALSE(arity_matches(get, 3));
-  const CommandSpec& del = *find_command(views({"del"}));
-  EXPECT_FALSE(arity_matches(del, 1));
-  EXPECT_TRUE(arity_matches(del, 2));
-  EXPECT_TRUE(arity_matches(del, 1000));
+  const Command& get = *parse_call(views({"get"})).outer();
+  EXPECT_FALSE(get.accepts(1));
+  EXPECT_TRUE(get.accepts(2));
+  EXPECT_FALSE(get.accepts(3));
+  const Command& del = *parse_call(views({"del"})).outer();
+  EXPECT_FALSE(del.accepts(1));
+  EXPECT_TRUE(del.accepts(2));
+  EXPECT_TRUE(del.accepts(1000));
 }
 
 // Tries every command with 1 to 6 arguments. The arity in the command table alone decides.
 TEST(CommandTable, EveryReadRefusesAWrongNumberOfArguments) {
   Machine machine;
-  for (const CommandSpec* spec : all_commands()) {
+  for (const Command& row : all_commands()) {
+    const Command* spec = &row;
     if (spec->is_write()) continue;
     for (std::size_t count = words_of(*spec).size(); count <= 6; ++count) {
       Words words = words_of(*spec);
       words.resize(count, "x");
-      if (arity_matches(*spec, count)) continue;
+      if (spec->accepts(count)) continue;
       EXPECT_EQ(machine.read(words), wrong_arity(spec->name)) << spec->name << " " << count;
     }
   }
@@ -307,13 +306,13 @@ TEST(CommandInOnce, IsFoundOrEmpty) {
   const auto inner = [](const Words& words) {
     Words found;
     const auto args = views(words);
-    for (const auto word : command_in_once(args)) found.emplace_back(word);
+    if (const Call call = parse_call(args); call.once)
+      found.assign(call.args.begin(), call.args.end());
     return found;
   };
   EXPECT_EQ(inner({"ONCE", "1", "2", "SET", "k", "v"}), (Words{"SET", "k", "v"}));
   EXPECT_EQ(inner({"once", "1", "2", "ack", "2", "GET", "k"}), (Words{"GET", "k"}));
-  for (const Words& bad : {Words{},
-                           {"GET", "k"},
+  for (const Words& bad : {Words{"GET", "k"},
                            {"ONCE", "1", "2"},
                            {"ONCE", "x", "2", "GET", "k"},
                            {"ONCE", "1", "0", "GET", "k"},

@@ -13,16 +13,16 @@ class RandomWords {
  public:
   explicit RandomWords(std::uint64_t seed) : prng_(seed) {}
 
-  Words of(const CommandSpec& spec) {
+  Words of(const Command& spec) {
     Words words = words_of(spec);
     const auto least = static_cast<std::size_t>(std::abs(spec.arity));
     const std::size_t size = least + (spec.arity < 0 ? prng_.below(6) : 0);
     while (words.size() < size) words.push_back(word());
     return words;
   }
-  const CommandSpec& command() {
+  const Command& command() {
     const auto all = all_commands();
-    return *all[prng_.below(all.size())];
+    return all[prng_.below(all.size())];
   }
 
  private:

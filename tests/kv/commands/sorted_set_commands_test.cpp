@@ -129,14 +129,6 @@ TEST_F(SortedSetCommands, RangeOfNames_IsFoundIfTheyHaveTheOrderOfTheScores) {
   EXPECT_EQ(machine.read({"ZRANGE", "z", "0", "-1"}), Reply::array({b("a"), b("d")}));
 }
 
-TEST(SortedSetsWithOldRules, RangeOfNames_IsThatOfTheLowestScore) {
-  Machine machine;
-  machine.raise_rules(3);
-  machine.run({"ZADD", "z", "1", "a", "2", "b"});
-  EXPECT_EQ(machine.run({"ZRANGESTORE", "y", "z", "[a", "[b", "BYLEX"}), n(1));
-  EXPECT_EQ(machine.run({"ZREMRANGEBYLEX", "z", "[b", "[b"}), n(0));
-}
-
 TEST_F(SortedSetCommands, ScanWithoutScores) {
   machine.run({"ZADD", "z", "1", "a", "2", "b"});
   EXPECT_EQ(machine.read({"ZSCAN", "z", "0", "NOSCORES", "COUNT", "5"}),

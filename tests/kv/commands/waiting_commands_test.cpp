@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
+#include "kv/commands/waiting.hpp"
 #include "kv/machine.hpp"
-#include "kv/machine/waiting.hpp"
 #include "kv/store/content.hpp"
 
 // Tests of BLPOP and the like as the log sees them, where they never wait.
@@ -19,7 +19,9 @@ class WaitingCommands : public testing::Test {
  protected:
   WaitingCommands() { machine.raise_rules(); }
 
-  std::optional<Waiting> waiting_of(Words words) { return machine.state().waiting_of(words); }
+  std::optional<Waiting> waiting_of(Words words) {
+    return machine.state().waiting_of(parse_logged_call(views(words)), words);
+  }
   std::uint64_t available(const Words& words) {
     const auto waiting = waiting_of(words);
     return waiting ? machine.state().available(waiting->awaited.at(0)) : 0;
@@ -102,7 +104,7 @@ TEST_F(WaitingCommands, Available_CountsOnlyWhatTheCommandCanTake) {
 TEST_F(WaitingCommands, NewEntriesOnly_BecomesTheLastIdOfEachStream) {
   machine.run({"XADD", "x", "5-1", "f", "v"});
   Words words{"XREAD", "BLOCK", "0", "STREAMS", "none", "x", "$", "$"};
-  ASSERT_TRUE(machine.state().waiting_of(words));
+  ASSERT_TRUE(machine.state().waiting_of(parse_call(views(words)), words));
   EXPECT_EQ(words, (Words{"XREAD", "BLOCK", "0", "STREAMS", "none", "x", "0-0", "5-1"}));
 }
 

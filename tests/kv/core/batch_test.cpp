@@ -4,6 +4,7 @@
 
 #include "base/prng.hpp"
 #include "kv/machine.hpp"
+#include "kv/machine/transaction.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -31,7 +31,7 @@ class DetachedReadTest : public testing::Test {
   }
   DetachedRead detach(const std::string& command) {
     DetachedRead detached;
-    machine.state().read(views(split(command)), {}, kShortWork, detached);
+    machine.state().read(parse_call(views(split(command))), {}, kShortWork, detached);
     return detached;
   }
 

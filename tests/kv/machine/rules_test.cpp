@@ -59,19 +59,20 @@ TEST(Rules, NewerCommandInOnce_IsRefusedAndNotRecorded) {
   EXPECT_EQ(machine.run({"ONCE", session, "1", "SET", "k", "v"}), kOk);
 }
 
-// No command belongs to version 0 of the rules, so each one is newer.
 TEST(Rules, NewerCommands_CanBeUsedAfterTheEntryThatRaisesTheRules) {
-  auto state = state_from({header_chunk(0)});
+  auto state = state_from({header_chunk(kFirstRules)});
   ASSERT_TRUE(state);
-  const Words set = {"SET", "k", "v"};
-  EXPECT_EQ(refusal(state->check_rules(views(set))), refusal_of("SET"));
-  EXPECT_EQ(refusal(state->check_rules(views(set), 1)), "(none)") << "the leader raises them now";
+  const Words push = {"LPUSH", "k", "v"};
+  const auto words = views(push);
+  const Call call = parse_call(words);
+  EXPECT_EQ(refusal(state->check_rules(call)), refusal_of("LPUSH"));
+  EXPECT_EQ(refusal(state->check_rules(call, kRules)), "(none)") << "the leader raises them now";
   RecordedEvents events;
-  state->apply(Index(2), EntryText().commands(1, 1, 1, {set}).raise_rules(1).bytes(), events);
-  state->apply(Index(3), EntryText().commands(1, 1, 2, {set}).bytes(), events);
-  EXPECT_EQ(events.replies, (std::vector<Reply>{Reply::error(refusal_of("SET")), kOk}));
-  EXPECT_EQ(refusal(state->check_rules(views(set))), "(none)");
-  EXPECT_EQ(state->read(views({"GET", "k"})), b("v"));
+  state->apply(Index(2), EntryText().commands(1, 1, 1, {push}).raise_rules(kRules).bytes(), events);
+  state->apply(Index(3), EntryText().commands(1, 1, 2, {push}).bytes(), events);
+  EXPECT_EQ(events.replies, (std::vector<Reply>{Reply::error(refusal_of("LPUSH")), n(1)}));
+  EXPECT_EQ(refusal(state->check_rules(call)), "(none)");
+  EXPECT_EQ(state->read(views({"LINDEX", "k", "0"})), b("v"));
 }
 
 TEST(Rules, RaisedTwice_TheNewestCounts) {
@@ -79,8 +80,18 @@ TEST(Rules, RaisedTwice_TheNewestCounts) {
   RecordedEvents events;
   EXPECT_EQ(state.rules(), 1u);
   state.apply(Index(1), EntryText().raise_rules(7).bytes(), events);
-  state.apply(Index(2), EntryText().raise_rules(2).bytes(), events);
+  state.apply(Index(2), EntryText().raise_rules(4).bytes(), events);
   EXPECT_EQ(state.rules(), 7u);
+}
+
+TEST(Rules, VersionThatWasNeverReleased_IsRefused) {
+  for (const std::uint32_t version : {1u, 2u, 3u, 4u}) {
+    std::string bytes;
+    Writer out(bytes);
+    put_batch(RaiseRules{version}, out);
+    Reader in(bytes);
+    EXPECT_EQ(get_validated_batch(in).has_value(), version == 1 || version == 4) << version;
+  }
 }
 
 TEST(Rules, SnapshotOfNewerRulesOrANewerFormat_IsRecognized) {

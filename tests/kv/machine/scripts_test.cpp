@@ -201,7 +201,9 @@ TEST_F(ScriptsTest, AsReads_TheyMustNotWrite) {
 }
 
 TEST_F(ScriptsTest, IsRead_IfTheScriptIsKeptAndSaysSo) {
-  const auto is_read = [&](const Words& words) { return machine.state().is_read(views(words)); };
+  const auto is_read = [&](const Words& words) {
+    return machine.state().is_read(parse_logged_call(views(words)));
+  };
   const std::string reads = "#!lua flags=no-writes\nreturn 1";
   EXPECT_FALSE(is_read({"EVAL", reads, "0"})) << "the other nodes must keep it as well";
   EXPECT_FALSE(is_read({"EVAL_RO", "return 1", "0"}));
@@ -220,7 +222,7 @@ TEST_F(ScriptsTest, IsRead_IfTheScriptIsKeptAndSaysSo) {
 
 TEST_F(ScriptsTest, NoWritesFlag_IsFoundInScriptsThatAreNotKept) {
   const auto has_flag = [&](const Words& words) {
-    return machine.state().has_no_writes_flag(views(words));
+    return machine.state().has_no_writes_flag(parse_logged_call(views(words)));
   };
   machine.run({"FUNCTION", "LOAD",
                "#!lua name=l\n"
@@ -404,9 +406,8 @@ TEST(ScriptRules, CodeFromOlderRules_RunsAlikeAfterAReplayAndAfterASnapshot) {
   }
 }
 
-TEST(ScriptRules, BeforeVersion3_ScriptsAreRefused) {
+TEST(ScriptRules, FirstRules_ScriptsAreRefused) {
   Machine machine;
-  machine.raise_rules(2);
   EXPECT_THAT(error_of(machine.run({"EVAL", "return 1", "0"})), HasSubstr("as soon as all nodes"));
 }
 

@@ -53,7 +53,9 @@ TEST(TransactionCommand, WatchedKeyThatWasChanged_ExecutesNothing) {
 }
 
 TEST(FreesSpace, DeletesAndWhatContainsOnlyThem) {
-  const auto frees = [](const Words& words) { return frees_space(views(words)); };
+  const auto frees = [](const Words& words) {
+    return frees_space(parse_logged_call(views(words)));
+  };
   for (const Words& words : std::vector<Words>{{"DEL", "k"},
                                                {"unlink", "k"},
                                                {"FLUSHALL"},
@@ -109,7 +111,7 @@ TEST(TransactionCommand, InOnceThatChangesItsOwnSession_LeavesAValidState) {
     for (std::size_t i = 1; i < words.size(); ++i) {
       if (words[i] == "SESSION") words[i] = std::to_string(session);
     }
-    EXPECT_FALSE(is_executable(views(transaction({}, {words}))));
+    EXPECT_FALSE(is_executable(parse_logged_call(views(transaction({}, {words})))));
     machine.run(in_once(session, 1, transaction({}, {words})));
     machine.run({"SET", "y", "1"});
     EXPECT_TRUE(state_from(snapshot_of(machine.state()))) << inner.size();
@@ -231,21 +233,17 @@ TEST(TransactionCommand, MatchingLongKeysRepeatedly_CountsAsWork) {
   EXPECT_TRUE(replies.back().is_error());
 }
 
-// To rename a collection or to scan a part of it takes little time, however large it is.
-TEST(TransactionCommand, RenamingALargeCollection_CountsAsWorkWithOldRulesOnly) {
-  Words add = {"SADD", "s"};
-  for (int i = 0; i < 200'000; ++i) add.push_back(std::to_string(i));
-  for (const Words& command : {Words{"RENAME", "s", "s"}, Words{"HSCAN", "s", "0"}}) {
-    for (const std::uint32_t rules : {3, 4}) {
-      Machine machine;
-      machine.raise_rules(rules);
-      machine.run(add);
-      const Reply reply = machine.run(transaction({}, std::vector<Words>(100, command)));
-      const Reply& last = std::get<Reply::Array>(reply.value).back();
-      const bool is_refused =
-          last.is_error() && error_of(last).find("too much work") != std::string::npos;
-      EXPECT_EQ(is_refused, rules == 3) << command[0];
-    }
+// To rename a value takes little time, however large it is.
+TEST(TransactionCommand, RenamingALargeValue_CountsAsWorkWithTheFirstRulesOnly) {
+  for (const std::uint32_t rules : {kFirstRules, kRulesBeyondStrings}) {
+    Machine machine;
+    machine.raise_rules(rules);
+    ASSERT_EQ(machine.run({"SETRANGE", "s", "499999", "x"}), n(500'000));
+    const Reply reply =
+        machine.run(transaction({}, std::vector<Words>(1100, {"RENAME", "s", "s"})));
+    const Reply& last = std::get<Reply::Array>(reply.value).back();
+    const bool is_refused = last.is_error() && error_of(last).contains("too much work");
+    EXPECT_EQ(is_refused, rules == kFirstRules);
   }
 }
 
@@ -294,11 +292,13 @@ TEST(TransactionCommand, DeeplyNestedLocalReply_CanBeRecorded) {
   EXPECT_EQ(machine.run(in_once(session, 1, words.words())), Reply::array({deep}));
   TransactionWords deeper(0);
   deeper.local_reply(Reply::array({deep}));
-  EXPECT_FALSE(is_executable(views(deeper.words())));
+  EXPECT_FALSE(is_executable(parse_logged_call(views(deeper.words()))));
 }
 
 TEST(TransactionCommand, OnlyWellFormedCommands_AreExecutable) {
-  const auto is_good = [](const Words& words) { return is_executable(views(words)); };
+  const auto is_good = [](const Words& words) {
+    return is_executable(parse_logged_call(views(words)));
+  };
   const std::string exec(kExec), local_reply(kLocalReply), versions(kVersions);
   EXPECT_TRUE(is_good({exec, "0"}));
   EXPECT_TRUE(is_good({exec, "1", "k", "7", "2", "GET", "k"}));

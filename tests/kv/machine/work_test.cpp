@@ -12,7 +12,7 @@ using testing::StartsWith;
 // request_limits_test.cpp and undo_test.cpp have the tests for the limits of newer rules.
 class WorkTest : public testing::Test {
  protected:
-  explicit WorkTest(std::uint32_t rules = kRulesWithWorkLimits) {
+  explicit WorkTest(std::uint32_t rules = kRulesBeyondStrings) {
     machine.raise_rules(rules);
     Words add{"SADD", "large"};
     for (int i = 0; i < 5000; ++i) add.push_back("m" + std::to_string(i));
@@ -45,7 +45,7 @@ TEST_F(WorkTest, CommandThatReadsLittleOfALargeSet_TakesLittle) {
   for (const Words& words :
        {Words{"SINTER", "large", "small"}, Words{"SDIFF", "small", "large"},
         Words{"SUNIONSTORE", "large", "large", "small"}, Words{"SSCAN", "large", "0"}}) {
-    EXPECT_LT(machine.state().estimate_work(0, views(words)), 1000u) << words[0];
+    EXPECT_LT(machine.state().estimate_work(parse_call(views(words))), 1000u) << words[0];
   }
 }
 
@@ -98,27 +98,16 @@ TEST_F(WorkTest, ShortRequestThatMultipliesLongTexts_IsStopped) {
 }
 
 struct OlderRules : WorkTest {
-  OlderRules() : WorkTest(kRulesWithWorkLimits - 1) {}
+  OlderRules() : WorkTest(kFirstRules) {}
 };
 
-TEST_F(OlderRules, AfterAnEndlessScript_OnlyScriptsAreRefused) {
-  const Words endless{"EVAL", "while true do end", "0"};
-  const auto replies = machine.run_all({endless, endless, {"INCR", "n"}});
-  EXPECT_THAT(error_of(replies[1]), StartsWith("BUSY "));
-  EXPECT_EQ(replies[2], n(1));
-}
-
-// Kills: a new option of a read, which a script can use on the upgraded nodes but not on the
-// others.
 TEST_F(OlderRules, NewOptions_AreUnknown) {
-  machine.run({"ZADD", "z", "1", "m"});
-  EXPECT_EQ(error_of(machine.run({"ZSCAN", "z", "0", "NOSCORES"})), "ERR syntax error");
   EXPECT_EQ(error_of(machine.run({"SET", "k", "v", "IFNE", "w"})), "ERR syntax error");
 }
 
 TEST_F(OlderRules, OnceThatIsNestedDeeply_DoesNotOverflowTheStack) {
   const Words words = repeated({}, {"ONCE", "1", "1"}, 300'000);
-  EXPECT_FALSE(machine.state().check_rules(views(words), 0));
+  EXPECT_FALSE(machine.state().check_rules(parse_logged_call(views(words)), 0));
 }
 
 }  // namespace

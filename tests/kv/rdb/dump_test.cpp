@@ -201,7 +201,7 @@ TEST(Restore, StreamOfRedis5_TellsHowManyEntriesItsGroupsHaveRead) {
       "000001000000000000000500000000000000003ef783437a0100000101036331313ef783437a01000004000000"
       "000000000100000000000000000000000000000002000000000000000000000000000000040000000000000000"
       "000000000000000500000000000000000267320000000009003d52ef6867521dfa");
-  for (const std::uint32_t rules : {3u, kRules}) {
+  for (const std::uint32_t rules : {kRulesBeyondStrings, kRules}) {
     Machine machine;
     machine.raise_rules(rules);
     ASSERT_EQ(machine.run({"RESTORE", "s", "0", payload}), Reply::ok());
@@ -211,7 +211,7 @@ TEST(Restore, StreamOfRedis5_TellsHowManyEntriesItsGroupsHaveRead) {
       const auto& items = std::get<Reply::Map>(group.value).items;
       read.push_back(*(std::ranges::find(items, b("entries-read")) + 1));
     }
-    EXPECT_EQ(read, rules == 3 ? std::vector({kNull, kNull}) : std::vector({n(1), n(0)}));
+    EXPECT_EQ(read, std::vector({n(1), n(0)}));
   }
 }
 

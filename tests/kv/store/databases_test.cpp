@@ -14,7 +14,7 @@ namespace {
 // Returns the command as a node writes it if the client has selected this database.
 Words in(std::uint32_t database, const Words& command) {
   const auto args = views(command);
-  const PlacedWords placed(database, args);
+  const LoggedWords placed({.words = args, .database = database});
   return {placed.words().begin(), placed.words().end()};
 }
 
@@ -198,22 +198,23 @@ TEST_F(DatabasesTest, Snapshot_HasTheDatabasesOfItsBeginning) {
   EXPECT_EQ(built->read(views(in(3, {"GET", "k"}))), b("three"));
 }
 
-TEST(Rules, BeforeVersion3_ThereIsOnlyDatabase0) {
+TEST(Rules, FirstRules_ThereIsOnlyDatabase0) {
   Machine machine;
-  machine.raise_rules(2);
   const Words set = in(1, {"SET", "k", "v"});
-  EXPECT_THAT(error_of(machine.state().check_rules(views(set)).value_or(kOk)),
+  EXPECT_THAT(error_of(machine.state().check_rules(parse_logged_call(views(set))).value_or(kOk)),
               testing::HasSubstr("as soon as all nodes run"));
   EXPECT_EQ(machine.read(in(1, {"GET", "k"})), Reply::null());
   EXPECT_TRUE(machine.run(set).is_error());
   EXPECT_EQ(error_of(machine.run({"COPY", "a", "b", "DB", "1"})), "ERR DB index is out of range");
-  machine.raise_rules(3);
-  EXPECT_FALSE(machine.state().check_rules(views(set)));
+  machine.raise_rules(kRulesBeyondStrings);
+  EXPECT_FALSE(machine.state().check_rules(parse_logged_call(views(set))));
   EXPECT_EQ(machine.run(set), kOk);
 }
 
-TEST(PlacedCommand, MalformedDatabase_MakesTheCommandUnknown) {
-  const auto is_good = [](const Words& words) { return is_executable(views(words)); };
+TEST(LoggedCall, MalformedDatabase_MakesTheCommandUnknown) {
+  const auto is_good = [](const Words& words) {
+    return is_executable(parse_logged_call(views(words)));
+  };
   EXPECT_TRUE(is_good({"|db", "1", "GET", "k"}));
   EXPECT_TRUE(is_good({"|exec", "0", "4", "|db", "1", "GET", "k"}));
   EXPECT_TRUE(is_good({"|exec", "1", "k", "7@2"}));

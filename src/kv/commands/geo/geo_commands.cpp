@@ -8,7 +8,6 @@
 #include "base/integer.hpp"
 #include "kv/commands/geo/geo_query.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/commands/sorted_set/sorted_set_handlers.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -149,19 +148,11 @@ Reply do_geosearchstore(Execution& execution, Args args) {
 // GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member …]. Does the same
 // as ZADD with the scores of the places.
 Reply do_geoadd(Execution& execution, Args args) {
-  std::size_t at = 2;
-  bool nx = false;
-  bool xx = false;
-  for (; at < args.size(); ++at) {
-    if (same_word(args[at], "nx")) {
-      nx = true;
-    } else if (same_word(args[at], "xx")) {
-      xx = true;
-    } else if (!same_word(args[at], "ch")) {
-      break;
-    }
+  bool nx = false, xx = false;
+  OptionReader in(args.subspan(2));
+  while (in.set("nx", nx) || in.set("xx", xx) || in.take("ch")) {
   }
-  const Args places = args.subspan(at);
+  const Args places = in.rest();
   if (places.size() % 3 != 0 || (nx && xx)) return syntax_error();
   std::vector<IntegerText> scores;
   for (std::size_t i = 0; i < places.size(); i += 3) {
@@ -169,7 +160,7 @@ Reply do_geoadd(Execution& execution, Args args) {
     if (!place) return place.error();
     scores.emplace_back(static_cast<std::int64_t>(score_of(*place)));
   }
-  std::vector<std::string_view> words(args.begin(), args.begin() + static_cast<std::ptrdiff_t>(at));
+  std::vector<std::string_view> words(args.begin(), places.begin());
   for (std::size_t i = 0; i < scores.size(); ++i) {
     words.push_back(scores[i].view());
     words.push_back(places[3 * i + 2]);
@@ -214,68 +205,15 @@ Reply do_geodist(const Keyspace& keyspace, Args args) {
   return distance_reply(distance(place_of(*from), place_of(*to)) / *unit);
 }
 
-constexpr std::array kGeoRows = with_types(std::array{
-    writes("geoadd", -5, kGrows, one_key("RW update"), do_geoadd, "geo", "3.2.0",
-           "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
-           "Adds one or more members to a geospatial index. The key is created if it doesn't "
-           "exist."),
-    reads("geodist", -4, kNone, one_key("RO access"), do_geodist, "geo", "3.2.0",
-          "key member1 member2 [M | KM | FT | MI]",
-          "Returns the distance between two members of a geospatial index."),
-    reads("geohash", -2, kNone, one_key("RO access"), do_geohash, "geo", "3.2.0",
-          "key [member ...]", "Returns members from a geospatial index as geohash strings."),
-    reads("geopos", -2, kNone, one_key("RO access"), do_geopos, "geo", "3.2.0", "key [member ...]",
-          "Returns the longitude and latitude of members from a geospatial index."),
-    writes("georadius", -6, kGrows | kMovable, kSourceAndStored, do_georadius, "geo", "3.2.0",
-           "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
-           "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-           "Queries a geospatial index for members within a distance from a coordinate, optionally "
-           "stores the result.",
-           Work::kArea),
-    reads("georadius_ro", -6, kNone, one_key("RO access"), do_georadius_ro, "geo", "3.2.10",
-          "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
-          "[COUNT count [ANY]] [ASC | DESC]",
-          "Returns members from a geospatial index that are within a distance from a coordinate.",
-          Work::kArea),
-    writes("georadiusbymember", -5, kGrows | kMovable, kSourceAndStored, do_georadiusbymember,
-           "geo", "3.2.0",
-           "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
-           "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-           "Queries a geospatial index for members within a distance from a member, optionally "
-           "stores the result.",
-           Work::kArea),
-    reads("georadiusbymember_ro", -5, kNone, one_key("RO access"), do_georadiusbymember_ro, "geo",
-          "3.2.10",
-          "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
-          "[ANY]] [ASC | DESC]",
-          "Returns members from a geospatial index that are within a distance from a member.",
-          Work::kArea),
-    reads("geosearch", -7, kNone, one_key("RO access"), do_geosearch, "geo", "6.2.0",
-          "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | "
-          "MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] "
-          "[WITHCOORD] [WITHDIST] [WITHHASH]",
-          "Queries a geospatial index for members inside an area of a box or a circle.",
-          Work::kArea),
-    writes(
-        "geosearchstore", -8, kGrows, Keys{1, 2, 1, "OW update|RO access"}, do_geosearchstore,
-        "geo", "6.2.0",
-        "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius "
-        "<M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count "
-        "[ANY]] [STOREDIST]",
-        "Queries a geospatial index for members inside an area of a box or a circle, optionally "
-        "stores the result.",
-        Work::kArea),
-});
-
-}  // namespace
-
-std::uint64_t count_for_geo_search(const Keyspace& keyspace, Args args) {
+std::uint64_t work_in_area(const Sizing& call) {
+  const Args args = call.args;
   constexpr std::uint64_t kFew = 256;  // not worth parsing the query twice
-  const std::string name = lower_case(args[0]);
+  const std::string_view name = call.row.name;
   const bool is_stored = name == "geosearchstore";
-  const SortedSet* set = find_typed<SortedSet>(keyspace, args[is_stored ? 2 : 1]).value_or(nullptr);
+  const SortedSet* set =
+      find_typed<SortedSet>(call.keyspace, args[is_stored ? 2 : 1]).value_or(nullptr);
   if (set == nullptr) return 0;
-  if (set->count() <= kFew) return set->count();
+  if (set->count() <= kFew) return kFindWork * set->count();
   const auto query = is_stored ? parse_search_store_query(set, args)
                      : name == "geosearch"
                          ? parse_search_query(set, args)
@@ -285,9 +223,56 @@ std::uint64_t count_for_geo_search(const Keyspace& keyspace, Args args) {
   for (const auto& [begin, end] : query->area.scores()) {
     count += set->count_below(end) - set->count_below(begin);
   }
-  return count;
+  return kFindWork * count;
 }
 
-constinit const std::span<const Command> kGeoCommands = kGeoRows;
+}  // namespace
+
+// clang-format off
+constexpr Command kGeoCommands[] = {
+    {.name = "geoadd", .arity = -5, .flags = kGrows, .keys = one_key(Use::kUpdate),
+     .run = do_geoadd, .since = "3.2.0",
+     .syntax = "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
+     .summary = "Stores named places in a sorted set."},
+    {.name = "geodist", .arity = -4, .keys = one_key(Use::kRead), .run = do_geodist,
+     .since = "3.2.0", .syntax = "key member1 member2 [M | KM | FT | MI]",
+     .summary = "Measures how far apart two places are."},
+    {.name = "geohash", .arity = -2, .keys = one_key(Use::kRead), .run = do_geohash,
+     .since = "3.2.0", .syntax = "key [member ...]",
+     .summary = "Tells where places are, in the geohash notation."},
+    {.name = "geopos", .arity = -2, .keys = one_key(Use::kRead), .run = do_geopos, .since = "3.2.0",
+     .syntax = "key [member ...]", .summary = "Tells where places are, as longitude and latitude."},
+    {.name = "georadius", .arity = -6, .flags = kGrows, .keys = kSourceAndStored,
+     .run = do_georadius, .work = {work_in_area}, .since = "3.2.0",
+     .syntax = "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
+         "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
+     .summary = "Finds the places in a circle around a point, and can store them."},
+    {.name = "georadius_ro", .arity = -6, .keys = one_key(Use::kRead), .run = do_georadius_ro,
+     .work = {work_in_area}, .since = "3.2.10", .syntax = "key longitude latitude radius <M | KM | "
+         "FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
+     .summary = "Like GEORADIUS, without STORE."},
+    {.name = "georadiusbymember", .arity = -5, .flags = kGrows, .keys = kSourceAndStored,
+     .run = do_georadiusbymember, .work = {work_in_area}, .since = "3.2.0",
+     .syntax = "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
+         "count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
+     .summary = "Like GEORADIUS, around a stored place."},
+    {.name = "georadiusbymember_ro", .arity = -5, .keys = one_key(Use::kRead),
+     .run = do_georadiusbymember_ro, .work = {work_in_area}, .since = "3.2.10",
+     .syntax = "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
+         "count [ANY]] [ASC | DESC]", .summary = "Like GEORADIUSBYMEMBER, without STORE."},
+    {.name = "geosearch", .arity = -7, .keys = one_key(Use::kRead), .run = do_geosearch,
+     .work = {work_in_area}, .since = "6.2.0", .syntax = "key <FROMMEMBER member | FROMLONLAT "
+         "longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | "
+         "FT | MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+     .summary = "Finds the places in a circle or a rectangle."},
+    {.name = "geosearchstore", .arity = -8, .flags = kGrows,
+     .keys = two_keys(Use::kOverwrite, Use::kRead), .run = do_geosearchstore,
+     .work = {work_in_area}, .since = "6.2.0", .syntax = "destination source <FROMMEMBER member | "
+         "FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height "
+         "<M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+     .summary = "Like GEOSEARCH, but writes the result to a key."},
+};
+// clang-format on
+extern constexpr Rows kGeoRows{group::kGeo, kRulesBeyondStrings, kGeoCommands};
 
 }  // namespace holdfast::kv

@@ -7,9 +7,8 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "kv/core/common_replies.hpp"
 #include "kv/core/floats.hpp"
-#include "kv/core/text.hpp"
+#include "kv/core/option_reader.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -78,11 +77,9 @@ class GeoParser {
 
   // `command` is for the texts of errors.
   std::optional<Reply> options(Args words, std::string_view command) {
-    while (!words.empty()) {
-      const auto used = option(words);
-      if (!used) return used.error();
-      words = words.subspan(*used);
-    }
+    OptionReader in(words);
+    while (in.has_more()) option(in);
+    if (in.error) return in.error;
     const auto refuse = [](const std::string& text) { return Reply::error("ERR " + text); };
     if (query.destination && (query.with_distance || query.with_hash || query.with_place)) {
       return refuse(std::string(syntax_.searches ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS") +
@@ -108,58 +105,32 @@ class GeoParser {
     query.has_center = true;
   }
 
-  // Reads one option and returns the number of its words.
-  std::expected<std::size_t, Reply> option(Args words) {
-    const auto is = [&](std::string_view name, std::size_t arguments = 0) {
-      return words.size() > arguments && same_word(words[0], name);
-    };
-    const auto after = [](std::optional<Reply> error,
-                          std::size_t used) -> std::expected<std::size_t, Reply> {
-      if (error) return std::unexpected(std::move(*error));
-      return used;
-    };
-    if (is("withdist")) {
-      query.with_distance = true;
-    } else if (is("withhash")) {
-      query.with_hash = true;
-    } else if (is("withcoord")) {
-      query.with_place = true;
-    } else if (is("any")) {
-      query.any = true;
-    } else if (is("asc")) {
-      query.sort = GeoQuery::Sort::kAscending;
-    } else if (is("desc")) {
-      query.sort = GeoQuery::Sort::kDescending;
-    } else if (is("count", 1)) {
-      const auto count = parse_integer(words[1]);
-      if (!count) return std::unexpected(not_an_integer());
-      if (*count <= 0) return std::unexpected(Reply::error("ERR COUNT must be > 0"));
-      query.count = static_cast<std::uint64_t>(*count);
-      return 2;
-    } else if (syntax_.searches) {
-      if (syntax_.may_store && is("storedist")) {
-        query.stores_distances = true;
-      } else if (!from_place_ && is("frommember", 1)) {
-        from_member_ = true;
-        return after(center_at_member(words[1]), 2);
-      } else if (!from_member_ && is("fromlonlat", 2)) {
-        from_place_ = true;
-        return after(center_at(words.subspan(1)), 3);
-      } else if (!has_box_ && is("byradius", 2)) {
-        return after(circle(words.subspan(1)), 3);
-      } else if (!query.area.radius && is("bybox", 3)) {
-        return after(box(words.subspan(1)), 4);
-      } else {
-        return std::unexpected(syntax_error());
-      }
-    } else if (syntax_.may_store && (is("store", 1) || is("storedist", 1))) {
-      query.destination = words[1];
-      query.stores_distances = is("storedist", 1);
-      return 2;
-    } else {
-      return std::unexpected(syntax_error());
+  void option(OptionReader& in) {
+    if (in.set("withdist", query.with_distance) || in.set("withhash", query.with_hash) ||
+        in.set("withcoord", query.with_place) || in.set("any", query.any) ||
+        in.set("asc", query.sort, GeoQuery::Sort::kAscending) ||
+        in.set("desc", query.sort, GeoQuery::Sort::kDescending)) {
+      return;
     }
-    return 1;
+    if (in.take("count", 1)) {
+      query.count = static_cast<std::uint64_t>(in.integer("ERR COUNT must be > 0", 1));
+    } else if (!syntax_.searches) {
+      query.stores_distances = syntax_.may_store && in.take("storedist", 1);
+      if (!query.stores_distances && !(syntax_.may_store && in.take("store", 1))) return in.fail();
+      query.destination = in.word();
+    } else if (!from_place_ && in.take("frommember", 1)) {
+      from_member_ = true;
+      in.fail(center_at_member(in.word()));
+    } else if (!from_member_ && in.take("fromlonlat", 2)) {
+      from_place_ = true;
+      in.fail(center_at(in.words(2)));
+    } else if (!has_box_ && in.take("byradius", 2)) {
+      in.fail(circle(in.words(2)));
+    } else if (!query.area.radius && in.take("bybox", 3)) {
+      in.fail(box(in.words(3)));
+    } else if (!syntax_.may_store || !in.set("storedist", query.stores_distances)) {
+      in.fail();
+    }
   }
 
   const SortedSet* set_;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
-#include "kv/commands/sorted_set/sorted_set_handlers.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -97,38 +97,25 @@ struct Accepted {
 };
 
 std::optional<Reply> parse_combine_options(Args words, const Accepted& accepted, Combination& out) {
-  while (!words.empty()) {
-    std::size_t used = 2;
-    if (accepted.weights && words.size() > out.sources.size() && same_word(words[0], "weights")) {
-      used = 1 + out.sources.size();
-      for (std::size_t i = 0; i < out.sources.size(); ++i) {
-        const auto weight = parse_double(words[i + 1]);
-        if (!weight) return Reply::error("ERR weight value is not a float");
-        out.sources[i].weight = *weight;
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (accepted.weights && in.take("weights", out.sources.size())) {
+      for (auto& source : out.sources) {
+        source.weight =
+            in.checked(parse_double(in.word()), [] { return "ERR weight value is not a float"; });
       }
-    } else if (accepted.weights && words.size() >= 2 && same_word(words[0], "aggregate")) {
-      if (same_word(words[1], "sum")) {
-        out.aggregate = Aggregate::kSum;
-      } else if (same_word(words[1], "min")) {
-        out.aggregate = Aggregate::kMin;
-      } else if (same_word(words[1], "max")) {
-        out.aggregate = Aggregate::kMax;
-      } else {
-        return syntax_error();
-      }
-    } else if (accepted.with_scores && same_word(words[0], "withscores")) {
-      used = 1;
-      out.with_scores = true;
-    } else if (accepted.limit && words.size() >= 2 && same_word(words[0], "limit")) {
-      const auto limit = parse_integer(words[1]);
-      if (!limit || *limit < 0) return Reply::error("ERR LIMIT can't be negative");
-      out.limit = static_cast<std::uint64_t>(*limit);
-    } else {
-      return syntax_error();
+    } else if (accepted.weights && in.take("aggregate", 1)) {
+      const bool is_known = in.set("sum", out.aggregate, Aggregate::kSum) ||
+                            in.set("min", out.aggregate, Aggregate::kMin) ||
+                            in.set("max", out.aggregate, Aggregate::kMax);
+      if (!is_known) in.fail();
+    } else if (accepted.limit && in.take("limit", 1)) {
+      out.limit = in.count("ERR LIMIT can't be negative");
+    } else if (!accepted.with_scores || !in.set("withscores", out.with_scores)) {
+      in.fail();
     }
-    words = words.subspan(used);
   }
-  return std::nullopt;
+  return in.error;
 }
 
 // Reads "numkeys key [key …] [options]". `name` is that of the command.
@@ -273,8 +260,6 @@ Reply combine_and_store(Execution& execution, Args args, Combine how, std::strin
   return size_reply(count);
 }
 
-}  // namespace
-
 Reply do_zdiff(const Keyspace& keyspace, Args args) {
   return combine(keyspace, args, Combine::kDifference);
 }
@@ -310,5 +295,42 @@ Reply do_zinterstore(Execution& execution, Args args) {
 Reply do_zunionstore(Execution& execution, Args args) {
   return combine_and_store(execution, args, Combine::kUnion, "zunionstore");
 }
+
+constexpr Keys kStoreCounted{1, 1, 1, Use::kOverwrite, Use::kRead, 2};
+
+}  // namespace
+
+// clang-format off
+constexpr Command kSortedSetCombineCommands[] = {
+    {.name = "zdiff", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zdiff,
+     .work = kOnDifference, .since = "6.2.0", .syntax = "numkeys key [key ...] [WITHSCORES]",
+     .summary = "Finds the members that only the first sorted set has."},
+    {.name = "zdiffstore", .arity = -4, .flags = kGrows, .keys = kStoreCounted,
+     .run = do_zdiffstore, .work = kOnDifference, .since = "6.2.0",
+     .syntax = "destination numkeys key [key ...]",
+     .summary = "Like ZDIFF, but writes the result to a key."},
+    {.name = "zinter", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zinter,
+     .work = kOnIntersection, .since = "6.2.0", .syntax = "numkeys key [key ...] [WEIGHTS weight "
+         "...] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+     .summary = "Finds the members that all sorted sets have, and combines their scores."},
+    {.name = "zintercard", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zintercard,
+     .work = kOnIntersection, .since = "7.0.0", .syntax = "numkeys key [key ...] [LIMIT limit]",
+     .summary = "Counts the members that all sorted sets have."},
+    {.name = "zinterstore", .arity = -4, .flags = kGrows, .keys = kStoreCounted,
+     .run = do_zinterstore, .work = kOnIntersection, .since = "2.0.0",
+     .syntax = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | "
+         "MAX>]", .summary = "Like ZINTER, but writes the result to a key."},
+    {.name = "zunion", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zunion,
+     .work = kOnUnion<Type::kSortedSet>, .since = "6.2.0", .syntax = "numkeys key [key ...] "
+         "[WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+     .summary = "Finds the members that any sorted set has, and combines their scores."},
+    {.name = "zunionstore", .arity = -4, .flags = kGrows, .keys = kStoreCounted,
+     .run = do_zunionstore, .work = kOnUnion<Type::kSortedSet>, .since = "2.0.0",
+     .syntax = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | "
+         "MAX>]", .summary = "Like ZUNION, but writes the result to a key."},
+};
+// clang-format on
+extern constexpr Rows kSortedSetCombineRows{group::kSortedSet, kRulesBeyondStrings,
+                                            kSortedSetCombineCommands};
 
 }  // namespace holdfast::kv

@@ -9,7 +9,6 @@
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_options.hpp"
-#include "kv/commands/sorted_set/sorted_set_handlers.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -108,8 +107,7 @@ Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
   if (*set == nullptr) return scan_reply(0, Reply::array({}));
-  const auto options = parse_scan_options(
-      args.subspan(3), rules >= kRulesCloserToRedis ? ScanOf::kScoredMembers : ScanOf::kMembers);
+  const auto options = parse_scan_options(args.subspan(3), ScanOf::kScoredMembers);
   if (!options) return options.error();
   ReplyItems items;
   const std::uint64_t next =
@@ -139,32 +137,22 @@ struct AddOptions {
 std::expected<AddOptions, Reply> parse_add_options(Args words, bool increments) {
   AddOptions options;
   options.increments = increments;
-  const auto refuse = [](std::string_view text) {
-    return std::unexpected(Reply::error("ERR " + std::string(text)));
-  };
-  for (; !words.empty(); words = words.subspan(1)) {
-    bool* option = same_word(words[0], "nx")     ? &options.nx
-                   : same_word(words[0], "xx")   ? &options.xx
-                   : same_word(words[0], "gt")   ? &options.gt
-                   : same_word(words[0], "lt")   ? &options.lt
-                   : same_word(words[0], "ch")   ? &options.counts_changes
-                   : same_word(words[0], "incr") ? &options.increments
-                                                 : nullptr;
-    if (option == nullptr) break;
-    *option = true;
+  OptionReader in(words);
+  while (in.set("nx", options.nx) || in.set("xx", options.xx) || in.set("gt", options.gt) ||
+         in.set("lt", options.lt) || in.set("ch", options.counts_changes) ||
+         in.set("incr", options.increments)) {
   }
-  options.pairs = words;
-  if (words.empty() || words.size() % 2 != 0) return std::unexpected(syntax_error());
-  if (options.nx && options.xx) {
-    return refuse("XX and NX options at the same time are not compatible");
-  }
+  options.pairs = in.rest();
+  if (options.pairs.empty() || options.pairs.size() % 2 != 0) in.fail();
+  if (options.nx && options.xx)
+    in.fail("ERR XX and NX options at the same time are not compatible");
   if (static_cast<int>(options.gt) + options.lt + options.nx > 1) {
-    return refuse("GT, LT, and/or NX options at the same time are not compatible");
+    in.fail("ERR GT, LT, and/or NX options at the same time are not compatible");
   }
-  if (options.increments && words.size() > 2) {
-    return refuse("INCR option supports a single increment-element pair");
+  if (options.increments && options.pairs.size() > 2) {
+    in.fail("ERR INCR option supports a single increment-element pair");
   }
-  return options;
+  return in.result(options);
 }
 
 // ZADD … INCR and ZINCRBY. Replies with the new score, or null if the options don't allow it.
@@ -288,6 +276,12 @@ Reply do_zpopmax(Execution& execution, Args args) {
   return pop_min_or_max(execution, args, End::kLast);
 }
 
+}  // namespace
+
+Reply do_zadd(Execution& execution, Args args) {
+  return add_members(execution, args, false);
+}
+
 // ZMPOP numkeys key [key …] <MIN | MAX> [COUNT count]. Replies [key, [[member, score] …]], or null
 // if no key exists.
 Reply do_zmpop(Execution& execution, Args args) {
@@ -304,126 +298,49 @@ Reply do_zmpop(Execution& execution, Args args) {
   return Reply::null_array();
 }
 
-constexpr Keys kStoreCounted{1, 1, 1, "OW update|RO access", 2};
-constexpr Keys kStoreFromOne{1, 2, 1, "OW update|RO access"};
-
-constexpr std::array kSortedSetRows = with_types(std::array{
-    writes("zadd", -4, kGrows | kFast, one_key("RW update"), do_zadd, "sorted-set", "1.2.0",
-           "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
-           "Adds one or more members to a sorted set, or updates their scores. Creates the key if "
-           "it doesn't exist."),
-    reads("zcard", 2, kFast, one_key("RO"), do_zcard, "sorted-set", "1.2.0", "key",
-          "Returns the number of members in a sorted set."),
-    reads("zcount", 4, kFast, one_key("RO access"), do_zcount, "sorted-set", "2.0.0", "key min max",
-          "Returns the count of members in a sorted set that have scores within a range."),
-    reads("zdiff", -3, kMovable, counted_keys("RO access", 1), do_zdiff, "sorted-set", "6.2.0",
-          "numkeys key [key ...] [WITHSCORES]",
-          "Returns the difference between multiple sorted sets.", Work::kDifference),
-    writes("zdiffstore", -4, kGrows | kMovable, kStoreCounted, do_zdiffstore, "sorted-set", "6.2.0",
-           "destination numkeys key [key ...]",
-           "Stores the difference of multiple sorted sets in a key.", Work::kDifference),
-    writes("zincrby", 4, kGrows | kFast, one_key("RW access update"), do_zincrby, "sorted-set",
-           "1.2.0", "key increment member", "Increments the score of a member in a sorted set."),
-    reads("zinter", -3, kMovable, counted_keys("RO access", 1), do_zinter, "sorted-set", "6.2.0",
-          "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
-          "[WITHSCORES]",
-          "Returns the intersect of multiple sorted sets.", Work::kIntersection),
-    reads("zintercard", -3, kMovable, counted_keys("RO access", 1), do_zintercard, "sorted-set",
-          "7.0.0", "numkeys key [key ...] [LIMIT limit]",
-          "Returns the number of members of the intersect of multiple sorted sets.",
-          Work::kIntersection),
-    writes("zinterstore", -4, kGrows | kMovable, kStoreCounted, do_zinterstore, "sorted-set",
-           "2.0.0",
-           "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
-           "| MAX>]",
-           "Stores the intersect of multiple sorted sets in a key.", Work::kIntersection),
-    reads("zlexcount", 4, kFast, one_key("RO access"), do_zlexcount, "sorted-set", "2.8.9",
-          "key min max",
-          "Returns the number of members in a sorted set within a lexicographical range."),
-    writes("zmpop", -4, kFrees | kMovable, counted_keys("RW access delete", 1), do_zmpop,
-           "sorted-set", "7.0.0", "numkeys key [key ...] <MIN | MAX> [COUNT count]",
-           "Returns the highest- or lowest-scoring members from one or more sorted sets after "
-           "removing them."),
-    reads("zmscore", -3, kFast, one_key("RO access"), do_zmscore, "sorted-set", "6.2.0",
-          "key member [member ...]", "Returns the score of one or more members in a sorted set."),
-    writes("zpopmax", -2, kFrees | kFast, one_key("RW access delete"), do_zpopmax, "sorted-set",
-           "5.0.0", "key [count]",
-           "Returns the highest-scoring members from a sorted set after removing them."),
-    writes("zpopmin", -2, kFrees | kFast, one_key("RW access delete"), do_zpopmin, "sorted-set",
-           "5.0.0", "key [count]",
-           "Returns the lowest-scoring members from a sorted set after removing them."),
-    reads("zrandmember", -2, kNone, one_key("RO access"), do_zrandmember, "sorted-set", "6.2.0",
-          "key [count [WITHSCORES]]", "Returns one or more random members from a sorted set.",
-          Work::kRandomPicks),
-    reads("zrange", -4, kNone, one_key("RO access"), do_zrange, "sorted-set", "1.2.0",
-          "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
-          "Returns members in a sorted set within a range of indexes.", Work::kSortedRange),
-    reads("zrangebylex", -4, kNone, one_key("RO access"), do_zrangebylex, "sorted-set", "2.8.9",
-          "key min max [LIMIT offset count]",
-          "Returns members in a sorted set within a lexicographical range.", Work::kSortedRange),
-    reads("zrangebyscore", -4, kNone, one_key("RO access"), do_zrangebyscore, "sorted-set", "1.0.5",
-          "key min max [WITHSCORES] [LIMIT offset count]",
-          "Returns members in a sorted set within a range of scores.", Work::kSortedRange),
-    writes("zrangestore", -5, kGrows, kStoreFromOne, do_zrangestore, "sorted-set", "6.2.0",
-           "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
-           "Stores a range of members from a sorted set in a key.", Work::kStoredRange),
-    reads("zrank", -3, kFast, one_key("RO access"), do_zrank, "sorted-set", "2.0.0",
-          "key member [WITHSCORE]",
-          "Returns the index of a member in a sorted set ordered by ascending scores."),
-    writes("zrem", -3, kFrees | kFast, one_key("RW delete"), do_zrem, "sorted-set", "1.2.0",
-           "key member [member ...]",
-           "Removes one or more members from a sorted set. Deletes the sorted set if all members "
-           "were removed."),
-    writes("zremrangebylex", 4, kFrees, one_key("RW delete"), do_zremrangebylex, "sorted-set",
-           "2.8.9", "key min max",
-           "Removes members in a sorted set within a lexicographical range. Deletes the sorted set "
-           "if all members were removed."),
-    writes("zremrangebyrank", 4, kFrees, one_key("RW delete"), do_zremrangebyrank, "sorted-set",
-           "2.0.0", "key start stop",
-           "Removes members in a sorted set within a range of indexes. Deletes the sorted set if "
-           "all members were removed."),
-    writes(
-        "zremrangebyscore", 4, kFrees, one_key("RW delete"), do_zremrangebyscore, "sorted-set",
-        "1.2.0", "key min max",
-        "Removes members in a sorted set within a range of scores. Deletes the sorted set if all "
-        "members were removed."),
-    reads("zrevrange", -4, kNone, one_key("RO access"), do_zrevrange, "sorted-set", "1.2.0",
-          "key start stop [WITHSCORES]",
-          "Returns members in a sorted set within a range of indexes in reverse order.",
-          Work::kSortedRange),
-    reads("zrevrangebylex", -4, kNone, one_key("RO access"), do_zrevrangebylex, "sorted-set",
-          "2.8.9", "key max min [LIMIT offset count]",
-          "Returns members in a sorted set within a lexicographical range in reverse order.",
-          Work::kSortedRange),
-    reads("zrevrangebyscore", -4, kNone, one_key("RO access"), do_zrevrangebyscore, "sorted-set",
-          "2.2.0", "key max min [WITHSCORES] [LIMIT offset count]",
-          "Returns members in a sorted set within a range of scores in reverse order.",
-          Work::kSortedRange),
-    reads("zrevrank", -3, kFast, one_key("RO access"), do_zrevrank, "sorted-set", "2.0.0",
-          "key member [WITHSCORE]",
-          "Returns the index of a member in a sorted set ordered by descending scores."),
-    reads("zscan", -3, kNone, one_key("RO access"), do_zscan, "sorted-set", "2.8.0",
-          "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
-          "Iterates over members and scores of a sorted set.", Work::kScannedPart),
-    reads("zscore", 3, kFast, one_key("RO access"), do_zscore, "sorted-set", "1.2.0", "key member",
-          "Returns the score of a member in a sorted set."),
-    reads("zunion", -3, kMovable, counted_keys("RO access", 1), do_zunion, "sorted-set", "6.2.0",
-          "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] "
-          "[WITHSCORES]",
-          "Returns the union of multiple sorted sets.", Work::kUnion),
-    writes("zunionstore", -4, kGrows | kMovable, kStoreCounted, do_zunionstore, "sorted-set",
-           "2.0.0",
-           "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN "
-           "| MAX>]",
-           "Stores the union of multiple sorted sets in a key.", Work::kUnion),
-});
-
-}  // namespace
-
-Reply do_zadd(Execution& execution, Args args) {
-  return add_members(execution, args, false);
-}
-
-constinit const std::span<const Command> kSortedSetCommands = kSortedSetRows;
+// clang-format off
+constexpr Command kSortedSetCommands[] = {
+    {.name = "zadd", .arity = -4, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
+     .run = do_zadd, .since = "1.2.0",
+     .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+     .summary = "Gives members their scores, perhaps on a condition."},
+    {.name = "zcard", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_zcard,
+     .since = "1.2.0", .syntax = "key", .summary = "Counts the members of a sorted set."},
+    {.name = "zincrby", .arity = 4, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
+     .run = do_zincrby, .since = "1.2.0", .syntax = "key increment member",
+     .summary = "Adds to a member's score, which starts at 0."},
+    {.name = "zmpop", .arity = -4, .flags = kFrees, .keys = counted_keys(Use::kTake, 1),
+     .run = do_zmpop, .since = "7.0.0", .syntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]",
+     .summary = "Takes members from the first sorted set that has any."},
+    {.name = "zmscore", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_zmscore,
+     .since = "6.2.0", .syntax = "key member [member ...]",
+     .summary = "Like ZSCORE, for several members."},
+    {.name = "zpopmax", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_zpopmax, .since = "5.0.0", .syntax = "key [count]",
+     .summary = "Takes the highest members out of a sorted set."},
+    {.name = "zpopmin", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
+     .run = do_zpopmin, .since = "5.0.0", .syntax = "key [count]",
+     .summary = "Takes the lowest members out of a sorted set."},
+    {.name = "zrandmember", .arity = -2, .keys = one_key(Use::kRead), .run = do_zrandmember,
+     .work = kOnRandomPicks, .since = "6.2.0", .syntax = "key [count [WITHSCORES]]",
+     .summary = "Picks members of a sorted set by chance."},
+    {.name = "zrank", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_zrank,
+     .since = "2.0.0", .syntax = "key member [WITHSCORE]",
+     .summary = "Counts the members that come before a member."},
+    {.name = "zrem", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
+     .run = do_zrem, .since = "1.2.0", .syntax = "key member [member ...]",
+     .summary = "Removes members; the sorted set goes with its last one."},
+    {.name = "zrevrank", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_zrevrank, .since = "2.0.0", .syntax = "key member [WITHSCORE]",
+     .summary = "Counts the members that come after a member."},
+    {.name = "zscan", .arity = -3, .keys = one_key(Use::kRead), .run = do_zscan,
+     .work = kOnScannedPart, .since = "2.8.0",
+     .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+     .summary = "Walks through a sorted set, a few members with each call."},
+    {.name = "zscore", .arity = 3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_zscore,
+     .since = "1.2.0", .syntax = "key member", .summary = "Reads a member's score."},
+};
+// clang-format on
+extern constexpr Rows kSortedSetRows{group::kSortedSet, kRulesBeyondStrings, kSortedSetCommands};
 
 }  // namespace holdfast::kv

@@ -78,24 +78,24 @@ std::expected<SortedSetRange, Reply> SortedSetRange::parse(RangeBy by, std::stri
   return SortedSetRange(by, *first, *last);
 }
 
-std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& end, bool is_max,
-                                             std::uint32_t rules) const {
+std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& end,
+                                             bool is_max) const {
   if (end.infinity != 0) return end.infinity < 0 ? 0 : set.count();
   const bool includes_equal = end.is_exclusive != is_max;
   if (by_ == RangeBy::kScore) {
     return includes_equal ? set.count_up_to(end.score) : set.count_below(end.score);
   }
-  if (rules >= kRulesCloserToRedis && has_different_scores(set)) {
+  if (has_different_scores(set)) {
     return find_name(set, end.name, includes_equal);
   }
   return includes_equal ? set.count_up_to(end.name) : set.count_below(end.name);
 }
 
-Ranks SortedSetRange::resolve(const SortedSet& set, bool is_reversed, std::uint32_t rules) const {
+Ranks SortedSetRange::resolve(const SortedSet& set, bool is_reversed) const {
   const std::uint64_t size = set.count();
   if (by_ != RangeBy::kRank) {
-    const std::uint64_t begin = members_before(set, min_, false, rules);
-    return {begin, std::max(begin, members_before(set, max_, true, rules))};
+    const std::uint64_t begin = members_before(set, min_, false);
+    return {begin, std::max(begin, members_before(set, max_, true))};
   }
   // Negative ranks count from the end.
   const auto count = static_cast<std::int64_t>(size);

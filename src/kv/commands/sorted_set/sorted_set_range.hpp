@@ -28,9 +28,8 @@ class SortedSetRange {
                                                     std::string_view max);
 
   // In a reversed set, rank 0 is the member with the highest score. The result counts from the
-  // lowest one anyway. Only ranges of names depend on the rules.
-  Ranks resolve(const collection::SortedSet& set, bool is_reversed = false,
-                std::uint32_t rules = kRules) const;
+  // lowest one anyway.
+  Ranks resolve(const collection::SortedSet& set, bool is_reversed = false) const;
 
  private:
   // One end of the range. Only the fields for `by_` are set.
@@ -45,8 +44,7 @@ class SortedSetRange {
   SortedSetRange(RangeBy by, const End& min, const End& max) : by_(by), min_(min), max_(max) {}
   static std::expected<End, Reply> parse_end(RangeBy by, std::string_view text);
   // The number of members before this end.
-  std::uint64_t members_before(const collection::SortedSet& set, const End& end, bool is_max,
-                               std::uint32_t rules) const;
+  std::uint64_t members_before(const collection::SortedSet& set, const End& end, bool is_max) const;
 
   RangeBy by_;
   End min_;

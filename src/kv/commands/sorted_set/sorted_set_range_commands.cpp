@@ -2,7 +2,7 @@
 #include <optional>
 
 #include "base/integer.hpp"
-#include "kv/commands/sorted_set/sorted_set_handlers.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/sorted_set/sorted_set_range.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -23,7 +23,6 @@ struct Selection {
   bool with_scores = false;
   std::int64_t offset = 0;
   std::int64_t limit = -1;  // negative: no limit
-  std::uint32_t rules = kRules;
 
   bool is_descending() const { return is_reversed.value_or(false); }
   // Returns the selected members of those in the range.
@@ -39,34 +38,24 @@ struct Selection {
 };
 
 std::optional<Reply> parse_selection(Args words, Selection& out) {
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string_view word = words[i];
-    if (!out.is_stored && same_word(word, "withscores")) {
-      out.with_scores = true;
-    } else if (same_word(word, "limit") && i + 2 < words.size()) {
-      const auto offset = parse_integer(words[++i]);
-      const auto limit = parse_integer(words[++i]);
-      if (!offset || !limit) return not_an_integer();
-      out.offset = *offset;
-      out.limit = *limit;
-    } else if (!out.is_reversed && same_word(word, "rev")) {
-      out.is_reversed = true;
-    } else if (!out.by && same_word(word, "bylex")) {
-      out.by = RangeBy::kName;
-    } else if (!out.by && same_word(word, "byscore")) {
-      out.by = RangeBy::kScore;
-    } else {
-      return syntax_error();
-    }
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (!out.is_stored && in.set("withscores", out.with_scores)) continue;
+    if (!out.is_reversed && in.set("rev", out.is_reversed)) continue;
+    if (!out.by && in.set("bylex", out.by, RangeBy::kName)) continue;
+    if (!out.by && in.set("byscore", out.by, RangeBy::kScore)) continue;
+    if (!in.take("limit", 2)) return syntax_error();
+    out.offset = in.integer();
+    out.limit = in.integer();
   }
   if (out.limit != -1 && out.by.value_or(RangeBy::kRank) == RangeBy::kRank) {
-    return Reply::error(
+    in.fail(
         "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
   if (out.with_scores && out.by == RangeBy::kName) {
-    return Reply::error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+    in.fail("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
   }
-  return std::nullopt;
+  return in.error;
 }
 
 // Finds the members that "key min max [options]" selects. Calls visit(set, ranks) if there are any.
@@ -82,7 +71,7 @@ std::optional<Reply> select_members(const Keyspace& keyspace, Args words, Select
   const auto set = find_typed<SortedSet>(keyspace, words[0]);
   if (!set) return set.error();
   if (*set == nullptr) return std::nullopt;
-  Ranks ranks = range->resolve(**set, selection.is_descending(), selection.rules);
+  Ranks ranks = range->resolve(**set, selection.is_descending());
   if (by != RangeBy::kRank) ranks = selection.limited(ranks);
   if (ranks.count() > 0) visit(**set, ranks);
   return std::nullopt;
@@ -105,12 +94,12 @@ Reply range_reply(const Keyspace& keyspace, Args args, Selection selection) {
   return items.take(selection.with_scores ? Reply::pairs : Reply::array);
 }
 
-Reply count_range(const Keyspace& keyspace, Args args, RangeBy by, std::uint32_t rules = kRules) {
+Reply count_range(const Keyspace& keyspace, Args args, RangeBy by) {
   const auto range = SortedSetRange::parse(by, args[2], args[3]);
   if (!range) return range.error();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
-  return size_reply(*set == nullptr ? 0 : range->resolve(**set, false, rules).count());
+  return size_reply(*set == nullptr ? 0 : range->resolve(**set, false).count());
 }
 
 Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view event) {
@@ -119,7 +108,7 @@ Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view
   if (!range) return range.error();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
-  const Ranks ranks = *set == nullptr ? Ranks{} : range->resolve(**set, false, execution.rules);
+  const Ranks ranks = *set == nullptr ? Ranks{} : range->resolve(**set, false);
   if (ranks.count() == 0) return Reply::integer(0);
   edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& changed) {
     changed.erase(ranks.begin, ranks.end, keyspace.garbage());
@@ -129,23 +118,21 @@ Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view
   return size_reply(ranks.count());
 }
 
-}  // namespace
-
 Reply do_zcount(const Keyspace& keyspace, Args args) {
   return count_range(keyspace, args, RangeBy::kScore);
 }
 
-Reply do_zlexcount(const Keyspace& keyspace, std::uint32_t rules, Args args) {
-  return count_range(keyspace, args, RangeBy::kName, rules);
+Reply do_zlexcount(const Keyspace& keyspace, Args args) {
+  return count_range(keyspace, args, RangeBy::kName);
 }
 
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
-Reply do_zrange(const Keyspace& keyspace, std::uint32_t rules, Args args) {
-  return range_reply(keyspace, args, {.rules = rules});
+Reply do_zrange(const Keyspace& keyspace, Args args) {
+  return range_reply(keyspace, args, {});
 }
 
-Reply do_zrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args) {
-  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = false, .rules = rules});
+Reply do_zrangebylex(const Keyspace& keyspace, Args args) {
+  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = false});
 }
 
 Reply do_zrangebyscore(const Keyspace& keyspace, Args args) {
@@ -156,8 +143,8 @@ Reply do_zrevrange(const Keyspace& keyspace, Args args) {
   return range_reply(keyspace, args, {.by = RangeBy::kRank, .is_reversed = true});
 }
 
-Reply do_zrevrangebylex(const Keyspace& keyspace, std::uint32_t rules, Args args) {
-  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = true, .rules = rules});
+Reply do_zrevrangebylex(const Keyspace& keyspace, Args args) {
+  return range_reply(keyspace, args, {.by = RangeBy::kName, .is_reversed = true});
 }
 
 Reply do_zrevrangebyscore(const Keyspace& keyspace, Args args) {
@@ -167,7 +154,7 @@ Reply do_zrevrangebyscore(const Keyspace& keyspace, Args args) {
 // ZRANGESTORE destination source start stop [options of ZRANGE]
 Reply do_zrangestore(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
-  Selection selection{.is_stored = true, .rules = execution.rules};
+  Selection selection{.is_stored = true};
   SortedSet selected;
   const auto visit = [&](const SortedSet& set, Ranks ranks) {
     set.visit(ranks.begin, ranks.count(), Direction::kForward,
@@ -182,26 +169,6 @@ Reply do_zrangestore(Execution& execution, Args args) {
   return size_reply(count);
 }
 
-std::uint64_t count_for_zrange(const Keyspace& keyspace, Args args) {
-  const std::string_view name = find_command(args)->name;
-  Selection selection;
-  if (name.starts_with("zrev")) selection.is_reversed = true;
-  if (name.ends_with("byscore")) selection.by = RangeBy::kScore;
-  if (name.ends_with("bylex")) selection.by = RangeBy::kName;
-  std::uint64_t count = 0;
-  select_members(keyspace, args.subspan(1), selection,
-                 [&](const SortedSet&, Ranks ranks) { count = ranks.count(); });
-  return count;
-}
-
-std::uint64_t count_for_zrangestore(const Keyspace& keyspace, Args args) {
-  Selection selection{.is_stored = true};
-  std::uint64_t count = 0;
-  select_members(keyspace, args.subspan(2), selection,
-                 [&](const SortedSet&, Ranks ranks) { count = ranks.count(); });
-  return count;
-}
-
 Reply do_zremrangebylex(Execution& execution, Args args) {
   return remove_range(execution, args, RangeBy::kName, "zremrangebylex");
 }
@@ -213,5 +180,73 @@ Reply do_zremrangebyrank(Execution& execution, Args args) {
 Reply do_zremrangebyscore(Execution& execution, Args args) {
   return remove_range(execution, args, RangeBy::kScore, "zremrangebyscore");
 }
+
+std::uint64_t count_selected(const Keyspace& keyspace, Args words, Selection selection) {
+  std::uint64_t count = 0;
+  select_members(keyspace, words, selection,
+                 [&](const SortedSet&, Ranks ranks) { count = ranks.count(); });
+  return count;
+}
+
+std::uint64_t count_in_reply(const Sizing& call, std::uint64_t /*size*/) {
+  Selection selection;
+  if (call.row.name.starts_with("zrev")) selection.is_reversed = true;
+  if (call.row.name.ends_with("byscore")) selection.by = RangeBy::kScore;
+  if (call.row.name.ends_with("bylex")) selection.by = RangeBy::kName;
+  return count_selected(call.keyspace, call.args.subspan(1), selection);
+}
+constexpr Work kOnRange{.replied = count_in_reply};
+
+std::uint64_t work_to_store(const Sizing& call) {
+  return kInsertWork * count_selected(call.keyspace, call.args.subspan(2), {.is_stored = true});
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kSortedSetRangeCommands[] = {
+    {.name = "zcount", .arity = 4, .flags = kFast, .keys = one_key(Use::kRead), .run = do_zcount,
+     .since = "2.0.0", .syntax = "key min max",
+     .summary = "Counts the members between two scores."},
+    {.name = "zlexcount", .arity = 4, .flags = kFast, .keys = one_key(Use::kRead),
+     .run = do_zlexcount, .since = "2.8.9", .syntax = "key min max",
+     .summary = "Counts the members between two names."},
+    {.name = "zrange", .arity = -4, .keys = one_key(Use::kRead), .run = do_zrange, .work = kOnRange,
+     .since = "1.2.0",
+     .syntax = "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
+     .summary = "Reads the members between two ranks, scores or names."},
+    {.name = "zrangebylex", .arity = -4, .keys = one_key(Use::kRead), .run = do_zrangebylex,
+     .work = kOnRange, .since = "2.8.9", .syntax = "key min max [LIMIT offset count]",
+     .summary = "Reads the members between two names."},
+    {.name = "zrangebyscore", .arity = -4, .keys = one_key(Use::kRead), .run = do_zrangebyscore,
+     .work = kOnRange, .since = "1.0.5", .syntax = "key min max [WITHSCORES] [LIMIT offset count]",
+     .summary = "Reads the members between two scores."},
+    {.name = "zrangestore", .arity = -5, .flags = kGrows,
+     .keys = two_keys(Use::kOverwrite, Use::kRead), .run = do_zrangestore, .work = {work_to_store},
+     .since = "6.2.0", .syntax = "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+     .summary = "Like ZRANGE, but writes the result to a key."},
+    {.name = "zremrangebylex", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove),
+     .run = do_zremrangebylex, .since = "2.8.9", .syntax = "key min max",
+     .summary = "Removes the members between two names."},
+    {.name = "zremrangebyrank", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove),
+     .run = do_zremrangebyrank, .since = "2.0.0", .syntax = "key start stop",
+     .summary = "Removes the members between two ranks."},
+    {.name = "zremrangebyscore", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove),
+     .run = do_zremrangebyscore, .since = "1.2.0", .syntax = "key min max",
+     .summary = "Removes the members between two scores."},
+    {.name = "zrevrange", .arity = -4, .keys = one_key(Use::kRead), .run = do_zrevrange,
+     .work = kOnRange, .since = "1.2.0", .syntax = "key start stop [WITHSCORES]",
+     .summary = "Reads the members between two ranks, highest first."},
+    {.name = "zrevrangebylex", .arity = -4, .keys = one_key(Use::kRead), .run = do_zrevrangebylex,
+     .work = kOnRange, .since = "2.8.9", .syntax = "key max min [LIMIT offset count]",
+     .summary = "Like ZRANGEBYLEX, highest first."},
+    {.name = "zrevrangebyscore", .arity = -4, .keys = one_key(Use::kRead),
+     .run = do_zrevrangebyscore, .work = kOnRange, .since = "2.2.0",
+     .syntax = "key max min [WITHSCORES] [LIMIT offset count]",
+     .summary = "Like ZRANGEBYSCORE, highest first."},
+};
+// clang-format on
+extern constexpr Rows kSortedSetRangeRows{group::kSortedSet, kRulesBeyondStrings,
+                                          kSortedSetRangeCommands};
 
 }  // namespace holdfast::kv

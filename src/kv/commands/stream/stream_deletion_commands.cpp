@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
-#include "kv/commands/stream/stream_handlers.hpp"
 #include "kv/commands/stream/stream_replies.hpp"
 #include "kv/commands/stream/stream_trimming.hpp"
 #include "kv/store/typed.hpp"
@@ -37,23 +37,20 @@ Reply wrong_number_of_ids() {
 std::expected<Deletion, Reply> parse_in_any_order(Args words) {
   std::optional<Pending> pending;
   Args id_words;
-  while (!words.empty()) {
-    if (const auto named = parse_pending(words[0]); named && !pending) {
-      pending = named;
-      words = words.subspan(1);
-      continue;
+  OptionReader in(words);
+  while (in.has_more()) {
+    if (!pending && (pending = parse_pending(in.rest()[0]))) {
+      in.word();
+    } else if (in.take("ids", 1)) {
+      const std::uint64_t count = in.count("ERR Number of IDs must be a positive integer", 1);
+      if (count > in.rest().size()) in.fail(wrong_number_of_ids());
+      if (!in.error) id_words = in.words(count);
+    } else {
+      in.fail();
     }
-    if (!same_word(words[0], "ids") || words.size() < 2) return std::unexpected(syntax_error());
-    const auto count =
-        static_cast<std::size_t>(std::max<std::int64_t>(parse_integer(words[1]).value_or(0), 0));
-    if (count == 0) {
-      return std::unexpected(Reply::error("ERR Number of IDs must be a positive integer"));
-    }
-    if (count > words.size() - 2) return std::unexpected(wrong_number_of_ids());
-    id_words = words.subspan(2, count);
-    words = words.subspan(2 + count);
   }
-  if (id_words.empty()) return std::unexpected(Reply::error("ERR IDS option is required"));
+  if (id_words.empty()) in.fail("ERR IDS option is required");
+  if (in.error) return std::unexpected(std::move(*in.error));
   auto ids = parse_stream_ids(id_words);
   if (!ids) return std::unexpected(invalid_stream_id());
   return Deletion{pending.value_or(Pending::kKeep), std::move(*ids)};
@@ -119,8 +116,6 @@ Reply none_found(const Deletion& deletion) {
   return Reply::array(Reply::Array(deletion.ids.size(), Reply::integer(-1)));
 }
 
-}  // namespace
-
 // XDEL key id [id …]
 Reply do_xdel(Execution& execution, Args args) {
   const auto stream = find_typed<Stream>(execution.keyspace(), args[1]);
@@ -163,5 +158,24 @@ Reply do_xackdel(Execution& execution, Args args) {
     return outcome == Outcome::kNotFound ? Outcome::kDeleted : outcome;
   });
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kStreamDeletionCommands[] = {
+    {.name = "xackdel", .arity = -6, .flags = kFast, .keys = one_key(Use::kTake), .run = do_xackdel,
+     .since = "8.2.0", .syntax = "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+     .summary = "Like XACK and XDELEX in one step."},
+    {.name = "xdel", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
+     .run = do_xdel, .since = "5.0.0", .syntax = "key id [id ...]",
+     .summary = "Removes entries by their ids."},
+    {.name = "xdelex", .arity = -5, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
+     .run = do_xdelex, .since = "8.2.0",
+     .syntax = "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+     .summary = "Like XDEL, with a choice for entries that are pending."},
+};
+// clang-format on
+extern constexpr Rows kStreamDeletionRows{group::kStream, kRulesBeyondStrings,
+                                          kStreamDeletionCommands};
 
 }  // namespace holdfast::kv

@@ -2,9 +2,9 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
-#include "kv/commands/stream/stream_handlers.hpp"
 #include "kv/commands/stream/stream_replies.hpp"
 #include "kv/store/typed.hpp"
 
@@ -32,22 +32,17 @@ struct GroupOptions {
 std::expected<GroupOptions, Reply> parse_group_options(Args args) {
   const bool is_create = same_word(args[1], "create");
   GroupOptions options;
-  for (std::size_t i = 5; i < args.size(); ++i) {
-    if (is_create && same_word(args[i], "mkstream")) {
-      options.may_create = true;
-    } else if (same_word(args[i], "entriesread") && i + 1 < args.size()) {
-      const auto entries = parse_integer(args[++i]);
-      if (!entries) return std::unexpected(not_an_integer());
-      if (*entries < -1) {
-        return std::unexpected(Reply::error("ERR value for ENTRIESREAD must be positive or -1"));
-      }
+  OptionReader in(args.subspan(5));
+  while (in.has_more()) {
+    if (in.take("entriesread", 1)) {
+      const auto entries = in.integer("ERR value for ENTRIESREAD must be positive or -1", -1);
       options.entries_read =
-          *entries < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(*entries));
-    } else {
-      return std::unexpected(wrong_subcommand("XGROUP", args[1]));
+          entries < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(entries));
+    } else if (!is_create || !in.set("mkstream", options.may_create)) {
+      in.fail(wrong_subcommand("XGROUP", args[1]));
     }
   }
-  return options;
+  return in.result(options);
 }
 
 // Returns the id that a group has as its last delivered one.
@@ -78,8 +73,6 @@ void edit_group(Keyspace& keyspace, std::string_view key, std::string_view group
 void report(Keyspace& keyspace, std::string_view event, Args args) {
   keyspace.report(EventClass::kStream, event, args[2]);
 }
-
-}  // namespace
 
 // XGROUP CREATE key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]
 Reply do_xgroup_create(Execution& execution, Args args) {
@@ -181,5 +174,32 @@ Reply do_xack(Execution& execution, Args args) {
   });
   return Reply::integer(acknowledged);
 }
+
+}  // namespace
+
+// clang-format off
+constexpr Command kStreamGroupCommands[] = {
+    {.name = "xack", .arity = -4, .flags = kFast, .keys = one_key(Use::kRemove), .run = do_xack,
+     .since = "5.0.0", .syntax = "key group id [id ...]",
+     .summary = "Marks entries as done, so that they are no longer pending in a group."},
+    {.name = "xgroup|create", .arity = -5, .flags = kGrows, .keys = second_key(Use::kInsert),
+     .run = do_xgroup_create, .since = "5.0.0",
+     .syntax = "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
+     .summary = "Starts a group that shares the entries after an id."},
+    {.name = "xgroup|createconsumer", .arity = 5, .flags = kGrows, .keys = second_key(Use::kInsert),
+     .run = do_xgroup_createconsumer, .since = "6.2.0", .syntax = "key group consumer",
+     .summary = "Adds a consumer before its first read."},
+    {.name = "xgroup|delconsumer", .arity = 5, .keys = second_key(Use::kRemove),
+     .run = do_xgroup_delconsumer, .since = "5.0.0", .syntax = "key group consumer",
+     .summary = "Removes a consumer, and forgets what is pending for it."},
+    {.name = "xgroup|destroy", .arity = 4, .keys = second_key(Use::kRemove),
+     .run = do_xgroup_destroy, .since = "5.0.0", .syntax = "key group",
+     .summary = "Removes a group with its consumers."},
+    {.name = "xgroup|setid", .arity = -5, .keys = second_key(Use::kUpdate), .run = do_xgroup_setid,
+     .since = "5.0.0", .syntax = "key group <id | $> [ENTRIESREAD entries-read]",
+     .summary = "Chooses the entry after which a group goes on."},
+};
+// clang-format on
+extern constexpr Rows kStreamGroupRows{group::kStream, kRulesBeyondStrings, kStreamGroupCommands};
 
 }  // namespace holdfast::kv

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "collection/stream.hpp"
-#include "kv/commands/handlers.hpp"
+#include "kv/commands/execution.hpp"
 #include "kv/store/stream_count.hpp"
 
 // Consumer groups, as several commands use them.
@@ -42,9 +42,8 @@ inline std::uint64_t ms_since(std::uint64_t past_ms, std::uint64_t now_ms) {
 }
 
 // Each pending entry contains the name of its consumer, so a long name would multiply.
-inline std::optional<Reply> refuse_consumer_name(const Execution& execution,
-                                                 std::string_view name) {
-  if (name.size() <= 1024 || execution.rules < kRulesWithWorkLimits) return std::nullopt;
+inline std::optional<Reply> refuse_consumer_name(std::string_view name) {
+  if (name.size() <= 1024) return std::nullopt;
   return Reply::error("ERR the name of a consumer can have at most 1024 bytes");
 }
 

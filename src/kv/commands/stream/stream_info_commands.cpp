@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
-#include "kv/commands/stream/stream_handlers.hpp"
 #include "kv/commands/stream/stream_replies.hpp"
 #include "kv/store/typed.hpp"
 
@@ -141,8 +141,6 @@ Reply entry_or_null(const Stream& stream, bool is_first) {
   return entry_reply(stream.at(is_first ? 0 : stream.count() - 1));
 }
 
-}  // namespace
-
 // XINFO STREAM key [FULL [COUNT count]]
 Reply do_xinfo_stream(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   constexpr std::int64_t kDefaultCount = 10;
@@ -205,5 +203,26 @@ Reply do_xinfo_consumers(const Keyspace& keyspace, const ReadContext& context, A
   }
   return Reply::array(std::move(consumers));
 }
+
+constexpr Work kOnFullInfo{.replied = [](const Sizing& call, std::uint64_t size) {
+  return limited_by(call.args, 5, size);
+}};
+
+}  // namespace
+
+// clang-format off
+constexpr Command kStreamInfoCommands[] = {
+    {.name = "xinfo|consumers", .arity = 4, .keys = second_key(Use::kRead),
+     .run = do_xinfo_consumers, .since = "5.0.0", .syntax = "key group",
+     .summary = "Tells who reads in a group, and how much is pending for each."},
+    {.name = "xinfo|groups", .arity = 3, .keys = second_key(Use::kRead), .run = do_xinfo_groups,
+     .since = "5.0.0", .syntax = "key",
+     .summary = "Tells how far each group of a stream has read."},
+    {.name = "xinfo|stream", .arity = -3, .keys = second_key(Use::kRead), .run = do_xinfo_stream,
+     .work = kOnFullInfo, .since = "5.0.0", .syntax = "key [FULL [COUNT count]]",
+     .summary = "Describes a stream; with FULL, its entries and groups too."},
+};
+// clang-format on
+extern constexpr Rows kStreamInfoRows{group::kStream, kRulesBeyondStrings, kStreamInfoCommands};
 
 }  // namespace holdfast::kv

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
-#include "kv/commands/stream/stream_handlers.hpp"
 #include "kv/commands/stream/stream_replies.hpp"
 #include "kv/store/typed.hpp"
 
@@ -143,43 +143,32 @@ class Claimed {
 
 // Reads the options of XCLAIM, which follow the ids.
 std::optional<Reply> parse_claim_options(Args words, Claim& claim) {
-  const auto invalid = [](std::string_view option) {
-    return Reply::error("ERR Invalid " + std::string(option) + " option argument for XCLAIM");
+  OptionReader in(words);
+  const auto number_of = [&](const std::string& option) {
+    return in.checked(parse_integer(in.word()), [&] {
+      return Reply::error("ERR Invalid " + option + " option argument for XCLAIM");
+    });
   };
   // Returns `otherwise` for a time in the future or before 1970.
   const auto valid_time = [&](std::int64_t ms, std::uint64_t otherwise) {
     const bool is_valid = ms >= 0 && static_cast<std::uint64_t>(ms) <= claim.now_ms;
     return is_valid ? static_cast<std::uint64_t>(ms) : otherwise;
   };
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string_view option = words[i];
-    const bool has_argument = i + 1 < words.size();
-    if (same_word(option, "force")) {
-      claim.force = true;
-    } else if (same_word(option, "justid")) {
-      claim.only_ids = true;
-    } else if (same_word(option, "idle") && has_argument) {
-      const auto ms = parse_integer(words[++i]);
-      if (!ms) return invalid("IDLE");
-      claim.delivered_ms = claim.now_ms - valid_time(*ms, 0);
-    } else if (same_word(option, "time") && has_argument) {
-      const auto ms = parse_integer(words[++i]);
-      if (!ms) return invalid("TIME");
-      claim.delivered_ms = valid_time(*ms, claim.now_ms);
-    } else if (same_word(option, "retrycount") && has_argument) {
-      const auto count = parse_integer(words[++i]);
-      if (!count) return invalid("RETRYCOUNT");
-      if (*count >= 0) claim.deliveries = static_cast<std::uint64_t>(*count);
-    } else if (same_word(option, "lastid") && has_argument) {
-      const auto id = parse_stream_id(words[++i]);
-      if (!id) return invalid_stream_id();
-      claim.last_id = *id;
-    } else {
-      return Reply::error("ERR Unrecognized XCLAIM option '" + printable(option, option.size()) +
+  while (in.has_more()) {
+    if (in.take("idle", 1)) {
+      claim.delivered_ms = claim.now_ms - valid_time(number_of("IDLE"), 0);
+    } else if (in.take("time", 1)) {
+      claim.delivered_ms = valid_time(number_of("TIME"), claim.now_ms);
+    } else if (in.take("retrycount", 1)) {
+      if (const std::int64_t count = number_of("RETRYCOUNT"); count >= 0) claim.deliveries = count;
+    } else if (in.take("lastid", 1)) {
+      claim.last_id = in.checked(parse_stream_id(in.word()), invalid_stream_id);
+    } else if (!in.set("force", claim.force) && !in.set("justid", claim.only_ids)) {
+      return Reply::error("ERR Unrecognized XCLAIM option '" + printable(in.word(), SIZE_MAX) +
                           "'");
     }
   }
-  return std::nullopt;
+  return in.error;
 }
 
 // Reads the minimum idle time, which is the fifth word of both commands.
@@ -193,8 +182,6 @@ std::expected<Claim, Reply> begin_claim(const Execution& execution, Args args, c
   return Claim{
       .consumer = args[3], .idle_min_ms = *idle_ms, .now_ms = now_ms, .delivered_ms = now_ms};
 }
-
-}  // namespace
 
 // XPENDING key group [[IDLE min-idle-time] start end count [consumer]]
 Reply do_xpending(const Keyspace& keyspace, const ReadContext& context, Args args) {
@@ -234,7 +221,7 @@ Reply do_xpending(const Keyspace& keyspace, const ReadContext& context, Args arg
 // XCLAIM key group consumer min-idle-time id [id …] [IDLE ms] [TIME unix-time-milliseconds]
 // [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 Reply do_xclaim(Execution& execution, Args args) {
-  if (auto error = refuse_consumer_name(execution, args[3])) return std::move(*error);
+  if (auto error = refuse_consumer_name(args[3])) return std::move(*error);
   Keyspace& keyspace = execution.keyspace();
   const auto stream = find_typed<Stream>(keyspace, args[1]);
   if (!stream) return stream.error();
@@ -267,7 +254,7 @@ Reply do_xclaim(Execution& execution, Args args) {
 // which the next call should start, the claimed entries, and the ids of pending entries that were
 // deleted from the stream.
 Reply do_xautoclaim(Execution& execution, Args args) {
-  if (auto error = refuse_consumer_name(execution, args[3])) return std::move(*error);
+  if (auto error = refuse_consumer_name(args[3])) return std::move(*error);
   constexpr std::int64_t kCountMax = INT64_MAX / 16;
   constexpr std::uint64_t kVisitedPerClaim = 10;  // so that one call does not take too long
   auto claim = begin_claim(execution, args, "XAUTOCLAIM");
@@ -275,19 +262,15 @@ Reply do_xautoclaim(Execution& execution, Args args) {
   const auto start = parse_range_start(args[5]);
   if (!start) return start.error();
   std::uint64_t count = 100;
-  for (std::size_t i = 6; i < args.size(); ++i) {
-    if (same_word(args[i], "count") && i + 1 < args.size()) {
-      const auto number = parse_integer(args[++i]);
-      if (!number || *number < 1 || *number > kCountMax) {
-        return Reply::error("ERR COUNT must be > 0");
-      }
-      count = static_cast<std::uint64_t>(*number);
-    } else if (same_word(args[i], "justid")) {
-      claim->only_ids = true;
-    } else {
-      return syntax_error();
+  OptionReader in(args.subspan(6));
+  while (in.has_more()) {
+    if (in.take("count", 1)) {
+      count = in.count("ERR COUNT must be > 0", 1, kCountMax);
+    } else if (!in.set("justid", claim->only_ids)) {
+      in.fail();
     }
   }
+  if (in.error) return std::move(*in.error);
   const auto stream = find_typed<Stream>(execution.keyspace(), args[1]);
   if (!stream) return stream.error();
   const ConsumerGroup* group = find_group(*stream, args[2]);
@@ -309,5 +292,38 @@ Reply do_xautoclaim(Execution& execution, Args args) {
   for (const StreamId id : claimed.deleted()) deleted.push_back(stream_id_reply(id));
   return Reply::array({std::move(next_id), std::move(entries), Reply::array(std::move(deleted))});
 }
+
+// With the option IDLE, XPENDING may look at all pending entries of the group.
+std::uint64_t work_to_find_idle(const Sizing& call) {
+  if (call.args.size() < 4 || !same_word(call.args[3], "idle")) return 0;
+  const auto stream = find_typed<collection::Stream>(call.keyspace, call.args[1]);
+  const auto* group = find_group(stream.value_or(nullptr), call.args[2]);
+  return group == nullptr ? 0 : kCompareWork * group->pending();
+}
+
+std::uint64_t count_pending(const Sizing& call, std::uint64_t size) {
+  return limited_by(call.args, call.args.size() > 7 ? 7 : 5, size);
+}
+
+}  // namespace
+
+// clang-format off
+constexpr Command kStreamPendingCommands[] = {
+    {.name = "xautoclaim", .arity = -6, .flags = kFast, .keys = one_key(Use::kTake),
+     .run = do_xautoclaim, .since = "6.2.0",
+     .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+     .summary = "Finds pending entries that are idle, and hands them to a consumer."},
+    {.name = "xclaim", .arity = -6, .flags = kFast, .keys = one_key(Use::kUpdate), .run = do_xclaim,
+     .since = "5.0.0", .syntax = "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME "
+         "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
+     .summary = "Hands the named pending entries to another consumer."},
+    {.name = "xpending", .arity = -3, .keys = one_key(Use::kRead), .run = do_xpending,
+     .work = {work_to_find_idle, count_pending}, .since = "5.0.0",
+     .syntax = "key group [[IDLE min-idle-time] start end count [consumer]]",
+     .summary = "Shows what a group was given and has not acknowledged."},
+};
+// clang-format on
+extern constexpr Rows kStreamPendingRows{group::kStream, kRulesBeyondStrings,
+                                         kStreamPendingCommands};
 
 }  // namespace holdfast::kv

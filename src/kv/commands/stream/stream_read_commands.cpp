@@ -4,11 +4,12 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
-#include "kv/commands/stream/stream_handlers.hpp"
 #include "kv/commands/stream/stream_reading.hpp"
 #include "kv/commands/stream/stream_replies.hpp"
+#include "kv/commands/waiting.hpp"
 #include "kv/store/typed.hpp"
 
 namespace holdfast::kv {
@@ -92,74 +93,6 @@ void deliver(const Delivery& delivery, const StreamReading& reading, const Keysp
   }
 }
 
-}  // namespace
-
-std::expected<StreamReading, Reply> parse_stream_reading(Args args) {
-  const bool may_have_group = same_word(args[0], "xreadgroup");
-  StreamReading reading;
-  for (Args rest = args.subspan(1); !rest.empty(); rest = rest.subspan(1)) {
-    const std::string_view option = rest[0];
-    if (same_word(option, "noack")) {
-      if (!may_have_group) return std::unexpected(only_for_groups("NOACK"));
-      reading.no_ack = true;
-    } else if (rest.size() == 1) {
-      return std::unexpected(syntax_error());
-    } else if (same_word(option, "streams")) {
-      const std::size_t count = rest.size() / 2;
-      if (rest.size() % 2 == 0) {
-        return std::unexpected(Reply::error("ERR Unbalanced '" + lower_case(args[0]) +
-                                            "' list of streams: for each stream key an ID or '" +
-                                            (may_have_group ? ">" : "$") + "' must be specified."));
-      }
-      reading.keys = rest.subspan(1, count);
-      reading.ids = rest.subspan(1 + count);
-      break;
-    } else if (same_word(option, "block")) {
-      const auto block_ms = parse_block(rest[1]);
-      if (!block_ms) return std::unexpected(block_ms.error());
-      reading.block_ms = *block_ms;
-      rest = rest.subspan(1);
-    } else if (same_word(option, "count")) {
-      const auto count = parse_integer(rest[1]);
-      if (!count) return std::unexpected(not_an_integer());
-      reading.count = *count <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(*count);
-      rest = rest.subspan(1);
-    } else if (same_word(option, "group") && rest.size() > 2) {
-      if (!may_have_group) return std::unexpected(only_for_groups("GROUP"));
-      reading.group = rest[1];
-      reading.consumer = rest[2];
-      rest = rest.subspan(2);
-    } else {
-      return std::unexpected(syntax_error());
-    }
-  }
-  if (reading.keys.empty()) return std::unexpected(syntax_error());
-  if (may_have_group && !reading.group) {
-    return std::unexpected(Reply::error("ERR Missing GROUP option for XREADGROUP"));
-  }
-  return reading;
-}
-
-std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view text) {
-  if (text == "$") return stream == nullptr ? StreamId() : stream->last_id;
-  if (text == "+") {
-    const bool is_empty = stream == nullptr || stream->count() == 0;
-    return is_empty ? StreamId() : id_before(stream->at(stream->count() - 1).id);
-  }
-  return parse_stream_id(text);
-}
-
-std::uint64_t count_for_xread(const Keyspace& keyspace, Args args) {
-  const auto reading = parse_stream_reading(args);
-  std::uint64_t count = 0;
-  for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {
-    const Stream* stream = find_typed<Stream>(keyspace, reading->keys[i]).value_or(nullptr);
-    const auto after = parse_read_start(stream, reading->ids[i]);
-    if (stream != nullptr && after) count += entries_after(*stream, *after, reading->count).count;
-  }
-  return count;
-}
-
 // XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key …] id [id …]
 Reply do_xread(const Keyspace& keyspace, Args args) {
   const auto reading = parse_stream_reading(args);
@@ -191,7 +124,7 @@ Reply do_xread(const Keyspace& keyspace, Args args) {
 Reply do_xreadgroup(Execution& execution, Args args) {
   const auto reading = parse_stream_reading(args);
   if (!reading) return reading.error();
-  if (auto error = refuse_consumer_name(execution, reading->consumer)) return std::move(*error);
+  if (auto error = refuse_consumer_name(reading->consumer)) return std::move(*error);
   Keyspace& keyspace = execution.keyspace();
   ReplyItems streams(execution);
   std::vector<Delivery> deliveries;
@@ -231,5 +164,99 @@ Reply do_xreadgroup(Execution& execution, Args args) {
   }
   return streams.is_empty() ? Reply::null_array() : streams.take(Reply::streams);
 }
+
+std::optional<Waiting> waits_for_entries(const Keyspace& keyspace, Args args,
+                                         std::span<std::string> words) {
+  const auto reading = parse_stream_reading(args);
+  if (!reading || !reading->block_ms) return std::nullopt;
+  Waiting waiting{*reading->block_ms, {}};
+  for (std::size_t i = 0; i < reading->keys.size(); ++i) {
+    const std::string_view key = reading->keys[i], id = reading->ids[i];
+    Awaited& awaited = waiting.awaited.emplace_back(std::string(key), 0, Type::kStream);
+    if (reading->group) {
+      awaited.group = std::string(*reading->group);
+      continue;
+    }
+    const auto after = parse_read_start(find_typed<Stream>(keyspace, key).value_or(nullptr), id);
+    if (!after) return std::nullopt;
+    awaited.after = *after;
+    if (id == "$") words[words.size() - reading->ids.size() + i] = stream_id_text(*after);
+  }
+  return waiting;
+}
+
+std::uint64_t count_new_entries(const Sizing& call, std::uint64_t /*size*/) {
+  const auto reading = parse_stream_reading(call.args);
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {
+    const Stream* stream = find_typed<Stream>(call.keyspace, reading->keys[i]).value_or(nullptr);
+    const auto after = parse_read_start(stream, reading->ids[i]);
+    if (stream != nullptr && after) count += entries_after(*stream, *after, reading->count).count;
+  }
+  return count;
+}
+
+constexpr Keys streams_from(int first) {
+  return {.use = Use::kRead, .after = "streams", .after_from = first};
+}
+
+}  // namespace
+
+std::expected<StreamReading, Reply> parse_stream_reading(Args args) {
+  const bool may_have_group = same_word(args[0], "xreadgroup");
+  StreamReading reading;
+  OptionReader in(args.subspan(1));
+  while (in.has_more()) {
+    if (in.set("noack", reading.no_ack)) {
+      if (!may_have_group) in.fail(only_for_groups("NOACK"));
+    } else if (in.take("streams", 1)) {
+      reading.keys = in.words(in.rest().size() / 2);
+      reading.ids = in.words(in.rest().size());
+      if (reading.keys.size() == reading.ids.size()) break;
+      in.fail(Reply::error("ERR Unbalanced '" + lower_case(args[0]) +
+                           "' list of streams: for each stream key an ID or '" +
+                           (may_have_group ? ">" : "$") + "' must be specified."));
+    } else if (in.take("block", 1)) {
+      reading.block_ms = in.checked(parse_block(in.word()));
+    } else if (in.take("count", 1)) {
+      const std::int64_t count = in.integer();
+      reading.count = count <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(count);
+    } else if (in.take("group", 2)) {
+      if (!may_have_group) in.fail(only_for_groups("GROUP"));
+      reading.group = in.word();
+      reading.consumer = in.word();
+    } else {
+      in.fail();
+    }
+  }
+  if (reading.keys.empty()) in.fail();
+  if (may_have_group && !reading.group) in.fail("ERR Missing GROUP option for XREADGROUP");
+  return in.result(reading);
+}
+
+std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view text) {
+  if (text == "$") return stream == nullptr ? StreamId() : stream->last_id;
+  if (text == "+") {
+    const bool is_empty = stream == nullptr || stream->count() == 0;
+    return is_empty ? StreamId() : id_before(stream->at(stream->count() - 1).id);
+  }
+  return parse_stream_id(text);
+}
+
+// clang-format off
+constexpr Command kStreamReadCommands[] = {
+    {.name = "xread", .arity = -4, .flags = flag::kWaitsIfAsked, .keys = streams_from(1),
+     .run = do_xread, .work = {.replied = count_new_entries}, .waits = waits_for_entries,
+     .since = "5.0.0",
+     .syntax = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+     .summary = "Reads streams after given ids; with BLOCK, waits for entries."},
+    {.name = "xreadgroup", .arity = -7, .flags = flag::kWaitsIfAsked, .keys = streams_from(4),
+     .run = do_xreadgroup, .waits = waits_for_entries, .since = "5.0.0",
+     .syntax = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key "
+         "...] id [id ...]",
+     .summary = "Gives a consumer its share of entries; with BLOCK, waits for them."},
+};
+// clang-format on
+extern constexpr Rows kStreamReadRows{group::kStream, kRulesBeyondStrings, kStreamReadCommands};
 
 }  // namespace holdfast::kv

@@ -32,8 +32,7 @@ constexpr std::uint64_t kDefaultLimit = 100 * kNodeEntries;
 // are stored, because a replica that has loaded a snapshot has other leaves.
 std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uint32_t rules) {
   if (count == stream.count()) return count;
-  const std::uint64_t removed =
-      rules >= kRulesCloserToRedis ? stream.entries_added - stream.count() : 0;
+  const std::uint64_t removed = stream.entries_added - stream.count();
   const std::uint64_t rest = std::min(count, (removed + count) % kNodeEntries);
   const bool fills_node =
       rules >= kRulesAtRealSize && stream.bytes_of(count - rest, rest) >= kNodeBytes;
@@ -112,49 +111,35 @@ std::optional<Pending> parse_pending(std::string_view word) {
   return std::nullopt;
 }
 
-std::expected<bool, Reply> Trimming::parse_option(Args& words) {
-  if (const auto pending = parse_pending(words[0]); pending && rules_ >= kRulesAtRealSize) {
+bool Trimming::read_option(OptionReader& in) {
+  if (const auto pending = parse_pending(in.rest()[0]); pending && rules_ >= kRulesAtRealSize) {
     if (pending_) return false;
     pending_ = pending;
-    words = words.subspan(1);
-    return true;
+    in.word();
+  } else if (in.take("maxlen", 1)) {
+    read_threshold(in, By::kLength);
+  } else if (in.take("minid", 1)) {
+    read_threshold(in, By::kId);
+  } else if (in.take("limit", 1)) {
+    limit_ = in.integer("ERR The LIMIT argument must be >= 0.", 0);
+  } else {
+    return false;
   }
-  if (words.size() < 2) return false;
-  if (same_word(words[0], "maxlen") || same_word(words[0], "minid")) {
-    const By by = same_word(words[0], "maxlen") ? By::kLength : By::kId;
-    if (auto error = parse_threshold(words, by)) return std::unexpected(std::move(*error));
-    return true;
-  }
-  if (!same_word(words[0], "limit")) return false;
-  const auto limit = parse_integer(words[1]);
-  if (!limit) return std::unexpected(not_an_integer());
-  if (*limit < 0) return std::unexpected(Reply::error("ERR The LIMIT argument must be >= 0."));
-  limit_ = static_cast<std::uint64_t>(*limit);
-  words = words.subspan(2);
   return true;
 }
 
-std::optional<Reply> Trimming::parse_threshold(Args& words, By by) {
-  if (by_ != By::kNothing) {
-    return Reply::error(
-        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+void Trimming::read_threshold(OptionReader& in, By by) {
+  if (std::exchange(by_, by) != By::kNothing) {
+    in.fail("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
   }
-  words = words.subspan(1);
-  is_approximate_ = words.size() > 1 && words[0] == "~";
-  if (is_approximate_ || (words.size() > 1 && words[0] == "=")) words = words.subspan(1);
+  is_approximate_ = in.take("~", 1);
+  if (!is_approximate_) in.take("=", 1);
   if (by == By::kLength) {
-    const auto length = parse_integer(words[0]);
-    if (!length) return not_an_integer();
-    if (*length < 0) return Reply::error("ERR The MAXLEN argument must be >= 0.");
-    length_max_ = static_cast<std::uint64_t>(*length);
+    length_max_ =
+        static_cast<std::uint64_t>(in.integer("ERR The MAXLEN argument must be >= 0.", 0));
   } else {
-    const auto id = parse_stream_id(words[0]);
-    if (!id) return invalid_stream_id();
-    first_id_ = *id;
+    first_id_ = in.checked(parse_stream_id(in.word()), invalid_stream_id);
   }
-  by_ = by;
-  words = words.subspan(1);
-  return std::nullopt;
 }
 
 std::optional<Reply> Trimming::refuse(bool is_required) const {

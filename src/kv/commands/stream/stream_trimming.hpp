@@ -6,8 +6,7 @@
 #include <string_view>
 
 #include "collection/stream.hpp"
-#include "kv/core/batch.hpp"
-#include "kv/core/reply.hpp"
+#include "kv/core/option_reader.hpp"
 
 namespace holdfast::kv {
 
@@ -26,9 +25,8 @@ class Trimming {
  public:
   explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // those in force; see kRules
 
-  // Reads one option from the beginning of `words` and removes it there. Returns false if there is
-  // none.
-  std::expected<bool, Reply> parse_option(Args& words);
+  // Returns false if the next word is not an option of trimming. REQUIRES: there is a word.
+  bool read_option(OptionReader& in);
   // Returns an error if the options contradict each other.
   std::optional<Reply> refuse(bool is_required) const;
 
@@ -40,7 +38,7 @@ class Trimming {
  private:
   enum class By : std::uint8_t { kNothing, kLength, kId };
 
-  std::optional<Reply> parse_threshold(Args& words, By by);
+  void read_threshold(OptionReader& in, By by);
   // The number of entries to remove if no group needs any of them.
   std::uint64_t count(const collection::Stream& stream) const;
   // The number of the oldest entries among which ACKED may choose.

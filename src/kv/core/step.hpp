@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "kv/commands/growth.hpp"
+#include "kv/core/growth.hpp"
 #include "kv/core/reply.hpp"
 #include "kv/core/request_limits.hpp"
 
@@ -30,7 +30,7 @@ class Step {
  public:
   Step(const RequestLimits& limits, const Growth& growth);
 
-  // Work is in the unit of kv/machine/work.hpp. spend() returns false if a limit is reached.
+  // Work is in the unit of kv/core/work.hpp. spend() returns false if a limit is reached.
   bool spend(std::uint64_t work) {
     if (work > work_left_) stop(Limit::kWork);
     work_left_ -= std::min(work, work_left_);

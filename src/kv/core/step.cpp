@@ -1,4 +1,4 @@
-#include "kv/commands/step.hpp"
+#include "kv/core/step.hpp"
 
 #include <algorithm>
 #include <string>

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "collection/stream_id.hpp"
-#include "kv/core/reply.hpp"
+#include "kv/core/call.hpp"
 
 // Commands that wait, such as BLPOP (flag::kBlocking).
 //
@@ -37,10 +37,11 @@ struct Waiting {
 };
 
 // Returns how a command waits. nullopt if it does not wait, or if it is malformed: its reply is an
-// error then. `words` are those that a client's node puts into the log. For XREAD, replaces each
+// error then. `words` are those of the call. For XREAD, replaces each
 // `$` by the last ID of its stream, so that the command finds all later entries when it is sent
-// again. REQUIRES: the command has a valid number of arguments.
-std::optional<Waiting> waiting_of(const Databases& databases, std::vector<std::string>& words);
+// again.
+std::optional<Waiting> waiting_of(const Databases& databases, const Call& call,
+                                  std::span<std::string> words);
 
 // Returns how many clients could get something from the key now, or more. The highest number if one
 // client takes nothing away from the others.

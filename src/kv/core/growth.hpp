@@ -26,7 +26,7 @@ class Growth {
     bool has_added_lasting_key = false;  // one without an expiry
   };
   // A write of the request was executed.
-  void note_write(const CommandSpec& spec, const Write& write);
+  void note_write(const Command& spec, const Write& write);
   // The request has a script with the flag allow-oom.
   void allow_excess() { may_exceed_ = true; }
 

@@ -1,18 +1,16 @@
-#include "kv/commands/growth.hpp"
+#include "kv/core/growth.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "kv/machine/full_memory.hpp"
-
 namespace holdfast::kv {
 
-void Growth::note_write(const CommandSpec& spec, const Write& write) {
+void Growth::note_write(const Command& spec, const Write& write) {
   now_ = write.footprint;
   has_added_lasting_key_ |= write.has_added_lasting_key;
-  has_growing_command_ |= (spec.flags & flag::kDenyOom) != 0;
+  has_growing_command_ |= spec.has(flag::kDenyOom);
   if (write.has_changed_keys && !std::exchange(has_changed_keys_, true)) {
-    has_taken_first_ = takes_out(spec);
+    has_taken_first_ = spec.takes_out();
   }
 }
 

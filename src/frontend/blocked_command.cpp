@@ -1,0 +1,151 @@
+#include "frontend/blocked_command.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/integer.hpp"
+#include "frontend/data_checks.hpp"
+#include "frontend/text.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+using kv::Reply;
+
+// A timeout of zero means that the client waits forever.
+Instant deadline_of(Instant since, std::uint64_t timeout_ms) {
+  constexpr std::uint64_t kCenturyMs = std::uint64_t{100} * 365 * 24 * 60 * 60 * 1000;
+  const bool is_forever = timeout_ms == 0 || timeout_ms > kCenturyMs;
+  return is_forever ? Instant::max() : since + std::chrono::milliseconds(timeout_ms);
+}
+
+}  // namespace
+
+// If others wait for the same keys already, the client tries when it is its turn, or when its
+// timeout has passed.
+//
+// Two kinds of commands always try at once: those of streams, because XREAD takes nothing away from
+// others and XREADGROUP creates its consumer, and a request with ONCE, whose reply may be recorded.
+bool BlockedCommand::begin(std::uint64_t request, const kv::Call& call) {
+  if (!call.has(kv::flag::kBlocking)) return false;
+  const bool is_of_streams = call.has(kv::flag::kWaitsIfAsked);
+  const auto is_block = [](std::string_view word) { return same_word(word, "block"); };
+  if (is_of_streams && std::ranges::none_of(call.args, is_block)) return false;
+  c_.is_blocked = true;
+  wait_ = Wait{.request = request,
+               .is_in_log = c_.out.replies.path_of(request) == ReplyQueue::Path::kLog,
+               .call = call,
+               .words = {call.words.begin(), call.words.end()},
+               .since = c_.now,
+               .place = c_.services.shared.waiters.take_place()};
+  if (call.once || is_of_streams) return false;
+  auto how = waiting();
+  if (!how || !c_.services.shared.waiters.has_idle(how->awaited)) return false;
+  wait_->is_trying = wait_->has_tried = false;
+  join_waiters(std::move(*how));
+  return true;
+}
+
+void BlockedCommand::begin(const LocalCommand& command, kv::Args args) {
+  if (!needs_more_nodes(command, args)) return c_.add_reply(c_.execute_local(command, args));
+  c_.client.awaited_index = c_.services.replica.status().commit_index;
+  c_.is_blocked = true;
+  wait_ = Wait{.request = c_.expect(ReplyQueue::Path::kRead, c_.next_form(), command.spec, args),
+               .local = &command,
+               .words = {args.begin(), args.end()},
+               .since = c_.now,
+               .place = c_.services.shared.waiters.take_place(),
+               .is_trying = false};
+  join_waiters({parse_unsigned<std::uint64_t>(args.back()).value_or(0), {}});
+}
+
+std::optional<kv::Waiting> BlockedCommand::waiting() {
+  if (wait_->local != nullptr) return std::nullopt;
+  return c_.services.machine.waiting_of(wait_->call.with(views(wait_->words)), wait_->words);
+}
+
+void BlockedCommand::join_waiters(kv::Waiting waiting) {
+  c_.services.shared.waiters.add(c_.client.id, wait_->place, std::move(waiting.awaited),
+                                 deadline_of(wait_->since, waiting.timeout_ms));
+}
+
+bool BlockedCommand::keeps_waiting(Reply& reply) {
+  Waiters& waiters = c_.services.shared.waiters;
+  wait_->is_trying = false;
+  if (reply.is_null() && c_.client.closing) return leave_unanswered(), true;
+  if (reply.is_null() && wait_->end) {
+    reply = std::move(*wait_->end);
+  } else if (reply.is_null() && waiters.contains(c_.client.id)) {
+    return waiters.found_nothing(c_.client.id), true;
+  } else if (reply.is_null()) {
+    if (auto how = waiting()) return join_waiters(std::move(*how)), true;
+  }
+  finish();
+  c_.client.awaited_index = {};
+  return false;
+}
+
+std::optional<Reply> BlockedCommand::try_again() {
+  if (!has_found_nothing()) return std::nullopt;
+  const auto words = views(wait_->words);
+  if (wait_->local != nullptr) {
+    if (needs_more_nodes(*wait_->local, words)) return std::nullopt;
+    return c_.run_now(*wait_->local, words);
+  }
+  const kv::Call call = wait_->call.with(words);
+  // The user may have lost rights since the client began to wait.
+  if (auto refusal = refuse_access(c_, call)) return refusal;
+  wait_->is_trying = wait_->has_tried = true;
+  const replica::RequestKey key{c_.client.id, request()};
+  wait_->is_in_log ? c_.services.replica.submit(key, Write{call})
+                   : c_.services.replica.submit(key, Read{call, {}, c_.long_read_encoder()});
+  return std::nullopt;
+}
+
+// A client that never tried tries now. Otherwise, a node that is behind could reply that there is
+// nothing, although an element was added long before.
+std::optional<Reply> BlockedCommand::end(Reply reply) {
+  // WAIT also replies with a number if that is too low.
+  const bool counts = wait_->local != nullptr && !reply.is_error();
+  wait_->end = counts ? c_.run_now(*wait_->local, views(wait_->words)) : std::move(reply);
+  if (auto refusal = wait_->has_tried ? std::nullopt : try_again()) return refusal;
+  return wait_->is_trying ? std::nullopt : std::optional(Reply::null());
+}
+
+void BlockedCommand::client_is_gone() {
+  if (!wait_) return;
+  c_.client.closing = true;  // so the commands behind this one are not executed
+  if (!wait_->is_trying) {
+    leave_unanswered();
+  } else if (wait_->is_in_log) {
+    c_.services.replica.cancel_write({c_.client.id, request()});
+  }
+}
+
+void BlockedCommand::finish() {
+  c_.services.shared.waiters.remove(c_.client.id);
+  c_.is_blocked = false;
+  wait_.reset();
+}
+
+void BlockedCommand::leave_unanswered() {
+  c_.out.replies.drop_last();
+  finish();
+}
+
+// Whether WAIT or WAITAOF must wait. They run when the client's earlier writes were answered, so a
+// majority of the nodes has them. Only the leader learns about more nodes.
+bool BlockedCommand::needs_more_nodes(const LocalCommand& command, kv::Args args) {
+  if (c_.client.has_unknown_write) return false;
+  const Reply reply = c_.run_now(command, args);
+  if (reply.is_error()) return false;
+  const auto is_below = [](const Reply& count, std::string_view wanted) {
+    return std::get<std::int64_t>(count.value) < parse_integer(wanted).value_or(0);
+  };
+  const bool leads = c_.services.cluster.leader() == c_.settings.node;
+  const auto* counts = std::get_if<Reply::Array>(&reply.value);
+  if (counts == nullptr) return leads && is_below(reply, args[1]);
+  return is_below((*counts)[0], args[1]) || (leads && is_below((*counts)[1], args[2]));
+}
+
+}  // namespace holdfast::frontend

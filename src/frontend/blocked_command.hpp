@@ -1,0 +1,59 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "frontend/conversation.hpp"
+
+namespace holdfast::frontend {
+
+// A request that is not answered before there is something to answer: BLPOP and the like (see
+// kv/commands/waiting.hpp), WAIT and WAITAOF. It is always the client's last one, because no
+// further command is parsed until then.
+//
+// The functions that return an optional reply leave it to the caller to complete request() with it.
+class BlockedCommand {
+ public:
+  explicit BlockedCommand(Conversation& conversation) : c_(conversation) {}
+
+  bool exists() const { return wait_.has_value(); }
+  bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
+  std::uint64_t request() const { return wait_->request; }
+
+  // Called before a data command is submitted. Returns true if it must not be submitted now.
+  bool begin(std::uint64_t request, const kv::Call& call);
+  // Runs WAIT or WAITAOF.
+  void begin(const LocalCommand& command, kv::Args args);
+  // Called with the reply to a try. Returns false if the client gets this reply.
+  bool keeps_waiting(kv::Reply& reply);
+  std::optional<kv::Reply> try_again();
+  // The client gets this reply, unless a try finds something. REQUIRES: exists().
+  std::optional<kv::Reply> end(kv::Reply reply);
+  void client_is_gone();
+
+ private:
+  struct Wait {
+    std::uint64_t request = 0;
+    bool is_in_log = false;
+    const LocalCommand* local = nullptr;  // WAIT or WAITAOF
+    kv::Call call = {};                   // its views must be replaced by those of `words`
+    std::vector<std::string> words;       // of the command, which is sent again
+    Instant since;
+    std::uint64_t place = 0;            // among those that wait; see Waiters
+    bool is_trying = true;              // the command is on its way
+    bool has_tried = true;              // or was on its way before
+    std::optional<kv::Reply> end = {};  // the reply if the next try finds nothing
+  };
+
+  std::optional<kv::Waiting> waiting();
+  void join_waiters(kv::Waiting waiting);
+  bool needs_more_nodes(const LocalCommand& command, kv::Args args);
+  void finish();
+  void leave_unanswered();
+
+  Conversation& c_;
+  std::optional<Wait> wait_;
+};
+
+}  // namespace holdfast::frontend

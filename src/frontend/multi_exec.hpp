@@ -1,0 +1,21 @@
+#pragma once
+
+#include "frontend/conversation.hpp"
+
+namespace holdfast::frontend {
+
+// MULTI and EXEC. Commands after MULTI are checked and queued in ClientState::transaction. EXEC
+// combines them into a single command, which the replicas execute as a whole. A command that this
+// node answers without the log, such as PING, runs at EXEC; its reply takes its place in the
+// transaction. SUBSCRIBE and its relatives run when the transaction is answered.
+
+inline bool must_queue(const Conversation& c, const ClientCall& call) {
+  return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
+}
+void queue(Conversation& c, const ClientCall& call);
+// Runs EXEC, or `ONCE … EXEC`.
+Hold run_exec(Conversation& c, const ClientCall& call);
+// Takes the versions of the keys from the reply, and returns the reply to WATCH.
+kv::Reply finish_watch(Conversation& c, const ReplyQueue::Watch& watch, kv::Reply reply);
+
+}  // namespace holdfast::frontend

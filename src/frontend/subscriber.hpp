@@ -1,0 +1,48 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "frontend/conversation.hpp"
+#include "frontend/subscription_changes.hpp"
+
+namespace holdfast::frontend {
+
+// The messages that no request has asked for: those of channels (SUBSCRIBE) and those for the
+// client's own cache (CLIENT TRACKING).
+class Subscriber {
+ public:
+  explicit Subscriber(Conversation& conversation) : c_(conversation) {}
+
+  // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
+  void run(const LocalCommand& command, kv::Args args);
+  static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
+  // These answer a request by messages, instead of its reply.
+  void finish(const ReplyQueue::Subscribe& subscribe, const kv::Reply& reply);
+  void finish(const ReplyQueue::Exec& exec, kv::Reply reply);
+  // See Connection::subscription_changes().
+  const SubscriptionChanges* changes() const { return changes_.get(); }
+  void forget_changes() { changes_.reset(); }
+
+  // See Connection for these three.
+  void push(kv::Args parts);
+  void invalidate(kv::Args keys, bool is_redirected);
+  void redirect_broke();
+  void remember_keys(const kv::KeyNames& keys);
+  // Replaces each kv::Reply::Receivers by their number.
+  void count_receivers(kv::Reply& reply) const;
+
+ private:
+  // Executes the command, and returns the confirmations. `position` is that in the transaction, if
+  // changes_ is set.
+  std::string change_subscriptions(const LocalCommand& command, kv::Args args,
+                                   std::size_t position = 0);
+  void confirm(const LocalCommand& command, std::optional<std::string_view> name,
+               std::string& out) const;
+
+  Conversation& c_;
+  std::unique_ptr<SubscriptionChanges> changes_;
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,104 @@
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.hpp"
+#include "kv/acl/users.hpp"
+#include "kv/core/call.hpp"
+#include "kv/core/common_replies.hpp"
+#include "kv/core/step.hpp"
+#include "kv/store/databases.hpp"
+
+namespace holdfast::kv {
+
+// Only the commands in kv/machine use these.
+class Journal;
+class Libraries;
+class Scripts;
+class Sessions;
+
+// The data that a write command may read and change, and properties of the log entry that has it.
+struct Execution {
+  Databases& databases;
+  Sessions& sessions;
+  Scripts& scripts;
+  Libraries& libraries;
+  Users& users;
+  Notifier& notifier;
+  RequestLimits& request_limits;
+  Journal& journal;
+  Index index;                    // of the log entry
+  std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
+  std::uint32_t value_bytes_max;  // longest value that a command of the batch may make
+  std::uint32_t rules;            // the rules in force; see kRules
+  std::uint64_t& work_done;       // by the requests of the log entry so far
+  KeyNames* keys_read = nullptr;  // see ReadContext
+  std::uint64_t draws = 0;        // random numbers used so far by commands of the batch
+  // The longest value that a write command may reply with. It must check this before it changes
+  // anything. Only transactions set a limit, and only before kRulesAtRealSize.
+  std::size_t replied_bytes_max = SIZE_MAX;
+  std::uint32_t database = 0;  // the one in which the command is executed
+  // A command subtracts the work that work_of() can't know in advance. Before kRulesAtRealSize, it
+  // is what is left for the other commands of the transaction or script.
+  std::uint64_t work_left = kWorkMax;
+  ScriptLimits limits = {};
+  // These are set from kRulesAtRealSize on.
+  MemoryBudget memory = {};
+  const User* user = nullptr;          // who sent the request; null: one who has all rights
+  Step* step = nullptr;                // of the transaction or script that is being executed
+  bool is_refused_for_memory = false;  // the outcome of the last execute_request()
+
+  Keyspace& keyspace() const { return databases[database]; }
+  // A seed for random choices. Each command gets another one, but it is equal on all replicas.
+  std::uint64_t next_seed() { return index.value() + (++draws << 48); }
+};
+
+// The state that a read may use.
+struct Reading {
+  const Databases& databases;
+  const Scripts& scripts;
+  const Libraries& libraries;
+  const Users& users;
+  const RequestLimits& request_limits;
+  std::uint32_t rules;  // the rules in force; see kRules
+  std::uint32_t database;
+  ScriptLimits limits;
+  ReadContext context;
+  Step* step = nullptr;  // as in Execution
+};
+inline Reading reading_of(const Execution& execution, const ReadContext& context) {
+  return {.databases = execution.databases,
+          .scripts = execution.scripts,
+          .libraries = execution.libraries,
+          .users = execution.users,
+          .request_limits = execution.request_limits,
+          .rules = execution.rules,
+          .database = execution.database,
+          .limits = execution.limits,
+          .context = context,
+          .step = execution.step};
+}
+
+// Must be called if --max-value-bytes refuses a string that Redis accepts by default.
+inline void stop_for_value_size(const Execution& execution) {
+  if (execution.step != nullptr) execution.step->stop(Limit::kValueSize);
+}
+// `size` is needed only if it may be above the limit of Redis.
+inline Reply too_long(const Execution& execution, std::uint64_t size = 0) {
+  constexpr std::uint64_t kRedisBytesMax = 512 << 20;
+  if (size <= kRedisBytesMax) stop_for_value_size(execution);
+  return Reply::error("ERR string exceeds maximum allowed size (" +
+                      std::to_string(execution.value_bytes_max) + " bytes)");
+}
+inline Reply value_or_null(const Entry* entry) {
+  return entry == nullptr ? Reply::null() : Reply::bulk(entry->value());
+}
+inline std::string_view view_or_empty(const Entry* entry) {
+  return entry == nullptr ? std::string_view() : entry->view();
+}
+// Whether a write command may reply with this value.
+inline bool may_reply_with(std::string_view value, const Execution& execution) {
+  return value.size() <= execution.replied_bytes_max;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+
+#include "kv/core/batch.hpp"
+
+// While a node executes a command, all its other clients wait. So the work of a request is limited.
+// The limits decide which commands are executed, so work can't be measured in time, but only in
+// quantities that are equal on all replicas. Its unit is about a nanosecond of an ordinary
+// processor, or the processing of one byte of a string.
+
+namespace holdfast::kv {
+
+struct Command;
+class Keyspace;
+
+// The limit for a request before kRulesAtRealSize; see RequestLimits.
+inline constexpr std::uint64_t kWorkMax = 1 << 30;
+// Before kRulesAtRealSize, the further requests of a log entry are refused after this much.
+inline constexpr std::uint64_t kEntryWorkMax = 4 * kWorkMax;
+// After this much work for one client, which takes a few milliseconds, the others are served.
+inline constexpr std::uint64_t kWorkAtOnce = kWorkMax / 256;
+// A read that takes more than this, about a millisecond, is a long read; see DetachedRead.
+inline constexpr std::uint64_t kShortReadWorkMax = kWorkMax / 2048;
+// A long read delays no other client, so it may take more than other requests.
+inline constexpr std::uint64_t kLongReadWorkMax = 8 * kWorkMax;
+
+// A call whose work is to be estimated. REQUIRES: `args` match the command's arity.
+struct Sizing {
+  const Command& row;
+  const Keyspace& keyspace;
+  Args args;
+  std::uint32_t rules;
+};
+
+// How a command estimates its work; see kv/commands/estimates.hpp. A command has none of these
+// functions if it can't take long while its arguments are short.
+struct Work {
+  // The work on data besides its arguments and its reply.
+  std::uint64_t (*on_data)(const Sizing& call) = nullptr;
+  // At most how many elements its reply has, if its collections have `size`. No rule depends on it.
+  std::uint64_t (*replied)(const Sizing& call, std::uint64_t size) = nullptr;
+  // Corrects the result of on_data() for a transaction or script. These add up the work of many
+  // commands, while on_data() only has to keep one command from taking seconds.
+  std::uint64_t (*in_step)(const Sizing& call, std::uint64_t work) = nullptr;
+  bool fills_memory = false;  // even a tiny collection can give a huge reply
+
+  constexpr bool may_be_long() const { return on_data != nullptr || replied != nullptr; }
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "kv/core/command.hpp"
+#include "kv/store/notifier.hpp"
+
+namespace holdfast::kv {
+
+// A message that was published to a channel.
+struct Message {
+  std::string_view channel;
+  std::string_view text;
+  bool is_sharded = false;   // by SPUBLISH
+  std::size_t position = 0;  // see Notifier::position
+};
+
+// Receives the results of applied batches, in the order of the commands.
+class ApplyEvents {
+ public:
+  virtual ~ApplyEvents() = default;
+  // A request is about to be executed. Its result is reported next.
+  virtual void executing() {}
+  virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;
+  // A batch was not applied because earlier commands are missing. `expected` is the sequence number
+  // that must come next from this source node.
+  virtual void gap(NodeId source, Index epoch, std::uint64_t expected) = 0;
+  // `nonce` is that of the OpenEpoch batch.
+  virtual void opened(NodeId source, std::uint64_t nonce, Index epoch) = 0;
+
+  // A script has called redis.log().
+  virtual void logged(const Origin& /*origin*/, script::LogLevel /*level*/,
+                      std::string_view /*text*/) {}
+
+  // A script calls a command. `name` is that in the command table.
+  virtual void called(const Origin& /*origin*/, std::uint32_t /*database*/,
+                      std::string_view /*name*/, Args /*args*/) {}
+  // Such a command has replied with an error. Unless it was executed, called() was left out.
+  virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
+                           const Reply& /*error*/, bool /*was_executed*/) {}
+
+  // Clients may also want to know about published messages and about changes of keys. Each is
+  // reported before the result of the command that caused it.
+  struct Interest {
+    bool messages = false;
+    bool changes = false;
+    bool calls = false;  // the arguments of commands that scripts call
+  };
+  Interest interest;  // nothing else is reported
+  // Gets the keys that the scripts of a command have read, before its result is reported. See
+  // ReadContext.
+  KeyNames* keys_read = nullptr;
+  virtual void published(const Origin& /*origin*/, const Message& /*message*/) {}
+  // nullopt: all keys may have changed.
+  virtual void changed(const Origin& /*origin*/, std::optional<std::string_view> /*key*/) {}
+};
+
+}  // namespace holdfast::kv
