@@ -2,10 +2,12 @@
 
 #include <openssl/pem.h>
 #include <openssl/rand.h>
+#include <unistd.h>
 
 #include <utility>
 
 #include "base/check.hpp"
+#include "tls/encodings.hpp"
 #include "tls/openssl.hpp"
 
 namespace holdfast::tls {
@@ -99,14 +101,13 @@ Authority Authority::create(const std::string& name) {
 }
 
 std::expected<Authority, std::string> Authority::open(const Credential& credential) {
-  ERR_clear_error();
-  const auto memory = [](const std::string& text) {
-    return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-  };
-  Certificate certificate(
-      PEM_read_bio_X509(memory(credential.certificate).get(), nullptr, nullptr, nullptr));
-  PrivateKey key(PEM_read_bio_PrivateKey(memory(credential.key).get(), nullptr, nullptr, nullptr));
-  if (!certificate || !key || X509_check_private_key(certificate.get(), key.get()) != 1) {
+  auto certificates = decode_certificates(credential.certificate);
+  if (!certificates) return std::unexpected(certificates.error());
+  auto decoded_key = decode_key(credential.key, ::isatty(STDIN_FILENO) == 1);
+  if (!decoded_key) return std::unexpected("the file of its key: " + decoded_key.error());
+  Certificate certificate = std::move(certificates->front());
+  PrivateKey key = std::move(*decoded_key);
+  if (X509_check_private_key(certificate.get(), key.get()) != 1) {
     return std::unexpected(last_error());
   }
   if (X509_check_ca(certificate.get()) == 0) {

@@ -1,11 +1,15 @@
 #include "tls/context.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <span>
 #include <system_error>
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/text_file.hpp"
+#include "tls/encodings.hpp"
 #include "tls/openssl.hpp"
 
 namespace holdfast::tls {
@@ -32,8 +36,55 @@ SslContext make_context(int version_min) {
   return context;
 }
 
-std::unexpected<std::string> unusable(const std::string& path) {
-  return std::unexpected(path + " can't be used: " + last_error());
+std::unexpected<std::string> unusable(const std::string& path, const std::string& reason) {
+  ERR_clear_error();
+  return std::unexpected(path + " can't be used: " + reason);
+}
+
+// The certificates may have any order in their file. The one that belongs to the key is sent first,
+// and each is followed by its issuer.
+std::expected<void, std::string> use_certificate(SSL_CTX* context, const Contents& contents,
+                                                 bool may_ask) {
+  const Files& paths = contents.paths;
+  auto chain = decode_certificates(contents.certificate);
+  if (!chain) return unusable(paths.certificate, chain.error());
+  if (paths.key.empty()) return unusable(paths.certificate, "no file with its key is given");
+  const auto key = decode_key(contents.key, may_ask);
+  if (!key) return unusable(paths.key, key.error());
+  const auto own = std::ranges::find_if(*chain, [&](const Certificate& certificate) {
+    return X509_check_private_key(certificate.get(), key->get()) == 1;
+  });
+  if (own == chain->end()) {
+    return unusable(paths.key, "this key does not match the certificate " + paths.certificate);
+  }
+  std::rotate(chain->begin(), own, own + 1);
+  for (auto link = chain->begin(); link != chain->end(); ++link) {
+    const auto issuer = std::find_if(link + 1, chain->end(), [&](const Certificate& other) {
+      return X509_check_issued(other.get(), link->get()) == X509_V_OK;
+    });
+    if (issuer != chain->end()) std::rotate(link + 1, issuer, issuer + 1);
+  }
+  ERR_clear_error();
+  bool is_used = SSL_CTX_use_certificate(context, chain->front().get()) == 1 &&
+                 SSL_CTX_use_PrivateKey(context, key->get()) == 1;
+  for (const Certificate& link : std::span(*chain).subspan(1)) {
+    is_used = is_used && SSL_CTX_add1_chain_cert(context, link.get()) == 1;
+  }
+  if (!is_used) return unusable(paths.certificate, last_error());
+  return {};
+}
+
+std::expected<void, std::string> trust_authorities(SSL_CTX* context, const Contents& contents) {
+  const auto authorities = decode_certificates(contents.authorities);
+  if (!authorities) return unusable(contents.paths.authorities, authorities.error());
+  for (const Certificate& authority : *authorities) {
+    // The second call tells clients which of their certificates they may use.
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get()) != 1 ||
+        SSL_CTX_add_client_CA(context, authority.get()) != 1) {
+      return unusable(contents.paths.authorities, last_error());
+    }
+  }
+  return {};
 }
 
 // The session that stands for the secret in a handshake. OpenSSL changes it, so each handshake
@@ -89,36 +140,40 @@ std::string common_name(const X509& certificate) {
   return size > 0 ? std::string(name.data(), static_cast<std::size_t>(size)) : std::string();
 }
 
-std::expected<std::string, std::string> common_name(const std::string& path) {
-  const Bio file(BIO_new_file(path.c_str(), "r"));
-  const Certificate certificate(file ? PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr)
-                                     : nullptr);
-  if (!certificate) return unusable(path);
-  return common_name(*certificate);
+std::expected<Contents, std::string> Contents::read(const Files& files) {
+  Contents contents{.paths = files};
+  for (const auto& [path, bytes] : {std::pair{&files.certificate, &contents.certificate},
+                                    {&files.key, &contents.key},
+                                    {&files.authorities, &contents.authorities}}) {
+    if (path->empty() || (path == &files.key && files.certificate.empty())) continue;
+    auto read = read_small_file(*path);
+    if (!read) return unusable(*path, read.error());
+    *bytes = std::move(*read);
+  }
+  return contents;
 }
 
 std::expected<Context, std::string> Context::from_files(const Files& files, Demand demand) {
+  const auto contents = Contents::read(files);
+  if (!contents) return std::unexpected(contents.error());
+  return from_contents(*contents, demand, ::isatty(STDIN_FILENO) == 1);
+}
+
+std::expected<Context, std::string> Context::from_contents(const Contents& contents, Demand demand,
+                                                           bool may_ask) {
   ERR_clear_error();
   auto shared = std::make_shared<Shared>();
   shared->ssl = make_context(TLS1_2_VERSION);
+  shared->contents = contents;
   SSL_CTX* context = shared->ssl.get();
-  if (!files.certificate.empty()) {
-    if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
-      return unusable(files.certificate);
-    }
-    if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-        SSL_CTX_check_private_key(context) != 1) {
-      return unusable(files.key);
-    }
+  if (!contents.paths.certificate.empty()) {
+    const auto used = use_certificate(context, contents, may_ask);
+    if (!used) return std::unexpected(used.error());
   }
-  if (files.authorities.empty()) {
+  if (contents.paths.authorities.empty()) {
     SSL_CTX_set_default_verify_paths(context);
-  } else {
-    if (SSL_CTX_load_verify_file(context, files.authorities.c_str()) != 1) {
-      return unusable(files.authorities);
-    }
-    // Tells clients which of their certificates they may use.
-    SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(files.authorities.c_str()));
+  } else if (const auto trusted = trust_authorities(context, contents); !trusted) {
+    return std::unexpected(trusted.error());
   }
   int mode = SSL_VERIFY_NONE;
   if (demand != Demand::kNone) mode = SSL_VERIFY_PEER;

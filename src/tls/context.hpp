@@ -8,12 +8,26 @@
 
 namespace holdfast::tls {
 
-// Paths of PEM files. Empty: there is none.
+// Paths of files in PEM or DER. Empty: there is none.
 struct Files {
   std::string certificate = {};  // with the intermediate certificates after it, if there are any
   std::string key = {};          // of the certificate
   std::string authorities =
       {};  // the CA certificates by which the other side's certificate is checked
+
+  bool operator==(const Files&) const = default;
+};
+
+// The bytes of those files at one moment.
+struct Contents {
+  Files paths;
+  std::string certificate = {};
+  std::string key = {};
+  std::string authorities = {};
+
+  // The error is one line that names the file.
+  [[nodiscard]] static std::expected<Contents, std::string> read(const Files& files);
+  bool operator==(const Contents&) const = default;
 };
 
 // Whether the other side must have a certificate. One that it shows must always be valid.
@@ -29,6 +43,11 @@ class Context {
   // that the operating system trusts. The error is one line that names the file.
   [[nodiscard]] static std::expected<Context, std::string> from_files(const Files& files,
                                                                       Demand demand);
+  // The same for files that were read. `may_ask`: the pass phrase of an encrypted key may be asked
+  // for on the terminal, as from_files() does if there is one.
+  [[nodiscard]] static std::expected<Context, std::string> from_contents(const Contents& contents,
+                                                                         Demand demand,
+                                                                         bool may_ask);
   // With a secret that both sides have. It is never sent: each side proves to the other that it
   // knows the secret (an external pre-shared key of TLS 1.3, RFC 8446, 2.2). The key is derived
   // slowly, in about 50 ms, so that somebody who records a proof can hardly guess a short secret.
@@ -41,8 +60,5 @@ class Context {
 
   std::shared_ptr<const Shared> shared_;
 };
-
-// The common name of the certificate in a PEM file. The error is one line that names the file.
-[[nodiscard]] std::expected<std::string, std::string> common_name(const std::string& path);
 
 }  // namespace holdfast::tls

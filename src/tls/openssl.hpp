@@ -30,6 +30,7 @@ using Bio = Owned<BIO, BIO_free_all>;
 
 struct Context::Shared {
   SslContext ssl;
+  Contents contents;                           // from which it was made
   std::array<unsigned char, 32> secret_key{};  // derived from the secret; see from_secret()
   bool has_secret = false;
 };

@@ -7,6 +7,7 @@
 #include "client/connection.hpp"
 #include "server/net/peer_node.hpp"
 #include "tls/certificates.hpp"
+#include "tls/custom_certificate.hpp"
 
 namespace holdfast::server {
 namespace {
@@ -155,6 +156,22 @@ TEST(Peers, CertificateOfAnotherNode_IsRefusedBothWays) {
   EXPECT_TRUE(reaches({&one, &pretender}, [&] { return one.resets > 4 && pretender.resets > 4; }));
   EXPECT_EQ(one.hellos, 0);
   EXPECT_FALSE(one.network->is_connected(NodeId(2)));
+}
+
+TEST(OwnAccess, CertificateForServersOnly_IsNotShownWhenJoining) {
+  tls::Certificates certificates;
+  node::Options options;
+  options.tls = certificates.issue("node-1");
+  const tls::CustomCertificate own({.purposes = "serverAuth"});
+  std::ofstream(options.tls.certificate) << own.pem();
+  std::ofstream(options.tls.authorities) << own.pem();
+  std::ofstream(options.tls.key) << own.key();
+  options.client_certificates = tls::Demand::kOptional;
+  EXPECT_EQ(own_access(options).value().tls->shared()->contents.certificate, "");
+  options.client_certificates = tls::Demand::kRequired;
+  const auto access = own_access(options);
+  ASSERT_FALSE(access);
+  EXPECT_THAT(access.error(), HasSubstr("clientAuth"));
 }
 
 class ClientsPort : public testing::Test {

@@ -171,7 +171,7 @@ TEST_F(TlsSession, UnusableFile_IsNamed) {
   files.key = certificates.issue("other").key;
   const auto made = Context::from_files(files, Demand::kNone);
   ASSERT_FALSE(made);
-  EXPECT_THAT(made.error(), HasSubstr("other.key can't be used: key values mismatch"));
+  EXPECT_THAT(made.error(), HasSubstr("other.key can't be used: this key does not match"));
 }
 
 }  // namespace

@@ -4,8 +4,6 @@
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <array>
-#include <filesystem>
 #include <list>
 #include <map>
 #include <thread>
@@ -15,6 +13,7 @@
 #include "server/net/handshake.hpp"
 #include "server/net/listener.hpp"
 #include "server/net/refusal_log.hpp"
+#include "tls/certificate_watch.hpp"
 
 namespace holdfast::server {
 
@@ -45,16 +44,17 @@ std::string host_of(const std::string& address) {
   return address.substr(0, address.rfind(':'));
 }
 
-using Times = std::array<std::filesystem::file_time_type, 3>;
-
-Times times_of(const tls::Files& files) {
-  Times times;
-  std::error_code missing;  // the time of a missing file is the earliest possible one
-  const std::array paths{files.certificate, files.key, files.authorities};
-  for (std::size_t i = 0; i < paths.size(); ++i) {
-    times[i] = std::filesystem::last_write_time(paths[i], missing);
+spdlog::level::level_enum log_level_of(const tls::CertificateWatch::Notice& notice) {
+  using Level = tls::CertificateWatch::Notice::Level;
+  switch (notice.level) {
+    case Level::kInfo:
+      return spdlog::level::info;
+    case Level::kWarning:
+      return spdlog::level::warn;
+    case Level::kError:
+      break;
   }
-  return times;
+  return spdlog::level::err;
 }
 
 }  // namespace
@@ -85,14 +85,19 @@ class Transport::Secure {
         security_(std::move(security)),
         accepted_(std::make_shared<Accepted>(std::move(accepted))),
         refusals_("of " + remote),
-        times_(security_.files ? times_of(*security_.files) : Times{}),
+        remote_(remote),
         keeps_running_(io_.get_executor()),
         listener_(move_to(io_, std::move(acceptor)), remote,
-                  [this](tcp::socket socket) { accept(std::move(socket)); }),
-        thread_([this] {
-          ::setpriority(PRIO_PROCESS, 0, kHandshakePriority);  // of this thread only
-          io_.run();
-        }) {}
+                  [this](tcp::socket socket) { accept(std::move(socket)); }) {
+    if (security_.files) {
+      watch_.emplace(security_.context, *security_.files, security_.demand, security_.use);
+      watch_certificate();
+    }
+    thread_ = std::thread([this] {
+      ::setpriority(PRIO_PROCESS, 0, kHandshakePriority);  // of this thread only
+      io_.run();
+    });
+  }
   ~Secure() {
     io_.stop();
     thread_.join();
@@ -166,29 +171,26 @@ class Transport::Secure {
     victim->close("too many connections");
   }
 
-  // Reads the files again if they have changed. A program that renews certificates replaces one
-  // file after the other, so they may not fit together for a moment.
-  const tls::Context& context() {
-    if (!security_.files || now() < check_files_at_) return security_.context;
-    check_files_at_ = now() + kFilesCheckInterval;
-    const Times times = times_of(*security_.files);
-    if (std::exchange(times_, times) == times) return security_.context;
-    if (auto context = tls::Context::from_files(*security_.files, security_.demand)) {
-      security_.context = std::move(*context);
-      spdlog::info("{} is read again, for new connections", security_.files->certificate);
-    } else {
-      spdlog::warn("the earlier certificate stays in use: {}", context.error());
+  const tls::Context& context() const { return watch_ ? watch_->context() : security_.context; }
+
+  void watch_certificate() {
+    for (const auto& notice : watch_->check(tls::wall_time_now())) {
+      spdlog::log(log_level_of(notice), "TLS with {}: {}", remote_, notice.text);
     }
-    return security_.context;
+    watch_timer_.expires_after(kFilesCheckInterval);
+    watch_timer_.async_wait([this](const ErrorCode& cancelled) {
+      if (!cancelled) watch_certificate();
+    });
   }
 
   asio::io_context& loop_;  // of the node
   Security security_;
   const std::shared_ptr<Accepted> accepted_;  // only the node's loop calls and destroys it
   RefusalLog refusals_;
-  Times times_;
-  Instant check_files_at_;
+  const std::string remote_;
+  std::optional<tls::CertificateWatch> watch_;  // absent with a secret
   asio::io_context io_{1};
+  asio::steady_timer watch_timer_{io_};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_;
   Listener listener_;
   // Those with others that have connected, the oldest first. This node itself begins only a few.

@@ -8,6 +8,7 @@
 
 #include "server/net/asio.hpp"
 #include "tls/context.hpp"
+#include "tls/examination.hpp"
 #include "tls/session.hpp"
 
 namespace holdfast::server {
@@ -23,9 +24,10 @@ struct Channel {
 struct Security {
   tls::Context context;
   // The files from which the context was made. When they change, new connections use their new
-  // content. Absent: it was made from a secret.
+  // content, unless it is worse: see tls::CertificateWatch. Absent: it was made from a secret.
   std::optional<tls::Files> files;
   tls::Demand demand = tls::Demand::kNone;  // as in Context::from_files()
+  tls::Use use = {};                        // of the certificate in `files`
   // Also accepts connections without TLS, while a cluster changes from one to the other.
   bool allows_plaintext = false;
 };

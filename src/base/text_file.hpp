@@ -1,0 +1,24 @@
+#pragma once
+
+#include <expected>
+#include <string>
+#include <string_view>
+
+// Small files that people write with an editor: settings, secrets and certificates.
+namespace holdfast {
+
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+
+// Returns all bytes of a file or a pipe, up to 16 MiB. The error is the reason, without the path.
+[[nodiscard]] std::expected<std::string, std::string> read_small_file(const std::string& path);
+
+// Whether the bytes begin like a text in UTF-16, which some programs of Windows write.
+bool is_utf16(std::string_view bytes);
+
+// Returns the text in UTF-8, without a byte order mark, and with "\n" at the end of its lines.
+std::string plain_text(std::string_view bytes);
+
+// Returns the text without blanks, tabs and line breaks at its ends.
+std::string_view without_edge_blanks(std::string_view text);
+
+}  // namespace holdfast
