@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/endpoints.hpp"
+#include "cli/settings/arguments.hpp"
 #include "client/clerk.hpp"
 
 namespace holdfast::cli {
@@ -95,9 +96,7 @@ void add(CLI::App& app, int& exit_code, const std::string& name, const std::stri
   command->add_option("KEY", call->key, "The key, any text")->required();
   if (takes_value) command->add_option("VALUE", call->value, "The value, any text")->required();
   call->endpoints = add_endpoints(*command);
-  command->add_option("--timeout", call->timeout_seconds, "Give up after this many seconds")
-      ->check(CLI::Range(0.001, 86400.0))
-      ->capture_default_str();
+  add_timeout(*command, call->timeout_seconds, "Give up after this time: seconds, or with a unit");
   command->callback([call, run, &exit_code] { exit_code = run(*call); });
 }
 

@@ -9,17 +9,14 @@
 #include <vector>
 
 #include "cli/commands.hpp"
-#include "cli/secrets.hpp"
+#include "cli/settings/arguments.hpp"
+#include "cli/settings/secrets.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
 constexpr int kUsageError = 2;
-
-std::string explain(const CLI::App*, const CLI::Error& error) {
-  return "holdfast: " + std::string(error.what()) + "\nRun with --help for more information.\n";
-}
 
 }  // namespace
 
@@ -32,9 +29,10 @@ int run(int argc, char** argv) {
       "below name any others.\n",
       "holdfast");
   app.set_version_flag("--version", "holdfast " HOLDFAST_VERSION);
-  app.failure_message(explain);
+  app.failure_message(explain_usage_error);
   int exit_code = 0;
   add_server_command(app, exit_code);
+  add_local_command(app, exit_code);
   add_clerk_commands(app, exit_code);
   add_status_command(app, exit_code);
   add_member_command(app, exit_code);
@@ -50,6 +48,7 @@ int run(int argc, char** argv) {
   add_certs_command(app, exit_code);
   add_commands_command(app);
   std::vector<std::string> args(argv + 1, argv + argc);
+  translate_help(args);
   std::ranges::reverse(args);  // as parse() wants them
   hide_passwords(argc, argv);
   try {

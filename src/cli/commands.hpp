@@ -14,6 +14,7 @@ class Option;
 namespace holdfast::cli {
 
 void add_server_command(CLI::App& app, int& exit_code);
+void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
 void add_status_command(CLI::App& app, int& exit_code);
 void add_member_command(CLI::App& app, int& exit_code);
@@ -30,7 +31,7 @@ void add_log_command(CLI::App& app, int& exit_code);
 void add_certs_command(CLI::App& app, int& exit_code);
 void add_commands_command(CLI::App& app);
 
-// The --cluster option, which several commands share.
+// The --cluster option of the commands that prepare the start of servers.
 CLI::Option& add_cluster_option(CLI::App& command, node::Options& options, const std::string& help);
 
 // The text of docs/commands.md, generated from the tables that describe the commands.

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <iostream>
+#include "cli/settings/arguments.hpp"
 
 namespace holdfast::cli {
 
@@ -16,9 +17,8 @@ std::shared_ptr<LeaderRequest> add_leader_request(CLI::App& command, double time
   auto request = std::make_shared<LeaderRequest>();
   request->endpoints = add_endpoints(command);
   request->timeout_seconds = timeout_seconds;
-  command.add_option("--timeout", request->timeout_seconds, "Give up after this many seconds")
-      ->check(CLI::Range(0.001, 86400.0))
-      ->capture_default_str();
+  add_timeout(command, request->timeout_seconds,
+              "Give up after this time: seconds, or with a unit");
   return request;
 }
 

@@ -8,6 +8,7 @@
 
 #include "cli/cli.hpp"
 #include "cli/log_printer.hpp"
+#include "cli/settings/arguments.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::cli {
@@ -51,12 +52,13 @@ void add_log_command(CLI::App& app, int& exit_code) {
   command->add_option("DIR", settings->dir, "The data folder of a server (its --data)")->required();
   command->add_flag("--json", settings->print.json, "One JSON object per line, for programs");
   constexpr auto kIndexMax = std::numeric_limits<std::int64_t>::max();
-  command->add_option("--from", settings->from, "Index of the first entry to print")
-      ->check(CLI::Validator(CLI::Range(std::int64_t{1}, kIndexMax)).description(""))
+  as_number(command->add_option("--from", settings->from, "Index of the first entry to print"), 1,
+            kIndexMax)
       ->type_name("INDEX")
       ->capture_default_str();
-  command->add_option("--limit", settings->print.limit, "Print at most this many entries")
-      ->check(CLI::Validator(CLI::Range(std::int64_t{0}, kIndexMax)).description(""))
+  as_number(
+      command->add_option("--limit", settings->print.limit, "Print at most this many entries"), 0,
+      kIndexMax)
       ->type_name("N");
   command->callback([settings, &exit_code] {
     settings->print.from = Index(settings->from);

@@ -6,6 +6,7 @@
 #include "cli/catching_up.hpp"
 #include "cli/cli.hpp"
 #include "cli/leader_request.hpp"
+#include "cli/settings/arguments.hpp"
 #include "frontend/settings.hpp"
 
 namespace holdfast::cli {
@@ -99,9 +100,8 @@ int move_member(const Change& change) {
 
 void add_node(CLI::App& command, const std::string& name, std::uint64_t& node,
               const std::string& help) {
-  command.add_option(name, node, help)
+  as_number(command.add_option(name, node, help), 1, frontend::kNodeIdMax)
       ->required()
-      ->check(CLI::Validator(CLI::Range(std::int64_t{1}, frontend::kNodeIdMax)).description(""))
       ->type_name("");
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "cli/endpoints.hpp"
+#include "cli/settings/arguments.hpp"
 #include "client/node_status.hpp"
 
 namespace holdfast::cli {
@@ -49,9 +50,7 @@ void add_snapshot_command(CLI::App& app, int& exit_code) {
                                          "its data now, so that it can drop old log entries");
   const auto endpoints = add_endpoints(*command);
   const auto timeout = std::make_shared<double>(600);
-  command->add_option("--timeout", *timeout, "Seconds to wait for each node")
-      ->check(CLI::Range(0.001, 86400.0))
-      ->capture_default_str();
+  add_timeout(*command, *timeout, "Time to wait for each node: seconds, or with a unit");
   command->callback(
       [endpoints, timeout, &exit_code] { exit_code = make_snapshots(*endpoints, *timeout); });
 }

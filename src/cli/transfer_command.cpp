@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "cli/leader_request.hpp"
+#include "cli/settings/arguments.hpp"
 #include "frontend/settings.hpp"
 
 namespace holdfast::cli {
@@ -69,8 +70,8 @@ void add_transfer_command(CLI::App& app, int& exit_code) {
                                          "the most up-to-date follower. Requests wait for a\n"
                                          "moment, but do not fail");
   const auto target = std::make_shared<std::uint64_t>(0);
-  command->add_option("ID", *target, "The node that is to become the leader")
-      ->check(CLI::Validator(CLI::Range(std::int64_t{1}, frontend::kNodeIdMax)).description(""))
+  as_number(command->add_option("ID", *target, "The node that is to become the leader"), 1,
+            frontend::kNodeIdMax)
       ->type_name("");
   const auto request = add_leader_request(*command, kTransferTimeoutSeconds);
   command->callback([target, request, &exit_code] { exit_code = transfer(*request, *target); });

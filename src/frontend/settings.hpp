@@ -24,6 +24,7 @@ struct Settings {
   Duration login_time_max = std::chrono::minutes(1);
   Duration idle_time_max{};
   bool enable_debug = false;
+  bool has_config_file = false;
   std::uint32_t databases = 16;  // clients can select numbers below this; up to kv::kDatabasesMax
 
   // A command above one of these limits gets an error reply, and the connection stays open.

@@ -67,6 +67,7 @@ frontend::Settings make_settings(const Options& options) {
   settings.protected_mode = options.protected_mode;
   settings.idle_time_max = options.idle_time_max;
   settings.enable_debug = options.enable_debug_command;
+  settings.has_config_file = !options.config_file.empty();
   settings.databases = options.databases;
   settings.key_bytes_max = options.key_bytes_max;
   settings.value_bytes_max = options.value_bytes_max;

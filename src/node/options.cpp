@@ -29,16 +29,6 @@ std::string describe_cluster(const std::map<NodeId, Address>& cluster) {
   return text;
 }
 
-std::vector<std::string> split(const std::string& text) {
-  std::vector<std::string> parts;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    parts.push_back(text.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return parts;
-}
-
 bool is_wildcard(const std::string& host) {
   return host == "0.0.0.0" || host == "::";
 }
@@ -248,39 +238,6 @@ std::optional<NodeId> certified_node(const std::string& name, const std::string&
       parse_unsigned<std::uint64_t>(std::string_view(name).substr(begin, name.find('.') - begin));
   if (!id || certificate_name(NodeId(*id), cluster_name) != name) return std::nullopt;
   return NodeId(*id);
-}
-
-std::optional<std::map<NodeId, Address>> parse_cluster(const std::string& text,
-                                                       std::string& error) {
-  std::map<NodeId, Address> cluster;
-  for (const std::string& part : split(text)) {
-    const std::size_t equals = part.find('=');
-    const auto id = parse_unsigned<std::uint64_t>(std::string_view(part).substr(0, equals));
-    const auto address =
-        equals == std::string::npos ? std::nullopt : Address::parse(part.substr(equals + 1));
-    if (id.value_or(0) == 0 || !address) {
-      error = "'" + part + "' is not ID=HOST:PORT, as in 1=10.0.0.1:16379,2=10.0.0.2:16379";
-      return std::nullopt;
-    }
-    if (!cluster.emplace(NodeId(*id), *address).second) {
-      error = "node " + std::to_string(*id) + " is listed twice";
-      return std::nullopt;
-    }
-  }
-  return cluster;
-}
-
-std::optional<std::vector<Address>> parse_addresses(const std::string& text, std::string& error) {
-  std::vector<Address> addresses;
-  for (const std::string& part : split(text)) {
-    const auto address = Address::parse(part);
-    if (!address || address->port == 0) {
-      error = "'" + part + "' is not HOST:PORT, as in 10.0.0.1:6379,10.0.0.2:6379";
-      return std::nullopt;
-    }
-    addresses.push_back(*address);
-  }
-  return addresses;
 }
 
 Address advertised_address(const Options& options, const Address& bound) {

@@ -18,12 +18,13 @@ namespace holdfast::node {
 using frontend::kNodeIdMax;
 inline constexpr std::int64_t kClientsMax = 1'000'000;
 
-// The settings of a server, from the command line or a configuration file. docs/configuration.md
+// The settings of a server, from flags, variables or a configuration file. docs/configuration.md
 // describes each one.
 struct Options {
   NodeId id{1};
   bool id_is_given = false;  // whether --id was given; `id` has a default
   std::string data;
+  std::string config_file;  // empty: there is none
   Address listen{"127.0.0.1", 6379};
   Address peer_listen{"127.0.0.1", 16379};
   // The address that clients are given for this node. If absent, it follows from `listen`.
@@ -94,14 +95,6 @@ std::optional<NodeId> certified_node(const std::string& name, const std::string&
 // Returns nothing if the options are valid, otherwise one line that says what is wrong and how to
 // correct it.
 std::optional<std::string> check(const Options& options);
-
-// Parses "1=HOST:PORT,2=HOST:PORT,…". Returns nothing if the text is malformed, and says why in
-// `error`.
-std::optional<std::map<NodeId, Address>> parse_cluster(const std::string& text, std::string& error);
-
-// Parses "HOST:PORT,HOST:PORT,…". Returns nothing if the text is malformed, and says why in
-// `error`.
-std::optional<std::vector<Address>> parse_addresses(const std::string& text, std::string& error);
 
 // The address that clients are given for this node. `bound` is the one that it listens on.
 Address advertised_address(const Options& options, const Address& bound);

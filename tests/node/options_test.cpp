@@ -12,8 +12,7 @@ using namespace std::chrono_literals;
 Options valid() {
   Options options;
   options.data = "/data";
-  std::string error;
-  options.cluster = *parse_cluster("1=a:1,2=b:2,3=c:3", error);
+  options.cluster = {{NodeId(1), {"a", 1}}, {NodeId(2), {"b", 2}}, {NodeId(3), {"c", 3}}};
   return options;
 }
 
@@ -180,24 +179,6 @@ TEST(CertificateName, NamesTheNodeAndItsCluster) {
   }
   EXPECT_EQ(certified_node("node-3", "shop"), std::nullopt);
   EXPECT_EQ(certified_node("node-3.shops", "shop"), std::nullopt);
-}
-
-TEST(ParseAddresses, MalformedParts_AreQuoted) {
-  std::string error;
-  EXPECT_EQ(parse_addresses("a:1,[::1]:2", error), (std::vector<Address>{{"a", 1}, {"::1", 2}}));
-  for (const char* text : {"", "a", "a:0", "a:1,", ",a:1", "a:1,,b:2"}) {
-    EXPECT_FALSE(parse_addresses(text, error)) << text;
-    EXPECT_THAT(error, HasSubstr("is not HOST:PORT")) << text;
-  }
-}
-
-TEST(ParseCluster, MalformedParts_AreQuoted) {
-  for (const char* text : {"", "1", "1=", "=a:1", "1=a", "x=a:1", "1=a:1,", "1=a:1,,2=b:2", "0=a:1",
-                           "1=a:99999", "-1=a:1"}) {
-    std::string error;
-    EXPECT_FALSE(parse_cluster(text, error)) << text;
-    EXPECT_THAT(error, HasSubstr("ID=HOST:PORT")) << text;
-  }
 }
 
 TEST(AdvertisedAddress, NodeListensOnAWildcard_IsTheHostInCluster) {

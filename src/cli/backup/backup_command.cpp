@@ -11,6 +11,7 @@
 #include "base/integer.hpp"
 #include "cli/backup/backup_fetch.hpp"
 #include "cli/backup/backup_folder.hpp"
+#include "cli/settings/arguments.hpp"
 #include "server/entry_watch.hpp"
 #include "storage/disk/posix_disk.hpp"
 
@@ -80,10 +81,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<BackupSettings>();
   command->add_option("FILE", settings->file, "The backup file to write")->required();
   settings->endpoints = add_endpoints(*command);
-  command
-      ->add_option("--data", settings->data,
-                   "Save the data folder of a stopped node instead.\nUse this if a majority of the "
-                   "nodes is lost for\ngood")
+  as_path(command->add_option(
+              "--data", settings->data,
+              "Save the data folder of a stopped node instead.\nUse this if a majority of the "
+              "nodes is lost for\ngood"))
       ->type_name("DIR");
   command
       ->add_option_function<std::string>(

@@ -17,6 +17,7 @@
 
 #include "cli/backup/backup_fetch.hpp"
 #include "cli/backup/rebuild_commands.hpp"
+#include "cli/settings/arguments.hpp"
 #include "resp/reply_writer.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
@@ -170,7 +171,8 @@ void add_export_command(CLI::App& app, int& exit_code) {
   command->add_option("FILE", settings->file,
                       "A backup. Without it, the running cluster is\nexported");
   settings->endpoints = add_endpoints(*command);
-  command->add_option("-o,--output", settings->output, "Write to this file instead of stdout")
+  as_path(
+      command->add_option("-o,--output", settings->output, "Write to this file instead of stdout"))
       ->type_name("FILE");
   command->callback([settings, &exit_code] { exit_code = run_export(*settings); });
 }

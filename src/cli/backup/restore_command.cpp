@@ -7,6 +7,7 @@
 
 #include "base/prng.hpp"
 #include "cli/backup/backup_file.hpp"
+#include "cli/settings/arguments.hpp"
 #include "node/options.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/restore.hpp"
@@ -41,15 +42,14 @@ int restore(const RestoreSettings& settings) {
 void add_options(CLI::App& command, RestoreSettings& settings) {
   node::Options& options = settings.server;
   command.add_option("FILE", settings.file, "The backup")->required();
-  command
-      .add_option("--data", options.data,
-                  "The data folder to create. It must be empty if it\nexists")
+  as_path(command.add_option("--data", options.data,
+                             "The data folder to create. It must be empty if it\nexists"))
       ->type_name("DIR")
       ->required();
   const auto set_id = [&options](std::uint64_t id) { options.id = NodeId(id); };
-  command
-      .add_option_function<std::uint64_t>("--id", set_id, "The id of the node in the new cluster")
-      ->check(CLI::Validator(CLI::Range(std::int64_t{1}, node::kNodeIdMax)).description(""))
+  as_number(command.add_option_function<std::uint64_t>("--id", set_id,
+                                                       "The id of the node in the new cluster"),
+            1, node::kNodeIdMax)
       ->type_name("N")
       ->required();
   add_cluster_option(command, options,

@@ -33,6 +33,13 @@ std::filesystem::path make_folder() {
   return name;
 }
 
+std::vector<char*> pointers_to(std::vector<std::string>& texts) {
+  std::vector<char*> pointers;
+  for (std::string& text : texts) pointers.push_back(text.data());
+  pointers.push_back(nullptr);
+  return pointers;
+}
+
 }  // namespace
 
 // Reserves a loopback port for one server, also while that server is down. The socket is bound with
@@ -40,16 +47,20 @@ std::filesystem::path make_folder() {
 // give the port to a program that asks for any free one.
 class ChildServers::ReservedPort {
  public:
-  ReservedPort() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  // Zero: any free port.
+  explicit ReservedPort(std::uint16_t port)
+      : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    address.sin_port = htons(port);
     socklen_t size = sizeof(address);
     auto* generic = reinterpret_cast<sockaddr*>(&address);
     const int on = 1;
     if (socket_ < 0 || ::setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         ::bind(socket_, generic, size) != 0 || ::getsockname(socket_, generic, &size) != 0) {
-      fail("can't get a port on 127.0.0.1");
+      fail("can't get " + (port == 0 ? "a port" : "port " + std::to_string(port)) +
+           " on 127.0.0.1");
     }
     port_ = ntohs(address.sin_port);
   }
@@ -65,29 +76,49 @@ class ChildServers::ReservedPort {
 };
 
 ChildServers::ChildServers(int count, std::vector<std::string> args, std::string program)
-    : args_(std::move(args)), program_(std::move(program)), folder_(make_folder()) {
-  for (int id = 1; id <= count; ++id) {
-    nodes_[id] = make_node();
-    cluster_ += (id == 1 ? "" : ",") + std::to_string(id) + "=" + nodes_[id].peer.to_string();
-  }
+    : ChildServers(count, Home(), std::move(args), {}, std::move(program)) {
+  args_.insert(args_.begin(), "--enable-fault-injection");
 }
 
-ChildServers::Node ChildServers::make_node() {
-  const Address client = ports_.emplace_back(std::make_unique<ReservedPort>())->address();
-  const Address peer = ports_.emplace_back(std::make_unique<ReservedPort>())->address();
-  return {client, peer, 0};
+ChildServers::ChildServers(int count, const Home& home, std::vector<std::string> args,
+                           std::vector<std::string> variables, std::string program)
+    : args_(std::move(args)),
+      environment_(std::move(variables)),
+      program_(std::move(program)),
+      is_temporary_(home.folder.empty()),
+      first_port_(home.first_port) {
+  for (char** next = environ; *next != nullptr; ++next) {
+    if (!std::string_view(*next).starts_with("HOLDFAST_")) environment_.emplace_back(*next);
+  }
+  for (int id = 1; id <= count; ++id) {
+    nodes_[id] = make_node(id);
+    cluster_ += (id == 1 ? "" : ",") + std::to_string(id) + "=" + nodes_[id].peer.to_string();
+  }
+  folder_ = is_temporary_ ? make_folder() : home.folder;
+}
+
+ChildServers::Node ChildServers::make_node(int id) {
+  const auto reserve = [&](int distance) {
+    const auto port = static_cast<std::uint16_t>(first_port_ == 0 ? 0 : first_port_ + distance);
+    return ports_.emplace_back(std::make_unique<ReservedPort>(port))->address();
+  };
+  return {reserve(id - 1), reserve(id - 1 + kPeerPortDistance)};
 }
 
 int ChildServers::add() {
   const int id = count() + 1;
-  nodes_[id] = make_node();
+  nodes_[id] = make_node(id);
   return id;
 }
 
 ChildServers::~ChildServers() {
   for (const auto& [id, node] : nodes_) kill9(id);
+  remove_temporary_folder();
+}
+
+void ChildServers::remove_temporary_folder() {
   std::error_code ignored;
-  std::filesystem::remove_all(folder_, ignored);
+  if (is_temporary_) std::filesystem::remove_all(folder_, ignored);
 }
 
 void ChildServers::start(int id) {
@@ -102,27 +133,28 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
                                    "--id=" + std::to_string(id),
                                    "--data=" + data_folder(id).string(),
                                    "--listen=" + node.client.to_string(),
-                                   "--peer-listen=" + node.peer.to_string(),
-                                   "--enable-fault-injection"};
+                                   "--peer-listen=" + node.peer.to_string()};
   args.insert(args.end(), cluster_options.begin(), cluster_options.end());
   args.insert(args.end(), args_.begin(), args_.end());
-  std::vector<char*> argv;
-  for (const std::string& arg : args) argv.push_back(const_cast<char*>(arg.c_str()));
-  argv.push_back(nullptr);
+  const std::vector<char*> argv = pointers_to(args);
+  const std::vector<char*> environment = pointers_to(environment_);
   const std::string log = log_file(id);
+  node.log_bytes_at_start =
+      std::filesystem::is_regular_file(log) ? std::filesystem::file_size(log) : 0;
   const pid_t parent = ::getpid();
   const pid_t pid = ::fork();
   if (pid < 0) fail("can't start a server");
   if (pid == 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(1);
+    ::setpgid(0, 0);
     const int output = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     ::dup2(output, STDOUT_FILENO);
     ::dup2(output, STDERR_FILENO);
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    ::execv(program_.c_str(), argv.data());
+    ::execve(program_.c_str(), argv.data(), environment.data());
     ::_exit(127);
   }
   node.pid = pid;
@@ -155,16 +187,15 @@ int ChildServers::wait_for_exit(int id) {
          errno == EINTR) {
   }
   const std::lock_guard lock(mutex_);
-  int status = 0;
-  ::waitpid(node.pid, &status, 0);
+  ::waitpid(node.pid, &node.end_status, 0);
   node.pid = 0;
-  return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+  return WIFEXITED(node.end_status) ? WEXITSTATUS(node.end_status) : -1;
 }
 
 bool ChildServers::is_running(int id) {
   const std::lock_guard lock(mutex_);
   Node& node = nodes_.at(id);
-  if (node.pid != 0 && ::waitpid(node.pid, nullptr, WNOHANG) == node.pid) node.pid = 0;
+  if (node.pid != 0 && ::waitpid(node.pid, &node.end_status, WNOHANG) == node.pid) node.pid = 0;
   return node.pid != 0;
 }
 
@@ -175,8 +206,7 @@ void ChildServers::abandon() {
     ::kill(node.pid, SIGKILL);
     ::waitpid(node.pid, nullptr, 0);
   }
-  std::error_code ignored;
-  std::filesystem::remove_all(folder_, ignored);
+  remove_temporary_folder();
 }
 
 std::vector<Address> ChildServers::endpoints() const {
@@ -195,6 +225,7 @@ std::filesystem::path ChildServers::log_file(int id) const {
 
 std::string ChildServers::log_tail(int id) const {
   std::ifstream in(log_file(id));
+  in.seekg(static_cast<std::streamoff>(nodes_.at(id).log_bytes_at_start));
   std::deque<std::string> lines;
   for (std::string line; std::getline(in, line);) {
     lines.push_back(line);

@@ -2,6 +2,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -13,15 +14,28 @@
 
 namespace holdfast::cli {
 
-// Runs server processes on loopback for the demo and the tests. The kernel chooses their ports, and
-// one temporary folder holds everything that they write; the destructor removes it. A server is
-// killed when the thread that started it ends, for whatever reason. System errors are thrown.
+// Runs server processes on loopback for `holdfast local`, the demo and the tests. One folder holds
+// everything that they write. They get none of this process's HOLDFAST_… variables, and no signals
+// from its terminal. A server is killed when the thread that started it ends, for whatever reason.
+// System errors are thrown.
 class ChildServers {
  public:
-  // `args` are added to the command line of every server. `program` is the holdfast binary, by
-  // default the one that is running.
+  struct Home {
+    // It must exist when a server starts. Empty: a temporary one, which the destructor removes.
+    std::filesystem::path folder;
+    // Node 1 serves clients on this port, node 2 on the next one, and so on. The ports for peers
+    // are kPeerPortDistance higher. Zero: the kernel chooses all ports.
+    std::uint16_t first_port = 0;
+  };
+  static constexpr int kPeerPortDistance = 100;
+
+  // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
+  // line of every server. `program` is the holdfast binary, by default the one that is running.
   explicit ChildServers(int count, std::vector<std::string> args = {},
                         std::string program = "/proc/self/exe");
+  // `variables` are NAME=VALUE, and are added to the environment of every server.
+  ChildServers(int count, const Home& home, std::vector<std::string> args,
+               std::vector<std::string> variables, std::string program = "/proc/self/exe");
   ~ChildServers();
   ChildServers(const ChildServers&) = delete;
   ChildServers& operator=(const ChildServers&) = delete;
@@ -40,8 +54,11 @@ class ChildServers {
   // Waits until the server ends by itself. Returns the same as terminate().
   int wait_for_exit(int id);
   bool is_running(int id);
-  // Kills all servers and removes the folder. May be called from any thread, but only if the
-  // process exits right afterwards: a thread that then starts or ends a server blocks for ever.
+  // The status, as from waitpid(), with which the server has last ended.
+  int end_status(int id) const { return nodes_.at(id).end_status; }
+  pid_t process_id(int id) const { return nodes_.at(id).pid; }
+  // Kills all servers and removes a temporary folder. May be called from any thread, but only if
+  // the process exits right afterwards: a thread that then starts or ends a server blocks for ever.
   void abandon();
 
   int count() const { return static_cast<int>(nodes_.size()); }
@@ -52,7 +69,7 @@ class ChildServers {
   std::filesystem::path data_folder(int id) const;
   // Holds the node's stdout and stderr since its first start.
   std::filesystem::path log_file(int id) const;
-  // The last 12 lines that the node logged, to show why it failed.
+  // The last 12 lines that the node logged since its last start, to show why it failed.
   std::string log_tail(int id) const;
 
  private:
@@ -60,14 +77,20 @@ class ChildServers {
     Address client;
     Address peer;
     pid_t pid = 0;
+    int end_status = 0;
+    std::uintmax_t log_bytes_at_start = 0;
   };
 
   class ReservedPort;
 
-  Node make_node();
+  Node make_node(int id);
+  void remove_temporary_folder();
 
   std::vector<std::string> args_;
+  std::vector<std::string> environment_;
   std::string program_;
+  bool is_temporary_;
+  std::uint16_t first_port_;
   std::filesystem::path folder_;
   std::map<int, Node> nodes_;
   std::string cluster_;

@@ -405,7 +405,12 @@ Reply do_config_resetstat(LocalCall& call) {
   return Reply::ok();
 }
 
-Reply do_config_rewrite(LocalCall&) {
+Reply do_config_rewrite(LocalCall& call) {
+  if (call.settings.has_config_file) {
+    return Reply::error(
+        "ERR Holdfast never rewrites its configuration file; to keep a setting of this node after "
+        "a restart, edit the file");
+  }
   return Reply::error("ERR The server is running without a config file");
 }
 
@@ -427,7 +432,7 @@ constexpr LocalCommand kConfigTable[] = {
     {.spec = {.name = "config|resetstat", .arity = 2, .flags = kAdmin, .since = "2.0.0",
      .summary = "Puts this node's counters in INFO back to zero."}, .run = do_config_resetstat},
     {.spec = {.name = "config|rewrite", .arity = 2, .flags = kAdmin, .since = "2.8.0",
-     .summary = "Refused: there is no configuration file."}, .run = do_config_rewrite},
+     .summary = "Refused: Holdfast never changes its configuration file."}, .run = do_config_rewrite},
     {.spec = {.name = "config|set", .arity = -4, .flags = kAdmin | kLogged,
      .is_secret = is_secret_of_setting, .since = "2.0.0",
      .syntax = "parameter value [parameter value ...]",

@@ -1,0 +1,105 @@
+#include "cli/settings/arguments.hpp"
+
+#include <CLI/App.hpp>
+#include <chrono>
+#include <iostream>
+#include <utility>
+
+#include "cli/settings/paths.hpp"
+#include "cli/settings/suggestion.hpp"
+#include "cli/settings/values.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+// `read` returns the value as a text that CLI11 can't misread.
+CLI::Option* read_with(CLI::Option* option,
+                       std::function<std::string(const std::string&, Remarks&)> read) {
+  const auto transform = [name = option->get_name(), read = std::move(read)](std::string& text) {
+    Remarks remarks;
+    try {
+      text = read(text, remarks);
+    } catch (const BadValue& error) {
+      return std::string(error.what());
+    }
+    for (const auto& remark : remarks) std::cerr << "holdfast: " << name << ": " << remark << "\n";
+    return std::string();
+  };
+  return option->transform(CLI::Validator(transform, ""));
+}
+
+std::string suggest(const std::string& typed, const std::vector<std::string>& names,
+                    const std::string& prefix) {
+  const auto meant = probably_meant(typed, names);
+  return meant ? "; did you mean " + prefix + *meant + "?" : "";
+}
+
+// The word after a misspelled option, and the second word of a value without quotes, may belong to
+// a password. So only the names of options and commands are quoted.
+std::string explain_extras(const CLI::App& app) {
+  const CLI::App* command = &app;
+  while (command->remaining().empty() && !command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+  }
+  const std::vector<std::string> extras = command->remaining();
+  const std::string first = extras.empty() ? "" : extras.front();
+  std::vector<std::string> names;
+  if (first.starts_with('-') && first != "--") {
+    for (const CLI::Option* option : command->get_options()) {
+      names.insert(names.end(), option->get_lnames().begin(), option->get_lnames().end());
+    }
+    const std::string name =
+        first.substr(0, first.starts_with("--") ? first.find_first_of("= ") : 2);
+    return "there is no option " + name + (command == &app ? " before the command" : "") +
+           suggest(name, names, "--");
+  }
+  for (const CLI::App* known : command->get_subcommands({})) names.push_back(known->get_name());
+  if (!names.empty()) return "there is no command " + shown(first) + suggest(first, names, "");
+  const CLI::Option* password = command->get_option_no_throw("--password");
+  const bool may_be_secret = password != nullptr && password->count() > 0;
+  return (may_be_secret ? "an argument" : "the argument " + shown(first)) +
+         " is not expected; a value with blanks needs quotes, and a list needs commas without "
+         "blanks";
+}
+
+}  // namespace
+
+CLI::Option* as_number(CLI::Option* option, std::uint64_t min, std::uint64_t max) {
+  return read_with(option, [min, max](const std::string& text, Remarks& remarks) {
+    return std::to_string(read_number(text, min, max, remarks));
+  });
+}
+
+CLI::Option* as_path(CLI::Option* option) {
+  return read_with(option, [](const std::string& text, Remarks& remarks) {
+    return read_path(text, {}, remarks);
+  });
+}
+
+void add_timeout(CLI::App& command, double& seconds, const std::string& help) {
+  CLI::Option* option = command.add_option("--timeout", seconds, help);
+  option->type_name("TIME")->default_str(std::to_string(static_cast<int>(seconds)) + "s");
+  read_with(option, [](const std::string& text, Remarks& remarks) {
+    const Duration time = read_time(text, BareTime::kSeconds, remarks);
+    if (time < std::chrono::milliseconds(1) || time > std::chrono::days(1)) {
+      throw BadValue(shown(text) + " is not between 1ms and 24h");
+    }
+    return std::to_string(std::chrono::duration<double>(time).count());
+  });
+}
+
+void translate_help(std::vector<std::string>& args) {
+  if (args.size() == 1 && args.front() == "version") args.front() = "--version";
+  if (args.empty() || args.front() != "help") return;
+  args.erase(args.begin());
+  args.emplace_back("--help");
+}
+
+std::string explain_usage_error(const CLI::App* app, const CLI::Error& error) {
+  const bool has_extras = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr;
+  return "holdfast: " + (has_extras ? explain_extras(*app) : error.what()) +
+         "\nRun with --help for more information.\n";
+}
+
+}  // namespace holdfast::cli

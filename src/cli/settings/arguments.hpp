@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace CLI {
+class App;
+class Error;
+class Option;
+}  // namespace CLI
+
+// Arguments that only the command line can give. They are read like the values of settings.
+namespace holdfast::cli {
+
+// These make the option read a whole number from `min` to `max`, or a path, and return it.
+CLI::Option* as_number(CLI::Option* option, std::uint64_t min, std::uint64_t max);
+CLI::Option* as_path(CLI::Option* option);
+
+// Adds --timeout, which takes seconds or a time with a unit. Its default is the value of `seconds`.
+void add_timeout(CLI::App& command, double& seconds, const std::string& help);
+
+// Turns `help COMMAND…` into `COMMAND… --help`, and `version` into `--version`.
+void translate_help(std::vector<std::string>& args);
+
+// The message for a wrong command line. It quotes no argument that may be a password.
+std::string explain_usage_error(const CLI::App* app, const CLI::Error& error);
+
+}  // namespace holdfast::cli

@@ -1,0 +1,75 @@
+#include "cli/settings/paths.hpp"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/text_file.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+bool holds_data(const fs::path& path) {
+  std::error_code error;
+  return fs::exists(path, error) && !(fs::is_directory(path, error) && fs::is_empty(path, error));
+}
+
+std::string in_full(const fs::path& path) {
+  std::error_code error;
+  const fs::path full = fs::absolute(path, error);
+  return error ? path : full.lexically_normal();
+}
+
+// `name` is the first part of a path: ~, ~USER, $VARIABLE or ${VARIABLE}.
+std::string folder_named(const std::string& name) {
+  std::string variable = name == "~" ? "HOME" : name.substr(1);
+  if (variable.starts_with('{') && variable.ends_with('}')) {
+    variable = variable.substr(1, variable.size() - 2);
+  }
+  if (name == "~" || name.starts_with('$')) {
+    const char* value = std::getenv(variable.c_str());
+    if (value != nullptr && *value != '\0') return value;
+  }
+  if (name.starts_with('~')) {
+    const passwd* user = name == "~" ? ::getpwuid(::geteuid()) : ::getpwnam(variable.c_str());
+    if (user != nullptr) return user->pw_dir;
+  }
+  throw BadValue(
+      "the path begins with a home folder or a variable that does not exist; write the "
+      "full path, or begin it with ./");
+}
+
+}  // namespace
+
+std::string read_path(const std::string& text, const fs::path& file_folder, Remarks& remarks) {
+  if (text.contains("-----BEGIN")) throw BadValue("it must be the path of a file, not its content");
+  if (without_edge_blanks(text) != text)
+    remarks.emplace_back("the path begins or ends with a blank");
+  if (text.starts_with('~') || text.starts_with('$')) {
+    const std::size_t slash = std::min(text.find('/'), text.size());
+    if (!holds_data(text)) return folder_named(text.substr(0, slash)) + text.substr(slash);
+    remarks.push_back("it is read as " + in_full(text) +
+                      ", and not expanded, because that holds data already. Move it to a better "
+                      "place while nothing uses it, and write that path");
+    return text;
+  }
+  std::error_code error;
+  if (text.empty() || text.starts_with('/') || file_folder.empty() ||
+      fs::equivalent(file_folder, ".", error)) {
+    return text;
+  }
+  const bool is_beside = !fs::exists(text, error) && holds_data(file_folder / text);
+  const std::string path = is_beside ? in_full(file_folder / text) : text;
+  remarks.push_back("this relative path is read from " +
+                    (is_beside ? "the folder of the file, " + in_full(file_folder)
+                               : "the current folder, " + fs::current_path(error).string()) +
+                    "; a full path would not depend on where the server is started");
+  return path;
+}
+
+}  // namespace holdfast::cli

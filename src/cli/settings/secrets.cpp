@@ -1,0 +1,86 @@
+#include "cli/settings/secrets.hpp"
+
+#include <algorithm>
+
+#include "base/text_file.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+bool is_control(char c) {
+  return static_cast<unsigned char>(c) < ' ' || c == '\x7F';
+}
+
+bool is_utf8(std::string_view text) {
+  int following = 0;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if ((following > 0) != ((byte & 0xC0) == 0x80)) return false;
+    following = byte >= 0xF0 ? 3 : byte >= 0xE0 ? 2 : byte >= 0xC0 ? 1 : std::max(following - 1, 0);
+  }
+  return following == 0;
+}
+
+// Returns an empty text if nothing is odd.
+std::string_view oddity_of(std::string_view secret, SecretKind kind) {
+  if (secret.starts_with(kByteOrderMark)) return "begins with an invisible byte order mark (BOM)";
+  if (is_utf16(secret)) return "is saved as UTF-16, with invisible bytes, and not as UTF-8";
+  if (!is_utf8(secret)) {
+    return kind == SecretKind::kKey ? "" : "is not in UTF-8, the encoding that clients send";
+  }
+  if (without_edge_blanks(secret) != secret) return "begins or ends with a blank or a line break";
+  if (secret.contains("\xC2\xA0") || secret.contains("\xE2\x80\x8B")) {
+    return "contains a no-break space or an invisible space";
+  }
+  if (secret.contains('\r')) return "has several lines with the invisible line ends of Windows";
+  if (secret.size() > 2 && secret.front() == secret.back() &&
+      (secret.front() == '"' || secret.front() == '\'')) {
+    return "stands in quotes";
+  }
+  if (kind == SecretKind::kKey) return "";
+  if (secret.contains('\n')) return "has several lines";
+  return std::ranges::any_of(secret, is_control) ? "contains an invisible control character" : "";
+}
+
+}  // namespace
+
+std::string read_secret_file(const std::string& path) {
+  auto secret = read_small_file(path);
+  if (!secret) {
+    // Somebody may have given the secret itself instead of a path.
+    const bool is_path = path.starts_with('/') || path.starts_with('.');
+    throw BadValue("can't read " + (is_path ? path : "the file that it names") + ": " +
+                   secret.error());
+  }
+  while (secret->ends_with('\n') || secret->ends_with('\r')) secret->pop_back();
+  if (secret->empty()) throw BadValue(path + " is empty");
+  return *secret;
+}
+
+void examine_secret(std::string_view secret, SecretKind kind, Remarks& remarks) {
+  const std::string_view oddity = oddity_of(secret, kind);
+  if (oddity.empty()) return;
+  remarks.push_back("the secret " + std::string(oddity) +
+                    ". All of its bytes count, so whoever lacks one of them is refused");
+}
+
+void hide_passwords(int argc, char** argv) {
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view arg = argv[i];
+    const auto hide = [&](std::size_t begin, std::size_t end) {
+      std::fill(argv[i] + begin, argv[i] + end, 'x');
+    };
+    const std::size_t scheme = arg.find("://");
+    const std::size_t at = arg.rfind('@');
+    if (std::string_view(argv[i - 1]) == "--password") {
+      hide(0, arg.size());
+    } else if (arg.starts_with("--password=")) {
+      hide(arg.find('=') + 1, arg.size());
+    } else if (scheme < at && at != std::string_view::npos) {
+      hide(scheme + 3, at);
+    }
+  }
+}
+
+}  // namespace holdfast::cli

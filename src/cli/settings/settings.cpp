@@ -1,0 +1,285 @@
+#include "cli/settings/settings.hpp"
+
+#include <CLI/App.hpp>
+#include <algorithm>
+#include <iostream>
+#include <utility>
+
+#include "base/text_file.hpp"
+#include "cli/settings/paths.hpp"
+#include "cli/settings/suggestion.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+// A file of variables that was saved on Windows or given to `docker --env-file` leaves line ends
+// and quotes in their values.
+std::string_view without_wrapping(std::string_view value) {
+  value = without_edge_blanks(value);
+  const bool is_quoted = value.size() >= 2 && value.front() == value.back() &&
+                         (value.front() == '"' || value.front() == '\'');
+  return is_quoted ? value.substr(1, value.size() - 2) : value;
+}
+
+std::string with_variable(const std::string& help, const std::string& name) {
+  return help + "\nEnv: " + variable_of(name);
+}
+
+bool names_flag(const std::string& text, const std::string& name) {
+  const std::string flag = "--" + name;
+  for (auto at = text.find(flag); at != std::string::npos; at = text.find(flag, at + 1)) {
+    const char next = text[at + flag.size()];
+    if (next != '-' && (next < 'a' || next > 'z')) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+Settings::Setting& Settings::add_setting(const std::string& name, CLI::Option* option,
+                                         Reader reader) {
+  return settings_.emplace_back(
+      Setting{.name = name, .option = option, .reader = std::move(reader), .stands_for = name});
+}
+
+CLI::Option* Settings::add(const std::string& name, const std::string& type,
+                           const std::string& help, Reader reader) {
+  CLI::Option* option =
+      command_.add_option("--" + name, CLI::callback_t(), with_variable(help, name))
+          ->type_name(type);
+  return add_setting(name, option, std::move(reader)).option;
+}
+
+CLI::Option* Settings::add_list(const std::string& name, const std::string& type,
+                                const std::string& help, Reader reader) {
+  CLI::Option* option = add(name, type, help, std::move(reader));
+  settings_.back().is_list = true;
+  return option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+}
+
+void Settings::add_flag(const std::string& name, const std::string& help, bool& is_on) {
+  add_setting(name, command_.add_flag("--" + name)->description(with_variable(help, name)),
+              [&is_on](const Given& given, Remarks&) { is_on = read_switch(given.text); });
+}
+
+CLI::Option* Settings::add_text(const std::string& name, const std::string& help,
+                                std::string& text) {
+  return add(name, "NAME", help, [&text](const Given& given, Remarks&) { text = given.text; });
+}
+
+void Settings::add_path(const std::string& name, const std::string& type, const std::string& help,
+                        std::string& path) {
+  add(name, type, help, [&path](const Given& given, Remarks& remarks) {
+    path = read_path(given.text, given.file_folder, remarks);
+  });
+}
+
+void Settings::add_size(const std::string& name, const std::string& help, std::uint64_t& bytes) {
+  add(name, "SIZE", help, [&bytes](const Given& given, Remarks& remarks) {
+    bytes = read_size(given.text, remarks);
+  })->default_str(size_as_text(bytes));
+}
+
+void Settings::add_time(const std::string& name, const std::string& help, Duration& time,
+                        BareTime bare) {
+  add(name, "TIME", help, [&time, bare](const Given& given, Remarks& remarks) {
+    time = read_time(given.text, bare, remarks);
+  })->default_str(time_as_text(time));
+}
+
+CLI::Option* Settings::add_number(const std::string& name, const std::string& help,
+                                  std::uint64_t max, std::function<void(std::uint64_t)> set) {
+  return add(name, "N", help, [max, set = std::move(set)](const Given& given, Remarks& remarks) {
+    set(read_number(given.text, 1, max, remarks));
+  });
+}
+
+CLI::Option* Settings::add_choice(const std::string& name, const std::string& help,
+                                  const std::vector<std::string>& choices,
+                                  std::function<void(const std::string&)> set) {
+  return add(name, CLI::detail::join(choices, "|"), help,
+             [choices, set = std::move(set)](const Given& given, Remarks&) {
+               set(read_choice(given.text, choices));
+             });
+}
+
+void Settings::add_secret(const std::string& name, SecretKind kind, const std::string& help,
+                          const std::string& file_help, std::string& secret) {
+  const Reader plain = [&secret, kind](const Given& given, Remarks& remarks) {
+    secret = given.text;
+    examine_secret(secret, kind, remarks);
+    if (secret.empty() && given.source == Source::kFile) {
+      remarks.emplace_back("it is empty, so there is no password");
+    }
+    if (given.form == FileEntry::Form::kUnquoted) {
+      remarks.emplace_back(
+          "it has no quotes, so it is read as a number, which may change its text");
+    }
+  };
+  if (help.empty()) {
+    add_setting(name, nullptr, plain);
+  } else {
+    add(name, "TEXT", help, plain);
+  }
+  settings_.back().is_secret = true;
+  add(name + "-file", "FILE", file_help, [&secret, kind](const Given& given, Remarks& remarks) {
+    secret = read_secret_file(read_path(given.text, given.file_folder, remarks));
+    examine_secret(secret, kind, remarks);
+  });
+  Setting& file = settings_.back();
+  file.stands_for = name;
+  if (!help.empty()) return;
+  file.option->description(file.option->get_description() + ", or the secret\nitself in " +
+                           variable_of(name));
+}
+
+void Settings::add_config(const std::string& help, std::string& path) {
+  config_path_ = &path;
+  add_path("config", "FILE", help, path);
+}
+
+void Settings::collect() {
+  const auto variables = setting_variables();
+  for (Setting& setting : settings_) {
+    if (setting.option != nullptr && setting.option->count() > 0) {
+      const auto& texts = setting.option->results();
+      setting.given[Source::kFlag] = {setting.is_list ? CLI::detail::join(texts) : texts.back(),
+                                      Source::kFlag, "--" + setting.name};
+    }
+    if (const auto variable = variables.find(setting.name); variable != variables.end()) {
+      const std::string& text = variable->second;
+      setting.given[Source::kVariable] = {
+          setting.is_secret ? text : std::string(without_wrapping(text)), Source::kVariable,
+          variable_of(setting.name)};
+    }
+  }
+  if (const auto [setting, given] = winner("config"); setting != nullptr) {
+    read_one(*setting, *given);
+    collect_file(*config_path_);
+  }
+}
+
+void Settings::collect_file(const std::string& path) {
+  try {
+    const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+    for (const FileEntry& entry : read_config_file(path, file_names())) {
+      const std::string place = path + ":" + std::to_string(entry.line) + ": " + entry.name;
+      find(entry.name)->given[Source::kFile] = {entry.text, Source::kFile, place, entry.form,
+                                                folder};
+    }
+  } catch (const BadValue& error) {
+    throw CLI::ValidationError(error.what());
+  }
+  notes_.push_back({false, "settings are read from " + path});
+}
+
+void Settings::ignore_variable(const std::string& name, const std::string& reason) {
+  if (source_of(name) != Source::kVariable) return;
+  find(name)->given.erase(Source::kVariable);
+  notes_.push_back({true, variable_of(name) + " is ignored: " + reason});
+}
+
+void Settings::read() {
+  std::vector<std::string> variables;
+  for (const Setting& setting : settings_) {
+    const Given* counting = winner(setting.stands_for).second;
+    for (const auto& [source, given] : setting.given) {
+      if (&given != counting) {
+        const bool hides_secret = source == Source::kFile && find(setting.stands_for)->is_secret;
+        notes_.push_back(
+            {hides_secret, given.place + " is ignored, because " + counting->place + " is given"});
+        continue;
+      }
+      if (source == Source::kVariable) variables.push_back(given.place);
+      if (setting.name != "config") read_one(setting, given);
+    }
+  }
+  if (variables.empty()) return;
+  notes_.push_back({false, "settings are read from " + CLI::detail::join(variables, ", ")});
+}
+
+void Settings::read_one(const Setting& setting, const Given& given) {
+  Remarks remarks;
+  try {
+    const bool is_list = given.form == FileEntry::Form::kList;
+    if (given.form == FileEntry::Form::kOther || (is_list && !setting.is_list)) {
+      throw BadValue(setting.is_list ? "it must be a text in quotes, or an array of such texts"
+                                     : "it must be a text in quotes, a number, true or false");
+    }
+    setting.reader(given, remarks);
+  } catch (const BadValue& error) {
+    std::string text = given.place + ": " + error.what();
+    for (const std::string& remark : remarks) text += "\n" + remark;
+    throw CLI::ValidationError(text);
+  }
+  for (const std::string& remark : remarks) notes_.push_back({true, given.place + ": " + remark});
+}
+
+Settings::Setting* Settings::find(const std::string& name) {
+  const auto setting = std::ranges::find(settings_, name, &Setting::name);
+  return setting == settings_.end() ? nullptr : &*setting;
+}
+
+std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::string& name) const {
+  std::pair<const Setting*, const Given*> best{};
+  for (const Setting& setting : settings_) {
+    if (setting.stands_for != name || setting.given.empty()) continue;
+    const Given& given = setting.given.rbegin()->second;
+    if (best.second == nullptr || given.source >= best.second->source) best = {&setting, &given};
+  }
+  return best;
+}
+
+std::vector<std::string> Settings::file_names() const {
+  std::vector<std::string> names;
+  for (const Setting& setting : settings_) {
+    if (setting.option != nullptr && setting.name != "config") names.push_back(setting.name);
+  }
+  return names;
+}
+
+bool Settings::is_given(const std::string& name, Source source) const {
+  return std::ranges::any_of(settings_, [&](const Setting& setting) {
+    return setting.name == name && setting.given.contains(source);
+  });
+}
+
+Source Settings::source_of(const std::string& name) const {
+  const Given* given = winner(name).second;
+  return given == nullptr ? Source::kDefault : given->source;
+}
+
+void Settings::note_misspelled_variables() {
+  std::vector<std::string> names;
+  names.reserve(settings_.size());
+  for (const Setting& setting : settings_) names.push_back(setting.name);
+  for (const auto& [name, value] : setting_variables()) {
+    const auto meant = find(name) == nullptr ? probably_meant(name, names) : std::nullopt;
+    if (!meant) continue;
+    notes_.push_back({true, variable_of(name) + " is ignored: there is no such setting; did you " +
+                                "mean " + variable_of(*meant) + "?"});
+  }
+}
+
+void Settings::refuse(const std::string& text) const {
+  std::string message = text;
+  for (const Setting& setting : settings_) {
+    const Given* given = winner(setting.name).second;
+    if (given == nullptr || given->source == Source::kFlag) continue;
+    if (names_flag(text, setting.name))
+      message += "\n--" + setting.name + " is set by " + given->place;
+  }
+  for (const Note& note : notes_) {
+    if (note.is_warning) message += "\n" + note.text;
+  }
+  throw CLI::ValidationError(message);
+}
+
+void print_warnings(const Settings& settings) {
+  for (const Settings::Note& note : settings.notes()) {
+    if (note.is_warning) std::cerr << "holdfast: " << note.text << "\n";
+  }
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,110 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/settings/secrets.hpp"
+#include "cli/settings/sources.hpp"
+#include "cli/settings/values.hpp"
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+namespace holdfast::cli {
+
+// The settings of one command. Each is an option of the command, has a HOLDFAST_… variable, and may
+// stand in a configuration file. The flag takes precedence over the variable, and that over the
+// file. CLI11 only collects the flags' texts; this class reads the values of all sources alike.
+//
+// Names have no dashes in front. What a function takes by reference must outlive the call of
+// read(). Errors are thrown as CLI::ValidationError, and name the flag, the variable or the line.
+class Settings {
+ public:
+  // Stores a value, or throws BadValue.
+  using Reader = std::function<void(const Given&, Remarks&)>;
+  struct Note {
+    bool is_warning;
+    std::string text;
+  };
+
+  explicit Settings(CLI::App& command) : command_(command) {}
+
+  // `type` is the word for the value in --help.
+  CLI::Option* add(const std::string& name, const std::string& type, const std::string& help,
+                   Reader reader);
+  // The flag may be repeated, and the file may have an array. The reader gets the items with commas
+  // between them.
+  CLI::Option* add_list(const std::string& name, const std::string& type, const std::string& help,
+                        Reader reader);
+  void add_flag(const std::string& name, const std::string& help, bool& is_on);
+  CLI::Option* add_text(const std::string& name, const std::string& help, std::string& text);
+  void add_path(const std::string& name, const std::string& type, const std::string& help,
+                std::string& path);
+  void add_size(const std::string& name, const std::string& help, std::uint64_t& bytes);
+  void add_time(const std::string& name, const std::string& help, Duration& time,
+                BareTime bare = BareTime::kRefused);
+  CLI::Option* add_number(const std::string& name, const std::string& help, std::uint64_t max,
+                          std::function<void(std::uint64_t)> set);
+  CLI::Option* add_choice(const std::string& name, const std::string& help,
+                          const std::vector<std::string>& choices,
+                          std::function<void(const std::string&)> set);
+  // Adds two ways to give one secret: NAME and NAME-file. If one source has both, the file counts.
+  // If `help` is empty, NAME is only a variable.
+  void add_secret(const std::string& name, SecretKind kind, const std::string& help,
+                  const std::string& file_help, std::string& secret);
+  // Adds --config, which names the configuration file.
+  void add_config(const std::string& help, std::string& path);
+
+  // Finds the text of each setting. REQUIRES: the command line is parsed.
+  void collect();
+  // Lets a setting come from the file or its default instead of its variable, and notes the reason.
+  void ignore_variable(const std::string& name, const std::string& reason);
+  // Passes each text to its reader. REQUIRES: collect() was called.
+  void read();
+
+  // Whether this source has the setting, even if another one takes precedence.
+  bool is_given(const std::string& name, Source source) const;
+  // The source that counts. For a secret, `name` stands for both of its forms.
+  Source source_of(const std::string& name) const;
+  // Notes each variable whose name is almost that of a setting.
+  void note_misspelled_variables();
+  // What the user should know about how the settings were read.
+  const std::vector<Note>& notes() const { return notes_; }
+  // Throws an error about settings that don't fit together. `text` names them as flags, so the
+  // message adds where those come from that were no flags.
+  [[noreturn]] void refuse(const std::string& text) const;
+
+ private:
+  struct Setting {
+    std::string name;
+    CLI::Option* option = nullptr;  // null: it is only a variable
+    Reader reader;
+    bool is_list = false;
+    bool is_secret = false;
+    std::string stands_for;              // the name of the setting whose value it gives
+    std::map<Source, Given> given = {};  // by each source that has it
+  };
+
+  Setting& add_setting(const std::string& name, CLI::Option* option, Reader reader);
+  Setting* find(const std::string& name);
+  // The setting and the text that count for `name`. Both are null if nothing is given.
+  std::pair<const Setting*, const Given*> winner(const std::string& name) const;
+  std::vector<std::string> file_names() const;
+  void collect_file(const std::string& path);
+  void read_one(const Setting& setting, const Given& given);
+
+  CLI::App& command_;
+  std::vector<Setting> settings_;
+  std::string* config_path_ = nullptr;
+  std::vector<Note> notes_;
+};
+
+// Prints the warnings among the notes to stderr, for a command that has no log.
+void print_warnings(const Settings& settings);
+
+}  // namespace holdfast::cli

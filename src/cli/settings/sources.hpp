@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/settings/config_file.hpp"
+
+namespace holdfast::cli {
+
+// A later one takes precedence over an earlier one.
+enum class Source : std::uint8_t { kDefault, kFile, kVariable, kFlag };
+
+// The text that somebody has given for a setting.
+struct Given {
+  std::string text;
+  Source source = Source::kDefault;
+  std::string place = {};  // "--maxmemory", "HOLDFAST_MAXMEMORY" or "node.toml:3: maxmemory"
+  FileEntry::Form form = FileEntry::Form::kText;
+  std::filesystem::path file_folder = {};  // of the configuration file, if it is the source
+};
+
+// "max-clients" has the variable HOLDFAST_MAX_CLIENTS.
+std::string variable_of(std::string_view setting);
+
+// The HOLDFAST_… variables of this process, by the names of their settings. It leaves out empty
+// ones, and those that Kubernetes and Docker set for a service whose name begins with "holdfast".
+std::map<std::string, std::string> setting_variables();
+
+}  // namespace holdfast::cli

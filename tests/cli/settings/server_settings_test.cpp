@@ -1,0 +1,196 @@
+// Tests how a server's settings come from flags, variables and a file.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <CLI/CLI.hpp>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "cli/server_command.hpp"
+
+namespace holdfast::cli {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+// Each test runs in a folder of its own, which is also its home, and has no HOLDFAST_… variables.
+class ServerSettingsTest : public testing::Test {
+ protected:
+  ServerSettingsTest() {
+    std::string name = testing::TempDir() + "settings-XXXXXX";
+    folder_ = std::filesystem::canonical(::mkdtemp(name.data()));
+    std::filesystem::current_path(folder_);
+    for (const auto& [setting, value] : setting_variables()) set(variable_of(setting), "");
+    set("HOME", folder_);
+    set("HOLDFAST_DATA", "/data");
+  }
+  ~ServerSettingsTest() override {
+    for (const auto& [name, value] : earlier_variables_) ::setenv(name.c_str(), value.c_str(), 1);
+    std::filesystem::current_path(earlier_folder_);
+    std::filesystem::remove_all(folder_);
+  }
+
+  void set(const std::string& name, const std::string& value) {
+    const char* earlier = std::getenv(name.c_str());
+    earlier_variables_.emplace(name, earlier == nullptr ? "" : earlier);
+    ::setenv(name.c_str(), value.c_str(), 1);
+  }
+  void write(const std::string& name, const std::string& bytes) {
+    std::filesystem::create_directories((folder_ / name).parent_path());
+    std::ofstream(folder_ / name) << bytes;
+  }
+  void configure(const std::string& text, const std::string& name = "c.toml") {
+    write(name, text);
+    set("HOLDFAST_CONFIG", name);
+  }
+
+  // Sets `said_` to the notes, or to the error.
+  std::optional<node::Options> read(const std::string& flags = "") {
+    CLI::App command;
+    ServerSettings settings(command);
+    try {
+      command.parse(flags);
+      node::Options options = settings.read();
+      said_.clear();
+      for (const Settings::Note& note : settings.notes()) said_ += note.text + "\n";
+      return options;
+    } catch (const CLI::ParseError& error) {
+      said_ = error.what();
+      return std::nullopt;
+    }
+  }
+
+  std::string said_;
+  std::filesystem::path folder_;
+
+ private:
+  std::filesystem::path earlier_folder_ = std::filesystem::current_path();
+  std::map<std::string, std::string> earlier_variables_;
+};
+
+TEST_F(ServerSettingsTest, ThreeSources_FlagThenVariableThenFile) {
+  configure("max-clients = 1\nrepair = false\n");
+  EXPECT_EQ(read().value().max_clients, 1);
+  set("HOLDFAST_MAX_CLIENTS", "\"2\"\r");
+  EXPECT_EQ(read().value().max_clients, 2);
+  EXPECT_THAT(said_, HasSubstr("c.toml:1: max-clients is ignored, because HOLDFAST_MAX_CLIENTS"));
+  EXPECT_EQ(read("--max-clients 3").value().max_clients, 3);
+  set("HOLDFAST_ALLOW_PLAINTEXT", "yes");
+  EXPECT_TRUE(read().value().allow_plaintext);
+  EXPECT_FALSE(read("--allow-plaintext=false").value().allow_plaintext);
+}
+
+TEST_F(ServerSettingsTest, SecretInTwoForms_TheSourceDecides) {
+  write("pw", "of a file\r\n");
+  configure("password = 'plain'\n");
+  EXPECT_EQ(read("--password-file pw").value().password, "of a file");
+  configure("password = 'plain'\npassword-file = 'pw'\ncluster-secret-file = 'pw'\n");
+  EXPECT_EQ(read().value().password, "of a file");
+  EXPECT_EQ(read("--password flag").value().password, "flag");
+  set("HOLDFAST_CLUSTER_SECRET", "variable");
+  EXPECT_EQ(read().value().cluster_secret, "variable");
+  EXPECT_EQ(read("--cluster-secret-file pw").value().cluster_secret, "of a file");
+}
+
+// Other nodes may have the same file and an earlier version.
+TEST_F(ServerSettingsTest, SecretFileWithAByteOrderMark_KeepsItsBytesAndSaysSo) {
+  write("secret", "\xEF\xBB\xBFhunter2\r\n");
+  EXPECT_EQ(read("--cluster-secret-file secret").value().cluster_secret, "\xEF\xBB\xBFhunter2");
+  EXPECT_THAT(said_, AllOf(HasSubstr("byte order mark"), Not(HasSubstr("hunter2"))));
+}
+
+TEST_F(ServerSettingsTest, VariablesOfContainers_AreLeftAloneButAMisspelledOneIsNamed) {
+  set("HOLDFAST_PORT", "tcp://10.0.0.1:6379");
+  set("HOLDFAST_SERVICE_HOST", "10.0.0.1");
+  set("HOLDFAST_CLUSTER_NAME", "/web/holdfast-cluster");
+  EXPECT_EQ(read().value().cluster_name, "");
+  EXPECT_EQ(said_, "settings are read from HOLDFAST_DATA\n");
+  set("HOLDFAST_MAX_MEMORY", "1gb");
+  EXPECT_EQ(read().value().maxmemory, 0);
+  EXPECT_THAT(said_, HasSubstr("did you mean HOLDFAST_MAXMEMORY?"));
+}
+
+TEST_F(ServerSettingsTest, TlsVariablesOfAClient_DoNotChangeAServer) {
+  set("HOLDFAST_TLS_CA_CERT_FILE", "ca");
+  EXPECT_EQ(read().value().tls, tls::Files());
+  set("HOLDFAST_TLS_CERT_FILE", "crt");
+  set("HOLDFAST_TLS_KEY_FILE", "key");
+  EXPECT_EQ(read().value().tls, (tls::Files{"crt", "key", "ca"}));
+  configure("tls-cert-file = 'node.crt'\ntls-key-file = 'node.key'\n");
+  EXPECT_EQ(read().value().tls, (tls::Files{"node.crt", "node.key", ""}));
+  EXPECT_THAT(said_, HasSubstr("HOLDFAST_TLS_CERT_FILE is ignored"));
+}
+
+TEST_F(ServerSettingsTest, HomeFolder_IsExpandedUnlessTheLiteralPathHoldsData) {
+  EXPECT_EQ(read("--data=~/d").value().data, folder_ / "d");
+  EXPECT_EQ(read("--data=${HOME}/d").value().data, folder_ / "d");
+  EXPECT_FALSE(read("--data=$THERE_IS_NO_SUCH_VARIABLE/d"));
+  write("~/d/identity", "x");
+  EXPECT_EQ(read("--data=~/d").value().data, "~/d");
+  EXPECT_THAT(said_, HasSubstr((folder_ / "~/d").string() + ", and not expanded"));
+}
+
+TEST_F(ServerSettingsTest, RelativePath_CountsFromTheCurrentFolderUnlessOnlyTheFilesFolderHasIt) {
+  set("HOLDFAST_DATA", "");
+  configure("data = 'd'\n", "etc/c.toml");
+  EXPECT_EQ(read().value().data, "d");
+  EXPECT_THAT(said_, HasSubstr("the current folder, " + folder_.string()));
+  write("etc/d/identity", "x");
+  EXPECT_EQ(read().value().data, folder_ / "etc/d");
+  write("d/identity", "x");
+  EXPECT_EQ(read().value().data, "d");
+}
+
+TEST_F(ServerSettingsTest, JoinAsAnArrayOfUrls_GivesAddressesAndLogin) {
+  configure("join = ['redis://node:pw@a:1', 'b:2']\n");
+  const node::Options options = read().value();
+  EXPECT_EQ(options.join, (std::vector<Address>{{"a", 1}, {"b", 2}}));
+  EXPECT_EQ(options.join_user + ":" + options.join_password, "node:pw");
+}
+
+TEST_F(ServerSettingsTest, FileFromWindows_IsRead) {
+  std::string utf16 = "\xFF\xFE";
+  for (const char c : std::string("cluster-name = 'caf\xE9'\r\n")) utf16 += {c, '\0'};
+  for (const std::string& bytes : {utf16, std::string("\xEF\xBB\xBF#\rcluster-name = 'café'\r")}) {
+    configure(bytes);
+    EXPECT_EQ(read().value().cluster_name, "café");
+  }
+}
+
+TEST_F(ServerSettingsTest, MistakeInTheFile_IsNamedWithItsLineAndWithoutTheSecret) {
+  for (const auto& [lines, cause] :
+       {std::pair{"[cluster]\npassword = 'hunter2'", "below [cluster]"},
+        {"\nrequirepass hunter2", "redis.conf"},
+        {"\npassword: hunter2", "YAML"},
+        {"\npassword = hunter2", "needs quotes"},
+        {"\npassword = “hunter2”", "typographic"},
+        {"\npassword = \"\\hunter2\"", "single quotes"},
+        {"\npassword = 'a' hunter2", "TOML"},
+        {"\nhunter2", "no value"},
+        {"\nrequirepass = 'hunter2'", "did you mean 'password'"},
+        {"\nmax_clients = 1", "did you mean 'max-clients'"},
+        {"\n[server]", "no table [server]"},
+        {"id = 1\nid = 2", "twice"},
+        {"\npassword = ['hunter2']", "must be a text"},
+        {"\npassword-file = 'hunter2'", "No such file"},
+        {"\n# caf\xE9 au lait", "UTF-8"},
+        {"\nlisten = 'redis://:hunter2@a:1'", "URL"},
+        {"\nrequest-timeout = 5", "5ms or 5s"}}) {
+    configure(lines);
+    EXPECT_FALSE(read()) << lines;
+    EXPECT_THAT(said_, AllOf(HasSubstr("c.toml:2: "), HasSubstr(cause), Not(HasSubstr("hunter"))));
+  }
+}
+
+TEST_F(ServerSettingsTest, SettingsThatDoNotFit_AreNamedWithTheirSources) {
+  configure("\nheartbeat-interval = '1s'\n");
+  set("HOLDFAST_ELECTION_TIMEOUT_MIN", "400ms");
+  EXPECT_FALSE(read());
+  EXPECT_THAT(said_, AllOf(HasSubstr("three times"), HasSubstr("c.toml:2"),
+                           HasSubstr("HOLDFAST_ELECTION_TIMEOUT_MIN")));
+}
+
+}  // namespace
+}  // namespace holdfast::cli
