@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.1.0 LANGUAGES CXX)
+project(holdfast VERSION 0.3.0 LANGUAGES CXX)
 
 include(cmake/Holdfast.cmake)
 
@@ -62,7 +62,11 @@ target_compile_definitions(holdfast_server PUBLIC BOOST_ASIO_SEPARATE_COMPILATIO
 if(HOLDFAST_PLANTED_BUGS)
   target_compile_definitions(holdfast_base PUBLIC HOLDFAST_PLANTED_BUGS)
 endif()
-target_compile_definitions(holdfast_cli PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(holdfast_base PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+add_custom_target(holdfast_commit BYPRODUCTS ${PROJECT_BINARY_DIR}/commit.cpp VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DOUTPUT=${PROJECT_BINARY_DIR}/commit.cpp
+          -P ${PROJECT_SOURCE_DIR}/cmake/Commit.cmake)
+target_sources(holdfast_cli PRIVATE ${PROJECT_BINARY_DIR}/commit.cpp)
 
 add_executable(holdfast src/main.cpp)
 target_link_libraries(holdfast PRIVATE holdfast::cli)
@@ -75,7 +79,8 @@ holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
 holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
-holdfast_module(commands LAB DEPENDS base lincheck explore sim LINK fmt::fmt CLI11::CLI11)
+holdfast_module(scenarios LAB DEPENDS base raft kv storage lincheck sim)
+holdfast_module(commands LAB DEPENDS base lincheck explore sim scenarios LINK fmt::fmt CLI11::CLI11)
 target_compile_definitions(holdfast_commands PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
 add_executable(holdfast-lab lab/main.cpp)

@@ -16,7 +16,7 @@ holdfast_test(client   client)
 holdfast_test(lincheck lincheck)
 holdfast_test(explore  explore)
 holdfast_test(sim      sim)
-holdfast_test(scenarios sim)
+holdfast_test(scenarios scenarios)
 holdfast_test(commands commands)
 holdfast_test(node     node)
 holdfast_test(server   server)
@@ -51,6 +51,10 @@ foreach(program clients differential docs)
   set_tests_properties(${program}/all PROPERTIES LABELS ${program} TIMEOUT 600 RUN_SERIAL TRUE)
 endforeach()
 
+# Tests with the folders, backups and names that the releases have stored.
+add_test(NAME releases/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/releases/run $<TARGET_FILE:holdfast>)
+set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)
+
 # Tests with an earlier version, which is built first.
 add_test(NAME upgrade/all
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/upgrade/run $<TARGET_FILE:holdfast>)
@@ -75,9 +79,7 @@ endforeach()
 
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
-  holdfast_test(planted sim explore)
-  file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.cpp)
-  list(FILTER scenarios EXCLUDE REGEX "_tests?\\.cpp$")
+  holdfast_test(planted sim explore scenarios)
   target_sources(test_planted PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
-                                      raft/script_messages.cpp kv/snapshots.cpp ${scenarios})
+                                      raft/script_messages.cpp kv/snapshots.cpp)
 endif()

@@ -12,6 +12,7 @@
 
 #include "base/planted.hpp"
 #include "commands/sim_report.hpp"
+#include "commands/sim_scenarios.hpp"
 #include "lincheck/json_lines.hpp"
 #include "sim/timeline.hpp"
 #include "sim/timeline_page.hpp"
@@ -133,6 +134,8 @@ int run(const SimSettings& settings) {
     if (!bug) return usage("there is no planted bug '" + settings.plant + "'; --help lists them");
     plant(*bug);
   }
+  if (settings.list) return list_scenarios();
+  if (!settings.scenario.empty()) return run_scenario(settings);
   if (settings.seeds != 0) return run_swarm(settings);
   return run_seed(settings, settings.seed.value_or(1));
 }
@@ -190,6 +193,11 @@ void add_sim_command(CLI::App& app, int& exit_code) {
       ->add_option("--plant", settings->plant,
                    "Switch on a planted bug (needs scripts/build planted, where --help lists them)")
       ->type_name("NAME");
+  command
+      ->add_option("--scenario", settings->scenario, "Run this scenario instead of a random plan")
+      ->type_name("NAME")
+      ->excludes("--nodes", "--keep", "--history");
+  command->add_flag("--list", settings->list, "Print the names of all scenarios");
   command->add_flag("--verbose", settings->verbose, "Print how often each kind of event happened");
   command->callback([settings, keep, &exit_code] {
     if (!keep->empty()) {

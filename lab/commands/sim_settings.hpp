@@ -16,6 +16,8 @@ struct SimSettings {
   std::optional<std::size_t> nodes;
   std::optional<double> duration_ms;
   std::optional<std::vector<std::size_t>> keep;  // numbers of the faults to inject
+  std::string scenario;                          // empty: the seed makes the plan
+  bool list = false;
   std::string html;
   std::string history;
   std::string plant;

@@ -30,7 +30,7 @@ bool same(const raft::Restored& a, const raft::Restored& b) {
 RotOutcome flip_a_bit(VirtualDisk& disk, Rng& rng) {
   const auto found = storage::read_identity(disk, kFolder);
   if (!found || !*found) return RotOutcome::kHarmless;
-  const storage::Identity identity = **found;
+  const storage::Identity identity = (*found)->identity;
   const auto before = restore(disk, identity);
   NullVisitor visitor;
   const auto end = storage::read_log(disk, kFolder, visitor, identity);

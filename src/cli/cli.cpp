@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "cli/commands.hpp"
+#include "cli/lab_commands.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/secrets.hpp"
+#include "cli/version.hpp"
 
 namespace holdfast::cli {
 
@@ -21,6 +23,7 @@ constexpr int kUsageError = 2;
 }  // namespace
 
 int run(int argc, char** argv) {
+  if (const auto failure = maybe_run_lab(argc, argv)) return *failure;
   CLI::App app(
       "Holdfast: a replicated key/value store that speaks the Redis protocol and never\n"
       "loses an acknowledged write.\n"
@@ -28,7 +31,7 @@ int run(int argc, char** argv) {
       "Exit codes: 0 success, 1 failure, 2 wrong command line or setting. The commands\n"
       "below name any others.\n",
       "holdfast");
-  app.set_version_flag("--version", "holdfast " HOLDFAST_VERSION);
+  app.set_version_flag("--version", version_text());
   app.failure_message(explain_usage_error);
   int exit_code = 0;
   add_server_command(app, exit_code);
@@ -47,6 +50,7 @@ int run(int argc, char** argv) {
   add_log_command(app, exit_code);
   add_certs_command(app, exit_code);
   add_commands_command(app);
+  add_lab_commands(app);
   std::vector<std::string> args(argv + 1, argv + argc);
   translate_help(args);
   std::ranges::reverse(args);  // as parse() wants them

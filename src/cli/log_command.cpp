@@ -9,7 +9,10 @@
 #include "cli/cli.hpp"
 #include "cli/log_printer.hpp"
 #include "cli/settings/arguments.hpp"
+#include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "storage/legacy/formats.hpp"
+#include "storage/legacy/old_log.hpp"
 
 namespace holdfast::cli {
 
@@ -19,7 +22,18 @@ constexpr int kDamaged = 3;
 
 int refuse(const storage::StorageError& error) {
   std::cerr << "holdfast log: " << error.message << "\n";
-  return error.kind == storage::StorageError::Kind::kIo ? kFailed : kDamaged;
+  return error.kind == storage::StorageError::Kind::kDamaged ? kDamaged : kFailed;
+}
+
+// The log is also read if the identity file is missing or damaged.
+std::expected<storage::LogEnd, storage::StorageError> read_any_log(storage::Disk& disk,
+                                                                   const std::string& dir,
+                                                                   LogPrinter& printer) {
+  const auto folder = storage::read_identity(disk, dir).value_or(std::nullopt);
+  if (folder && folder->version == storage::legacy::kOldFolderVersion) {
+    return storage::legacy::read_old_log(disk, dir, *folder, printer);
+  }
+  return storage::read_log(disk, dir, printer);
 }
 
 int print_log(const std::string& dir, const LogPrintOptions& options) {
@@ -27,7 +41,7 @@ int print_log(const std::string& dir, const LogPrintOptions& options) {
   // A folder without a log is damaged for a server, but here it is probably a wrong path.
   if (const auto log = disk.list(storage::log_dir(dir)); !log) return refuse(log.error());
   LogPrinter printer(std::cout, options);
-  const auto end = storage::read_log(disk, dir, printer);
+  const auto end = read_any_log(disk, dir, printer);
   std::cout << std::flush;
   if (end) {
     if (!options.json) std::cout << end->describe() << "\n";

@@ -55,6 +55,7 @@ ClerkCore::ClerkCore(std::vector<Address> endpoints, ClerkOptions options)
       endpoint_(0),
       pause_(options_.pause_min) {
   CHECK(!endpoints_.empty());
+  if (options_.access.password.empty()) options_.access.password = options_.password;
   endpoint_ = prng_.below(endpoints_.size());
 }
 

@@ -22,7 +22,8 @@ struct ClerkOptions {
   // up to the maximum.
   Duration pause_min = std::chrono::milliseconds(5);
   Duration pause_max = std::chrono::milliseconds(500);
-  Access access;
+  Access access = {};
+  std::string password = {};  // short for `access.password`, and used if that is empty
   // Random seed for the pauses and for the first node to try. Clerk replaces 0 by a random seed.
   std::uint64_t seed = 0;
 };

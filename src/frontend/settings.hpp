@@ -6,6 +6,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "base/version.hpp"
 
 namespace holdfast::frontend {
 
@@ -14,9 +15,9 @@ inline constexpr std::int64_t kNodeIdMax = 65'535;
 // The settings that all connections of a node share.
 struct Settings {
   NodeId node;
-  std::string version = "0.1.0";  // of Holdfast; clients that ask for Redis get kRedisVersion
-  std::string password;           // empty: clients need not authenticate
-  int wrong_passwords_max = 10;   // then the connection is closed
+  std::string version = version_number();  // clients that ask for that of Redis get kRedisVersion
+  std::string password;                    // empty: clients need not authenticate
+  int wrong_passwords_max = 10;            // then the connection is closed
   // If clients need not authenticate, only those of this machine may connect, as in Redis.
   bool protected_mode = false;
   // A silent connection is closed after this time: before the client has authenticated, and

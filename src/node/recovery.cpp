@@ -17,8 +17,9 @@ std::unexpected<StartError> refuse(const storage::StorageError& error) {
   return refuse(is_damaged ? Exit::kDamaged : Exit::kFailed, error.message);
 }
 
-Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory) {
-  auto folder = storage::DataFolder::open(disk, options.data, {new_directory, options.id});
+Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                   const storage::legacy::Report& report = {}) {
+  auto folder = storage::DataFolder::open(disk, options.data, {new_directory, options.id}, report);
   if (!folder) return refuse(folder.error());
   const storage::WalOptions log{.identity = folder->identity(),
                                 .segment_bytes = options.segment_bytes,
@@ -40,8 +41,9 @@ Result open_emptied(storage::Disk& disk, const Options& options, std::uint64_t n
   return opened;
 }
 
-Result open_or_repair(storage::Disk& disk, const Options& options, std::uint64_t new_directory) {
-  Result opened = open_folder(disk, options, new_directory);
+Result open_or_repair(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                      const storage::legacy::Report& report) {
+  Result opened = open_folder(disk, options, new_directory, report);
   if (!options.repair || opened || opened.error().code != Exit::kDamaged) return opened;
   Result reopened =
       open_emptied(disk, options, new_directory, "--repair: moved the damaged data to ");
@@ -91,8 +93,8 @@ Result join(const Options& options, Recovered recovered, ClusterToJoin& cluster)
 }  // namespace
 
 Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
-               ClusterToJoin& cluster) {
-  Result opened = open_or_repair(disk, options, new_directory);
+               ClusterToJoin& cluster, const storage::legacy::Report& report) {
+  Result opened = open_or_repair(disk, options, new_directory, report);
   if (!opened) return opened;
   const raft::Restored& restored = opened->stored.restored;
   if (restored.has_cluster()) return opened;

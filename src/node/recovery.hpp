@@ -42,9 +42,9 @@ class ClusterToJoin {
 // Opens the node's data folder, or creates it with the random id `new_directory`, and reads the
 // node's state. A node that joins a cluster is added to it before this function returns. With
 // --repair, a damaged folder is moved aside first, and so is a restored backup if the node joins.
-[[nodiscard]] std::expected<Recovered, StartError> recover(storage::Disk& disk,
-                                                           const Options& options,
-                                                           std::uint64_t new_directory,
-                                                           ClusterToJoin& cluster);
+// `report` is told of the progress while a folder of the first release is converted.
+[[nodiscard]] std::expected<Recovered, StartError> recover(
+    storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+    ClusterToJoin& cluster, const storage::legacy::Report& report = {});
 
 }  // namespace holdfast::node

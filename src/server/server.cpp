@@ -91,7 +91,8 @@ std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
                                                          node::Options& options, bool joins_again) {
   for (;;) {
     Members members(options, joins_again);
-    auto recovered = node::recover(disk, options, random_number(), members);
+    auto recovered = node::recover(disk, options, random_number(), members,
+                                   [](const std::string& line) { spdlog::info("{}", line); });
     if (recovered || !joins_again || !members.has_timed_out()) return recovered;
     spdlog::error(
         "{}. This node keeps trying. It needs a majority of the voters that have their data: start "

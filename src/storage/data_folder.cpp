@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/legacy/formats.hpp"
 #include "storage/log/scan.hpp"
 #include "storage/snapshot/snapshot_store.hpp"
 
@@ -15,16 +16,14 @@ std::unexpected<StorageError> refuse(Kind kind, std::string message) {
   return std::unexpected(StorageError(kind, std::move(message)));
 }
 
-std::string identity_path(const std::string& dir) {
-  return dir + "/identity";
-}
-
 std::unexpected<StorageError> refuse_identity(const std::string& dir, const IdentityFlaw& flaw) {
   if (flaw.version) {
-    return refuse(Kind::kForeign,
-                  "data folder " + dir + " has format version " + std::to_string(*flaw.version) +
-                      ", but this program reads only version " + std::to_string(kFolderVersion) +
-                      ". Start the version of Holdfast that created the folder.");
+    return refuse(Kind::kForeign, "data folder " + dir + " has format version " +
+                                      std::to_string(*flaw.version) +
+                                      ", but this program reads only versions " +
+                                      std::to_string(legacy::kOldFolderVersion) + " to " +
+                                      std::to_string(kConvertedFolderVersion) +
+                                      ". Start the version of Holdfast that wrote the folder.");
   }
   return refuse(
       Kind::kDamaged,
@@ -35,11 +34,11 @@ std::unexpected<StorageError> refuse_identity(const std::string& dir, const Iden
 }
 
 // Returns nothing if DIR has no identity file.
-std::expected<std::optional<Identity>, StorageError> load_identity(Disk& disk,
-                                                                   const std::string& dir) {
+std::expected<std::optional<IdentityFile>, StorageError> load_identity(Disk& disk,
+                                                                       const std::string& dir) {
   auto file = disk.open(identity_path(dir), OpenMode::kRead);
   if (!file) {
-    if (file.error().kind == IoError::Kind::kNotFound) return std::optional<Identity>();
+    if (file.error().kind == IoError::Kind::kNotFound) return std::optional<IdentityFile>();
     return std::unexpected(file.error());
   }
   const auto text = (*file)->read(0, kIdentityBytesMax);
@@ -172,7 +171,8 @@ std::unexpected<StorageError> refuse_foreign(const std::string& dir, NodeId foun
 }  // namespace
 
 std::expected<DataFolder, StorageError> DataFolder::open(Disk& disk, const std::string& dir,
-                                                         const Identity& identity) {
+                                                         const Identity& identity,
+                                                         const legacy::Report& report) {
   const auto made = make_dirs(disk, dir);
   if (!made) return std::unexpected(made.error());
   auto lock = disk.lock(dir + "/lock");
@@ -182,15 +182,27 @@ std::expected<DataFolder, StorageError> DataFolder::open(Disk& disk, const std::
   if (!found) return std::unexpected(found.error());
   if (!*found) {
     if (auto done = create(disk, dir, identity); !done) return std::unexpected(done.error());
-    *found = identity;
-  } else if ((*found)->node != identity.node) {
-    return refuse_foreign(dir, (*found)->node, identity.node);
+    *found = IdentityFile{identity};
+  }
+  const IdentityFile& file = **found;
+  if (file.identity.node != identity.node) {
+    return refuse_foreign(dir, file.identity.node, identity.node);
+  }
+  if (file.version == legacy::kOldFolderVersion) {
+    if (auto done = legacy::convert_folder(disk, dir, file, report); !done) {
+      return std::unexpected(done.error());
+    }
   }
   // An earlier start may have created the identity and been killed before it synced the directory.
   if (auto done = disk.sync_dir(dir); !done) return std::unexpected(done.error());
+  if (file.version != kFolderVersion) {
+    if (auto done = legacy::finish_conversion(disk, dir); !done) {
+      return std::unexpected(done.error());
+    }
+  }
   const auto was_set_aside = has_set_aside_data(disk, dir);
   if (!was_set_aside) return std::unexpected(was_set_aside.error());
-  return DataFolder(std::move(*lock), **found, *was_set_aside);
+  return DataFolder(std::move(*lock), file.identity, *was_set_aside);
 }
 
 std::expected<DataFolder, StorageError> DataFolder::create_filled(Disk& disk,
@@ -213,8 +225,8 @@ std::expected<DataFolder, StorageError> DataFolder::create_filled(Disk& disk,
   return DataFolder(std::move(*lock), identity, false);
 }
 
-std::expected<std::optional<Identity>, StorageError> read_identity(Disk& disk,
-                                                                   const std::string& dir) {
+std::expected<std::optional<IdentityFile>, StorageError> read_identity(Disk& disk,
+                                                                       const std::string& dir) {
   return load_identity(disk, dir);
 }
 

@@ -11,6 +11,7 @@
 #include "storage/disk/disk.hpp"
 #include "storage/disk/storage_error.hpp"
 #include "storage/identity_file.hpp"
+#include "storage/legacy/conversion.hpp"
 
 namespace holdfast::storage {
 
@@ -22,9 +23,10 @@ class DataFolder {
   // Opens DIR for the node `identity.node`. If DIR is new, creates it, its parents, the identity
   // file and an empty log; the folder then gets the id `identity.directory`, which must be random
   // and not zero. If the creation is interrupted, the next call completes it.
-  [[nodiscard]] static std::expected<DataFolder, StorageError> open(Disk& disk,
-                                                                    const std::string& dir,
-                                                                    const Identity& identity);
+  // A folder of the first release is converted, and `report` is told of the progress.
+  [[nodiscard]] static std::expected<DataFolder, StorageError> open(
+      Disk& disk, const std::string& dir, const Identity& identity,
+      const legacy::Report& report = {});
 
   // Writes data into DIR/log, which has an empty first segment, and into DIR/snapshot.
   using Filler = std::function<std::expected<void, StorageError>()>;
@@ -64,7 +66,7 @@ constexpr Identity new_identity(NodeId node, std::uint64_t random) {
 }
 
 // The contents of DIR's identity file; nothing if there is none. Needs no lock and changes nothing.
-[[nodiscard]] std::expected<std::optional<Identity>, StorageError> read_identity(
+[[nodiscard]] std::expected<std::optional<IdentityFile>, StorageError> read_identity(
     Disk& disk, const std::string& dir);
 
 // Returns N if `name` is "damaged-N", the name of a folder that set_aside() creates.

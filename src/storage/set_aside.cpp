@@ -102,7 +102,9 @@ std::expected<std::optional<DataFolder::SetAside>, StorageError> DataFolder::set
   if (!moved) return std::unexpected(moved.error());
   if (!*moved) return std::nullopt;
   SetAside aside{.path = **moved, .identity = std::nullopt};
-  if (const auto identity = read_identity(disk, aside.path)) aside.identity = *identity;
+  if (const auto file = read_identity(disk, aside.path); file && *file) {
+    aside.identity = (*file)->identity;
+  }
   return aside;
 }
 

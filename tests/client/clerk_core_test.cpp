@@ -288,6 +288,16 @@ TEST_F(ClerkWithPassword, EachConnection_BeginsWithAuth) {
   EXPECT_EQ(connected(), "send AUTH secret");
 }
 
+class ClerkOfTheFirstRelease : public Script {
+ protected:
+  ClerkOfTheFirstRelease() : Script({.password = "secret", .seed = 1}) {}
+};
+
+TEST_F(ClerkOfTheFirstRelease, PasswordInTheOptions_IsSent) {
+  start(Kind::kRead, {"GET", "k"});
+  EXPECT_EQ(connected(), "send AUTH secret");
+}
+
 TEST_F(ClerkWithPassword, WrongPassword_IsRefused) {
   start(Kind::kRead, {"GET", "k"});
   connected();

@@ -24,10 +24,10 @@ TEST(DataFolder, NewFolder_IsMadeWithParentsAndLog) {
   sim::VirtualDisk disk;
   const std::string dir = "/var/lib/holdfast";
   ASSERT_TRUE(DataFolder::open(disk, dir, kIdentity));
-  EXPECT_EQ(**read_identity(disk, dir), kIdentity);
+  EXPECT_EQ((*read_identity(disk, dir))->identity, kIdentity);
   Prng prng(1);
   disk.power_on(sim::VirtualDisk::Unsynced::kLost, prng);
-  EXPECT_EQ(**read_identity(disk, dir), kIdentity);
+  EXPECT_EQ((*read_identity(disk, dir))->identity, kIdentity);
   EXPECT_TRUE(Wal::open(disk, dir, {kIdentity}));
 }
 
@@ -63,7 +63,7 @@ TEST(DataFolder, OtherVersion_IsRefusedByName) {
   make_folder(disk);
   disk.set_contents(kDir + "/identity",
                     with_checksum("holdfast data folder\nversion 1\ncluster 77\nnode 3\n"));
-  expect_refused(disk, Kind::kForeign, {"format version 1", "reads only version 3"});
+  expect_refused(disk, Kind::kForeign, {"format version 1", "reads only versions 2 to 4"});
 }
 
 TEST(DataFolder, InvalidFields_AreRefused) {

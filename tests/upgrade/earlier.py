@@ -1,20 +1,24 @@
-"""Builds the earlier version of Holdfast that tests/upgrade/COMMIT names."""
+"""Builds earlier versions of Holdfast: the one that tests/upgrade/COMMIT names, and the first release."""
 
 import os
 import subprocess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "..", "..")
+FIRST_RELEASE = "4d25288"
 
 
 class Missing(Exception):
     pass
 
 
-def binary():
-    """Returns the path of the program. Raises Missing if there is no source to build it from."""
+def last_release():
     with open(os.path.join(HERE, "COMMIT")) as file:
-        commit = file.read().strip()
+        return file.read().strip()
+
+
+def binary(commit):
+    """Returns the path of the program. Raises Missing if there is no source to build it from."""
     folder = os.path.join(os.path.abspath(ROOT), "build", "upgrade", commit)
     program = os.path.join(folder, "build", "release", "holdfast")
     if os.path.exists(program):

@@ -15,6 +15,7 @@ class Load:
         self.ports = list(ports)
         self.ended = threading.Event()
         self.acknowledged = [0] * CLIENTS
+        self.errors = []  # the error replies; a connection that is closed or refused is none
         self.threads = [threading.Thread(target=self.write, args=(n,)) for n in range(CLIENTS)]
 
     def __enter__(self):
@@ -35,7 +36,9 @@ class Load:
                 with Connection(self.ports[asked % len(self.ports)]) as connection:
                     while not self.ended.is_set():
                         number = self.acknowledged[client]
-                        if connection.ask("SET", f"{client}:{number}", str(number)) != b"+OK\r\n":
+                        reply = connection.ask("SET", f"{client}:{number}", str(number))
+                        if reply != b"+OK\r\n":
+                            self.errors.append(reply)
                             break
                         self.acknowledged[client] = number + 1
             except (OSError, AssertionError):

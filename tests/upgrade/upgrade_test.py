@@ -2,15 +2,17 @@
 
 import functools
 import os
+import random
 import signal
 import unittest
 
+import commands
 import corpus
 import load
 from cluster import Cluster, ask, wait_until
-from wire import Connection
+from wire import Connection, parse
 
-old = new = None  # set by tests/upgrade/run
+first = old = new = None  # set by tests/upgrade/run; `first` is the program of the first release
 
 OTHER_PROTOCOL = "another version of the peer protocol"
 STATE_DIFFERS = "the data of this node differs"
@@ -80,13 +82,14 @@ class Upgrade(unittest.TestCase):
             self.assertNotIn(STATE_DIFFERS, cluster.log(node))
         self.assertGreater(min(writers.acknowledged), 0)
 
-    def test_rolling_upgrade_under_load_loses_no_write(self):
+    def test_rolling_upgrade_under_load_loses_no_write_and_gives_no_error(self):
         with Mixed(old) as cluster:
             with load.Load(cluster.ports.values()) as writers:
                 for node in cluster.ports:
                     cluster.change_version(node, new)
                 cluster.wait_for_newest_rules()
             self.check(cluster, writers)
+            self.assertEqual(writers.errors, [])
 
     def test_downgrade_while_an_old_node_is_left_loses_no_write(self):
         with Mixed(old) as cluster:
@@ -129,13 +132,29 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(cluster.rules(), released_rules)
 
 
-class OtherProtocol(unittest.TestCase):
-    def setUp(self):
-        if can_work_together():
-            self.skipTest("the versions speak the same peer protocol")
+class FirstRelease(unittest.TestCase):
+    """It speaks another peer protocol and has older formats, so all nodes are upgraded at once."""
+
+    def upgrade(self, cluster):
+        cluster.kill_all()
+        cluster.binary = new
+        cluster.start_all()
+        cluster.wait_for_newest_rules()
+
+    def expect_one_digest(self, cluster):
+        def states_at_one_entry():
+            states = set()
+            for port in cluster.ports.values():
+                with Connection(port) as connection:
+                    states.add(corpus.state(connection))
+            return states if len({index for index, _ in states}) == 1 else None
+
+        self.assertEqual(len(wait_until("all nodes have applied the same entries", states_at_one_entry)), 1)
+        for node in cluster.ports:
+            self.assertNotIn(STATE_DIFFERS, cluster.log(node))
 
     def test_node_that_cannot_take_part_says_so_and_the_others_serve(self):
-        with Mixed(old) as cluster:
+        with Mixed(first) as cluster:
             cluster.stop(1)
             cluster.binary = new
             cluster.start(1)
@@ -143,13 +162,51 @@ class OtherProtocol(unittest.TestCase):
             wait_until("the others serve", lambda: ask(cluster.ports[2], "SET", "k", "v") == b"+OK\r\n")
             self.assertIsNone(cluster.processes[1].poll())
 
-    def test_upgrade_of_all_nodes_at_once_keeps_the_data(self):
-        with Mixed(old) as cluster:
+    def test_kill_under_load_with_unequal_logs_and_snapshots_loses_no_write(self):
+        with Mixed(first, options=["--segment-bytes=1mb"]) as cluster:
             with load.Load(cluster.ports.values()) as writers:
-                wait_until("some writes", lambda: min(writers.acknowledged) > 100, 60)
-            for node in list(cluster.processes):
-                cluster.stop(node)
-            cluster.binary = new
-            cluster.start_all()
+                def write_more():
+                    goal = sum(writers.acknowledged) + 300
+                    wait_until("more writes", lambda: sum(writers.acknowledged) > goal, 60)
+
+                for node in (1, 2):
+                    write_more()
+                    # The snapshot then makes the node delete the segments at the front of its log.
+                    for _ in range(30):
+                        ask(cluster.ports[node], "SET", "large", b"x" * 900_000)
+                    self.assertEqual(ask(cluster.ports[node], "RAFT", "SNAPSHOT"), b"+OK\r\n")
+                cluster.kill(cluster.followers()[0])
+                write_more()
+                cluster.kill_all()
+            self.upgrade(cluster)
             for node in cluster.ports:
                 self.assertEqual(writers.lost(cluster.ports[node]), [], f"node {node}")
+            self.expect_one_digest(cluster)
+
+    def test_random_commands_are_executed_again_as_the_first_release_did(self):
+        """Node 1 has their results in a snapshot, also their replies. Node 2 executes them again."""
+        dice = random.Random(1)
+        options = ["--max-value-bytes=1048576", "--snapshot-log-bytes=1gb"]
+        with Mixed(first, nodes=2, options=options) as cluster:
+            with Connection(cluster.ports[1]) as node:
+                names = corpus.known_names(node)
+                for _ in range(200):
+                    session = b"%d" % parse(node.ask("SESSION", "OPEN"))
+                    batch = [commands.random_command(dice, names) for _ in range(100)]
+                    node.ask_all(list(corpus.transactions(session, 1, batch)))
+                    # The first release logged and refused commands that it did not know.
+                    unknown = [commands.random_command(dice, sorted(commands.GENERATORS)) for _ in range(10)]
+                    node.ask_all([[b"ONCE", session, b"%d" % n, *words] for n, words in enumerate(unknown, 101)])
+                self.assertEqual(node.ask("RAFT", "SNAPSHOT"), b"+OK\r\n")
+            self.upgrade(cluster)
+            self.assertEqual(cluster.rules("snapshot_index")[1], 0)
+            self.expect_one_digest(cluster)
+
+    def test_converted_folder_is_refused_by_earlier_versions_and_not_called_damaged(self):
+        with Mixed(first, nodes=1) as cluster:
+            self.upgrade(cluster)
+            cluster.stop(1)
+            for cluster.binary in (first, old):
+                cluster.start(1)
+                self.assertEqual(cluster.processes.pop(1).wait(timeout=60), 1)
+            self.assertEqual(cluster.log(1).count("has format version 4"), 2)

@@ -10,6 +10,7 @@
 #include "replica/persistent_state.hpp"
 #include "server/entry_watch.hpp"
 #include "storage/data_folder.hpp"
+#include "storage/legacy/formats.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {
@@ -52,6 +53,13 @@ raft::SnapshotMeta apply_log(raft::Restored restored, Index until, kv::StateMach
   return end;
 }
 
+Error is_not_converted(const std::string& folder) {
+  return {Error::Kind::kForeign,
+          folder +
+              " was written by the first release of Holdfast. Start `holdfast server` once on "
+              "it, or on a copy of it, which converts the folder. Then make the backup."};
+}
+
 Error snapshot_is_too_new(const std::string& folder, Index snapshot, Index until) {
   return {
       Error::Kind::kIo,
@@ -91,9 +99,13 @@ std::expected<BackupSummary, Error> back_up_folder(storage::Disk& disk, const st
   if (!identity) return std::unexpected(identity.error());
   if (!*identity)
     return std::unexpected(Error{Error::Kind::kIo, folder + " is not a node's data folder"});
-  const auto opened = storage::DataFolder::open(disk, folder, **identity);
+  // A backup must not make the folder useless for the version that runs on it.
+  if ((*identity)->version == storage::legacy::kOldFolderVersion) {
+    return std::unexpected(is_not_converted(folder));
+  }
+  const auto opened = storage::DataFolder::open(disk, folder, (*identity)->identity);
   if (!opened) return std::unexpected(opened.error());
-  auto stored = replica::open_persistent_state(disk, folder, {.identity = **identity}, {});
+  auto stored = replica::open_persistent_state(disk, folder, {.identity = opened->identity()}, {});
   if (!stored) return std::unexpected(stored.error());
   const Index snapshot = stored->restored.snapshot.last.index;
   const Index last = std::max(snapshot, stored->restored.last_index());

@@ -209,13 +209,16 @@ void add_replicas(const Facts& facts, Section& section) {
   for (std::size_t i = 0; i < lines.size(); ++i) section.add("slave" + std::to_string(i), lines[i]);
 }
 
-// A known leader sends heartbeats several times a second, so the last one is less than 1 s old.
-void add_master(const Facts& facts, const Address& master, Section& section) {
+// The link to the leader. A known leader sends heartbeats several times a second, so the last one
+// is less than 1 s old.
+void add_master(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
-  section.add("master_host", master.host);
-  section.add("master_port", master.port);
-  section.add("master_link_status", "up");
-  section.add("master_last_io_seconds_ago", 0);
+  const NodeId leader = facts.call.services.cluster.leader();
+  const auto address = leader ? facts.call.services.cluster.client_address(leader) : std::nullopt;
+  section.add("master_host", address ? address->host : "?");
+  section.add("master_port", address ? address->port : 0);
+  section.add("master_link_status", leader ? "up" : "down");
+  section.add("master_last_io_seconds_ago", leader ? "0" : "-1");
   section.add("master_sync_in_progress", status.snapshot_total > 0 ? 1 : 0);
   section.add("slave_repl_offset", status.applied_index.value());
   section.add("slave_read_only", 0);
@@ -226,7 +229,9 @@ void replication(const Facts& facts, Section& section) {
   const LocalCall& call = facts.call;
   const auto master = master_elsewhere(call.client, call.services, call.settings);
   section.add("role", master ? "slave" : "master");
-  master ? add_master(facts, *master, section) : add_replicas(facts, section);
+  // Clients decide by the role alone. Monitoring needs the link also where the role is `master`.
+  const bool leads = call.services.cluster.leader() == call.settings.node;
+  leads ? add_replicas(facts, section) : add_master(facts, section);
   section.add("master_repl_offset", facts.cluster.status.commit_index.value());
 }
 

@@ -42,6 +42,7 @@ struct Execution {
   // is what is left for the other commands of the transaction or script.
   std::uint64_t work_left = kWorkMax;
   ScriptLimits limits = {};
+  bool is_of_first_release = false;  // of the log entry; see kv/machine/first_release.hpp
   // These are set from kRulesAtRealSize on.
   MemoryBudget memory = {};
   const User* user = nullptr;          // who sent the request; null: one who has all rights

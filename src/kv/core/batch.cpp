@@ -145,7 +145,8 @@ void put_entry_header(const EntryHeader& header, Writer& out) {
 }
 
 std::optional<EntryHeader> get_entry_header(Reader& in) {
-  if (in.u8() != kEntryVersion) in.fail();
+  const std::uint8_t version = in.u8();
+  if (version != kEntryVersion && version != kEntryOfFirstRelease) in.fail();
   const EntryHeader header{.cluster_ms = in.u64(), .leaderless_ms = in.u64()};
   if (!in.ok()) return std::nullopt;
   return header;

@@ -10,6 +10,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "kv/commands/estimates.hpp"
+#include "kv/machine/first_release.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -212,6 +213,7 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.work_left = kWorkMax;
   execution.is_refused_for_memory = false;
   if (command.has(flag::kAlone)) return execute(command, execution, args);
+  if (execution.is_of_first_release) return execute_as_first_release(command, execution, args);
   if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);
   const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
   return has_parts ? execute_step(command, execution, args)

@@ -64,8 +64,9 @@ struct State {
     std::uint64_t draws = 0;  // see Execution
   };
   std::optional<Pause> pause;
-  Index index_before;                 // of the entry before it
-  std::uint32_t rules = kFirstRules;  // the rules in force; see kRules
+  bool entry_is_of_first_release = false;  // see kv/machine/first_release.hpp
+  Index index_before;                      // of the entry before it
+  std::uint32_t rules = kFirstRules;       // the rules in force; see kRules
   // A chain of checksums: each entry's is seeded with the one before. At a checkpoint the chain
   // also gets a digest of the whole state except the keys, and of a part of the keys. So replicas
   // whose logs or states differ have different histories from the next checkpoints on, and for

@@ -8,6 +8,7 @@
 #include "base/overload.hpp"
 #include "base/planted.hpp"
 #include "kv/commands/estimates.hpp"
+#include "kv/machine/first_release.hpp"
 #include "kv/machine/rights.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/machine/transaction.hpp"
@@ -83,7 +84,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .rules = rules,
                       .work_done = work_done,
                       .keys_read = events.keys_read,
-                      .draws = draws};
+                      .draws = draws,
+                      .is_of_first_release = entry_is_of_first_release};
   Reader in(batch.commands);
   for (std::uint32_t i = 0; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
@@ -112,6 +114,7 @@ void State::apply(std::string_view payload, ApplyEvents& events, std::uint64_t w
   if (!pause) {
     const auto header = get_entry_header(in);
     CHECK_MSG(header.has_value(), "malformed entry header");
+    entry_is_of_first_release = is_of_first_release(payload);
     advance(*header);
   }
   while (!in.at_end()) {

@@ -33,4 +33,19 @@ struct StorageError {
 // A kDamaged error that names the byte of the file at which `reason` was found.
 StorageError damaged_at(const std::string& path, std::uint64_t offset, const std::string& reason);
 
+// Why the header of a segment or a snapshot can't be used.
+struct HeaderFlaw {
+  std::string reason;
+  bool is_newer = false;  // a newer version of Holdfast has written the file, which may be intact
+
+  // The flaw of a header that names the format version `found`, which this program can't read.
+  // `is_changed` says that its checksum would be correct with a version that it can.
+  static HeaderFlaw of_version(const std::string& kind_of_file, std::uint32_t found,
+                               std::uint32_t newest, bool is_changed);
+  StorageError in(const std::string& path) const;
+};
+
+// A kForeign error for a file that needs a newer version of Holdfast.
+StorageError too_new(const std::string& place, const std::string& reason);
+
 }  // namespace holdfast::storage

@@ -21,7 +21,7 @@ IoResult<SegmentHeader> read_header(File& file, const std::string& path) {
   const auto bytes = file.read(0, kHeaderBytes);
   if (!bytes) return std::unexpected(bytes.error());
   auto header = decode_header(*bytes);
-  if (!header) return unreadable(path, std::move(header.error()));
+  if (!header) return unreadable(path, std::move(header.error().reason));
   return *header;
 }
 

@@ -37,8 +37,13 @@ struct SegmentFile {
 // Reads a log once, segment by segment.
 class Scanner {
  public:
-  Scanner(Disk& disk, std::string dir, LogVisitor& visitor, std::optional<Identity> identity)
-      : disk_(disk), dir_(std::move(dir)), visitor_(visitor), identity_(identity) {}
+  Scanner(Disk& disk, std::string dir, LogVisitor& visitor, std::optional<Identity> identity,
+          std::uint32_t version)
+      : disk_(disk),
+        dir_(std::move(dir)),
+        visitor_(visitor),
+        identity_(identity),
+        version_(version) {}
 
   std::expected<LogEnd, StorageError> run();
 
@@ -61,6 +66,7 @@ class Scanner {
   const std::string dir_;
   LogVisitor& visitor_;
   std::optional<Identity> identity_;
+  const std::uint32_t version_;
   std::vector<std::uint64_t> sequences_;
   bool unsealed_ = false;  // the segment before the last one has no valid seal
   LogEnd end_;             // so far, with `path` and `header` of the current segment
@@ -118,8 +124,8 @@ Outcome Scanner::scan_segment(std::size_t i) {
   end_.path = path_of(sequence);
   auto opened = open(end_.path);
   if (!opened) return std::unexpected(opened.error());
-  auto header = decode_header(opened->header);
-  if (!header) return damaged(end_.path, 0, header.error());
+  auto header = decode_header(opened->header, version_);
+  if (!header) return std::unexpected(header.error().in(end_.path));
   if (auto done = check_header(*header, sequence, opened->size); !done) return done;
   end_.header = *header;
   visitor_.segment(end_.path, *header);
@@ -132,8 +138,8 @@ Outcome Scanner::scan_segment(std::size_t i) {
   }
   const auto next_file = open(next_path);
   if (!next_file) return std::unexpected(next_file.error());
-  const auto next = decode_header(next_file->header);
-  if (!next) return damaged(next_path, 0, next.error());
+  const auto next = decode_header(next_file->header, version_);
+  if (!next) return std::unexpected(next.error().in(next_path));
   return walk_sealed(segment, next->previous_end, i + 2 == sequences_.size());
 }
 
@@ -249,9 +255,9 @@ Outcome Scanner::classify_tail(SegmentReader& segment) {
 Outcome Scanner::accept(const RecordView& record) {
   auto content = decode(record);
   if (!content) {
-    return damaged(end_.path, record.offset,
-                   "the record's checksum is correct, but this version of Holdfast can't read the "
-                   "content. Start the version that wrote the log, or report a bug");
+    return std::unexpected(too_new(
+        end_.path + " at offset " + std::to_string(record.offset),
+        "the record's checksum is correct, but this version of Holdfast can't read the content"));
   }
   using Applied = std::expected<void, std::string_view>;
   const auto applied = std::visit(
@@ -293,9 +299,9 @@ std::string log_dir(const std::string& dir) {
 }
 
 std::expected<LogEnd, StorageError> read_log(Disk& disk, const std::string& dir,
-                                             LogVisitor& visitor,
-                                             std::optional<Identity> identity) {
-  return Scanner(disk, log_dir(dir), visitor, identity).run();
+                                             LogVisitor& visitor, std::optional<Identity> identity,
+                                             std::uint32_t version) {
+  return Scanner(disk, log_dir(dir), visitor, identity, version).run();
 }
 
 }  // namespace holdfast::storage

@@ -104,19 +104,22 @@ std::string encode(const SegmentHeader& header) {
   return out;
 }
 
-std::expected<SegmentHeader, std::string> decode_header(std::string_view file) {
+std::expected<SegmentHeader, HeaderFlaw> decode_header(std::string_view file,
+                                                       std::uint32_t version) {
   if (file.size() < kHeaderBytes) {
-    return std::unexpected("the file is too short for a segment's header");
+    return std::unexpected(HeaderFlaw{"the file is too short for a segment's header"});
   }
   const auto raw = file.substr(0, kHeaderBytes);
   Reader reader(raw);
   if (reader.raw(kSegmentMagic.size()) != kSegmentMagic) {
-    return std::unexpected("the segment's header is damaged: it does not begin with HOLDFLOG");
+    return std::unexpected(
+        HeaderFlaw{"the segment's header is damaged: it does not begin with HOLDFLOG"});
   }
-  const auto version = reader.u32();
-  if (version != kLogVersion) {
-    return std::unexpected("the segment has format version " + std::to_string(version) +
-                           ", but this program reads only version " + std::to_string(kLogVersion));
+  if (const auto found = reader.u32(); found != version) {
+    std::string mended(raw);
+    Writer(mended).patch(kSegmentMagic.size(), version);
+    const bool is_changed = decode_header(mended, version).has_value();
+    return std::unexpected(HeaderFlaw::of_version("segment", found, kLogVersion, is_changed));
   }
   const auto header_bytes = reader.u32();
   SegmentHeader header;
@@ -130,7 +133,7 @@ std::expected<SegmentHeader, std::string> decode_header(std::string_view file) {
   header.start.last_term = reader.id<Term>();
   const auto covered = raw.substr(0, kHeaderBytes - 8);
   if (header_bytes != kHeaderBytes || reader.u64() != checksum(covered, header.sequence)) {
-    return std::unexpected("the segment's header is damaged: its checksum is wrong");
+    return std::unexpected(HeaderFlaw{"the segment's header is damaged: its checksum is wrong"});
   }
   return header;
 }

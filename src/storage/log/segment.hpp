@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "storage/disk/storage_error.hpp"
 #include "storage/log/log_state.hpp"
 
 // The format of a log segment. docs/log-format.md describes it in detail and has an example.
@@ -52,8 +53,9 @@ struct SegmentHeader {
 };
 
 std::string encode(const SegmentHeader& header);
-// `file` begins with the header. The error describes what is wrong with it.
-std::expected<SegmentHeader, std::string> decode_header(std::string_view file);
+// `file` begins with the header, which must have this format version.
+std::expected<SegmentHeader, HeaderFlaw> decode_header(std::string_view file,
+                                                       std::uint32_t version = kLogVersion);
 
 std::string segment_name(std::uint64_t sequence);
 std::optional<std::uint64_t> parse_segment_name(std::string_view name);

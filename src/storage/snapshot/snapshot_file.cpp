@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
+#include "storage/legacy/formats.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -60,42 +61,59 @@ std::uint64_t chained(std::uint64_t chain, std::uint64_t body_checksum) {
   return checksum(bytes, chain);
 }
 
-}  // namespace
-
-std::expected<DecodedSnapshotHeader, std::string> decode_snapshot_header(std::string_view file) {
-  Reader reader(file);
-  if (file.size() < kHeaderBytesMin) {
-    return std::unexpected("the file is too short for a snapshot's header");
-  }
-  if (reader.raw(kMagic.size()) != kMagic) {
-    return std::unexpected("the snapshot's header is damaged: it does not begin with HOLDSNAP");
-  }
-  const auto version = reader.u32();
-  if (version != kSnapshotVersion) {
-    return std::unexpected("the snapshot has format version " + std::to_string(version) +
-                           ", but this program reads only version " +
-                           std::to_string(kSnapshotVersion));
-  }
-  const std::size_t length = reader.u32();
-  if (length < kHeaderBytesMin || length > file.size()) {
-    return std::unexpected("the snapshot's header is damaged: its length is wrong");
-  }
-  const auto raw = file.substr(0, length);
-  DecodedSnapshotHeader decoded{.header = {}, .bytes = length, .seed = header_checksum(raw)};
-  if (decoded.seed != checksum(raw.substr(0, length - sizeof(std::uint64_t)))) {
-    return std::unexpected("the snapshot's header is damaged: its checksum is wrong");
-  }
-  SnapshotHeader& header = decoded.header;
+// `fields` are the bytes of the header between its size and its checksum.
+std::optional<SnapshotHeader> decode_fields(std::string_view fields) {
+  Reader reader(fields);
+  SnapshotHeader header;
   header.number = reader.u64();
   header.meta.last.index = reader.id<Index>();
   header.meta.last.term = reader.id<Term>();
-  auto membership = raft::decode_membership(reader.raw(length - kHeaderBytesMin));
-  if (!membership || !header.meta.last.index || !header.meta.last.term) {
-    return std::unexpected(
-        "the snapshot's header has a correct checksum, but its content is invalid");
-  }
+  auto membership = raft::decode_membership(reader.raw(reader.remaining()));
+  if (!membership) return std::nullopt;
   header.meta.membership = std::move(*membership);
-  return decoded;
+  return header;
+}
+
+// Whether the header would be valid with another number in the place of its version.
+bool has_changed_version(std::string_view file) {
+  std::string mended(file);
+  for (const std::uint32_t version : {legacy::kOldSnapshotVersion, kSnapshotVersion}) {
+    Writer(mended).patch(kMagic.size(), version);
+    if (decode_snapshot_header(mended)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::expected<DecodedSnapshotHeader, HeaderFlaw> decode_snapshot_header(std::string_view file) {
+  const auto flaw = [](const char* reason) { return std::unexpected(HeaderFlaw{reason}); };
+  Reader reader(file);
+  if (file.size() < kHeaderBytesMin) return flaw("the file is too short for a snapshot's header");
+  if (reader.raw(kMagic.size()) != kMagic) {
+    return flaw("the snapshot's header is damaged: it does not begin with HOLDSNAP");
+  }
+  const auto version = reader.u32();
+  if (version != kSnapshotVersion && version != legacy::kOldSnapshotVersion) {
+    return std::unexpected(
+        HeaderFlaw::of_version("snapshot", version, kSnapshotVersion, has_changed_version(file)));
+  }
+  const std::size_t length = reader.u32();
+  if (length < kHeaderBytesMin || length > file.size()) {
+    return flaw("the snapshot's header is damaged: its length is wrong");
+  }
+  const auto covered = file.substr(0, length - sizeof(std::uint64_t));
+  const std::uint64_t seed = header_checksum(file.substr(0, length));
+  if (seed != checksum(covered)) {
+    return flaw("the snapshot's header is damaged: its checksum is wrong");
+  }
+  const auto fields = covered.substr(file.size() - reader.remaining());
+  auto header = version == kSnapshotVersion ? decode_fields(fields)
+                                            : legacy::decode_old_snapshot_header(fields);
+  if (!header || !header->meta.last.index || !header->meta.last.term) {
+    return flaw("the snapshot's header has a correct checksum, but its content is invalid");
+  }
+  return DecodedSnapshotHeader{.header = std::move(*header), .bytes = length, .seed = seed};
 }
 
 SnapshotEncoder::SnapshotEncoder(const SnapshotHeader& header)

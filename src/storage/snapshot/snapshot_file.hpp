@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "raft/types.hpp"
+#include "storage/disk/storage_error.hpp"
 #include "storage/snapshot/compression.hpp"
 
 // The format of a snapshot file. docs/snapshot-format.md describes it in detail and has an example.
@@ -40,8 +41,8 @@ struct DecodedSnapshotHeader {
 };
 
 // `file` has the first kSnapshotHeaderBytesMax bytes of the file, or the whole file if it is
-// shorter. The error describes what is wrong with the header.
-std::expected<DecodedSnapshotHeader, std::string> decode_snapshot_header(std::string_view file);
+// shorter. It may have the format of the first release.
+std::expected<DecodedSnapshotHeader, HeaderFlaw> decode_snapshot_header(std::string_view file);
 
 // Encodes a snapshot file: its header, then a block for each chunk of the state, then the footer.
 class SnapshotEncoder {

@@ -101,7 +101,7 @@ std::expected<DecodedSnapshotHeader, StorageError> read_snapshot_header(File& fi
   const auto front = file.read(0, kSnapshotHeaderBytesMax);
   if (!front) return std::unexpected(front.error());
   auto decoded = decode_snapshot_header(*front);
-  if (!decoded) return std::unexpected(damaged_at(path, 0, decoded.error()));
+  if (!decoded) return std::unexpected(decoded.error().in(path));
   return std::move(*decoded);
 }
 

@@ -105,10 +105,13 @@ TEST_F(OnAFollower, LeaderWithUnknownAddress_ClientIsNotRedirected) {
 // with a node that says it is a replica.
 TEST_F(OnAFollower, PlainClient_IsToldThatThisNodeIsTheMaster) {
   EXPECT_EQ(client_.call({"ROLE"}), "*3\r\n$6\r\nmaster\r\n:9\r\n*0\r\n");
-  EXPECT_THAT(
-      client_.call({"INFO", "replication"}),
-      AllOf(HasSubstr("role:master\r\nconnected_slaves:0\r\n"), Not(HasSubstr("master_host"))));
+  EXPECT_THAT(client_.call({"INFO", "replication"}), HasSubstr("role:master\r\n"));
   EXPECT_THAT(client_.call({"HELLO"}), HasSubstr("$4\r\nrole\r\n$6\r\nmaster\r\n"));
+}
+
+TEST_F(OnAFollower, PlainClient_SeesTheLinkToTheLeader) {
+  EXPECT_THAT(client_.call({"INFO", "replication"}),
+              HasSubstr("master_host:two\r\nmaster_port:7002\r\nmaster_link_status:up\r\n"));
 }
 
 TEST_F(OnAFollower, ClusterClient_IsToldThatTheLeaderIsTheMaster) {

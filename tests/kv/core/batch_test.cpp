@@ -75,7 +75,7 @@ TEST(Batch, HeaderOfAnotherVersionOrCut_IsRefused) {
     Reader in(std::string_view(bytes).substr(0, cut));
     EXPECT_FALSE(get_entry_header(in).has_value());
   }
-  bytes[0] = 1;
+  bytes[0] = 3;
   Reader in(bytes);
   EXPECT_FALSE(get_entry_header(in).has_value());
 }

@@ -33,12 +33,13 @@ class RecoveryTable : public testing::Test {
     }
     expect_whole(disk, history);
   }
-  void expect_refused(sim::VirtualDisk& disk, const std::string& place, const std::string& text) {
+  void expect_refused(sim::VirtualDisk& disk, const std::string& place, const std::string& text,
+                      Kind kind = Kind::kDamaged) {
     const auto before = disk.changes();
     const auto opened = open_wal(disk);
     ASSERT_FALSE(opened);
     const std::string& message = opened.error().message;
-    EXPECT_EQ(opened.error().kind, Kind::kDamaged) << message;
+    EXPECT_EQ(opened.error().kind, kind) << message;
     EXPECT_TRUE(message.starts_with(place)) << message;
     EXPECT_NE(message.find(text), std::string::npos) << message;
     EXPECT_EQ(disk.changes(), before) << "a refused log must not be changed";
@@ -357,7 +358,7 @@ TEST_F(RecoveryTable, S7_WholeRecordOfAnUnknownType_IsRefused) {
   const auto sum = checksum(std::string_view(bytes).substr(8), seed);
   bytes.replace(0, 8, reinterpret_cast<const char*>(&sum), 8);
   overwrite(*marked_.disk, 2, end, bytes);
-  expect_refused(*marked_.disk, place(2, end), "this version of Holdfast");
+  expect_refused(*marked_.disk, place(2, end), "this version of Holdfast", Kind::kForeign);
 }
 
 TEST_F(RecoveryTable, S8_NoSegmentOrNoFolder_IsRefused) {

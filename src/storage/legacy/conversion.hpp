@@ -1,0 +1,35 @@
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "storage/disk/disk.hpp"
+#include "storage/disk/storage_error.hpp"
+#include "storage/identity_file.hpp"
+
+// Converts a data folder of the first release, in three steps:
+//
+//  1. Each segment of the log gets a converted copy beside it. The old files are only read.
+//  2. When all copies are durable, the identity file is replaced by one of kConvertedFolderVersion.
+//  3. Each copy is renamed, and thereby replaces its segment.
+//
+// After a crash before step 2, the folder is still one of the first release, and the conversion
+// begins again. After a later crash, step 3 is repeated. No directory is renamed and no file leaves
+// its directory, so the folder and its `log` may be mount points or symbolic links. Snapshots stay
+// as they are, because their old format can be read.
+namespace holdfast::storage::legacy {
+
+// Receives lines about the progress, for the server's log.
+using Report = std::function<void(const std::string& line)>;
+
+// Does steps 1 and 2. `folder` is the content of DIR/identity. If the folder is damaged or the disk
+// is full, the folder stays as it was. `report` may be empty. REQUIRES: the caller holds the lock.
+[[nodiscard]] std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& dir,
+                                                               const IdentityFile& folder,
+                                                               const Report& report);
+
+// Does what is left of step 3. REQUIRES: step 2 is durable, and the caller holds the lock.
+[[nodiscard]] IoResult<void> finish_conversion(Disk& disk, const std::string& dir);
+
+}  // namespace holdfast::storage::legacy

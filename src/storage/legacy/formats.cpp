@@ -1,0 +1,128 @@
+#include "storage/legacy/formats.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/checksum.hpp"
+#include "base/codec.hpp"
+#include "base/integer.hpp"
+
+namespace holdfast::storage::legacy {
+namespace {
+
+// Completes a membership of the first release, and checks its invariants.
+std::optional<raft::Membership> in_cluster(raft::Membership membership, std::uint64_t cluster) {
+  membership.cluster = membership.members.empty() ? 0 : cluster;
+  for (raft::Member& member : membership.members) {
+    member.directory = directory_of(cluster, member.id);
+  }
+  return raft::decode_membership(raft::encode(membership));
+}
+
+std::optional<raft::Membership> decode_old_membership(std::string_view bytes,
+                                                      std::uint64_t cluster) {
+  constexpr std::uint8_t kVersion = 1;
+  constexpr std::uint8_t kVotes = 1, kVoted = 2, kLeaves = 4, kJoins = 8;
+  Reader in(bytes);
+  if (in.u8() != kVersion) return std::nullopt;
+  raft::Membership membership;
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    raft::Member& member = membership.members.emplace_back();
+    member.id = in.id<NodeId>();
+    const std::uint8_t flags = in.u8();
+    if ((flags & ~(kVotes | kVoted | kLeaves | kJoins)) != 0) in.fail();
+    member.votes = (flags & kVotes) != 0;
+    member.voted = (flags & kVoted) != 0;
+    member.leaves = (flags & kLeaves) != 0;
+    member.joins = (flags & kJoins) != 0;
+    member.replaces = in.id<NodeId>();
+    member.address = in.bytes();
+  }
+  return in.finished() ? in_cluster(std::move(membership), cluster) : std::nullopt;
+}
+
+// Parses "1=HOST:PORT,2=HOST:PORT", or "none".
+std::optional<raft::Membership> parse_members(std::string_view text, std::uint64_t cluster) {
+  raft::Membership membership;
+  if (text == "none") return membership;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::size_t end = std::min(text.find(',', begin), text.size());
+    const std::string_view member = text.substr(begin, end - begin);
+    const std::size_t equals = member.find('=');
+    const auto id = parse_unsigned<std::uint64_t>(member.substr(0, equals));
+    if (equals == std::string_view::npos || !id) return std::nullopt;
+    membership.members.push_back(
+        {.id = NodeId(*id), .address = std::string(member.substr(equals + 1))});
+    begin = end + 1;
+  }
+  return in_cluster(std::move(membership), cluster);
+}
+
+// The first byte of a command's payload is the version of its header. The value 1 makes the state
+// machine execute the entry as the first release did; see kv/machine/first_release.hpp.
+std::optional<Payload> as_first_release(const Payload& commands) {
+  constexpr char kWritten = 2, kOfFirstRelease = 1;
+  std::string bytes(commands.view());
+  if (bytes.empty()) return commands;
+  if (std::exchange(bytes.front(), kOfFirstRelease) != kWritten) return std::nullopt;
+  return Payload(std::move(bytes));
+}
+
+}  // namespace
+
+std::uint64_t directory_of(std::uint64_t cluster, NodeId node) {
+  std::string bytes;
+  Writer(bytes).put(node);
+  return std::max(checksum(bytes, cluster), raft::kAbsentDirectory + 1);
+}
+
+std::optional<IdentityFile> decode_old_identity(std::string_view fields) {
+  const auto cluster = take_number(fields, "cluster");
+  const auto node = take_number(fields, "node");
+  const auto members = take_field(fields, "members");
+  if (!cluster || !node || *node == 0 || !members || !fields.empty()) return std::nullopt;
+  auto first_members = parse_members(*members, *cluster);
+  if (!first_members) return std::nullopt;
+  first_members->cluster = *cluster;
+  return IdentityFile{.identity = {directory_of(*cluster, NodeId(*node)), NodeId(*node)},
+                      .version = kOldFolderVersion,
+                      .first_members = std::move(*first_members)};
+}
+
+std::optional<SnapshotHeader> decode_old_snapshot_header(std::string_view fields) {
+  Reader in(fields);
+  const std::uint64_t cluster = in.u64();
+  const std::uint64_t number = in.u64();
+  const raft::Position last{in.id<Index>(), in.id<Term>()};
+  auto membership = decode_old_membership(in.raw(in.remaining()), cluster);
+  if (!in.ok() || !membership) return std::nullopt;
+  return SnapshotHeader{number, {last, std::move(*membership)}};
+}
+
+std::optional<raft::Entry> convert_entry(Index index, raft::Entry entry,
+                                         const IdentityFile& folder) {
+  const raft::Membership& first = folder.first_members;
+  switch (entry.kind) {
+    case raft::EntryKind::kNoop:
+      // Today's log begins with the first membership. The first release had that in the identity
+      // file, and its log began with the first leader's no-op, which has no effect on the state
+      // either. A node that joined later does not know the first members and does not need them:
+      // the entry that added it has all members.
+      if (index != Index(1) || first.members.empty()) return entry;
+      return raft::Entry{entry.term, raft::EntryKind::kMembership, Payload(raft::encode(first))};
+    case raft::EntryKind::kCommand: {
+      auto commands = as_first_release(entry.payload);
+      if (!commands) return std::nullopt;
+      return raft::Entry{entry.term, entry.kind, std::move(*commands)};
+    }
+    case raft::EntryKind::kMembership: {
+      const auto membership = decode_old_membership(entry.payload.view(), first.cluster);
+      if (!membership) return std::nullopt;
+      return raft::Entry{entry.term, entry.kind, Payload(raft::encode(*membership))};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::storage::legacy
