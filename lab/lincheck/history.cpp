@@ -39,7 +39,7 @@ void add_escaped(std::string_view bytes, std::string& text) {
   }
 }
 
-std::string quoted(std::string_view bytes) {
+std::string in_quotes(std::string_view bytes) {
   std::string text = "\"";
   if (bytes.size() <= kShown) {
     add_escaped(bytes, text);
@@ -206,18 +206,18 @@ std::optional<std::string> defect(const Operation& operation) {
 }
 
 std::string describe(const OptionalValue& found) {
-  return found ? quoted(*found) : "nothing";
+  return found ? in_quotes(*found) : "nothing";
 }
 
 std::string describe(const Operation& operation) {
   std::string text(name(operation));
   const bool has_pairs = operation.kind == Kind::kMset;
   for (std::size_t i = 0; i < operation.keys.size(); ++i) {
-    text += " " + quoted(operation.keys[i]);
-    if (has_pairs) text += "=" + quoted(operation.values[i]);
+    text += " " + in_quotes(operation.keys[i]);
+    if (has_pairs) text += "=" + in_quotes(operation.values[i]);
   }
   for (const std::string& value : operation.values) {
-    if (!has_pairs) text += " " + quoted(value);
+    if (!has_pairs) text += " " + in_quotes(value);
   }
   if (operation.kind == Kind::kIncr && operation.delta != 1) {
     text += " by " + std::to_string(operation.delta);

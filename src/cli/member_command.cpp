@@ -111,8 +111,8 @@ void add_address(CLI::App& command, std::string& address) {
     return parsed && parsed->port != 0 ? "" : "'" + text + "' is not HOST:PORT";
   };
   command
-      .add_option("HOST:PORT", address,
-                  "Address at which the other nodes reach this node:\nits --peer-listen or "
+      .add_option("ADDRESS", address,
+                  "HOST:PORT at which the other nodes reach this node:\nits --peer-listen or "
                   "--advertise-peer")
       ->required()
       ->check(check)

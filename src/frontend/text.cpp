@@ -49,7 +49,7 @@ bool same_word(std::string_view a, std::string_view b) {
   return std::ranges::equal(a, b, {}, kv::lower, kv::lower);
 }
 
-std::string quoted(std::string_view bytes) {
+std::string in_quotes(std::string_view bytes) {
   return "'" + kv::printable(bytes, 128) + "'";
 }
 

@@ -15,7 +15,9 @@ std::string shown_name(std::string_view name);
 // Compares without regard to ASCII case.
 bool same_word(std::string_view a, std::string_view b);
 // Quotes a client's bytes for an error text, shortened to 128 bytes and without line breaks.
-std::string quoted(std::string_view bytes);
+std::string in_quotes(std::string_view bytes);
+// With a function of this name, the compiler would prefer std::quoted() for a std::string.
+inline constexpr auto& quoted = in_quotes;
 // Whether CLIENT SETNAME and SETINFO accept the name: it has only printable ASCII and no spaces.
 bool is_plain_name(std::string_view name);
 // Returns a line of MONITOR's output. `sender` is the client's address, or "lua".
