@@ -36,14 +36,15 @@ struct PowerOfTen {
 
 // Every eighth power of ten, rounded to 64 bits.
 std::vector<PowerOfTen> make_powers_of_ten() {
-  static_assert(std::numeric_limits<long double>::digits == 64);
+  static_assert(std::numeric_limits<long double>::digits >= 64);
   std::vector<PowerOfTen> powers;
   for (int decimal = -348; decimal <= 340; decimal += 8) {
     int binary = 0;
     const std::string text = "1e" + std::to_string(decimal);
     const long double fraction = std::frexp(std::strtold(text.c_str(), nullptr), &binary);
-    powers.push_back(
-        {{static_cast<std::uint64_t>(std::ldexp(fraction, 64)), binary - 64}, decimal});
+    // A wider long double is rounded twice. For these powers, the result is the same.
+    const long double significand = std::round(std::ldexp(fraction, 64));
+    powers.push_back({{static_cast<std::uint64_t>(significand), binary - 64}, decimal});
   }
   return powers;
 }

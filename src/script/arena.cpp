@@ -58,7 +58,7 @@ char* address_of(std::size_t offset) {
 struct MemoryRefused : std::bad_alloc {
   const char* what() const noexcept override {
     return "the operating system refuses the memory that a script needs; raise the limits of the "
-           "process (ulimit -v, ulimit -d)";
+           "process (ulimit -v, ulimit -d). On arm64, the kernel must have 48-bit addresses";
   }
 };
 

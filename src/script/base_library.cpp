@@ -10,6 +10,7 @@
 #include "script/guard.hpp"
 #include "script/instructions.hpp"
 #include "script/interpreter.hpp"
+#include "script/libc.hpp"
 #include "script/libraries.hpp"
 #include "script/run.hpp"
 
@@ -129,6 +130,21 @@ int random(lua_State* lua) {
 int randomseed(lua_State* lua) {
   Arena::get().run->random.seed(static_cast<std::uint32_t>(luaL_checkint(lua, 1)));
   return 0;
+}
+
+// In Lua's own functions of two numbers, the compiler decides which argument is checked first, and
+// so which one an error names. These two check the second one first, as on x86-64.
+template <double (*kFunction)(double, double)>
+int apply_to_two_numbers(lua_State* lua) {
+  const double second = luaL_checknumber(lua, 2);
+  lua_pushnumber(lua, kFunction(luaL_checknumber(lua, 1), second));
+  return 1;
+}
+
+int scale_by_power_of_two(lua_State* lua) {
+  const int exponent = luaL_checkint(lua, 2);
+  lua_pushnumber(lua, std::ldexp(luaL_checknumber(lua, 1), exponent));
+  return 1;
 }
 
 void charge_elements(lua_State* lua, lua_Integer from) {
@@ -257,6 +273,15 @@ void add_math_functions(lua_State* lua) {
   constexpr luaL_Reg kFunctions[] = {
       {"random", random}, {"randomseed", randomseed}, {nullptr, nullptr}};
   luaL_register(lua, nullptr, kFunctions);
+  constexpr luaL_Reg kExchanged[] = {{"atan2", apply_to_two_numbers<holdfast_script_atan2>},
+                                     {"fmod", apply_to_two_numbers<holdfast_script_fmod>},
+                                     {"pow", apply_to_two_numbers<holdfast_script_pow>},
+                                     {"ldexp", scale_by_power_of_two}};
+  for (const auto& [name, function] : kExchanged) {
+    lua_getfield(lua, -1, name);
+    exchange_function(lua, function);
+    lua_pop(lua, 1);
+  }
 }
 
 void add_table_functions(lua_State* lua) {

@@ -1,7 +1,10 @@
 // Functions that Lua and its libraries call instead of those of the C library. CMakeLists.txt
 // renames the calls, with the list libc_symbols.txt.
 
+#include "script/libc.hpp"
+
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <climits>
 #include <cmath>
@@ -41,12 +44,16 @@ void release_with_size(void* block) {
   Arena::get().release(static_cast<char*>(block) - kPrefix, size_of(block) + kPrefix);
 }
 
+// The result of an invalid operation on x86-64. On arm64, it has the other sign.
+constexpr double kInvalid = std::bit_cast<double>(0xFFF8'0000'0000'0000);
+
 // Results of mathematical functions must not depend on the C library; see base/rounded.hpp.
 template <class... Numbers>
 double rounded_result(std::int64_t steps, double (*function)(Numbers...), Numbers... arguments) {
   Arena::get().charge_older(100 * sizeof...(arguments));  // may take about a microsecond each
   Arena::get().charge_real(steps);
-  return function(arguments...);
+  const double result = function(arguments...);
+  return std::isnan(result) ? kInvalid : result;
 }
 
 // Multiplies as long as all products are exact. Returns 0 if one is not.
@@ -177,7 +184,12 @@ int holdfast_script_snprintf(char* text, std::size_t size_max, int /*flag*/, std
 double holdfast_script_fmod(double x, double y) {
   const int bits = std::max(0, exponent_of(x) - exponent_of(y));
   Arena::get().charge_real(cost::kRemainder(static_cast<std::size_t>(bits)));
-  return std::fmod(x, y);
+  // The sum makes a signaling NaN a quiet one.
+  if (std::isnan(x) || std::isnan(y)) return std::isnan(x) ? x + x : y + y;
+  return std::isinf(x) || y == 0 ? kInvalid : std::fmod(x, y);
+}
+double holdfast_script_sqrt(double x) {
+  return x < 0 ? kInvalid : std::sqrt(x);
 }
 
 double holdfast_script_acos(double x) {

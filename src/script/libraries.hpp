@@ -7,7 +7,7 @@ namespace holdfast::script {
 // Functions that add a library to the table on top of the stack, or replace functions there.
 
 void add_base_functions(lua_State* lua);       // those of the globals
-void add_math_functions(lua_State* lua);       // math.random and math.randomseed
+void add_math_functions(lua_State* lua);       // math.random …
 void add_table_functions(lua_State* lua);      // table.insert …, which count their work
 void add_coroutine_functions(lua_State* lua);  // coroutine.create and coroutine.wrap
 void add_string_functions(lua_State* lua);     // string.find …, which count their work

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/extended.hpp"
 #include "base/integer.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
@@ -195,7 +196,7 @@ Reply do_hincrbyfloat(Execution& execution, Args args) {
   const auto old = hash->find(args[2]);
   const auto value = old ? parse_long_double(old->value.view()) : std::optional(0.0L);
   if (!value) return Reply::error("ERR hash value is not a float");
-  const long double sum = *value + *delta;
+  const long double sum = extended::sum(*value, *delta);
   if (!std::isfinite(sum)) return Reply::error("ERR increment would produce NaN or Infinity");
   const std::string text = long_double_text(sum);
   if (!may_reply_with(text, execution)) return transaction_replies_too_long();

@@ -165,7 +165,10 @@ std::uint64_t estimate(const Registers& registers) {
   double z = kCount * tau((kCount - with_value[kHashBits + 1]) / kCount);
   for (std::size_t value = kHashBits; value >= 1; --value) z = (z + with_value[value]) * 0.5;
   z += kCount * sigma(with_value[0] / kCount);
-  return static_cast<std::uint64_t>(std::llround(kAlpha * kCount * kCount / z));
+  const double count = kAlpha * kCount * kCount / z;
+  // Registers that a client has forged can give any number. This is what x86-64 makes of it.
+  if (!(count < 0x1p63)) return std::uint64_t{1} << 63;
+  return static_cast<std::uint64_t>(std::llround(count));
 }
 
 std::optional<std::uint64_t> estimate(std::string_view value) {

@@ -1,6 +1,7 @@
 #include <cmath>
 #include <optional>
 
+#include "base/extended.hpp"
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
@@ -61,7 +62,7 @@ Reply do_incrbyfloat(Execution& execution, Args args) {
   const auto value = old == nullptr ? std::optional(0.0L) : parse_long_double(old->view());
   const auto delta = parse_long_double(args[2]);
   if (!value || !delta) return not_a_float();
-  const long double sum = *value + *delta;
+  const long double sum = extended::sum(*value, *delta);
   if (!std::isfinite(sum)) return Reply::error("ERR increment would produce NaN or Infinity");
   const std::string text = long_double_text(sum);
   if (!may_reply_with(text, execution)) return transaction_replies_too_long();

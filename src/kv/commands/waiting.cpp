@@ -4,6 +4,7 @@
 #include <cmath>
 #include <span>
 
+#include "base/extended.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/store/databases.hpp"
 #include "kv/store/typed.hpp"
@@ -65,7 +66,7 @@ std::expected<std::uint64_t, Reply> parse_timeout(std::string_view seconds) {
   if (!parsed) {
     return std::unexpected(Reply::error("ERR timeout is not a float or out of range"));
   }
-  const long double ms = std::ceil(*parsed * 1000);
+  const long double ms = std::ceil(extended::product(*parsed, 1000));
   if (ms > kMsMax) return std::unexpected(Reply::error("ERR timeout is out of range"));
   if (ms < 0) return std::unexpected(Reply::error("ERR timeout is negative"));
   return static_cast<std::uint64_t>(ms);

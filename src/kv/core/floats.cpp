@@ -7,19 +7,16 @@
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
-#include <limits>
+
+#include "base/extended.hpp"
 
 namespace holdfast::kv {
 namespace {
 
-// Replicas with another format of long double would store different text.
-static_assert(std::numeric_limits<long double>::digits == 64,
-              "INCRBYFLOAT needs x86's long double");
-
 // Enough for all digits of the largest long double and 17 decimal places.
 constexpr std::size_t kLongDoubleBytesMax = 5 * 1024;
 
-// `convert` is strtod() or strtold().
+// `convert` is strtod() or extended::read().
 template <class Number>
 std::optional<Number> parse_with(Number (*convert)(const char*, char**), std::string_view text) {
   const std::string copy(text);
@@ -47,7 +44,7 @@ std::optional<double> parse_double(std::string_view text) {
 
 std::optional<long double> parse_long_double(std::string_view text) {
   if (text.size() >= kLongDoubleBytesMax) return std::nullopt;
-  return parse_with(std::strtold, text);
+  return parse_with(extended::read, text);
 }
 
 std::string long_double_text(long double value) {

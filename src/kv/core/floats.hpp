@@ -15,6 +15,7 @@ namespace holdfast::kv {
 // numbers and "inf", but not "nan" and no surrounding spaces. Return nullopt for any other text,
 // and if the number is out of range.
 std::optional<double> parse_double(std::string_view text);
+// Compute with the result only through base/extended.hpp.
 std::optional<long double> parse_long_double(std::string_view text);
 
 // Prints up to 17 decimal places, without zeros at the end. All replicas must produce the same

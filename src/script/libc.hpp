@@ -1,0 +1,13 @@
+#pragma once
+
+// Those functions of libc.cpp that Holdfast's own library functions call, too.
+
+namespace holdfast::script {
+
+extern "C" {
+double holdfast_script_atan2(double y, double x);
+double holdfast_script_fmod(double x, double y);
+double holdfast_script_pow(double x, double y);
+}
+
+}  // namespace holdfast::script
