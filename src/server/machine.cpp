@@ -9,6 +9,7 @@
 #include "base/prng.hpp"
 #include "server/entry_watch.hpp"
 #include "server/process_info.hpp"
+#include "server/service_manager.hpp"
 
 namespace holdfast::server {
 
@@ -103,6 +104,7 @@ void Machine::run_turn() {
 void Machine::wait_for_signals() {
   signals_.async_wait([this](const ErrorCode& error, int number) {
     if (error) return;
+    notify_service_manager("STOPPING=1");
     node_.stop(number == SIGTERM ? "SIGTERM" : "SIGINT");
     wait_for_signals();
   });

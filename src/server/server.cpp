@@ -8,6 +8,7 @@
 
 #include "base/prng.hpp"
 #include "kv/machine/scripts.hpp"
+#include "kv/machine/self_test.hpp"
 #include "node/recovery.hpp"
 #include "server/cgroup.hpp"
 #include "server/entry_watch.hpp"
@@ -16,6 +17,7 @@
 #include "server/machine.hpp"
 #include "server/net/listener.hpp"
 #include "server/security.hpp"
+#include "server/service_manager.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::server {
@@ -79,6 +81,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
                Address{options.peer_listen.host, peers_port}.to_string());
+  // This must not wait for a leader: the other nodes may be started only after this one.
+  notify_service_manager("READY=1");
   const Exit code = machine.run();
   // If the node was told to stop meanwhile, it must not start again.
   if (!machine.node().is_stopping()) rejoin = machine.node().rejoin();
@@ -131,6 +135,21 @@ void prepare_memory(const node::Options& options) {
   }
 }
 
+bool passes_self_test() {
+  try {
+    const auto failed = kv::self_test();
+    if (!failed) return true;
+    spdlog::critical(
+        "the self-test has failed ({}): this build of Holdfast computes other results than it "
+        "must, so its data would differ from that of other nodes. Use a package, or build it with "
+        "Debian's compiler and Lua; see docs/install.md",
+        *failed);
+  } catch (const std::bad_alloc& error) {
+    spdlog::critical("can't run the self-test: {}", error.what());
+  }
+  return false;
+}
+
 }  // namespace
 
 Exit run_server(node::Options options) {
@@ -140,6 +159,7 @@ Exit run_server(node::Options options) {
   for (const int number : {SIGHUP, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ})
     std::signal(number, SIG_IGN);
   spdlog::info("Holdfast node {}, data in {}", options.id.value(), options.data);
+  if (!passes_self_test()) return Exit::kFailed;
   prepare_memory(options);
   const EntryWatch entry_watch([](const std::string& line) { spdlog::info("{}", line); });
   options.replica.entry_in_execution = &EntryWatch::entry();
