@@ -51,6 +51,8 @@ int run(int argc, char** argv) {
   add_certs_command(app, exit_code);
   add_commands_command(app);
   add_lab_commands(app);
+  add_manual_command(app);
+  add_completion_command(app);
   std::vector<std::string> args(argv + 1, argv + argc);
   translate_help(args);
   std::ranges::reverse(args);  // as parse() wants them

@@ -30,6 +30,8 @@ void add_import_command(CLI::App& app, int& exit_code);
 void add_log_command(CLI::App& app, int& exit_code);
 void add_certs_command(CLI::App& app, int& exit_code);
 void add_commands_command(CLI::App& app);
+void add_manual_command(CLI::App& app);
+void add_completion_command(CLI::App& app);
 
 // The --cluster option of the commands that prepare the start of servers.
 CLI::Option& add_cluster_option(CLI::App& command, node::Options& options, const std::string& help);

@@ -1,0 +1,126 @@
+// The man page, which is made from the definition of the command line.
+
+#include <CLI/CLI.hpp>
+#include <iostream>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+#include "cli/commands.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+constexpr std::string_view kManualEnd = R"roff(.SH ENVIRONMENT
+Each option of \fBholdfast server\fR can also come from a variable.
+Its name is \fBHOLDFAST_\fR and the name of the option, in capitals and with underscores:
+\fBHOLDFAST_PEER_LISTEN\fR for \fB\-\-peer\-listen\fR.
+The commands that connect to a cluster read \fBHOLDFAST_ENDPOINTS\fR and \fBHOLDFAST_PASSWORD\fR.
+.SH FILES
+.TP
+.I /etc/holdfast/holdfast.toml
+The settings of the systemd service \fBholdfast\fR.
+.TP
+.I /var/lib/holdfast
+Its data folder.
+.SH SEE ALSO
+The full manual is in \fI/usr/share/doc/holdfast\fR or \fI/usr/local/share/doc/holdfast\fR.
+.PP
+.BR redis\-cli (1)
+)roff";
+
+std::string roff_escaped(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) {
+    switch (c) {
+      case '\\':
+        escaped += "\\e";
+        break;
+      case '-':
+        escaped += "\\-";
+        break;
+      case '`':
+        escaped += "\\(ga";
+        break;
+      default:
+        escaped += c;
+    }
+  }
+  return escaped;
+}
+
+// The help has line breaks for a narrow column. Most of them mean nothing in the man page.
+void write_roff_text(const std::string& help, std::ostream& out) {
+  std::istringstream lines(help);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("Exit code")) out << ".br\n";
+    // The prefix keeps a line that begins with a dot from being a request.
+    out << (line.empty() ? ".sp" : "\\&" + roff_escaped(line)) << "\n";
+  }
+}
+
+void write_roff_option(const CLI::Option& option, std::ostream& out) {
+  out << ".TP\n\\fB" << roff_escaped(option.get_name(option.get_positional(), true)) << "\\fR";
+  if (option.nonpositional() && option.get_items_expected_max() > 0) {
+    std::string value = option.get_type_name();
+    if (value.starts_with("TEXT:{")) value.erase(0, value.find('{'));
+    out << " \\fI" << roff_escaped(value) << "\\fR";
+  }
+  out << "\n";
+  write_roff_text(option.get_description(), out);
+  if (!option.get_default_str().empty()) {
+    out << ".br\nDefault: " << roff_escaped(option.get_default_str()) << "\n";
+  }
+}
+
+void write_roff_options(const CLI::App& command, std::ostream& out) {
+  for (const CLI::Option* option : command.get_options()) {
+    const bool is_hidden = option->get_group().empty();
+    if (!is_hidden && option != command.get_help_ptr()) write_roff_option(*option, out);
+  }
+}
+
+void write_roff_subcommands(const CLI::App& parent, const std::string& words, std::ostream& out) {
+  for (const CLI::App* command : parent.get_subcommands({})) {
+    if (command->get_group().empty()) continue;
+    const std::string name = words + " " + command->get_name();
+    out << ".SS " << roff_escaped(name);
+    for (const CLI::Option* option : command->get_options()) {
+      if (!option->get_positional()) continue;
+      const std::string argument = roff_escaped(option->get_name(true));
+      out << " " << (option->get_required() ? argument : "[" + argument + "]");
+    }
+    out << "\n";
+    write_roff_text(command->get_description(), out);
+    write_roff_options(*command, out);
+    write_roff_subcommands(*command, name, out);
+  }
+}
+
+void write_manual(const CLI::App& app, std::ostream& out) {
+  const std::string version = app.version();
+  out << ".TH HOLDFAST 1 \"\" \"" << version.substr(0, version.find('\n')) << "\"\n.ad l\n.nh\n";
+  out << ".SH NAME\nholdfast \\- a replicated key/value store that speaks the Redis protocol\n";
+  out << ".SH SYNOPSIS\n\\fBholdfast\\fR \\fICOMMAND\\fR [\\fIOPTION\\fR...]\n";
+  out << ".SH DESCRIPTION\n";
+  write_roff_text(app.get_description(), out);
+  out << ".SH OPTIONS\n.TP\n\\fB\\-h,\\-\\-help\\fR\nDescribe the program, or one of its "
+         "commands\n";
+  write_roff_options(app, out);
+  out << ".SH COMMANDS\n";
+  write_roff_subcommands(app, app.get_name(), out);
+  out << kManualEnd;
+}
+
+}  // namespace
+
+void add_manual_command(CLI::App& app) {
+  app.add_subcommand("manual", "Print the man page. To read it:\nholdfast manual | man -l -")
+      ->callback([&app] {
+        write_manual(app, std::cout);
+        if (!std::cout.flush()) throw std::runtime_error("can't write to the standard output");
+      });
+}
+
+}  // namespace holdfast::cli
