@@ -4,11 +4,26 @@ project(holdfast VERSION 0.3.0 LANGUAGES CXX)
 include(cmake/Holdfast.cmake)
 
 find_package(Threads REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
+
+# The database, in src/. Each folder is a library and may include only the folders that it DEPENDS
+# on: scripts/check-layers fails on any other include.
+#
+# The first four are the C++ client, which needs no other libraries than those above.
+holdfast_module(base)
+holdfast_module(resp     DEPENDS base)
+holdfast_module(tls      DEPENDS base LINK OpenSSL::SSL)
+holdfast_module(client   DEPENDS base resp tls LINK Threads::Threads)
+holdfast_not_in_client(src/base/checksum.cpp src/base/extended.cpp src/base/rounded.cpp)
+include(cmake/Client.cmake)
+if(HOLDFAST_CLIENT_ONLY)
+  return()
+endif()
+
 find_package(absl REQUIRED)
 set(Boost_USE_STATIC_LIBS ON)
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(fmt REQUIRED)
-find_package(OpenSSL 3 REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -18,16 +33,13 @@ pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(mpfr REQUIRED IMPORTED_TARGET mpfr)
 pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
 
-# The database, in src/. Each folder is a library and may include only the folders that it DEPENDS
-# on: scripts/check-layers fails on any other include.
-holdfast_module(base     LINK PkgConfig::xxhash PkgConfig::mpfr)
+target_link_libraries(holdfast_base PUBLIC "$<BUILD_INTERFACE:PkgConfig::xxhash;PkgConfig::mpfr>")
 holdfast_module(raft     DEPENDS base)
 holdfast_module(collection DEPENDS base)
 holdfast_module(storage  DEPENDS base raft LINK PkgConfig::zstd fmt::fmt)
-holdfast_module(resp     DEPENDS base)
 holdfast_lua_library(lua   liblua5.1.a)
 holdfast_lua_library(bitop liblua5.1-bitop.a)
-holdfast_lua_library(cjson liblua5.1-cjson.a ${CMAKE_SOURCE_DIR}/src/script/cjson_symbols.txt)
+holdfast_lua_library(cjson liblua5.1-cjson.a ${PROJECT_SOURCE_DIR}/src/script/cjson_symbols.txt)
 holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
 holdfast_module(kv       DEPENDS base script collection
@@ -35,8 +47,6 @@ holdfast_module(kv       DEPENDS base script collection
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage wire)
 holdfast_module(frontend DEPENDS base kv resp replica LINK OpenSSL::Crypto fmt::fmt)
-holdfast_module(tls      DEPENDS base LINK OpenSSL::SSL)
-holdfast_module(client   DEPENDS base resp tls LINK Boost::boost Threads::Threads)
 holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                          LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads)
@@ -88,6 +98,8 @@ target_link_libraries(holdfast-lab PRIVATE holdfast::commands)
 
 set_target_properties(holdfast holdfast-lab PROPERTIES
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+include(cmake/Install.cmake)
 
 add_subdirectory(bench)
 if(HOLDFAST_TESTS)

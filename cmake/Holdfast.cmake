@@ -4,29 +4,42 @@
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
+include(CMakeDependentOption)
+cmake_dependent_option(HOLDFAST_CLIENT_ONLY "Build only the C++ client" OFF PROJECT_IS_TOP_LEVEL ON)
+option(HOLDFAST_WERROR "Treat the compiler's warnings as errors" OFF)
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
 option(HOLDFAST_FUZZ "Build the programs of fuzz/; needs clang" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, e.g. address,undefined or thread")
 
-find_program(HOLDFAST_CCACHE ccache)
-if(HOLDFAST_CCACHE)
-  # These settings let ccache work with precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${HOLDFAST_CCACHE})
-  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-endif()
-find_program(HOLDFAST_MOLD mold)
-if(HOLDFAST_MOLD)
-  add_link_options(-fuse-ld=mold)
+# A project that includes Holdfast makes these choices itself.
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+  if(NOT CMAKE_BUILD_TYPE)
+    set(CMAKE_BUILD_TYPE RelWithDebInfo)
+  endif()
+  find_program(HOLDFAST_CCACHE ccache)
+  if(HOLDFAST_CCACHE)
+    # These settings let ccache work with precompiled headers.
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
+        CCACHE_SLOPPINESS=pch_defines,time_macros ${HOLDFAST_CCACHE})
+    add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+  endif()
+  find_program(HOLDFAST_MOLD mold)
+  # A cross compiler does not find mold.
+  if(HOLDFAST_MOLD AND NOT CMAKE_CROSSCOMPILING)
+    add_link_options(-fuse-ld=mold)
+  endif()
 endif()
 
 add_library(holdfast_flags INTERFACE)
 target_compile_options(holdfast_flags INTERFACE
-  -Wall -Wextra -Wconversion -Wshadow -Werror -fno-omit-frame-pointer
+  # Replicas must compute alike on all processors.
+  -ffp-contract=off -fsigned-char
+  -Wall -Wextra -Wconversion -Wshadow $<$<BOOL:${HOLDFAST_WERROR}>:-Werror> -fno-omit-frame-pointer
   # GCC 12 warns of the destructors of alternatives that a std::variant does not hold.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
   # Fields that an initializer leaves out have defaults. GCC warns only of those without one.
@@ -56,9 +69,9 @@ endif()
 function(holdfast_module name)
   cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
-  set(root ${CMAKE_SOURCE_DIR}/src)
+  set(root ${PROJECT_SOURCE_DIR}/src)
   if(ARG_LAB)
-    set(root ${CMAKE_SOURCE_DIR}/lab)
+    set(root ${PROJECT_SOURCE_DIR}/lab)
   endif()
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${root}/${name}/*.cpp)
   if(sources)
@@ -70,28 +83,46 @@ function(holdfast_module name)
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
     endforeach()
     set(scope PUBLIC)
-    target_link_libraries(holdfast_${name} PRIVATE holdfast_flags)
+    target_link_libraries(holdfast_${name} PRIVATE $<BUILD_INTERFACE:holdfast_flags>)
   else()
     add_library(holdfast_${name} INTERFACE)
     set(scope INTERFACE)
   endif()
   add_library(holdfast::${name} ALIAS holdfast_${name})
-  target_include_directories(holdfast_${name} ${scope} ${root})
+  target_include_directories(holdfast_${name} ${scope} $<BUILD_INTERFACE:${root}>)
   target_link_libraries(holdfast_${name} ${scope} ${ARG_DEPENDS} ${ARG_LINK})
+endfunction()
+
+# holdfast_not_in_client(FILE…)
+#
+# Names files that need libraries which the C++ client does not need. They get an object file of
+# their own, so that the linker leaves them out of a program that only uses the client.
+function(holdfast_not_in_client)
+  set_source_files_properties(${ARGN} PROPERTIES
+    UNITY_GROUP not_in_client HEADER_FILE_ONLY ${HOLDFAST_CLIENT_ONLY})
 endfunction()
 
 # holdfast_lua_library(NAME FILE [further lists of symbols…])
 #
 # Defines the library lua::NAME: a copy of the installed static library FILE that calls the functions
-# of src/script/libc.cpp instead of some of the C library.
+# of src/script/libc.cpp instead of some of the C library. On arm64, the copy also computes with
+# floating-point numbers as on x86-64.
 function(holdfast_lua_library name file)
-  set(symbols ${CMAKE_SOURCE_DIR}/src/script/libc_symbols.txt ${ARGN})
+  set(symbols ${PROJECT_SOURCE_DIR}/src/script/libc_symbols.txt ${ARGN})
   list(TRANSFORM symbols PREPEND --redefine-syms= OUTPUT_VARIABLE options)
   set(copy ${CMAKE_BINARY_DIR}/lua/${file})
   find_library(HOLDFAST_LUA_${name} ${file} REQUIRED)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lua)
   execute_process(COMMAND ${CMAKE_OBJCOPY} ${options} ${HOLDFAST_LUA_${name}} ${copy}
                   COMMAND_ERROR_IS_FATAL ANY)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+    set(rewriter ${PROJECT_SOURCE_DIR}/cmake/arm64/rewrite_lua.py)
+    find_program(HOLDFAST_PYTHON python3 REQUIRED)
+    execute_process(COMMAND ${HOLDFAST_PYTHON} ${rewriter} aarch64-linux-gnu- ${copy}
+                    COMMAND_ERROR_IS_FATAL ANY)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+                 ${rewriter} ${PROJECT_SOURCE_DIR}/cmake/arm64/x86_floats.s)
+  endif()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${symbols})
   add_library(lua::${name} STATIC IMPORTED)
   set_target_properties(lua::${name} PROPERTIES
@@ -114,15 +145,15 @@ endfunction()
 # Embeds the HTML page lab/MODULE/PAGE, with its scripts and styles, as the constant
 # holdfast::MODULE::NAME.
 function(holdfast_page module page name)
-  set(source ${CMAKE_SOURCE_DIR}/lab/${module}/${page})
+  set(source ${PROJECT_SOURCE_DIR}/lab/${module}/${page})
   set(output ${CMAKE_BINARY_DIR}/pages/${module}_${name}.cpp)
   get_filename_component(folder ${source} DIRECTORY)
   file(GLOB parts CONFIGURE_DEPENDS ${folder}/*.html ${folder}/*.js ${folder}/*.css
-    ${CMAKE_SOURCE_DIR}/lab/page/*)
+    ${PROJECT_SOURCE_DIR}/lab/page/*)
   add_custom_command(OUTPUT ${output}
     COMMAND ${CMAKE_COMMAND} -DPAGE=${source} -DNAMESPACE=holdfast::${module} -DNAME=${name}
-            -DOUTPUT=${output} -P ${CMAKE_SOURCE_DIR}/cmake/EmbedPage.cmake
-    DEPENDS ${parts} ${CMAKE_SOURCE_DIR}/cmake/EmbedPage.cmake)
+            -DOUTPUT=${output} -P ${PROJECT_SOURCE_DIR}/cmake/EmbedPage.cmake
+    DEPENDS ${parts} ${PROJECT_SOURCE_DIR}/cmake/EmbedPage.cmake)
   target_sources(holdfast_${module} PRIVATE ${output})
 endfunction()
 

@@ -40,6 +40,13 @@ if(TARGET bench_counts)
   set_tests_properties(bench/counts PROPERTIES LABELS bench TIMEOUT 60)
 endif()
 
+# Tests of what `cmake --install` installs. Other projects can't link a client with sanitizers.
+if(NOT HOLDFAST_SANITIZE)
+  add_test(NAME packages/installed
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/installed_test.py --build ${CMAKE_BINARY_DIR})
+  set_tests_properties(packages/installed PROPERTIES LABELS cli TIMEOUT 300)
+endif()
+
 add_test(NAME lint/selection COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/selection_test.py)
 set_tests_properties(lint/selection PROPERTIES LABELS lint)
 

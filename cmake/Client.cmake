@@ -1,0 +1,33 @@
+# Makes the C++ client, holdfast::client, usable by other projects: through FetchContent or
+# add_subdirectory(), and through find_package(holdfast) after it was installed.
+
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+
+set(client_modules base resp tls client)
+target_compile_features(holdfast_base PUBLIC cxx_std_23)
+foreach(module IN LISTS client_modules)
+  # The client may become a part of a shared library. That must not keep GCC from inlining.
+  set_target_properties(holdfast_${module} PROPERTIES
+    POSITION_INDEPENDENT_CODE ON EXPORT_NAME ${module})
+  target_compile_options(holdfast_${module} PRIVATE -fno-semantic-interposition)
+endforeach()
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+set(headers_folder ${CMAKE_INSTALL_INCLUDEDIR}/holdfast)
+foreach(module IN LISTS client_modules)
+  install(TARGETS holdfast_${module} EXPORT holdfast-targets
+          ARCHIVE COMPONENT client INCLUDES DESTINATION ${headers_folder})
+  install(DIRECTORY src/${module} DESTINATION ${headers_folder} COMPONENT client
+          FILES_MATCHING PATTERN *.hpp)
+endforeach()
+
+set(config_folder ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
+install(EXPORT holdfast-targets NAMESPACE holdfast:: DESTINATION ${config_folder} COMPONENT client)
+# A program that was written for one release works with all later ones.
+write_basic_package_version_file(holdfast-config-version.cmake COMPATIBILITY AnyNewerVersion)
+install(FILES cmake/holdfast-config.cmake ${PROJECT_BINARY_DIR}/holdfast-config-version.cmake
+        DESTINATION ${config_folder} COMPONENT client)

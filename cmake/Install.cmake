@@ -1,0 +1,68 @@
+# What `cmake --install` installs besides the client, and the packages that CPack makes of it.
+#
+# The components are `server`, `client` and `lab`. Two more, `deb` and `tarball`, have the files that
+# only these packages get.
+
+# The packages bring some shared libraries along. Unlike RUNPATH, RPATH also applies to the libraries
+# that these need.
+set(bundle_folder ${CMAKE_INSTALL_LIBDIR}/holdfast)
+file(RELATIVE_PATH to_bundle /${CMAKE_INSTALL_BINDIR} /${bundle_folder})
+set_target_properties(holdfast PROPERTIES
+  INSTALL_RPATH $ORIGIN/${to_bundle} INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
+target_link_options(holdfast PRIVATE LINKER:--disable-new-dtags,-z,relro,-z,now)
+
+# One file of each library that is compiled into the program. The packages get their notices.
+set(compiled_in ${HOLDFAST_LUA_lua} ${HOLDFAST_LUA_bitop} ${HOLDFAST_LUA_cjson}
+                ${Boost_CONFIG} ${absl_CONFIG} ${CLI11_CONFIG})
+configure_file(cmake/InstallSteps.cmake.in InstallSteps.cmake @ONLY)
+
+# holdfast_install_step(COMPONENT CALL [EXCLUDE_FROM_ALL]) calls a function of InstallSteps.cmake.in.
+function(holdfast_install_step component call)
+  install(CODE "include(\"${PROJECT_BINARY_DIR}/InstallSteps.cmake\")\n${call}"
+          COMPONENT ${component} ${ARGN})
+endfunction()
+
+install(TARGETS holdfast COMPONENT server)
+install(TARGETS holdfast-lab COMPONENT lab OPTIONAL)
+holdfast_install_step(server "install_output(manual ${CMAKE_INSTALL_MANDIR}/man1/holdfast.1)")
+holdfast_install_step(server
+  "install_output(completion ${CMAKE_INSTALL_DATADIR}/bash-completion/completions/holdfast)")
+install(FILES packaging/holdfast.service DESTINATION lib/systemd/system COMPONENT server)
+install(FILES packaging/holdfast.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
+install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server OPTIONAL)
+install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server
+        PATTERN CMakeLists.txt EXCLUDE)
+
+# The .deb depends on Debian's libraries, except for those whose names change with each release of
+# Debian. So it installs on later releases, too.
+holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|absl)\")" EXCLUDE_FROM_ALL)
+holdfast_install_step(deb "compress_manual()" EXCLUDE_FROM_ALL)
+install(FILES packaging/holdfast.toml DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)
+holdfast_install_step(tarball "bundle_libraries()" EXCLUDE_FROM_ALL)
+
+set(CPACK_GENERATOR DEB TGZ)
+set(CPACK_PROJECT_CONFIG_FILE ${PROJECT_SOURCE_DIR}/cmake/PackageContents.cmake)
+set(CPACK_VERBATIM_VARIABLES ON)
+set(CPACK_STRIP_FILES ON)
+set(CPACK_HOLDFAST_BUILD ${PROJECT_BINARY_DIR})
+set(CPACK_PACKAGE_FILE_NAME holdfast-${PROJECT_VERSION}-linux-${CMAKE_SYSTEM_PROCESSOR})
+set(CPACK_PACKAGE_CONTACT "The Holdfast project" CACHE STRING "The maintainer of the .deb")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "replicated key/value store that speaks the Redis protocol")
+set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
+"Three or more servers hold the same data, and agree on every write with the
+Raft algorithm. If one of three fails, the others go on, and nothing is lost.
+
+This package has the server, its command line, and the C++ client.")
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION database)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS /usr/${bundle_folder})
+set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools, libssl-dev")
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/packaging/deb/)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE arm64)
+endif()
+include(CPack)

@@ -1,0 +1,43 @@
+# Three nodes, which clients on this machine reach at 127.0.0.1:7001, 7002 and 7003:
+#
+#   HOLDFAST_PASSWORD=… docker compose up --wait
+
+x-node: &node
+  build: .
+  init: true
+  restart: unless-stopped
+
+x-settings: &settings
+  HOLDFAST_CLUSTER: 1=node1:16379,2=node2:16379,3=node3:16379
+  HOLDFAST_PASSWORD: ${HOLDFAST_PASSWORD:?set HOLDFAST_PASSWORD to the password for clients}
+
+services:
+  node1:
+    <<: *node
+    environment:
+      <<: *settings
+      HOLDFAST_ID: "1"
+      HOLDFAST_ADVERTISE: node1:6379
+    ports: ["127.0.0.1:7001:6379"]
+    volumes: ["node1:/var/lib/holdfast"]
+  node2:
+    <<: *node
+    environment:
+      <<: *settings
+      HOLDFAST_ID: "2"
+      HOLDFAST_ADVERTISE: node2:6379
+    ports: ["127.0.0.1:7002:6379"]
+    volumes: ["node2:/var/lib/holdfast"]
+  node3:
+    <<: *node
+    environment:
+      <<: *settings
+      HOLDFAST_ID: "3"
+      HOLDFAST_ADVERTISE: node3:6379
+    ports: ["127.0.0.1:7003:6379"]
+    volumes: ["node3:/var/lib/holdfast"]
+
+volumes:
+  node1:
+  node2:
+  node3:
