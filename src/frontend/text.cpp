@@ -59,9 +59,9 @@ bool is_plain_name(std::string_view name) {
 
 std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
                          std::string_view sender, std::span<const std::string_view> words) {
-  constexpr std::uint64_t kMicros = 1'000'000;
-  std::string line = fmt::format("{}.{:06} [{} {}]", unix_time_us / kMicros, unix_time_us % kMicros,
-                                 database, sender);
+  constexpr std::uint64_t kMicrosPerSecond = 1'000'000;
+  std::string line = fmt::format("{}.{:06} [{} {}]", unix_time_us / kMicrosPerSecond,
+                                 unix_time_us % kMicrosPerSecond, database, sender);
   for (const std::string_view word : words) line += ' ' + escaped(word);
   return line;
 }
