@@ -11,8 +11,8 @@
 #include "cli/settings/arguments.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
-#include "storage/legacy/formats.hpp"
-#include "storage/legacy/old_log.hpp"
+#include "storage/legacy_formats.hpp"
+#include "storage/legacy_log.hpp"
 
 namespace holdfast::cli {
 

@@ -4,7 +4,7 @@
 
 #include "base/version.hpp"
 #include "kv/core/batch.hpp"
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::cli {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 #include "storage/log/scan.hpp"
 #include "storage/snapshot/snapshot_store.hpp"
 

@@ -11,7 +11,7 @@
 #include "storage/disk/disk.hpp"
 #include "storage/disk/storage_error.hpp"
 #include "storage/identity_file.hpp"
-#include "storage/legacy/conversion.hpp"
+#include "storage/legacy_conversion.hpp"
 
 namespace holdfast::storage {
 

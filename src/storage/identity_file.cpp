@@ -2,7 +2,7 @@
 
 #include "base/checksum.hpp"
 #include "base/integer.hpp"
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 
 namespace holdfast::storage {
 namespace {

@@ -10,7 +10,7 @@
 #include "replica/persistent_state.hpp"
 #include "server/entry_watch.hpp"
 #include "storage/data_folder.hpp"
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {

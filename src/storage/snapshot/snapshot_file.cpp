@@ -3,7 +3,7 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
-#include "storage/legacy/formats.hpp"
+#include "storage/snapshot/legacy_header.hpp"
 
 namespace holdfast::storage {
 namespace {

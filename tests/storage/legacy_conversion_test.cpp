@@ -9,7 +9,7 @@
 #include <sstream>
 
 #include "base/checksum.hpp"
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 #include "storage/snapshot_fixture.hpp"
 
 namespace holdfast::storage {

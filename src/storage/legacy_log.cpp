@@ -1,8 +1,8 @@
-#include "storage/legacy/old_log.hpp"
+#include "storage/legacy_log.hpp"
 
 #include <utility>
 
-#include "storage/legacy/formats.hpp"
+#include "storage/legacy_formats.hpp"
 
 namespace holdfast::storage::legacy {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/legacy/conversion.hpp"
+#include "storage/legacy_conversion.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/overload.hpp"
-#include "storage/legacy/old_log.hpp"
+#include "storage/legacy_log.hpp"
 #include "storage/log/recovery.hpp"
 #include "storage/snapshot/snapshot_store.hpp"
 

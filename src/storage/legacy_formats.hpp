@@ -6,7 +6,7 @@
 
 #include "raft/types.hpp"
 #include "storage/identity_file.hpp"
-#include "storage/snapshot/snapshot_file.hpp"
+#include "storage/snapshot/legacy_header.hpp"
 
 // The formats of the first release, commit 4d25288. docs/log-format.md and docs/snapshot-format.md
 // say how they differ from today's. Each decoder returns today's types, or nothing if its input is
@@ -15,17 +15,9 @@ namespace holdfast::storage::legacy {
 
 inline constexpr std::uint64_t kOldFolderVersion = 2;
 inline constexpr std::uint32_t kOldLogVersion = 3;
-inline constexpr std::uint32_t kOldSnapshotVersion = 1;
-
-// The first release had no directory ids. Each node converts its folder without asking the others,
-// and all must agree on the ids of all members. So these follow from what every node knows.
-std::uint64_t directory_of(std::uint64_t cluster, NodeId node);
 
 // `fields` are the lines of the file between its version and its checksum.
 std::optional<IdentityFile> decode_old_identity(std::string_view fields);
-
-// `fields` are the bytes of the header between its size and its checksum.
-std::optional<SnapshotHeader> decode_old_snapshot_header(std::string_view fields);
 
 // Returns the entry at `index` of the log of `folder`, as today's log has it. The term stays, and
 // so does the effect on the state.
