@@ -32,7 +32,7 @@ struct ClientState {
   bool authenticated = false;
   std::string user{kv::kDefaultUser};
   // The client logged in while its node may not have known the newest users: after a start, or
-  // without a leader. See Connection::confirm_login().
+  // without a leader. See LoginGuard::confirm().
   bool is_unconfirmed = false;
   std::optional<std::string> password_hash;  // nullopt: a certificate has proved the user
   Index user_created_at;                     // see kv::User::created_at

@@ -27,10 +27,9 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               u64 node id, u64 epoch, u64 next sequence number
 //             u32 number of slots from which a key was ever removed, and for each, ascending:
 //               u16 slot, u64 revision of the last removal
-//             Only if version 2 of the rules or a newer one is in force (see kRules):
+//             Only if version 4 of the rules or a newer one is in force (see kRules):
 //               u32 rules in force, u64 history, u16 slot and u64 hash position of the next keys
 //               that a checkpoint reads (see State::history)
-//             Only if version 3 of the rules or a newer one is in force:
 //               u32 database of these next keys, u64 revision at which all keys of database 0 were
 //               changed (see Keyspace::change_all), u32 number of further databases, and for each,
 //               from database 1 on:
@@ -38,7 +37,6 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 from which a key was ever removed, as above
 //               u32 setting notify-keyspace-events (see EventSetting::bits),
 //               u64 number of scripts and libraries of functions,
-//             Only if version 4 of the rules or a newer one is in force:
 //               bytes users: u64 log entry that changed a user last, and for each user, by name:
 //                 bytes name, u64 log entry that created it, u32 number of rules, and these as
 //                 bytes in the form of ACL LIST
