@@ -186,7 +186,7 @@ void Settings::read() {
     const Given* counting = winner(setting.stands_for).second;
     for (const auto& [source, given] : setting.given) {
       if (&given != counting) {
-        const bool hides_secret = source == Source::kFile && find(setting.stands_for)->is_secret;
+        const bool hides_secret = source != Source::kFlag && find(setting.stands_for)->is_secret;
         notes_.push_back(
             {hides_secret, given.place + " is ignored, because " + counting->place + " is given"});
         continue;
@@ -226,7 +226,10 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
   for (const Setting& setting : settings_) {
     if (setting.stands_for != name || setting.given.empty()) continue;
     const Given& given = setting.given.rbegin()->second;
-    if (best.second == nullptr || given.source >= best.second->source) best = {&setting, &given};
+    // HOLDFAST_PASSWORD may be set for clients, so a secret's file wins against it, as released.
+    const bool is_free = best.second == nullptr ||
+                         (best.first->is_secret && best.second->source == Source::kVariable);
+    if (is_free || given.source >= best.second->source) best = {&setting, &given};
   }
   return best;
 }

@@ -90,6 +90,8 @@ TEST_F(ServerSettingsTest, SecretInTwoForms_TheSourceDecides) {
   EXPECT_EQ(read().value().password, "of a file");
   EXPECT_EQ(read("--password flag").value().password, "flag");
   set("HOLDFAST_CLUSTER_SECRET", "variable");
+  EXPECT_EQ(read().value().cluster_secret, "of a file") << "as in the release 89c4b18";
+  configure("password = 'plain'\n");
   EXPECT_EQ(read().value().cluster_secret, "variable");
   EXPECT_EQ(read("--cluster-secret-file pw").value().cluster_secret, "of a file");
 }
