@@ -189,7 +189,7 @@ std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& 
   if (auto removed = remove_copies(disk, dir); !removed) return std::unexpected(removed.error());
   if (auto written = write_copies(disk, dir, folder, say); !written) {
     // This frees the space at once. If it fails, the next conversion removes the copies.
-    static_cast<void>(remove_copies(disk, dir));
+    static_cast<void>(remove_copies(disk, dir));  // NOLINT(bugprone-unused-return-value)
     return written;
   }
   // The copies stay after an error here, because the new file may have its name already.

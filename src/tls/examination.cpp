@@ -41,7 +41,7 @@ X509* own_certificate(const Context& context) {
 // The certificates that the context sends after its own. May be null.
 STACK_OF(X509) * intermediates_of(const Context& context) {
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context.shared()->ssl.get(), &chain);
+  SSL_CTX_get0_chain_certs(context.shared()->ssl.get(), static_cast<void*>(&chain));
   return chain;
 }
 
