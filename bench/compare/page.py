@@ -5,82 +5,44 @@ import os
 import statistics
 import string
 
-import aims
-from summary import COMPARED, find, summarize, summarize_profiles
+from summary import COMPARED, summarize, summarize_profiles
 from tables import details, markdown, number, open_loop, overview
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
-AIMS = """Goals for a quiet machine with two cores:
-
-"""
 RATES = """![Operations per second](benchmarks/rates.svg)
 
 """
 OPEN = """### Open loop
 
-50 clients set keys at a fixed rate, however slow the replies are. Latency is measured from when a
-request was *due*, so it includes the time that the request waits in the client. The rates go up to
-twice what the system reached in a closed loop with the same number of clients and requests. If more
-than its maximum is offered, a system with back-pressure still serves that maximum. The other
-requests wait in the clients, so their latency grows for as long as the run lasts.
+50 clients set keys at a fixed rate, up to twice what the system reached in a closed loop. Latency
+counts from when a request was *due*, so above the maximum it grows for as long as the run lasts.
 
 ![Served rate and latency, by offered rate](benchmarks/open.svg)
 
 """
 SCALING = """### Processor time and size
 
-This is the processor time of all servers for a million operations of 50 clients, by the number of
-nodes, the size of the values, the number of keys and the number of clients. It includes the time to
-accept connections, which matters if thousands of clients send only a few requests each.
+The processor time of all servers for a million operations. It includes accepting connections,
+which matters if thousands of clients send only a few requests each.
 
 ![Processor time by nodes, values, keys and clients](benchmarks/scaling.svg)
 
 """
 PROFILE = """### Where the time goes
 
-This table shows what a Holdfast cluster of three nodes needs for an operation: the sum over all
-nodes, as the median of the rounds. Profiling slows the servers down, so there are no rates here.
-
-- All commands that arrive in one turn of the leader's event loop become one log entry, and all
-  entries that wait for the disk are written and synced together. Entries and bytes per sync are
-  those of one node. The bytes include the zeros that the log writes after its end, so that later
-  syncs have no metadata to write.
-- `perf` counts system calls, context switches and page faults.
-- `bench/counts`, a library that is loaded into separate servers, counts memory allocations, and the
-  bytes that `memcpy` and `memmove` copy. It misses copies in the kernel, and small ones that the
-  compiler has replaced with instructions.
-- The flame graphs show the processor time of all nodes by function, over all rounds. The kernel's
-  functions are blue.
-
-[Micro-benchmarks](../CONTRIBUTING.md#micro-benchmarks) measure each step alone.
+The median cost of an operation, summed over three nodes. Entries and bytes per sync are those of
+one node, with the zeros that the log writes ahead. `perf` counts system calls, context switches and
+page faults. `bench/counts` counts allocations and copied bytes, except in the kernel and in inlined
+copies. In the flame graphs, the kernel is blue.
 
 """
-
-
-def redisraft(rows):
-    lines = []
-    for case, theirs, system, redis in aims.REDISRAFT:
-        row = find(rows, system, case)
-        ours = number(row.ratio.median) if row and row.ratio else ""
-        lines.append((case.name, number(theirs), f"{number(redis)} ({system})",
-                      number(theirs / redis), ours))
-    headings = ("", "RedisRaft /s", "Redis /s", "RedisRaft / Redis", "Holdfast / Redis, here")
-    return "\n".join(markdown(headings, lines))
 
 
 def elections(rows):
     count = sum(row.elections for row in rows)
     runs = len(rows)
     return f"There were {count:g} in all {runs} rows." if count else "There was none."
-
-
-def behind(rows):
-    lines = aims.behind(rows)
-    if not lines:
-        return ""
-    return ("**Where Holdfast is behind**, with its rate divided by the other system's:"
-            f"\n\n{lines}\n\n")
 
 
 def failures(result):
@@ -123,7 +85,7 @@ def section(rows, text, table, *parts):
 
 def compared(rows):
     """The overview, and the details folded below it."""
-    fold = lambda wanted: folded("Latency, processor time, memory, range", details(wanted))
+    fold = lambda wanted: folded("Latency, processor time, range", details(wanted))
     return (section(rows, RATES, overview, *COMPARED) + "\n"
             + section(rows, "", fold, *COMPARED))
 
@@ -138,13 +100,12 @@ def text_of(result, note=""):
         processor=machine["processor"], cores=machine["cores"], system=machine["system"],
         memory=round(machine["memory_bytes"] / 1e9), file_system=machine["file_system"],
         sync_ms=machine["sync_ms"], elections=elections(rows),
-        aims=AIMS + aims.table(rows) + "\n\n" if rows else "",
-        behind=behind(rows) + failures(result),
+        failures=failures(result),
         others=others(rows), note=note and f" {note}", compare=compared(rows),
         open=section(rows, OPEN, open_loop, "open"),
         scaling=section(rows, SCALING, lambda wanted: folded("As numbers", details(wanted)),
                         "nodes", "values", "keys", "clients"),
-        profiles=profiles(result["profiles"]), redisraft=redisraft(rows))
+        profiles=profiles(result["profiles"]))
 
 
 def write(result, page, folder, draw, note):

@@ -60,12 +60,16 @@ def markdown(headings, lines):
 
 
 def details(rows):
-    """Returns one table with all cases. A line with the case's name precedes its systems."""
-    lines = []
+    """Returns one table with all cases. A line with the case's name precedes its systems.
+
+    Memory is left out: the servers keep running between the cases, so it depends on earlier ones."""
+    lines = [HEADINGS]
     for (_, name), group in by_case(rows).items():
         lines.append((f"**{name}**",) + ("",) * (len(HEADINGS) - 1))
         lines += map(cells, group)
-    return "\n".join(markdown(HEADINGS, lines))
+    memory = HEADINGS.index("memory MB")
+    headings, *lines = (line[:memory] + line[memory + 1:] for line in lines)
+    return "\n".join(markdown(headings, lines))
 
 
 def overview(rows):

@@ -14,7 +14,6 @@ sys.dont_write_bytecode = True
 
 import dataclasses
 
-import aims
 import flame
 import machine
 import page
@@ -84,27 +83,6 @@ class Summary(unittest.TestCase):
         self.assertIn("4 elections!", for_terminal(rows))
         self.assertIn("2 errors!", for_terminal(rows))
         self.assertIn("There were 4", page.elections(rows))
-
-
-class Aims(unittest.TestCase):
-    def test_where_it_is_behind_is_listed_the_worst_first(self):
-        rows = summarize(measured(OURS, [100]) + measured("redis-sync", [200])
-                         + measured("redis-memory", [400]) + measured("etcd-3", [10]))
-        rows += summarize(measured(OURS, [90], Case("GET"))
-                          + measured("redis-sync", [1000], Case("GET")))
-        self.assertEqual(aims.behind(rows),
-                         "- redis-memory: 0.25 (SET, 50 clients)\n"
-                         "- redis-sync: 0.09 (GET, 50 clients); 0.50 (SET, 50 clients)")
-
-    def test_an_aim_is_reached_or_not(self):
-        rows = summarize(measured(OURS, [100]) + measured("etcd-3", [10])
-                         + measured("redis-sync", [101]))
-        verdicts = {line[0]: line[3] for line in aims.ratios(rows)}
-        self.assertEqual(verdicts["SET, 50 clients: times etcd-3"], "reached")
-        self.assertEqual(verdicts["SET, 50 clients: times redis-sync"], "**not reached**")
-
-    def test_what_was_not_measured_is_no_aim(self):
-        self.assertEqual(list(aims.ratios([])) + list(aims.absolutes([])), [])
 
 
 class Cases(unittest.TestCase):
@@ -188,8 +166,8 @@ class Together(unittest.TestCase):
 class Page(unittest.TestCase):
     def test_everything_is_on_it(self):
         text = page.text_of(result(everything()), "It was loud.")
-        for wanted in ("scripts/bench --all", "2026-01-02", "Where Holdfast is behind",
-                       "at a follower", "5 nodes", "p99.9", "1,000,000 keys", "RedisRaft", "It was loud.",
+        for wanted in ("scripts/bench --all", "2026-01-02",
+                       "at a follower", "5 nodes", "p99.9", "1,000,000 keys", "It was loud.",
                        "- a load broke", "| SET | 34.5 | 2.00 | 5,000 | 800 | 4.00 | 1.00 | 0.00 | "
                        "9.00 | 1,500 | [picture](benchmarks/flame-set.svg) |"):
             self.assertIn(wanted, text)
@@ -203,12 +181,11 @@ class Page(unittest.TestCase):
         text = page.text_of(result(measured(OURS, [1])))
         self.assertNotIn("### Open loop", text)
         self.assertNotIn("### Processor time and size", text)
-        self.assertNotIn("is behind", text)
 
     def test_a_profile_is_a_page_by_itself(self):
         text = page.text_of(result([]))
         self.assertIn("Where the time goes", text)
-        self.assertNotIn("Goals for", text)
+        self.assertNotIn("rates.svg", text)
 
     def test_overview_has_a_line_for_a_case_and_a_column_for_a_system(self):
         rows = summarize(measured(OURS, [100]) + measured("etcd-3", [8]))
