@@ -1,6 +1,5 @@
-"""Compares what the pages say about settings and about the code with the program and its sources."""
+"""Compares what the pages say about settings with the program."""
 
-import glob
 import re
 import subprocess
 
@@ -17,12 +16,3 @@ def wrong_settings(binary):
     shown = subprocess.run([binary, "server", "--help"], stdout=subprocess.PIPE, text=True, check=True)
     settings = set(re.findall(r"^  (--[a-z-]+)", shown.stdout, re.M))
     return settings ^ set(re.findall(r"^\| `(--[a-z-]+)`", read(f"{REPOSITORY}/docs/configuration.md"), re.M))
-
-
-def wrong_names(pages):
-    """Names such as `Core::propose` and `storage/Wal` of which a part is nowhere in the sources."""
-    sources = [path for folder in ("src", "lab", "tests", "bench")
-               for path in glob.glob(f"{REPOSITORY}/{folder}/**/*.[ch]pp", recursive=True)]
-    words = {word for path in sources for word in re.findall(r"\w+", path + read(path))}
-    names = {name for page in pages for name in re.findall(r"`(\w+(?:::\w+)+|\w+/[A-Z][a-z]\w+)`", read(page))}
-    return {name for name in names if not words.issuperset(re.findall(r"\w+", name))}

@@ -1,0 +1,93 @@
+#!/usr/bin/python3
+"""Checks that the names of code in the documents exist in the sources. scripts/check-docs runs it.
+
+Only text in backticks counts, outside of fenced blocks:
+
+    `Core::propose`, `kv::Call`   one file defines the class or namespace, and has the name in its code
+    `server/net/Poller`           a file of this folder defines the class
+    `src/kv`, `sim/run.hpp`       this is a path of the repository, or the end of one
+    `kRules`, `Clerk`, `end_turn` some file that is no document has the word
+"""
+
+import os
+import re
+import subprocess
+import sys
+from collections import defaultdict
+
+# These names belong to other programs.
+FOREIGN = {"GlideClient", "GlideClusterClient", "RedisClusterException"}
+# The program writes this page from its table of commands.
+GENERATED = "docs/commands.md"
+
+WORD = re.compile(r"\w+")
+DEFINITION = re.compile(r"\b(?:class|struct|enum class|namespace|using) (?:\[\[\w+\]\] )?([\w:]+)(?=[ \n])")
+
+
+def read(path: str) -> str:
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+class Sources:
+    def __init__(self, files: list[str]) -> None:
+        self.words: set[str] = set()
+        self.scopes: dict[str, list[set[str]]] = defaultdict(list)  # the words of each file that defines one
+        self.paths: set[str] = set()  # every run of consecutive parts of a path
+        self.folders: set[str] = set()
+        for path in files:
+            self.folders.update(path.split("/")[:-1])
+            self.add_path(path)
+            if not path.endswith((".md", ".svg")) and path != "scripts/linters/doc_names.py":
+                self.add_text(path, read(path))
+
+    def add_path(self, path: str) -> None:
+        parts = path.split("/")
+        self.paths.update("/".join(parts[begin:end]) for end in range(len(parts) + 1) for begin in range(end))
+
+    def add_text(self, path: str, text: str) -> None:
+        is_cpp = path.endswith((".cpp", ".hpp"))
+        code = re.sub(r"(?m)(^|\s)//.*", "", text) if is_cpp else text
+        words = set(WORD.findall(code))
+        self.words |= words
+        for name in set(WORD.findall(" ".join(DEFINITION.findall(code)))) if is_cpp else ():
+            self.scopes[name].append(words)
+            self.add_path(f"{os.path.dirname(path)}/{name}")
+
+    def lacks(self, name: str) -> bool:
+        """Returns False also for text that is not the name of any code."""
+        if name in FOREIGN or name.startswith("std::"):
+            return False
+        if re.fullmatch(r"\w+(::\w+)+", name):
+            parts = name.split("::")
+            return not all(any(inner in words for words in self.scopes[outer])
+                           for outer, inner in zip(parts, parts[1:]))
+        if re.fullmatch(r"[\w./-]+", name) and (name.endswith((".cpp", ".hpp", ".py"))
+                                                or "/" in name and name.split("/")[0] in self.folders):
+            return name.rstrip("/") not in self.paths
+        if re.fullmatch(r"k[A-Z]\w+|[A-Z][a-z]\w+|[a-z]+(_[a-z0-9]+)+", name):
+            return name not in self.words
+        return False
+
+
+def names_in(page: str) -> set[str]:
+    prose = re.sub(r"(?ms)^```.*?^```$", "", read(page))
+    return {name.removesuffix("()") for name in re.findall(r"`([^`]+)`", prose)}
+
+
+def main() -> int:
+    os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+    listed = subprocess.run(["git", "ls-files", "-zco", "--exclude-standard"], stdout=subprocess.PIPE, text=True,
+                            check=True)
+    files = [path for path in listed.stdout.split("\0") if os.path.isfile(path)]
+    sources = Sources(files)
+    # The changelog also names what earlier versions had.
+    pages = [path for path in files if path.endswith(".md") and path not in (GENERATED, "CHANGELOG.md")]
+    missing = [(page, name) for page in pages for name in sorted(names_in(page)) if sources.lacks(name)]
+    for page, name in missing:
+        print(f"{page}: there is no {name}", file=sys.stderr)
+    return 1 if missing else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
