@@ -126,6 +126,7 @@ TEST_F(InterruptedConversion, ErrorAtEveryStepAndThenAPowerLoss_LosesNothing) {
     disk->fail_operation(step, IoError::Kind::kIo);
     ASSERT_FALSE(open_as(2, *disk));
     disk->power_off_at(1 + prng_.below(operations_));
+    // NOLINTNEXTLINE(bugprone-unused-return-value): the injected fault may or may not strike.
     static_cast<void>(open_as(2, *disk));
     disk->power_on(Unsynced::kRandom, prng_);
     expect_recovery(*disk);
