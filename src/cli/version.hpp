@@ -8,7 +8,7 @@ namespace holdfast::cli {
 // definition.
 const char* commit();
 
-// What `holdfast --version` prints.
+// Returns the text that `holdfast --version` prints.
 std::string version_text();
 
 }  // namespace holdfast::cli

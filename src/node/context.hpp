@@ -10,7 +10,7 @@
 
 namespace holdfast::node {
 
-// What a node knows when it starts.
+// A node starts with this information.
 struct Start {
   Address client_address;           // where clients reach this node
   Address peer_address;             // where peers reach this node

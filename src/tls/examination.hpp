@@ -12,7 +12,7 @@ namespace holdfast::tls {
 using WallTime = std::chrono::sys_seconds;
 WallTime wall_time_now();
 
-// What the other side of a connection will demand of a certificate.
+// The other side of a connection makes these demands on a certificate.
 struct Use {
   bool accepts = true;    // it is shown by the side that accepts connections
   bool connects = false;  // it is shown by the side that connects

@@ -40,7 +40,7 @@ class FakeEnvironment final : public Environment {
   std::vector<std::string> lines;
 };
 
-// What the parts of a node need, for a node with an empty data folder.
+// This fixture gives the parts of a node their context, with an empty data folder.
 struct EmptyNode {
   // The node is one of `size` first nodes.
   explicit EmptyNode(std::uint64_t id = 1, std::uint64_t size = 1) : options(options_of(id, size)) {

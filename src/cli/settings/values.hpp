@@ -29,7 +29,7 @@ std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_
 // Bytes: "4096", "64mb", "1.5 GiB". All units are powers of 1024.
 std::uint64_t read_size(std::string_view text, Remarks& remarks);
 
-// What a number without a unit means, unless it is zero.
+// A duration without a unit is refused or read as seconds. Zero needs no unit.
 enum class BareTime : std::uint8_t { kRefused, kSeconds };
 // "250ms", "1.5s", "1h30m", "5 minutes".
 Duration read_time(std::string_view text, BareTime bare, Remarks& remarks);

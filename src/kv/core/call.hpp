@@ -18,8 +18,8 @@ inline constexpr std::uint32_t kDatabasesMax = 1024;
 // `count`.
 std::expected<std::uint32_t, Reply> parse_database(std::string_view word, std::uint32_t count);
 
-// What limits the scripts of a client, besides their own flags. All replicas must refuse the same
-// commands in a script, so commands that run scripts have this in the log.
+// These limits apply to a client's scripts, besides their own flags. All replicas must refuse the
+// same commands in a script, so the log has the limits with each command that runs a script.
 struct ScriptLimits {
   bool memory_is_full = false;  // the client's node uses more memory than `maxmemory`
   // The user who sent the script. nullopt: one who had all rights at that moment.

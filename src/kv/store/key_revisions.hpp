@@ -12,7 +12,7 @@ namespace holdfast::kv {
 struct Revisions {
   std::uint64_t last = 0;         // every change has a higher revision than all before it
   std::uint64_t all_changed = 0;  // of the last change of all keys; zero if there was none
-  // Of the last removal of a key, for each slot. Empty if no key was ever removed.
+  // This has the revision of each slot's last removal. It is empty if no key was ever removed.
   std::vector<std::uint64_t> removals = {};
 };
 
