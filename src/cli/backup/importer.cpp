@@ -248,11 +248,13 @@ void Importer::check(const resp::Value& reply) {
   sent_bytes_ -= command.request.size();
   const auto* error = std::get_if<resp::Value::Error>(&reply.value);
   if (error != nullptr && command.is_select) {
-    lock.unlock();
-    return stop("command " + std::to_string(command.number) + " at offset " +
-                std::to_string(command.offset) + " selects a database that the server does not " +
-                "have: " + error->text + ". The commands before it were imported; those after it " +
-                "were not. The server's option --databases sets how many there are");
+    // The lock stays held: the sender would go on if it saw the empty queue without the stop.
+    outcome_.stopped = outcome_.stopped.value_or(
+        "command " + std::to_string(command.number) + " at offset " +
+        std::to_string(command.offset) + " selects a database that the server does not have: " +
+        error->text + ". The commands before it were imported; those after it were not. The " +
+        "server's option --databases sets how many there are");
+    return changed_.notify_all();
   }
   if (error != nullptr && is_to_be_sent_again(*error)) {
     refused_.add(std::move(command), error->text);
