@@ -26,7 +26,7 @@ holdfast_fuzz(requests LINK resp SOURCES requests_fuzz.cpp)
 holdfast_fuzz(frames LINK wire SOURCES frames_fuzz.cpp)
 holdfast_fuzz(tls LINK tls SOURCES tls_fuzz.cpp)
 holdfast_fuzz(users LINK kv SOURCES users_fuzz.cpp)
-holdfast_fuzz(values LINK kv resp SOURCES values_fuzz.cpp ${CMAKE_SOURCE_DIR}/src/cli/backup/rdb_file.cpp
+holdfast_fuzz(values LINK kv resp SOURCES values_fuzz.cpp ${CMAKE_SOURCE_DIR}/src/cli/import/rdb_file.cpp
   ${CMAKE_SOURCE_DIR}/src/cli/backup/rebuild_commands.cpp)
 # Uses the simulated node of the frontend tests.
 holdfast_fuzz(commands LINK frontend SOURCES commands_fuzz.cpp)

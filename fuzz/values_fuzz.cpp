@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/check.hpp"
-#include "cli/backup/rdb_file.hpp"
+#include "cli/import/rdb_file.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 

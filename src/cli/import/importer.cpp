@@ -1,4 +1,4 @@
-#include "cli/backup/importer.hpp"
+#include "cli/import/importer.hpp"
 
 #include <unistd.h>
 
@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "cli/backup/rdb_file.hpp"
+#include "cli/import/rdb_file.hpp"
 #include "kv/core/call.hpp"
 
 namespace holdfast::cli {

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "cli/backup/refused_commands.hpp"
+#include "cli/import/refused_commands.hpp"
 #include "client/connection.hpp"
 #include "resp/request_parser.hpp"
 

@@ -16,10 +16,10 @@
 #include <string>
 #include <thread>
 
-#include "cli/backup/importer.hpp"
-#include "cli/backup/rdb_file.hpp"
 #include "cli/cli.hpp"
 #include "cli/endpoints.hpp"
+#include "cli/import/importer.hpp"
+#include "cli/import/rdb_file.hpp"
 #include "client/node_status.hpp"
 
 namespace holdfast::cli {

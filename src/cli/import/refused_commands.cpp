@@ -1,4 +1,4 @@
-#include "cli/backup/refused_commands.hpp"
+#include "cli/import/refused_commands.hpp"
 
 #include <algorithm>
 #include <array>

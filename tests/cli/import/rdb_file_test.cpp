@@ -1,4 +1,4 @@
-#include "cli/backup/rdb_file.hpp"
+#include "cli/import/rdb_file.hpp"
 
 #include <gtest/gtest.h>
 
