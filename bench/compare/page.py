@@ -6,9 +6,11 @@ import statistics
 import string
 
 from summary import COMPARED, summarize, summarize_profiles
-from tables import details, markdown, number, open_loop, overview
+from tables import latencies, line_of, markdown, number, open_loop, overview
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+SCALED = ("nodes", "values", "keys", "clients")  # the parts that vary one size
+OPEN_SHARES = (0.5, 0.75, 1, 2)  # the table of the open loop has these; its plot has all
 
 RATES = """![Operations per second](benchmarks/rates.svg)
 
@@ -23,8 +25,8 @@ counts from when a request was *due*, so above the maximum it grows for as long 
 """
 SCALING = """### Processor time and size
 
-The processor time of all servers for a million operations. It includes accepting connections,
-which matters if thousands of clients send only a few requests each.
+The plot has the user and system time of all servers for a million operations. It includes accepting
+connections, which matters if thousands of clients send only a few requests each.
 
 ![Processor time by nodes, values, keys and clients](benchmarks/scaling.svg)
 
@@ -74,20 +76,19 @@ def others(rows):
             f"{shares[-1]:.0%} in one")
 
 
-def folded(title, text):
-    return f"<details><summary>{title}</summary>\n\n{text}\n\n</details>\n"
-
-
 def section(rows, text, table, *parts):
     wanted = [row for row in rows if row.part in parts]
     return text + table(wanted) + "\n" if wanted else ""
 
 
 def compared(rows):
-    """The overview, and the details folded below it."""
-    fold = lambda wanted: folded("Latency, processor time, range", details(wanted))
-    return (section(rows, RATES, overview, *COMPARED) + "\n"
-            + section(rows, "", fold, *COMPARED))
+    return section(rows, RATES, overview, *COMPARED) + "\n" + section(rows, "", latencies, *COMPARED)
+
+
+def scaling(rows):
+    """The table leaves out the cases that the page has already, so that each figure stands once."""
+    shown = {line_of(row) for row in rows if row.part in COMPARED}
+    return section([row for row in rows if line_of(row) not in shown], SCALING, overview, *SCALED)
 
 
 def text_of(result, note=""):
@@ -102,9 +103,8 @@ def text_of(result, note=""):
         sync_ms=machine["sync_ms"], elections=elections(rows),
         failures=failures(result),
         others=others(rows), note=note and f" {note}", compare=compared(rows),
-        open=section(rows, OPEN, open_loop, "open"),
-        scaling=section(rows, SCALING, lambda wanted: folded("As numbers", details(wanted)),
-                        "nodes", "values", "keys", "clients"),
+        open=section([row for row in rows if row.case.share in OPEN_SHARES], OPEN, open_loop, "open"),
+        scaling=scaling(rows),
         profiles=profiles(result["profiles"]))
 
 

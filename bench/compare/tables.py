@@ -20,12 +20,13 @@ def times(ratio):
     return f"{text} ({number(ratio.least)} – {number(ratio.most)})"
 
 
+def troubles(row):
+    elections = f" ({row.elections:g} elections!)" if row.elections else ""
+    return elections + (f" ({row.errors} errors!)" if row.errors else "")
+
+
 def cells(row):
-    name = row.system
-    if row.elections:
-        name += f" ({row.elections:g} elections!)"
-    if row.errors:
-        name += f" ({row.errors} errors!)"
+    name = row.system + troubles(row)
     return (name, number(row.rate.median), f"{number(row.rate.least)} – {number(row.rate.most)}",
             f"{row.p50.median:.2f}", f"{row.p99.median:.2f}", number(row.cpu.median),
             f"{row.memory_bytes / 1e6:,.0f}", times(row.ratio))
@@ -59,31 +60,31 @@ def markdown(headings, lines):
         yield "| " + " | ".join(line) + " |"
 
 
-def details(rows):
-    """Returns one table with all cases. A line with the case's name precedes its systems.
-
-    Memory is left out: the servers keep running between the cases, so it depends on earlier ones."""
-    lines = [HEADINGS]
-    for (_, name), group in by_case(rows).items():
-        lines.append((f"**{name}**",) + ("",) * (len(HEADINGS) - 1))
-        lines += map(cells, group)
-    memory = HEADINGS.index("memory MB")
-    headings, *lines = (line[:memory] + line[memory + 1:] for line in lines)
-    return "\n".join(markdown(headings, lines))
+def line_of(row):
+    """The name of a case, with the number of nodes unless that is three."""
+    nodes = row.system.partition("-")[2]
+    return row.name + {"1": ", 1 node", "5": ", 5 nodes", "7": ", 7 nodes"}.get(nodes, "")
 
 
-def overview(rows):
-    """Returns a table with a line for each case: the rates of all systems, and how many times
-    faster than each of the others Holdfast is."""
+def by_system(rows, title, cell):
+    """Returns a table with a line for each case, and a column for each system."""
     columns = list(dict.fromkeys(column_of(row) for row in rows))
     lines = {}
     for row in rows:
-        nodes = row.system.partition("-")[2]
-        name = row.name + (f", {nodes} nodes" if nodes in ("1", "5", "7") else "")
-        lines.setdefault(name, {}).setdefault(column_of(row), row)
-    return "\n".join(markdown(["operations/s (Holdfast's rate divided by it)", *columns],
-                              ([name, *(overview_cell(line.get(column)) for column in columns)]
+        lines.setdefault(line_of(row), {}).setdefault(column_of(row), cell(row))
+    return "\n".join(markdown([title, *columns],
+                              ([name, *(line.get(column, "") for column in columns)]
                                for name, line in lines.items())))
+
+
+def overview(rows):
+    """Returns the rates of all systems, and how many times faster than the others Holdfast is."""
+    return by_system(rows, "operations/s (Holdfast's rate divided by it)", overview_cell)
+
+
+def latencies(rows):
+    return by_system(rows, "latency in ms, p50/p99",
+                     lambda row: f"{number(row.p50.median)}/{number(row.p99.median)}")
 
 
 def column_of(row):
@@ -91,10 +92,12 @@ def column_of(row):
 
 
 def overview_cell(row):
-    if row is None:
-        return ""
     rate = number(row.rate.median)
-    return f"{rate} ({number(row.ratio.median)})" if row.ratio else f"**{rate}**"
+    if row.ratio is None:
+        return f"**{rate}**{troubles(row)}"
+    least, most = number(row.ratio.least), number(row.ratio.most)
+    spread = f", {least}–{most}" if least != most else ""
+    return f"{rate} ({number(row.ratio.median)}{spread}){troubles(row)}"
 
 
 def open_loop(rows):

@@ -23,7 +23,7 @@ from load import Failed, Loads, output_of
 from measuring import Measuring, grouped
 from profiling import name_of, without_arguments
 from summary import OURS, find, summarize, summarize_profiles
-from tables import for_terminal, open_loop, overview
+from tables import for_terminal, latencies, open_loop, overview
 
 SET = Case("SET")
 
@@ -191,6 +191,17 @@ class Page(unittest.TestCase):
         rows = summarize(measured(OURS, [100]) + measured("etcd-3", [8]))
         self.assertEqual(overview(rows).split("\n")[2:],
                          ["| SET, 50 clients | **100** | 8.00 (12.5) |"])
+
+    def test_overview_shows_the_range_of_a_ratio_and_elections(self):
+        rows = summarize(measured(OURS, [100, 200], elections=1) + measured("etcd-3", [10, 10]))
+        self.assertEqual(overview(rows).split("\n")[2],
+                         "| SET, 50 clients | **150** (2 elections!) | 10.0 (15.0, 10.0–20.0) |")
+        self.assertEqual(latencies(rows).split("\n")[2], "| SET, 50 clients | 1.00/2.00 | 1.00/2.00 |")
+
+    def test_a_case_of_two_parts_is_shown_once(self):
+        text = page.text_of(result(measured(OURS, [111]) + measured(OURS, [222], part="values")
+                                   + measured(OURS, [333], Case("SET", value_bytes=10), "values")))
+        self.assertEqual([rate in text for rate in ("**111**", "**222**", "**333**")], [True, False, True])
 
     def test_an_open_loop_shows_what_was_offered(self):
         rows = summarize(measured(OURS, [70], Case("SET", share=2), "open", p999=9,
