@@ -16,42 +16,28 @@ namespace {
 constexpr const char* kIntroduction =
     "# Commands\n"
     "\n"
-    "The commands that Holdfast supports, in the groups of the Redis documentation. The command\n"
-    "`holdfast commands` generates this page from the tables that also dispatch requests. Clients\n"
-    "get the same information from `COMMAND DOCS`. The column *since* names the version of Redis,\n"
-    "or of Holdfast, that introduced the command.\n"
+    "`holdfast commands` generates this page from the tables that also dispatch requests, and\n"
+    "`COMMAND DOCS` tells clients the same. The groups are those of the Redis documentation.\n"
     "\n"
-    "A command marked `w` may write, and goes through the log. A command marked `r` is a\n"
-    "linearizable read. The node that a client is connected to answers all others by itself.\n"
-    "\n"
-    "A key has at most 64 KiB (`--max-key-bytes`), a value at most 64 MiB (`--max-value-bytes`).\n"
-    "Reading a longer key is an error too, although Redis would answer that the key does not "
-    "exist:\n"
-    "a program with such keys has a mistake, and its first read already shows it.\n";
+    "The parentheses have the version of Redis, Valkey or Holdfast that introduced the command.\n"
+    "One marked `w` may write, and goes through the log; one marked `r` is a linearizable read.\n"
+    "The client's node answers all others by itself. See the [limits](guarantees.md#limits).\n";
 
 constexpr const char* kMissing =
     "\n"
     "## Missing commands\n"
     "\n"
-    "Holdfast does not have these commands of Redis and Valkey. It replies with the same error as\n"
-    "Redis to an unknown command. When a client asks a node for one of them for the first time,\n"
-    "the node logs a warning that names the client and the command.\n"
+    "These commands of Redis and Valkey are refused as unknown. The first time, the node logs a\n"
+    "warning that names the client and the command.\n"
     "\n";
-
-// Escapes bars, which would end a cell of a Markdown table.
-std::string in_cell(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) escaped += c == '|' ? std::string("\\|") : std::string(1, c);
-  return escaped;
-}
 
 std::string page_row(const kv::Command& spec) {
   const auto has = [&](kv::Flags flag) { return (spec.flags & flag) != 0; };
-  const char* kind = has(kv::flag::kWrite) ? "w" : has(kv::flag::kReadonly) ? "r" : "";
+  const char* kind = has(kv::flag::kWrite) ? "w, " : has(kv::flag::kReadonly) ? "r, " : "";
   std::string call = frontend::shown_name(spec.name);
-  if (!spec.syntax.empty()) call += " " + in_cell(spec.syntax);
-  return "| `" + call + "` | " + kind + " | " + std::string(spec.since) + " | " +
-         std::string(spec.summary) + " |\n";
+  if (!spec.syntax.empty()) call += " " + std::string(spec.syntax);
+  return "- `" + call + "` (" + kind + std::string(spec.since) + "): " + std::string(spec.summary) +
+         "\n";
 }
 
 std::string_view why_missing(std::string_view name) {
@@ -109,7 +95,7 @@ std::string commands_page() {
   }
   std::string page = kIntroduction;
   for (const auto& [name, rows] : groups) {
-    page += "\n## " + std::string(name) + "\n\n| command | | since | |\n|---|---|---|---|\n" + rows;
+    page += "\n## " + std::string(name) + "\n\n" + rows;
   }
   page += kMissing + missing_commands();
   return page;
