@@ -183,7 +183,7 @@ function(holdfast_test name)
     target_compile_options(test_${name} PRIVATE -fno-sanitize=null,alignment,object-size,vptr)
   endif()
   # The tests' own code takes much longer to optimize than to run.
-  target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
   target_link_libraries(test_${name} PRIVATE ${modules} holdfast_flags
     GTest::gtest GTest::gmock GTest::gtest_main)
   if(TARGET test_base AND NOT name STREQUAL base)

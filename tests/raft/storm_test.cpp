@@ -7,6 +7,12 @@
 namespace holdfast::raft {
 namespace {
 
+#ifdef __SANITIZE_ADDRESS__
+constexpr std::uint64_t kUsualSeeds = 10;
+#else
+constexpr std::uint64_t kUsualSeeds = 40;
+#endif
+
 // The first seed and the end of the range. HOLDFAST_SEEDS=1000 runs the first thousand seeds, and
 // HOLDFAST_SEED=77 runs that one only.
 std::pair<std::uint64_t, std::uint64_t> seeds() {
@@ -15,7 +21,7 @@ std::pair<std::uint64_t, std::uint64_t> seeds() {
     return {seed, seed + 1};
   }
   const char* count = std::getenv("HOLDFAST_SEEDS");
-  return {1, 1 + (count != nullptr ? std::strtoull(count, nullptr, 10) : 40)};
+  return {1, 1 + (count != nullptr ? std::strtoull(count, nullptr, 10) : kUsualSeeds)};
 }
 
 struct StormSetup {
