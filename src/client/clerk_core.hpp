@@ -73,6 +73,7 @@ class ClerkCore {
   struct Done {
     ClerkResult result;
   };
+  using Rest = Pause;  // the name in the first release
   using Action = std::variant<Connect, Send, Pause, Done>;
   enum class Kind : std::uint8_t { kRead, kWrite };
 

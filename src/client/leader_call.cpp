@@ -123,7 +123,16 @@ std::expected<resp::Value, std::string> LeaderCall::ask(const Address& leader,
   may_be_executed_ = true;
   if (const auto sent = connection->send(args, until); !sent) return std::unexpected(sent.error());
   if (!wait_for_reply(*connection, leader)) return std::unexpected("no reply came");
-  return connection->receive(Clock::now() + kReplyTimeout);
+  auto reply = connection->receive(Clock::now() + kReplyTimeout);
+  if (reply) answered_ = std::make_shared<Connection>(std::move(*connection));
+  return reply;
+}
+
+std::expected<NodeStatus, std::string> LeaderCall::ask_who_answered() {
+  if (!answered_) return std::unexpected("no node has replied yet");
+  auto status = ask_status(*answered_, kReplyTimeout);
+  if (!status) answered_.reset();
+  return status;
 }
 
 bool LeaderCall::wait_for_reply(Connection& connection, const Address& leader) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ class LeaderCall {
       kRefused,      // the cluster replied with an error, and nothing was changed
       kNotExecuted,  // no leader accepted the command before the deadline
       kUnknown,      // no reply came before the deadline; the command may still be executed
+      // The first release had these names.
+      kNotDone = kNotExecuted,
+      kUnfinished = kUnknown,
     };
     Kind kind = Kind::kRefused;
     std::string text;
@@ -36,14 +40,24 @@ class LeaderCall {
   // `endpoints` are client addresses of some nodes of the cluster.
   // REQUIRES: `endpoints` is not empty.
   LeaderCall(std::vector<Address> endpoints, Access access, Clock::time_point deadline);
+  LeaderCall(std::vector<Address> endpoints, const Password auto& password,
+             Clock::time_point deadline)
+      : LeaderCall(std::move(endpoints), Access{.password = password}, deadline) {}
 
   void set_wait_callback(WaitCallback callback) { wait_callback_ = std::move(callback); }
   // Sends the command to the leader and returns its reply. Tries again until the deadline.
   std::expected<resp::Value, Error> run(const std::vector<std::string>& args);
+  // Returns the fields of RAFT STATUS of the node that replied to run(). It asks over the same
+  // connection, so it fails if that node has restarted since.
+  std::expected<NodeStatus, std::string> ask_who_answered();
   // Returns why the last attempt failed.
   const std::string& last_reason() const { return last_reason_; }
   // Returns the client address of a node that says it is the leader, or why none was found.
   std::expected<Address, Error> find_leader();
+
+  // The first release had these names.
+  using Watch = WaitCallback;
+  void watch_with(Watch watch) { set_wait_callback(std::move(watch)); }
 
  private:
   std::optional<std::expected<resp::Value, Error>> attempt(const std::vector<std::string>& args);
@@ -62,6 +76,8 @@ class LeaderCall {
   Access access_;
   Clock::time_point deadline_;
   WaitCallback wait_callback_;
+  // The last reply came over this connection. It is shared so that the class stays copyable.
+  std::shared_ptr<Connection> answered_;
   bool is_told_to_stop_ = false;
   bool may_be_executed_ = false;  // the command was sent, and its outcome is unknown
   std::string last_reason_ = "no attempt was made";

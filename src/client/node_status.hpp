@@ -52,4 +52,24 @@ std::expected<NodeStatus, std::string> ask_status_and_digest(const Address& addr
 std::expected<std::vector<NodeStatus>, std::string> ask_members(const Address& address,
                                                                 const Access& access = {});
 
+// These overloads take only a password.
+std::expected<resp::Value, std::string> ask_node(
+    const Address& address, const Password auto& password, const std::vector<std::string>& args,
+    std::chrono::milliseconds timeout = std::chrono::seconds(2)) {
+  return ask_node(address, Access{.password = password}, args, timeout);
+}
+std::expected<NodeStatus, std::string> ask_status(
+    const Address& address, const Password auto& password,
+    std::chrono::milliseconds timeout = std::chrono::seconds(2)) {
+  return ask_status(address, Access{.password = password}, timeout);
+}
+std::expected<NodeStatus, std::string> ask_status_and_digest(const Address& address,
+                                                             const Password auto& password) {
+  return ask_status_and_digest(address, Access{.password = password});
+}
+std::expected<std::vector<NodeStatus>, std::string> ask_members(const Address& address,
+                                                                const Password auto& password) {
+  return ask_members(address, Access{.password = password});
+}
+
 }  // namespace holdfast::client

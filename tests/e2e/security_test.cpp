@@ -1,6 +1,7 @@
 // Tests servers that use TLS and secrets, with the options that an operator gives them.
 #include <fstream>
 
+#include "client/leader_call.hpp"
 #include "e2e/program.hpp"
 #include "e2e/servers.hpp"
 
@@ -65,6 +66,31 @@ TEST_F(Security, Password_IsNotInTheProcessList) {
   const std::string command_line(std::istreambuf_iterator<char>(file), {});
   EXPECT_THAT(command_line, HasSubstr("--password=xxx"));
   EXPECT_THAT(command_line, Not(HasSubstr("the-password")));
+}
+
+// Uses the C++ client as a program does that was written against the first release.
+TEST(ClientOfTheFirstRelease, PasswordInPlaceOfAnAccess_IsSent) {
+  using client::LeaderCall;
+  static_assert(LeaderCall::Error::Kind::kNotDone != LeaderCall::Error::Kind::kUnfinished);
+  const std::string password = "open sesame";
+  cli::ChildServers servers(3, {"--password=" + password}, HOLDFAST_BINARY);
+  servers.start_all();
+
+  LeaderCall call(servers.endpoints(), password, soon());
+  call.watch_with(LeaderCall::Watch([](const Address*) { return true; }));
+  EXPECT_FALSE(call.ask_who_answered());
+  ASSERT_TRUE(call.run({"SET", "k", "v"}));
+  const auto id = static_cast<int>(call.ask_who_answered().value().number("id"));
+
+  const Address node = servers.client_address(id);
+  EXPECT_TRUE(client::ask_node(node, password, {"PING"}, kPatience));
+  EXPECT_TRUE(client::ask_status(node, "open sesame", kPatience));
+  EXPECT_TRUE(client::ask_status_and_digest(node, password));
+  EXPECT_EQ(client::ask_members(node, password).value().size(), 3U);
+  EXPECT_THAT(client::ask_status(node, {}, kPatience).error(), testing::HasSubstr("NOAUTH"));
+
+  servers.kill9(id);
+  EXPECT_FALSE(call.ask_who_answered());
 }
 
 }  // namespace
