@@ -13,6 +13,7 @@ struct LogPrintOptions {
   bool json = false;  // one object per line
   Index from{1};      // entries with a lower index are not printed
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();  // number of entries to print
+  std::uint64_t cluster = 0;  // the id that JSON shows with each segment; zero: none is known
 };
 
 // Prints the records of a log in the order in which they were written, including entries that were

@@ -23,8 +23,6 @@ HERE = pathlib.Path(__file__).resolve().parent
 WITHDRAWN = {
     # Some clients refuse a line with a field that Redis does not have.
     "leader CLIENT INFO: pending", "follower CLIENT INFO: pending",
-    # A segment now names its data folder instead.
-    "holdfast log --json: cluster",
 }
 
 
@@ -167,6 +165,20 @@ class EachRelease(WithStoredData):
             self.assertIn('"SET" "undecided" "new"', printed.stdout)
             self.assertIn("(becomes a voter)", printed.stdout)
             self.assertEqual(files_in(cluster.folder), before)
+
+    def test_log_as_json_names_the_cluster_in_each_segment(self):
+        def clusters(folder):
+            lines = map(json.loads, holdfast("log", folder, "--json").stdout.splitlines())
+            return {line["cluster"] for line in lines if line["type"] == "segment"}
+
+        for name, nodes in (("one", 1), ("three", 3)):
+            with self.stopped(name, nodes) as cluster:
+                folders = [f"{cluster.folder}/node-{node}" for node in cluster.ports]
+                before = list(map(clusters, folders))
+                self.start(cluster, *cluster.ports)
+                cluster.kill_all()
+                self.assertEqual(before + list(map(clusters, folders)), [before[0]] * 2 * nodes)
+                self.assertEqual(len(before[0] - {0}), 1)
 
 
 class FirstRelease(WithStoredData):
