@@ -15,6 +15,9 @@
 #include "kv/core/call.hpp"
 #include "node/options.hpp"
 #include "server/server.hpp"
+#include "storage/data_folder.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/legacy_formats.hpp"
 
 namespace holdfast::cli {
 
@@ -284,6 +287,26 @@ void take_members(const ServerList& members, const Settings& settings, Options& 
   }
 }
 
+// The first release had no protected mode. Its nodes start with their old command lines, so they
+// stay open to other machines until a setting shows that their operator has made a choice.
+void keep_openness_of_first_release(Settings& settings, Options& options) {
+  const bool has_chosen = settings.source_of("protected-mode") != Source::kDefault ||
+                          node::peer_proof(options) != node::PeerProof::kNone ||
+                          !options.tls.certificate.empty();
+  if (has_chosen || (options.listen.is_loopback() && options.peer_listen.is_loopback())) return;
+  storage::PosixDisk disk;
+  const auto folder = storage::read_identity(disk, options.data).value_or(std::nullopt);
+  if (!folder || (folder->version != storage::legacy::kOldFolderVersion &&
+                  folder->version != storage::kConvertedFolderVersion)) {
+    return;
+  }
+  options.protected_mode = false;
+  settings.warn(
+      "THIS NODE IS NOT PROTECTED: everybody who can reach its ports can read and change all data. "
+      "It runs as with --protected-mode no, because its data folder comes from the first release. "
+      "Give all nodes a --password-file, or set --protected-mode no if nobody else can reach them");
+}
+
 // The log is written by a thread of its own. If nobody reads it, the oldest waiting lines are lost,
 // and the server goes on.
 void start_logging(const std::string& level) {
@@ -345,6 +368,7 @@ const Options& ServerSettings::read() {
   settings_.note_misspelled_variables();
   settings_.read();
   take_members(members_, settings_, options_);
+  keep_openness_of_first_release(settings_, options_);
   if (const auto error = node::check(options_)) settings_.refuse(*error);
   return options_;
 }

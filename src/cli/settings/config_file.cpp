@@ -114,7 +114,11 @@ FileEntry entry_of(const std::string& path, const std::string& name, const toml:
   if (node.is_string()) entry.form = Form::kText;
   if (node.is_number() || node.is_boolean()) entry.form = Form::kUnquoted;
   if (name == "cluster" && node.is_table()) {
-    entry.text = cluster_as_text(path, *node.as_table(), names);
+    try {
+      entry.text = cluster_as_text(path, *node.as_table(), names);
+    } catch (const BadValue& error) {
+      entry.mistake = error.what();
+    }
     entry.form = Form::kList;
   }
   if (const auto* items = node.as_array();

@@ -164,6 +164,12 @@ void Settings::collect_file(const std::string& path) {
   try {
     const std::filesystem::path folder = std::filesystem::path(path).parent_path();
     for (const FileEntry& entry : read_config_file(path, file_names())) {
+      if (!entry.mistake.empty()) {
+        // Releases started with any table if the flag took its place.
+        if (!is_given(entry.name, Source::kFlag)) throw BadValue(entry.mistake);
+        warn(entry.mistake + ". Until then, all lines below [cluster] are ignored");
+        continue;
+      }
       const std::string place = path + ":" + std::to_string(entry.line) + ": " + entry.name;
       find(entry.name)->given[Source::kFile] = {entry.text, Source::kFile, place, entry.form,
                                                 folder};

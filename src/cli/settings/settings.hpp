@@ -73,6 +73,7 @@ class Settings {
   Source source_of(const std::string& name) const;
   // Notes each variable whose name is almost that of a setting.
   void note_misspelled_variables();
+  void warn(std::string text) { notes_.push_back({true, std::move(text)}); }
   // These notes tell the user how the settings were read.
   const std::vector<Note>& notes() const { return notes_; }
   // Throws an error about settings that don't fit together. `text` names them as flags, so the

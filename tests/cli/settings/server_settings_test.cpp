@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "cli/server_command.hpp"
+#include "storage/identity_file.hpp"
 
 namespace holdfast::cli {
 namespace {
@@ -159,6 +160,33 @@ TEST_F(ServerSettingsTest, FileFromWindows_IsRead) {
     configure(bytes);
     EXPECT_EQ(read().value().cluster_name, "café");
   }
+}
+
+TEST_F(ServerSettingsTest, SettingBelowAClusterTableThatTheFlagReplaces_IsAWarning) {
+  configure("[cluster]\n1 = 'h:1'\npassword = 'hunter2'\n");
+  ASSERT_TRUE(read("--id 1 --cluster 1=127.0.0.1:2")) << said_;
+  EXPECT_THAT(said_, HasSubstr("c.toml:3: 'password' stands below [cluster]"));
+  EXPECT_THAT(said_, Not(HasSubstr("hunter2")));
+}
+
+TEST_F(ServerSettingsTest, FolderOfTheFirstRelease_StaysOpenUntilTheOperatorChooses) {
+  const std::string open = " --listen 10.0.0.1:1 --peer-listen 10.0.0.1:2";
+  const storage::Identity identity{.directory = 7, .node = NodeId(1)};
+  write("converted/identity", storage::encode(identity, storage::kConvertedFolderVersion));
+  write("later/identity", storage::encode(identity));
+  std::filesystem::create_directory_symlink(HOLDFAST_TESTS_DIR "/releases/4d25288/one/node-1",
+                                            "old");
+  for (const std::string data : {"--data old", "--data converted"}) {
+    EXPECT_FALSE(read(data + open).value().protected_mode);
+    EXPECT_THAT(said_, HasSubstr("NOT PROTECTED"));
+    EXPECT_TRUE(read(data).value().protected_mode);
+    EXPECT_TRUE(read(data + open + " --password p").value().protected_mode);
+    EXPECT_FALSE(read(data + open + " --protected-mode yes"));
+    EXPECT_TRUE(read(data + open + " --protected-mode no"));
+    EXPECT_THAT(said_, Not(HasSubstr("NOT PROTECTED")));
+  }
+  EXPECT_FALSE(read("--data later" + open));
+  EXPECT_FALSE(read("--data new" + open));
 }
 
 TEST_F(ServerSettingsTest, MistakeInTheFile_IsNamedWithItsLineAndWithoutTheSecret) {
