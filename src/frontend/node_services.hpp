@@ -38,8 +38,8 @@ struct Read {
 };
 struct MakeSnapshot {};
 // A request of a connection to the replica. The views in it are valid only during submit().
-using Request =
-    std::variant<Write, Read, replica::MemberRequest, MakeSnapshot, replica::FetchRequest>;
+using Request = std::variant<Write, Read, replica::MemberRequest, MakeSnapshot,
+                             replica::FetchRequest, replica::EntriesRequest>;
 
 // The replica of this node.
 class LocalReplica {

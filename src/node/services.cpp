@@ -32,6 +32,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           },
           [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
           [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
+          [&](replica::EntriesRequest wanted) { node_.replica.submit_entries(now(), key, wanted); },
       },
       request);
 }

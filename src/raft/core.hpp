@@ -90,9 +90,10 @@ class Core {
   std::expected<Index, Refusal> change_membership(Instant now, const Membership& target);
   // A snapshot of the state after entry `last` is on disk, so older entries may be dropped. Two
   // parts of them are kept: about Config::log_tail_bytes, and what is needed by peers to which a
-  // snapshot is being sent, as long as the log takes no more than `bytes_for_peers`.
+  // snapshot is being sent, as long as the log takes no more than `bytes_for_peers`. If `needed` is
+  // not zero, the entries from there on are kept as if such a peer needed them.
   // REQUIRES: entry `last` has been handed out.
-  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX);
+  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {});
   // A snapshot from another node is on disk. Returns true if the caller must replace its state with
   // the snapshot, and false if all entries in it were committed here before. The leader gets an
   // acknowledgement in both cases.

@@ -239,6 +239,14 @@ void Replica::submit_fetch(RequestKey key, const FetchRequest& request) {
   state_->snapshots.fetch(key, request);
 }
 
+void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request) {
+  State& s = *state_;
+  s.now = now;
+  if (s.refuses(key, s.refuse_all())) return;
+  const std::uint64_t unix_ms = std::max(s.agreed_unix_ms(), s.machine.cluster_time_ms());
+  s.snapshots.entry_reads().read(now, key, request.first, unix_ms);
+}
+
 void Replica::snapshot_done(Instant now, SnapshotResult result) {
   State& s = *state_;
   s.now = now;

@@ -75,6 +75,8 @@ class Replica {
   // entry, the snapshot's number, the file's size in bytes, and the requested bytes. The error
   // "SNAPSHOTGONE …" means that this snapshot was deleted.
   void submit_fetch(RequestKey key, const FetchRequest& request);
+  // Reads committed log entries; EntryReads describes the reply.
+  void submit_entries(Instant now, RequestKey key, EntriesRequest request);
   // Which events Output::notices must contain from now on. Each costs a copy of its text. With
   // `changes`, completions also name the keys that scripts have read.
   void set_interest(kv::ApplyEvents::Interest interest);

@@ -20,6 +20,11 @@ struct FetchRequest {
   std::uint64_t number = 0;  // the snapshot's; zero for the newest one
 };
 
+// A client's request for committed log entries, which it adds to an archive.
+struct EntriesRequest {
+  Index first;
+};
+
 // Work that takes too long for a turn: files, compression, and building or freeing a whole state. A
 // replica puts jobs into Output::snapshot_jobs, and a SnapshotWorker runs them in that order on
 // another thread.
@@ -68,7 +73,7 @@ struct Fetch {
   RequestKey key;
   FetchRequest wanted;
 };
-// Reads old entries from the log, because a peer lags and they are not in memory any more.
+// Reads old entries that are not in memory any more, for a peer that lags or for EntryReads.
 using raft::LoadEntries;
 // Frees the memory of an old state, of what FLUSHALL removed, or of a part of the log.
 struct Free {

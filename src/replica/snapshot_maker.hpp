@@ -52,6 +52,7 @@ class SnapshotMaker {
   // On a full disk, a snapshot is due as soon as it takes half as much room as the log that it
   // replaces, or less.
   void set_disk_full(bool is_full) { is_disk_full_ = is_full; }
+  bool is_disk_full() const { return is_disk_full_; }
 
   // A snapshot is due when the log since the last one has more bytes than this.
   std::size_t log_bytes_max(const kv::StateMachine& machine) const;

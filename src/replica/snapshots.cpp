@@ -15,6 +15,7 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
       output_(output),
       maker_(nonce, config),
       sender_(config),
+      entry_reads_(core, output),
       newest_(newest) {}
 
 void Snapshots::step(Instant now, bool is_disk_full) {
@@ -52,7 +53,7 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
   bool is_state_replaced = false;
   std::visit(Overload{
                  [&](const result::ChunkAdded& r) { maker_.on(r); },
-                 [&](const result::SnapshotMade& r) { made(r); },
+                 [&](const result::SnapshotMade& r) { made(now, r); },
                  [&](const result::SnapshotFailed& r) {
                    output_.trace.push_back("no snapshot was made: " + r.reason);
                    maker_.on(now, r);
@@ -69,14 +70,15 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
   return is_state_replaced;
 }
 
-void Snapshots::made(const result::SnapshotMade& made) {
+void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   const Index last = maker_.on(made);
   // A snapshot that was received in the meantime may be newer.
   if (last < core_.snapshot().index) return;
   if (broken_) output_.snapshot_jobs.emplace_back(job::DeleteFile{*broken_});
   broken_.reset();
   newest_ = made.id;
-  core_.compact(last, config_.snapshot_log_for_peers * maker_.log_bytes_max(machine_));
+  core_.compact(last, config_.snapshot_log_for_peers * maker_.log_bytes_max(machine_),
+                maker_.is_disk_full() ? Index() : entry_reads_.first_needed(now));
   output_.trace.push_back("made a snapshot of entry " + std::to_string(last.value()) + ", " +
                           std::to_string(made.id.bytes) + " bytes");
 }
@@ -87,6 +89,7 @@ void Snapshots::read(Instant now, result::ChunkRead& chunk) {
 }
 
 void Snapshots::loaded(result::EntriesLoaded& loaded) {
+  if (!loaded.peer) return entry_reads_.loaded(loaded);
   if (loaded.entries) {
     core_.entries_loaded(loaded.peer, loaded.first, std::move(*loaded.entries));
     return;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "replica/entry_reads.hpp"
 #include "replica/output.hpp"
 #include "replica/snapshot_maker.hpp"
 #include "replica/snapshot_receiver.hpp"
@@ -39,6 +40,7 @@ class Snapshots {
   void fetch(RequestKey key, const FetchRequest& request) {
     output_.snapshot_jobs.emplace_back(job::Fetch{key, request});
   }
+  EntryReads& entry_reads() { return entry_reads_; }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // Messages to and from this peer may have been lost.
@@ -69,7 +71,7 @@ class Snapshots {
     kMissing,     // that job has failed
   };
 
-  void made(const result::SnapshotMade& made);
+  void made(Instant now, const result::SnapshotMade& made);
   void read(Instant now, result::ChunkRead& chunk);
   void loaded(result::EntriesLoaded& loaded);
   void make_room(Instant now, const storage::SnapshotId& id);
@@ -86,6 +88,7 @@ class Snapshots {
   SnapshotMaker maker_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
+  EntryReads entry_reads_;
   Keys keys_ = Keys::kPresent;
   bool is_ahead_of_core_ = false;  // the state has entries that the core has yet to hand out
   storage::SnapshotId newest_;     // number zero: there is none

@@ -7,23 +7,15 @@
 namespace holdfast::storage {
 namespace {
 
-std::expected<SnapshotHeader, StorageError> header_of(Disk& disk, const std::string& path) {
-  auto file = disk.open(path, OpenMode::kRead);
-  if (!file) return std::unexpected(file.error());
-  auto decoded = read_snapshot_header(**file, path);
-  if (!decoded) return std::unexpected(decoded.error());
-  return std::move(decoded->header);
-}
-
 // Writes the backup as a snapshot, which gets its final name after the whole backup was verified.
-std::expected<Snapshot, StorageError> copy_chunks(Disk& disk, const std::string& path,
+std::expected<Snapshot, StorageError> copy_chunks(Disk& disk, File& backup, const std::string& path,
                                                   const std::string& dir,
                                                   const SnapshotHeader& header) {
   auto store = SnapshotStore::open(disk, dir);
   if (!store) return std::unexpected(store.error());
   auto written = store->begin({header.meta.last, {}}, header.number);
   if (!written) return std::unexpected(written.error());
-  const auto read = read_snapshot(disk, path, [&](std::string_view chunk) {
+  const auto read = read_snapshot(backup, path, [&](std::string_view chunk) {
     written = store->add(chunk);
     return written.has_value();
   });
@@ -55,14 +47,24 @@ std::expected<void, StorageError> reset_log(Disk& disk, const std::string& dir,
 std::expected<Snapshot, StorageError> restore_backup(Disk& disk, const std::string& path,
                                                      const std::string& dir,
                                                      const Identity& identity) {
-  const auto header = header_of(disk, path);
-  if (!header) return std::unexpected(header.error());
+  const auto file = disk.open(path, OpenMode::kRead);
+  if (!file) return std::unexpected(file.error());
+  return restore_backup(disk, **file, path, dir, identity);
+}
+
+std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
+                                                     const std::string& path,
+                                                     const std::string& dir,
+                                                     const Identity& identity) {
+  const auto decoded = read_snapshot_header(backup, path);
+  if (!decoded) return std::unexpected(decoded.error());
+  const SnapshotHeader& header = decoded->header;
   Snapshot snapshot;
   const auto fill = [&]() -> std::expected<void, StorageError> {
-    auto made = copy_chunks(disk, path, dir, *header);
+    auto made = copy_chunks(disk, backup, path, dir, header);
     if (!made) return std::unexpected(made.error());
     snapshot = std::move(*made);
-    return reset_log(disk, dir, identity, header->meta.last);
+    return reset_log(disk, dir, identity, header.meta.last);
   };
   if (auto folder = DataFolder::create_filled(disk, dir, identity, fill); !folder) {
     return std::unexpected(folder.error());

@@ -21,5 +21,10 @@ namespace holdfast::storage {
                                                                    const std::string& path,
                                                                    const std::string& dir,
                                                                    const Identity& identity);
+// The same for a backup that is open. Errors call it `path`.
+[[nodiscard]] std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
+                                                                   const std::string& path,
+                                                                   const std::string& dir,
+                                                                   const Identity& identity);
 
 }  // namespace holdfast::storage

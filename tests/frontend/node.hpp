@@ -43,6 +43,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
                    },
                    [&](const MakeSnapshot&) { snapshots.push_back(key.request); },
                    [&](const replica::FetchRequest& wanted) { fetches.push_back(wanted); },
+                   [](replica::EntriesRequest) {},
                },
                request);
   }

@@ -180,6 +180,14 @@ std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
   return std::nullopt;
 }
 
+// RAFT ENTRIES first
+std::optional<Reply> submit_raft_entries(LocalCall& call, std::uint64_t request) {
+  const auto first = parse_unsigned<std::uint64_t>(call.args[2]);
+  if (!first) return not_an_integer();
+  call.services.replica.submit({call.client.id, request}, replica::EntriesRequest{Index(*first)});
+  return std::nullopt;
+}
+
 }  // namespace
 
 // clang-format off
@@ -188,6 +196,9 @@ constexpr LocalCommand kMemberTable[] = {
      .syntax = "node address [LEARNER | REPLACES node]",
      .summary = "Adds a node to the cluster, as a voter unless LEARNER is given."},
      .submit = submit_raft_add},
+    {.spec = {.name = "raft|entries", .arity = 3, .flags = kAdmin, .since = "7.2.0",
+     .syntax = "first", .summary = "Returns committed log entries, for `holdfast backup --follow`."},
+     .kind = Kind::kAfterPrevious, .submit = submit_raft_entries},
     {.spec = {.name = "raft|fetch", .arity = -4, .flags = kAdmin, .since = "7.2.0",
      .syntax = "offset size [snapshot]",
      .summary = "Returns a part of this replica's newest snapshot file."},

@@ -109,9 +109,14 @@ std::expected<SnapshotHeader, StorageError> read_snapshot(Disk& disk, const std:
                                                           const ChunkVisitor& visit) {
   auto file = disk.open(path, OpenMode::kRead);
   if (!file) return std::unexpected(file.error());
-  auto header = read_snapshot_header(**file, path);
+  return read_snapshot(**file, path, visit);
+}
+
+std::expected<SnapshotHeader, StorageError> read_snapshot(File& file, const std::string& path,
+                                                          const ChunkVisitor& visit) {
+  auto header = read_snapshot_header(file, path);
   if (!header) return std::unexpected(header.error());
-  if (auto done = SnapshotReader(**file, path, *header, visit).run(); !done) {
+  if (auto done = SnapshotReader(file, path, *header, visit).run(); !done) {
     return std::unexpected(done.error());
   }
   return std::move(header->header);

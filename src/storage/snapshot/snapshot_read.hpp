@@ -23,6 +23,11 @@ using ChunkVisitor = std::function<bool(std::string_view chunk)>;
                                                                         const std::string& path,
                                                                         const ChunkVisitor& visit);
 
+// The same for a file that is open. Errors call it `path`.
+[[nodiscard]] std::expected<SnapshotHeader, StorageError> read_snapshot(File& file,
+                                                                        const std::string& path,
+                                                                        const ChunkVisitor& visit);
+
 // Reads only the header.
 [[nodiscard]] std::expected<DecodedSnapshotHeader, StorageError> read_snapshot_header(
     File& file, const std::string& path);

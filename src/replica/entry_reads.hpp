@@ -1,0 +1,69 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "base/codec.hpp"
+#include "raft/core.hpp"
+#include "replica/output.hpp"
+
+namespace holdfast::replica {
+
+// A committed entry as clients get it: u64 term, u8 kind, bytes payload. Archives store this form.
+struct EntryView {
+  Term term;
+  raft::EntryKind kind = raft::EntryKind::kNoop;
+  std::string_view payload;
+};
+void put_entry_view(const EntryView& entry, Writer& out);
+// The payload points into the reader's input. Returns nullopt if the bytes are malformed.
+std::optional<EntryView> get_entry_view(Reader& in);
+
+// Gives committed log entries to clients that keep an archive of them (RAFT ENTRIES), and remembers
+// which entries these clients will ask for next.
+//
+// The reply is an array:
+//   1. the id of the cluster, as 16 hexadecimal digits
+//   2. the first entry that this node's log has
+//   3. the last entry that this node knows to be committed
+//   4. the present time, in milliseconds of Unix time
+//   5. and further strings, which are to be joined: the entries from the wanted one on, at least
+//      one and about kReplyBytes. There are none if the wanted one is not between 2. and 3.
+class EntryReads {
+ public:
+  static constexpr std::size_t kReplyBytes = 4 << 20;
+  // The log is kept this long for a client that has stopped asking, so that it can be restarted.
+  static constexpr Duration kKeepTime = std::chrono::minutes(10);
+
+  // `core` and `output` must outlive this object.
+  EntryReads(const raft::Core& core, Output& output) : core_(core), output_(output) {}
+
+  // Completes the request at once, or adds a job::LoadEntries without a peer.
+  void read(Instant now, RequestKey key, Index first, std::uint64_t unix_ms);
+  // Takes the result of such a job.
+  void loaded(const result::EntriesLoaded& loaded);
+  // The lowest entry that a client still needs; zero if there is none.
+  Index first_needed(Instant now) const;
+
+ private:
+  struct Request {
+    RequestKey key;
+    std::uint64_t unix_ms = 0;
+  };
+  struct Need {
+    Index first;
+    Instant asked_at;
+  };
+  void note_need(std::uint64_t client, Need need);
+  void answer(const Request& request, std::span<const raft::Entry> entries);
+
+  const raft::Core& core_;
+  Output& output_;
+  std::deque<Request> loading_;          // in the order of their jobs
+  std::map<std::uint64_t, Need> needs_;  // by client
+};
+
+}  // namespace holdfast::replica
