@@ -51,7 +51,7 @@ holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls 
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                          LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
-                                 tls
+                                 tls script
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
                               PkgConfig::tomlplusplus Threads::Threads)
 # See traversal.cpp, string_table.cpp and inner_costs.cpp in src/script.

@@ -27,7 +27,9 @@ install(TARGETS holdfast-lab COMPONENT lab OPTIONAL)
 holdfast_install_step(server "install_output(manual ${CMAKE_INSTALL_MANDIR}/man1/holdfast.1)")
 holdfast_install_step(server
   "install_output(completion ${CMAKE_INSTALL_DATADIR}/bash-completion/completions/holdfast)")
-install(FILES packaging/holdfast.service DESTINATION lib/systemd/system COMPONENT server)
+install(FILES packaging/holdfast.service packaging/holdfast-archive.service
+              packaging/holdfast-backup.service packaging/holdfast-backup.timer
+        DESTINATION lib/systemd/system COMPONENT server)
 install(FILES packaging/holdfast.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server OPTIONAL)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server

@@ -62,6 +62,10 @@ endforeach()
 add_test(NAME releases/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/releases/run $<TARGET_FILE:holdfast>)
 set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)
 
+# Tests of backups in pipes, of exports, and of archives.
+add_test(NAME backup/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup/run $<TARGET_FILE:holdfast>)
+set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
+
 # Tests with an earlier version, which is built first.
 add_test(NAME upgrade/all
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/upgrade/run $<TARGET_FILE:holdfast>)

@@ -1,7 +1,6 @@
 #include "cli/backup/backup_fetch.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <iostream>
@@ -14,7 +13,6 @@
 
 #include "client/connection.hpp"
 #include "client/node_status.hpp"
-#include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {
 
@@ -51,33 +49,11 @@ struct Chunk {
   std::string bytes;
 };
 
-// Shows on a terminal how much of the snapshot has been fetched.
-class Progress {
- public:
-  explicit Progress(std::string what)
-      : what_(std::move(what)), is_shown_(::isatty(STDERR_FILENO)) {}
-
-  void show(std::uint64_t done, std::uint64_t total) const {
-    if (!is_shown_) return;
-    std::cerr << fmt::format("\r{}: {} of {} MiB", what_, done >> 20, total >> 20)
-              << (done == total ? "\n" : "") << std::flush;
-  }
-
- private:
-  std::string what_;
-  bool is_shown_;
-};
-
 // Returns the value. Throws FetchError if the node failed, so that the next node is tried.
 template <class T>
 T need(std::expected<T, std::string> result) {
   if (!result) throw FetchError(result.error());
   if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
-
-// Throws another error if this machine's disk failed, which ends the command.
-void need_io(const storage::IoResult<void>& done) {
-  if (!done) throw std::runtime_error(done.error().message());
 }
 
 std::uint64_t number_at(const Value::Array& array, std::size_t at) {
@@ -95,11 +71,10 @@ std::string bulk_at(Value::Array& array, std::size_t at) {
 // Fetches the newest snapshot of one node.
 class Fetcher {
  public:
-  Fetcher(const Source& source, const client::Access& access, storage::Disk& disk,
-          const std::string& path)
-      : source_(source), access_(access), disk_(disk), path_(path) {}
+  Fetcher(const Source& source, const client::Access& access, const DraftMaker& make_draft)
+      : source_(source), access_(access), make_draft_(make_draft) {}
 
-  BackupSummary run() {
+  FetchedBackup run() {
     connect();
     // DBSIZE is a linearizable read: once the node answers, it has applied every write that was
     // acknowledged before. The snapshot must reach at least as far.
@@ -137,23 +112,22 @@ class Fetcher {
     throw FetchError(error->text);
   }
 
-  BackupSummary fetch(std::uint64_t floor) {
-    auto draft = storage::SnapshotDraft::create(disk_, path_ + ".part");
-    if (!draft) throw std::runtime_error(draft.error().message());
+  FetchedBackup fetch(std::uint64_t floor) {
+    storage::SnapshotDraft draft = make_draft_();
     request_chunk(0, {});
     const Chunk first = receive_chunk();
     if (first.index < floor) throw SnapshotReplaced();
-    fetch_into(*draft, first);
-    auto summary = read_backup(disk_, draft->path(), [](std::uint32_t, const kv::Pair&) {});
+    fetch_into(draft, first);
+    auto summary = read_backup(draft.file(), draft.path());
     if (!summary)
       throw FetchError("the snapshot arrived damaged or incomplete: " + summary.error().message);
-    need_io(draft->publish(path_));
-    return std::move(*summary);
+    return {source_.address, source_.status.number("id"), source_.status.leads(),
+            std::move(*summary), std::move(draft)};
   }
 
   void fetch_into(storage::SnapshotDraft& draft, const Chunk& first) {
-    const Progress progress("fetching");
-    need_io(draft.append(first.bytes));
+    Progress progress("fetching");
+    or_throw(draft.append(first.bytes));
     std::uint64_t requested = draft.size();
     while (draft.size() < first.total) {
       while (requested < first.total && requested < draft.size() + kChunksAhead * kChunkBytes) {
@@ -164,8 +138,8 @@ class Fetcher {
       const bool is_next = chunk.number == first.number && chunk.total == first.total &&
                            chunk.bytes.size() == std::min(kChunkBytes, first.total - draft.size());
       if (!is_next) throw FetchError("it sent another chunk than the requested one");
-      need_io(draft.append(chunk.bytes));
-      progress.show(draft.size(), first.total);
+      or_throw(draft.append(chunk.bytes));
+      progress.show_bytes(draft.size(), first.total);
     }
   }
 
@@ -187,8 +161,7 @@ class Fetcher {
 
   const Source& source_;
   const client::Access& access_;
-  storage::Disk& disk_;
-  const std::string& path_;
+  const DraftMaker& make_draft_;
   std::optional<Connection> connection_;
 };
 
@@ -222,9 +195,7 @@ std::vector<Source> find_sources(const Endpoints& endpoints) {
 
 }  // namespace
 
-std::expected<FetchedBackup, std::string> fetch_backup(const Endpoints& endpoints,
-                                                       storage::Disk& disk,
-                                                       const std::string& path) {
+FetchedBackup fetch_backup(const Endpoints& endpoints, const DraftMaker& make_draft) {
   std::vector<Source> sources = find_sources(endpoints);
   const auto preference = [](const Source& source) {
     const auto applied = source.status.number("applied_index");
@@ -236,16 +207,16 @@ std::expected<FetchedBackup, std::string> fetch_backup(const Endpoints& endpoint
                                          source.address.to_string(), source.status.text("role"));
     std::cerr << "holdfast: fetching a snapshot from " << name << "\n";
     try {
-      BackupSummary summary = Fetcher(source, endpoints.access, disk, path).run();
-      return FetchedBackup{source.address, source.status.number("id"), source.status.leads(),
-                           std::move(summary)};
+      return Fetcher(source, endpoints.access, make_draft).run();
     } catch (const FetchError& error) {
       std::cerr << "holdfast: " << name << ": " << error.what() << "\n";
     } catch (const SnapshotReplaced&) {
       std::cerr << "holdfast: " << name << ": it has no snapshot\n";
     }
   }
-  return std::unexpected(sources.empty() ? "no node answered" : "no node could send a snapshot");
+  throw BackupError(fmt::format("{}; nothing was written", sources.empty()
+                                                               ? "no node answered"
+                                                               : "no node could send a snapshot"));
 }
 
 }  // namespace holdfast::cli

@@ -1,18 +1,41 @@
 #include "cli/backup/backup_file.hpp"
 
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <CLI/Error.hpp>
 #include <iostream>
 #include <utility>
+
+#include "cli/settings/values.hpp"
 
 namespace holdfast::cli {
 
 using storage::StorageError;
 
-std::expected<BackupSummary, StorageError> read_backup(storage::Disk& disk, const std::string& path,
+Progress::Progress(std::string what)
+    : what_(std::move(what)), is_terminal_(::isatty(STDERR_FILENO) != 0) {}
+
+Progress::~Progress() {
+  if (has_line_) std::cerr << "\n";
+}
+
+void Progress::show_bytes(std::uint64_t done, std::uint64_t total) {
+  if (total >> 20 != 0) show(fmt::format("{} of {} MiB", done >> 20, total >> 20));
+}
+
+void Progress::show(const std::string& text) {
+  if (!is_terminal_) return;
+  has_line_ = true;
+  std::cerr << "\r" + what_ + ": " + text;
+}
+
+std::expected<BackupSummary, StorageError> read_backup(storage::File& file, const std::string& path,
                                                        const PairVisitor& visit,
                                                        const ScriptVisitor& visit_script) {
   kv::StateReader reader;
   bool is_newer = false;
-  auto header = storage::read_snapshot(disk, path, [&](std::string_view chunk) {
+  auto header = storage::read_snapshot(file, path, [&](std::string_view chunk) {
     is_newer = is_newer || kv::is_from_newer_version(chunk);
     const auto contents = reader.read(chunk);
     if (const auto* runs = contents ? std::get_if<std::vector<kv::Run>>(&*contents) : nullptr) {
@@ -32,9 +55,7 @@ std::expected<BackupSummary, StorageError> read_backup(storage::Disk& disk, cons
                                                "is needed to read it."));
   }
   if (!header) return std::unexpected(header.error());
-  auto file = disk.open(path, storage::OpenMode::kRead);
-  if (!file) return std::unexpected(file.error());
-  const auto size = (*file)->size();
+  const auto size = file.size();
   if (!size) return std::unexpected(size.error());
   if (!reader.is_complete() || reader.header().applied_index != header->meta.last.index) {
     return std::unexpected(storage::incomplete_state(path));
@@ -42,9 +63,19 @@ std::expected<BackupSummary, StorageError> read_backup(storage::Disk& disk, cons
   return BackupSummary{std::move(*header), reader.header(), *size};
 }
 
-int report_bad_backup(const StorageError& error) {
-  std::cerr << "holdfast: " << error.message << "\n";
-  return error.kind == StorageError::Kind::kDamaged ? kBackupDamaged : kBackupFailed;
+int report_bad_backup(const BackupError& error) {
+  std::cerr << "holdfast: " << error.what() << "\n";
+  return error.is_damage() ? kBackupDamaged : kBackupFailed;
+}
+
+int run_backup_command(const std::function<int()>& command) {
+  try {
+    return command();
+  } catch (const BackupError& error) {
+    return report_bad_backup(error);
+  } catch (const BadValue& error) {
+    throw CLI::ValidationError(error.what());
+  }
 }
 
 }  // namespace holdfast::cli

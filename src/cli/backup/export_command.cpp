@@ -1,26 +1,23 @@
 #include "cli/commands.hpp"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <array>
-#include <cerrno>
-#include <cstdlib>
-#include <cstring>
-#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <string>
 #include <utility>
 
 #include "cli/backup/backup_fetch.hpp"
+#include "cli/backup/backup_streams.hpp"
 #include "cli/backup/rebuild_commands.hpp"
 #include "cli/settings/arguments.hpp"
+#include "kv/acl/users.hpp"
 #include "resp/reply_writer.hpp"
 #include "storage/disk/posix_disk.hpp"
-#include "storage/snapshot/snapshot_draft.hpp"
 
 namespace holdfast::cli {
 
@@ -30,19 +27,15 @@ constexpr std::size_t kBufferBytes = 256 << 10;
 
 struct ExportSettings {
   std::string file;  // the backup to export; if empty, the running cluster is exported
-  std::string output;
+  std::string output = "-";
   std::shared_ptr<Endpoints> endpoints;
 };
 
-// Writes commands to the file `path`, or to stdout if `path` is empty. The file is called
-// `path`.part until it is complete.
+// Writes the commands that rebuild a backup.
 class Output {
  public:
-  Output(storage::Disk& disk, const std::string& path) : path_(path) {
-    if (path.empty()) return;
-    auto draft = storage::SnapshotDraft::create(disk, path + ".part");
-    if (!draft) throw std::runtime_error(draft.error().message());
-    draft_.emplace(std::move(*draft));
+  explicit Output(const Destination& destination) : destination_(destination) {
+    if (!destination.is_stream()) draft_.emplace(destination.draft());
   }
 
   // Writes the next keys to this database. A client begins with database 0.
@@ -70,93 +63,68 @@ class Output {
 
   void finish() {
     write_buffer();
-    if (!draft_) return;
-    if (auto done = draft_->publish(path_); !done) throw std::runtime_error(done.error().message());
+    draft_ ? destination_.deliver(*draft_) : destination_.finish();
   }
 
  private:
   void write_buffer() {
-    if (draft_) {
-      auto done = draft_->append(buffer_);
-      if (!done) throw std::runtime_error(done.error().message());
-    } else {
-      write_to_stdout();
-    }
+    draft_ ? or_throw(draft_->append(buffer_)) : destination_.write(buffer_);
     buffer_.clear();
   }
 
-  void write_to_stdout() const {
-    for (std::string_view rest = buffer_; !rest.empty();) {
-      const ssize_t size = ::write(STDOUT_FILENO, rest.data(), rest.size());
-      if (size >= 0) {
-        rest.remove_prefix(static_cast<std::size_t>(size));
-      } else if (errno != EINTR) {
-        throw std::runtime_error(std::string("can't write to stdout: ") + std::strerror(errno));
-      }
-    }
-  }
-
-  std::string path_;
+  const Destination& destination_;
   std::optional<storage::SnapshotDraft> draft_;
   RebuildCommands keys_;
   std::string buffer_;
   std::uint32_t database_ = 0;
 };
 
-// Reads the backup twice, the first time only to verify it: no command of a damaged backup is
-// written.
-int write_commands(storage::Disk& disk, const std::string& backup, const std::string& output) {
-  const auto verified = read_backup(disk, backup, [](std::uint32_t, const kv::Pair&) {});
-  if (!verified) return report_bad_backup(verified.error());
-  Output out(disk, output);
+void name_what_is_left_out(const kv::StateHeader& state) {
+  kv::Users users;
+  if (!state.users.empty() && users.restore(state.users) && users.changed_at()) {
+    std::cerr << "holdfast: users are not exported; ACL LIST shows them\n";
+  }
+  if (state.key_events.bits() != 0) {
+    std::cerr << "holdfast: the setting notify-keyspace-events is not exported\n";
+  }
+}
+
+// REQUIRES: the backup was verified, so that no command of a damaged one is written.
+int write_commands(storage::File& backup, const std::string& name, const Destination& destination) {
+  Output out(destination);
   const auto write_pair = [&](std::uint32_t database, const kv::Pair& pair) {
     out.select(database);
     out.add(pair);
   };
   const auto write_script = [&](const kv::ScriptSource& script) { out.load(script); };
-  const auto read = read_backup(disk, backup, write_pair, write_script);
-  if (!read) return report_bad_backup(read.error());
+  const BackupSummary read = or_throw(read_backup(backup, name, write_pair, write_script));
   out.finish();
-  std::cerr << "holdfast: exported " << read->state.keys << " keys, up to log entry "
-            << read->file.meta.last.index.value() << "\n";
+  name_what_is_left_out(read.state);
+  std::cerr << "holdfast: exported " << read.state.keys << " keys, up to log entry "
+            << read.file.meta.last.index.value() << "\n";
   return 0;
 }
 
-// A new temporary folder, which only this user can open. The destructor removes it.
-class TemporaryFolder {
- public:
-  TemporaryFolder() : path_(std::filesystem::temp_directory_path() / "holdfast-export-XXXXXX") {
-    if (::mkdtemp(path_.data()) == nullptr) {
-      throw std::runtime_error("can't make the folder " + path_ + ": " + std::strerror(errno));
-    }
-  }
-  ~TemporaryFolder() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  TemporaryFolder(const TemporaryFolder&) = delete;
-  TemporaryFolder& operator=(const TemporaryFolder&) = delete;
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
-
-int export_cluster(storage::Disk& disk, const ExportSettings& settings) {
-  const TemporaryFolder folder;
-  const std::string backup = folder.path() + "/backup";
-  const auto fetched = fetch_backup(*settings.endpoints, disk, backup);
-  if (!fetched) {
-    std::cerr << "holdfast: " << fetched.error() << "\n";
-    return kBackupFailed;
-  }
-  return write_commands(disk, backup, settings.output);
+// True for a terminal and for /dev/null.
+bool is_stdin_a_device() {
+  struct ::stat status {};
+  return ::fstat(STDIN_FILENO, &status) == 0 && S_ISCHR(status.st_mode);
 }
 
 int run_export(const ExportSettings& settings) {
   storage::PosixDisk disk;
-  if (settings.file.empty()) return export_cluster(disk, settings);
-  return write_commands(disk, settings.file, settings.output);
+  const Destination destination(disk, settings.output);
+  if (settings.file.empty()) {
+    FetchedBackup fetched = fetch_backup(*settings.endpoints, [&] { return make_spool(disk); });
+    return write_commands(fetched.draft.file(), fetched.draft.path(), destination);
+  }
+  if (settings.file == "-" && is_stdin_a_device()) {
+    throw BackupError(
+        "- reads a backup from stdin, which has none; leave it out to export a cluster");
+  }
+  BackupInput input(disk, settings.file);
+  or_throw(read_backup(input.file(), input.name()));
+  return write_commands(input.file(), input.name(), destination);
 }
 
 }  // namespace
@@ -169,12 +137,18 @@ void add_export_command(CLI::App& app, int& exit_code) {
                                          "Exit code 3: the backup is damaged");
   const auto settings = std::make_shared<ExportSettings>();
   command->add_option("FILE", settings->file,
-                      "A backup. Without it, the running cluster is\nexported");
+                      "A backup, or - for stdin. Without it, the running\ncluster is exported");
   settings->endpoints = add_endpoints(*command);
   as_path(
       command->add_option("-o,--output", settings->output, "Write to this file instead of stdout"))
       ->type_name("FILE");
-  command->callback([settings, &exit_code] { exit_code = run_export(*settings); });
+  command->callback([command, settings, &exit_code] {
+    // `export - --endpoints …` without any input can only mean stdout.
+    if (settings->file == "-" && command->count("--endpoints") > 0 && is_stdin_a_device())
+      settings->file.clear();
+    if (settings->output.empty()) settings->output = "-";
+    exit_code = run_backup_command([&] { return run_export(*settings); });
+  });
 }
 
 }  // namespace holdfast::cli

@@ -1,13 +1,18 @@
 #include "cli/backup/rebuild_commands.hpp"
 
+#include <algorithm>
 #include <array>
 #include <initializer_list>
+#include <ranges>
+#include <span>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/double_text.hpp"
+#include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_value.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::cli {
@@ -94,11 +99,15 @@ std::string text_of(StreamId id) {
   return std::to_string(id.ms) + "-" + std::to_string(id.seq);
 }
 
+void put_group_position(std::string_view verb, std::string_view key, std::string_view name,
+                        const ConsumerGroup& group, std::string& out) {
+  const std::string read = group.entries_read ? std::to_string(*group.entries_read) : "-1";
+  put_command({"XGROUP", verb, key, name, text_of(group.last_delivered), "ENTRIESREAD", read}, out);
+}
+
 void rebuild_group(std::string_view key, std::string_view name, const ConsumerGroup& group,
                    std::string& out) {
-  const std::string read = group.entries_read ? std::to_string(*group.entries_read) : "-1";
-  put_command({"XGROUP", "CREATE", key, name, text_of(group.last_delivered), "ENTRIESREAD", read},
-              out);
+  put_group_position("CREATE", key, name, group, out);
   group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
     put_command({"XGROUP", "CREATECONSUMER", key, name, consumer.name}, out);
   });
@@ -110,8 +119,28 @@ void rebuild_group(std::string_view key, std::string_view name, const ConsumerGr
   });
 }
 
-void rebuild(std::string_view key, const Stream& stream, std::string& out) {
+// Returns the sorted ids that are pending in a group, but no longer in the stream.
+std::vector<StreamId> pending_without_entry(const Stream& stream) {
+  std::vector<StreamId> ids;
+  for (const auto& [name, group] : stream.groups) {
+    group.visit_pending(0, group.pending(), [&](const ConsumerGroup::Pending& pending) {
+      if (!stream.find_entry(pending.id)) ids.push_back(pending.id);
+    });
+  }
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
+  return ids;
+}
+
+// Adds the entries, and a placeholder for each of the other ids.
+void put_entries(std::string_view key, const Stream& stream, std::span<const StreamId> others,
+                 std::string& out) {
+  const auto put_placeholder = [&] {
+    put_command({"XADD", key, text_of(others.front()), "x", "y"}, out);
+    others = others.subspan(1);
+  };
   stream.visit(0, stream.count(), Direction::kForward, [&](const Stream::Entry& entry) {
+    while (!others.empty() && others.front() < entry.id) put_placeholder();
     std::vector<std::string> words{"XADD", std::string(key), text_of(entry.id)};
     entry.fields.visit([&](std::string_view name, std::string_view value) {
       words.emplace_back(name);
@@ -119,14 +148,52 @@ void rebuild(std::string_view key, const Stream& stream, std::string& out) {
     });
     resp::write_request(words, out);
   });
-  if (stream.count() == 0) {  // XSETID needs a stream
-    const StreamId id = stream.last_id == StreamId() ? StreamId{0, 1} : stream.last_id;
-    put_command({"XADD", key, "MAXLEN", "0", text_of(id), "x", "y"}, out);
-  }
+  while (!others.empty()) put_placeholder();
+}
+
+void put_counters(std::string_view key, const Stream& stream, std::string& out) {
   put_command(
       {"XSETID", key, text_of(stream.last_id), "ENTRIESADDED", std::to_string(stream.entries_added),
        "MAXDELETEDID", text_of(stream.max_deleted_id)},
       out);
+}
+
+// XCLAIM can only make an entry pending that is in the stream. So each of the `missing` ones gets a
+// placeholder, which is removed afterwards.
+void rebuild_with_placeholders(std::string_view key, const Stream& stream,
+                               std::span<const StreamId> missing, std::string& out) {
+  const auto is_trimmed = [&](StreamId id) { return stream.count_below(id) == 0; };
+  const auto deleted =
+      std::ranges::subrange(std::ranges::partition_point(missing, is_trimmed), missing.end());
+  // XDEL raises the highest deleted id, which XSETID can't lower in these rare cases.
+  if (!deleted.empty() &&
+      (deleted.back() > stream.last_id || stream.max_deleted_id == StreamId())) {
+    std::string value;
+    kv::put_rdb_value(stream, value);
+    return put_command({"RESTORE", key, "0", kv::with_footer(std::move(value))}, out);
+  }
+  put_entries(key, stream, missing, out);
+  for (const auto& [name, group] : stream.groups) rebuild_group(key, name, group, out);
+  {
+    ElementCommands commands("XDEL", key, out);
+    for (const StreamId id : deleted) commands.add({text_of(id)});
+  }
+  put_command({"XTRIM", key, "MAXLEN", std::to_string(stream.count())}, out);
+  put_counters(key, stream, out);
+  // Newer servers have limited ENTRIESREAD to the number of entries that were added by then.
+  for (const auto& [name, group] : stream.groups)
+    put_group_position("SETID", key, name, group, out);
+}
+
+void rebuild(std::string_view key, const Stream& stream, std::string& out) {
+  const std::vector<StreamId> missing = pending_without_entry(stream);
+  if (!missing.empty()) return rebuild_with_placeholders(key, stream, missing, out);
+  put_entries(key, stream, {}, out);
+  if (stream.count() == 0) {  // XSETID needs a stream
+    const StreamId id = stream.last_id == StreamId() ? StreamId{0, 1} : stream.last_id;
+    put_command({"XADD", key, "MAXLEN", "0", text_of(id), "x", "y"}, out);
+  }
+  put_counters(key, stream, out);
   for (const auto& [name, group] : stream.groups) rebuild_group(key, name, group, out);
 }
 

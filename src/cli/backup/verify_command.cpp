@@ -9,7 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "cli/backup/backup_file.hpp"
+#include "cli/backup/archive.hpp"
+#include "cli/backup/backup_streams.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::cli {
@@ -69,15 +70,69 @@ void print_sums_json(const std::string& path, const BackupSummary& backup, const
   std::cout << boost::json::serialize(object) << "\n";
 }
 
+void print_archive_json(const Archive& archive, std::uint64_t entries) {
+  boost::json::array ranges, gaps;
+  for (const ArchiveSpan& span : archive.spans()) {
+    ranges.emplace_back(boost::json::object{{"from_index", span.base.index.value()},
+                                            {"from_ms", span.base.time_ms},
+                                            {"to_index", span.last.value()},
+                                            {"to_ms", span.until_ms}});
+  }
+  for (const ArchiveLogHeader& gap : archive.gaps()) {
+    if (!gap.previous) continue;
+    gaps.emplace_back(boost::json::object{{"from_index", gap.previous.next().value()},
+                                          {"from_ms", gap.previous_ms},
+                                          {"to_index", gap.first.prev().value()}});
+  }
+  boost::json::object object;
+  object["archive"] = archive.dir();
+  object["cluster"] = hex16(archive.head().cluster);
+  object["bases"] = archive.bases().size();
+  object["entries"] = entries;
+  object["ranges"] = std::move(ranges);
+  object["gaps"] = std::move(gaps);
+  std::cout << boost::json::serialize(object) << "\n";
+}
+
+int verify_archive(storage::Disk& disk, const VerifySettings& settings) {
+  const Archive archive(disk, settings.file);
+  int exit_code = 0;
+  const auto report = [&](const BackupError& error) {
+    exit_code = std::max(exit_code, report_bad_backup(error));
+  };
+  for (const BaseFile& base : archive.bases()) {
+    try {
+      const BackupSummary backup =
+          or_throw(read_backup(BackupInput(disk, base.path).file(), base.path));
+      archive.check_base(base, backup.file.meta, backup.state.cluster_time_ms);
+    } catch (const BackupError& error) {
+      report(error);
+    }
+  }
+  std::uint64_t entries = 0;
+  archive.read(
+      Index(1), [&](const ArchivedEntry&) { return ++entries > 0; }, report);
+  if (exit_code != 0) return exit_code;
+  if (archive.head_damage()) throw BackupError(*archive.head_damage());
+  if (archive.bases().empty()) throw BackupError(archive.dir() + " has no base backup yet");
+  if (settings.json) return print_archive_json(archive, entries), 0;
+  std::cout << fmt::format(
+      "{}: undamaged, with {} base backups and {} log entries of cluster {}\n{}", archive.dir(),
+      archive.bases().size(), entries, hex16(archive.head().cluster), archive.describe());
+  return 0;
+}
+
 int verify(const VerifySettings& settings) {
   storage::PosixDisk disk;
+  if (is_archive(disk, settings.file)) return verify_archive(disk, settings);
+  BackupInput input(disk, settings.file);
   Sums sums;
-  const auto backup = read_backup(disk, settings.file, [&](std::uint32_t, const kv::Pair& pair) {
+  const auto add = [&](std::uint32_t, const kv::Pair& pair) {
     if (pair.is_complete) sums.key_bytes += pair.key.size();
     sums.value_bytes += pair.value.size();
-  });
-  if (!backup) return report_bad_backup(backup.error());
-  (settings.json ? print_sums_json : print_sums)(settings.file, *backup, sums);
+  };
+  const BackupSummary backup = or_throw(read_backup(input.file(), input.name(), add));
+  (settings.json ? print_sums_json : print_sums)(input.name(), backup, sums);
   return 0;
 }
 
@@ -85,13 +140,19 @@ int verify(const VerifySettings& settings) {
 
 void add_verify_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("verify",
-                                         "Check a whole backup and show what is in it.\n"
+                                         "Check a whole backup or archive, and show what is\n"
+                                         "in it.\n"
                                          "Exit code 3: it is damaged or incomplete");
   const auto settings = std::make_shared<VerifySettings>();
-  command->add_option("FILE", settings->file, "A backup, or a snapshot file in a data folder")
+  command
+      ->add_option(
+          "FILE", settings->file,
+          "A backup, - for stdin, the folder of an archive, or\na snapshot file in a data folder")
       ->required();
   command->add_flag("--json", settings->json, "One JSON object, for programs");
-  command->callback([settings, &exit_code] { exit_code = verify(*settings); });
+  command->callback([settings, &exit_code] {
+    exit_code = run_backup_command([&] { return verify(*settings); });
+  });
 }
 
 }  // namespace holdfast::cli

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "cli/backup/backup_file.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "storage/log_fixture.hpp"
 #include "storage/snapshot/snapshot_read.hpp"
@@ -10,6 +11,19 @@
 namespace holdfast::storage {
 namespace {
 
+std::expected<cli::BackupSummary, StorageError> back_up_folder(Disk& disk, const std::string& path,
+                                                               Index until) {
+  try {
+    SnapshotDraft draft = SnapshotDraft::create(disk, path + ".part").value();
+    cli::replay_folder(disk, kDir, until).save(draft, 1);
+    auto backup = cli::read_backup(draft.file(), path);
+    EXPECT_TRUE(draft.publish(path));
+    return backup;
+  } catch (const cli::BackupError& error) {
+    return std::unexpected(StorageError(StorageError::Kind::kIo, error.what()));
+  }
+}
+
 // Makes a data folder with this log, and backs it up to /backup.
 auto back_up_log(Disk& disk, std::vector<raft::Entry> log, Index until = {}) {
   make_folder(disk);
@@ -17,7 +31,7 @@ auto back_up_log(Disk& disk, std::vector<raft::Entry> log, Index until = {}) {
     Wal wal = open_wal(disk).value().wal;
     EXPECT_TRUE(wal.append(vote(2, 1)) && wal.append(entries(1, std::move(log))) && wal.close());
   }
-  return cli::back_up_folder(disk, kDir, "/backup", until);
+  return back_up_folder(disk, "/backup", until);
 }
 
 // The node crashed after it had stored the leader's snapshot, and before it had dropped its log.
@@ -60,7 +74,7 @@ TEST(BackupOfAFolder, UntilAnEntryFarAfterTheLog_IsRefused) {
   ASSERT_FALSE(backup);
   EXPECT_THAT(backup.error().message, testing::HasSubstr("ends with entry 2"));
   EXPECT_FALSE(disk.exists("/backup"));
-  EXPECT_TRUE(cli::back_up_folder(disk, kDir, "/backup", Index(3)));
+  EXPECT_TRUE(back_up_folder(disk, "/backup", Index(3)));
 }
 
 TEST(BackupOfAFolder, UntilAnEntryInTheSnapshot_IsRefused) {
@@ -71,10 +85,10 @@ TEST(BackupOfAFolder, UntilAnEntryInTheSnapshot_IsRefused) {
   ASSERT_TRUE(read_snapshot(disk, "/backup",
                             [&](std::string_view chunk) { return store->add(chunk).has_value(); }));
   ASSERT_TRUE(store->finish());
-  const auto backup = cli::back_up_folder(disk, kDir, "/earlier", Index(2));
+  const auto backup = back_up_folder(disk, "/earlier", Index(2));
   ASSERT_FALSE(backup);
   EXPECT_THAT(backup.error().message, testing::HasSubstr("--until for this folder is 3"));
-  EXPECT_TRUE(cli::back_up_folder(disk, kDir, "/earlier", Index(3)));
+  EXPECT_TRUE(back_up_folder(disk, "/earlier", Index(3)));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "cli/log_printer.hpp"
+#include "cli/backup/log_printer.hpp"
 
 #include <gtest/gtest.h>
 

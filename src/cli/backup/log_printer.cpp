@@ -1,4 +1,4 @@
-#include "cli/log_printer.hpp"
+#include "cli/backup/log_printer.hpp"
 
 #include <fmt/format.h>
 
@@ -14,22 +14,6 @@ namespace holdfast::cli {
 namespace {
 
 constexpr std::size_t kArgumentShown = 64;
-
-std::string readable(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes.substr(0, kArgumentShown)) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (byte == '"' || byte == '\\') {
-      text += {'\\', byte};
-    } else if (code >= 0x20 && code < 0x7f) {
-      text += byte;
-    } else {
-      text += fmt::format("\\x{:02x}", code);
-    }
-  }
-  if (bytes.size() > kArgumentShown) text += fmt::format("… ({} bytes)", bytes.size());
-  return text;
-}
 
 std::string text_of(const raft::HardState& state) {
   std::string text = fmt::format("term {}, vote for ", state.term.value());
@@ -128,8 +112,32 @@ Content describe(const raft::Entry& entry) {
 
 }  // namespace
 
+std::string readable(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes.substr(0, kArgumentShown)) {
+    const auto code = static_cast<unsigned char>(byte);
+    if (byte == '"' || byte == '\\') {
+      text += {'\\', byte};
+    } else if (code >= 0x20 && code < 0x7f) {
+      text += byte;
+    } else {
+      text += fmt::format("\\x{:02x}", code);
+    }
+  }
+  if (bytes.size() > kArgumentShown) text += fmt::format("… ({} bytes)", bytes.size());
+  return text;
+}
+
+std::string entry_as_json(Index index, const raft::Entry& entry) {
+  boost::json::object json = describe(entry).json;
+  json["index"] = index.value();
+  json["term"] = entry.term.value();
+  return boost::json::serialize(json);
+}
+
 void LogPrinter::segment(const std::string& path, const storage::SegmentHeader& header) {
   path_ = path;
+  if (options_.selects) return;
   if (options_.json) {
     out_ << boost::json::object{{"file", path},
                                 {"type", "segment"},
@@ -150,6 +158,7 @@ void LogPrinter::segment(const std::string& path, const storage::SegmentHeader& 
 
 void LogPrinter::record(storage::ScannedRecord record) {
   const auto print = [&](const std::string& text, boost::json::object json) {
+    if (options_.selects) return;
     if (options_.json) {
       json["file"] = path_;
       json["offset"] = record.offset;
@@ -186,7 +195,8 @@ void LogPrinter::record(storage::ScannedRecord record) {
 }
 
 void LogPrinter::entry(std::uint64_t offset, Index index, const raft::Entry& entry) {
-  if (index < options_.from || options_.limit == 0) return;
+  if (options_.limit == 0 || (options_.selects && !options_.selects(index, entry))) return;
+  if (index < options_.from) return;
   --options_.limit;
   Content content = describe(entry);
   if (options_.json) {

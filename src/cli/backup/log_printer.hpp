@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <iosfwd>
 #include <limits>
 #include <string>
@@ -14,7 +15,13 @@ struct LogPrintOptions {
   Index from{1};      // entries with a lower index are not printed
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();  // number of entries to print
   std::uint64_t cluster = 0;  // the id that JSON shows with each segment; zero: none is known
+  // If it is set, only the entries for which it returns true are printed, and no other records.
+  std::function<bool(Index, const raft::Entry&)> selects = {};
 };
+
+// Returns the bytes as LogPrinter shows an argument.
+std::string readable(std::string_view bytes);
+std::string entry_as_json(Index index, const raft::Entry& entry);
 
 // Prints the records of a log in the order in which they were written, including entries that were
 // overwritten later. Bytes that are not printable ASCII appear as \xNN; long arguments are

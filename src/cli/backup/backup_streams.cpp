@@ -1,0 +1,170 @@
+#include "cli/backup/backup_streams.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "base/prng.hpp"
+#include "cli/backup/backup_file.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+constexpr std::size_t kCopiedAtOnce = 1 << 20;
+
+[[noreturn]] void fail_with_errno(std::string_view action, const std::string& name) {
+  throw BackupError(fmt::format("can't {} {}: {}", action, name, std::strerror(errno)));
+}
+
+std::filesystem::file_type type_of_path(const std::string& path) {
+  std::error_code unknown;
+  return std::filesystem::status(path, unknown).type();
+}
+
+bool is_pipe_or_device(const std::string& path) {
+  using enum std::filesystem::file_type;
+  const auto type = type_of_path(path);
+  return type == fifo || type == character || type == socket;
+}
+
+// These are links, which must not be replaced even if they lead to an ordinary file.
+bool names_a_descriptor(const std::string& path) {
+  return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
+         path.starts_with("/proc/self/fd/");
+}
+
+// Returns whether a failed read() or write() may be repeated. Waits if the stream does not block.
+bool may_repeat(int stream, short event) {
+  pollfd waited{.fd = stream, .events = event, .revents = 0};
+  if (errno == EAGAIN && ::poll(&waited, 1, -1) >= 0) return true;
+  return errno == EINTR;
+}
+
+}  // namespace
+
+storage::SnapshotDraft make_spool(storage::Disk& disk, const std::string& near) {
+  std::vector<std::string> folders;
+  if (!near.empty()) folders = {near, storage::parent_dir(near)};
+  if (const char* chosen = std::getenv("TMPDIR"); chosen != nullptr && *chosen != '\0') {
+    folders.emplace_back(chosen);
+  } else {
+    folders.insert(folders.end(), {"/var/tmp", "/tmp"});  // the second one is often in memory
+  }
+  std::string failure;
+  for (const std::string& folder : folders) {
+    const std::string path = fmt::format("{}/holdfast-{:016x}.tmp", folder, random_number());
+    auto spool = storage::SnapshotDraft::create(disk, path);
+    if (spool) {
+      or_throw(disk.remove(path));
+      return std::move(*spool);
+    }
+    failure = spool.error().message();
+  }
+  throw BackupError("can't make a temporary file (" + failure +
+                    "); set TMPDIR to a folder with room for the backup");
+}
+
+Destination::Destination(storage::Disk& disk, const std::string& path) : disk_(disk), name_(path) {
+  if (path == "-" || path == "/dev/stdout") {
+    name_ = "stdout";
+    stream_.emplace(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+  } else if (is_pipe_or_device(path) || names_a_descriptor(path)) {
+    stream_.emplace(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY));
+  } else if (type_of_path(path) == std::filesystem::file_type::block) {
+    throw BackupError(path + " is a block device; name a file, or - for stdout");
+  }
+  if (!stream_) return;
+  if (!stream_->ok()) fail_with_errno("write to", name_);
+  std::signal(SIGPIPE, SIG_IGN);  // so that a closed pipe gives a message
+}
+
+bool Destination::is_terminal() const {
+  return stream_ && ::isatty(stream_->get()) != 0;
+}
+
+storage::SnapshotDraft Destination::draft() const {
+  if (stream_) return make_spool(disk_);
+  return or_throw(storage::SnapshotDraft::create(disk_, name_ + ".part"));
+}
+
+void Destination::deliver(storage::SnapshotDraft& draft) const {
+  if (!stream_) return or_throw(draft.publish(name_));
+  Progress progress("writing");
+  for (std::uint64_t done = 0; done < draft.size();) {
+    const std::string bytes = or_throw(draft.file().read(done, kCopiedAtOnce));
+    if (bytes.empty()) throw BackupError(draft.path() + " has lost its end");
+    write(bytes);
+    done += bytes.size();
+    progress.show_bytes(done, draft.size());
+  }
+  finish();
+}
+
+void Destination::write(std::string_view bytes) const {
+  while (!bytes.empty()) {
+    const ssize_t size = ::write(stream_->get(), bytes.data(), bytes.size());
+    if (size >= 0) {
+      bytes.remove_prefix(static_cast<std::size_t>(size));
+    } else if (!may_repeat(stream_->get(), POLLOUT)) {
+      fail_with_errno("write to", name_);
+    }
+  }
+}
+
+// The stream may be a file, whose errors only a sync reveals. Other streams can't be synced.
+void Destination::finish() const {
+  if (::fsync(stream_->get()) == 0) return;
+  if (errno == EIO || errno == ENOSPC || errno == EDQUOT) fail_with_errno("write to", name_);
+}
+
+BackupInput::BackupInput(storage::Disk& disk, const std::string& path,
+                         const std::string& spool_near)
+    : name_(path == "-" ? "stdin" : path) {
+  if (path != "-" && type_of_path(path) == std::filesystem::file_type::directory) {
+    or_throw(disk.list(path));  // it may be an archive that this user can't read
+    throw BackupError(path +
+                      " is a folder, and no backup. `holdfast backup FILE --data DIR` makes one of "
+                      "a stopped node's data, or of an archive.");
+  }
+  if (path != "-" && !is_pipe_or_device(path)) {
+    file_ = or_throw(disk.open(path, storage::OpenMode::kRead));
+    return;
+  }
+  const storage::Descriptor stream(path == "-"
+                                       ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                       : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
+  if (!stream.ok()) fail_with_errno("read", name_);
+  if (::isatty(stream.get()) != 0) {
+    throw BackupError(name_ + " is a terminal; pipe a backup into the command, or name a file");
+  }
+  spool_.emplace(make_spool(disk, spool_near));
+  fill_spool(stream.get());
+}
+
+void BackupInput::fill_spool(int stream) {
+  std::string buffer(kCopiedAtOnce, '\0');
+  bool has_header = false;
+  for (;;) {
+    const ssize_t size = ::read(stream, buffer.data(), buffer.size());
+    if (size == 0) return;
+    if (size < 0 && may_repeat(stream, POLLIN)) continue;
+    if (size < 0) fail_with_errno("read", name_);
+    or_throw(spool_->append(std::string_view(buffer).substr(0, static_cast<std::size_t>(size))));
+    // A stream that is no backup must not fill the disk.
+    if (has_header || spool_->size() < storage::kSnapshotHeaderBytesMax) continue;
+    or_throw(storage::read_snapshot_header(spool_->file(), name_));
+    has_header = true;
+  }
+}
+
+}  // namespace holdfast::cli
