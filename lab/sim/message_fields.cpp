@@ -95,6 +95,14 @@ Fields fields_of(const wire::PeerMessage& message) {
                                return {{"term", m.term.value()}};
                              },
                              [](const wire::DiskFull&) { return Fields(); },
+                             [](const wire::Report& m) -> Fields {
+                               return {{"applied", m.applied.value()}};
+                             },
+                             [](const wire::Waiters& m) -> Fields {
+                               return {{"bytes", m.places.size()}};
+                             },
+                             [](const wire::Question&) { return Fields(); },
+                             [](const wire::Answer&) { return Fields(); },
                              [](const wire::WallClock& m) -> Fields {
                                return {{"unix_ms", m.unix_ms}};
                              }},

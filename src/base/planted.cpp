@@ -106,6 +106,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a leader follows its own wall clock and ignores those of the others"},
     {Bug::kReadOvertakesWrite, "read-overtakes-write",
      "a read does not wait for the writes before it in the same pipeline"},
+    {Bug::kRivalsIgnored, "rivals-ignored",
+     "a waiting client does not leave an element to earlier ones at other nodes"},
     {Bug::kReportedBeforeWritten, "reported-before-written",
      "in a turn, the log is reported as durable when it is given to the disk"},
     {Bug::kStopWaitsForever, "stop-waits-forever",
@@ -120,6 +122,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "subscribers stay connected although their node has skipped messages"},
     {Bug::kCachesOutliveSnapshot, "caches-outlive-snapshot",
      "clients keep their caches although their node has loaded a snapshot"},
+    {Bug::kDeadSubscribersCounted, "dead-subscribers-counted",
+     "the subscribers of a node that is down are counted for ever"},
     {Bug::kRetryUnderNewNumber, "retry-under-new-number",
      "the Clerk repeats a request under a new number"},
 });

@@ -73,6 +73,7 @@ enum class Bug : std::uint8_t {
   kOwnClockTrusted,
   // frontend
   kReadOvertakesWrite,
+  kRivalsIgnored,
   // node
   kReportedBeforeWritten,
   kStopWaitsForever,
@@ -81,6 +82,7 @@ enum class Bug : std::uint8_t {
   kEmptyFolderCounts,
   kMissedMessagesIgnored,
   kCachesOutliveSnapshot,
+  kDeadSubscribersCounted,
   // client
   kRetryUnderNewNumber,
 };

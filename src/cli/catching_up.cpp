@@ -36,7 +36,7 @@ std::string CatchingUp::describe(const client::NodeStatus& member) const {
   if (const std::string snapshot = describe_snapshot(member); !snapshot.empty()) return snapshot;
   const std::uint64_t has = member.number("match");
   return fmt::format("{}, has {} of {} log entries", member.text("standing"), has,
-                     has + member.number("lag"));
+                     member.maybe_number("last_index").value_or(has + member.number("lag")));
 }
 
 std::string CatchingUp::describe_snapshot(const client::NodeStatus& member) const {

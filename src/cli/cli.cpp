@@ -40,6 +40,7 @@ int run(int argc, char** argv) {
   add_status_command(app, exit_code);
   add_member_command(app, exit_code);
   add_transfer_command(app, exit_code);
+  add_wait_command(app, exit_code);
   add_snapshot_command(app, exit_code);
   add_demo_command(app, exit_code);
   add_backup_command(app, exit_code);

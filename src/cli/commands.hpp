@@ -20,6 +20,7 @@ void add_status_command(CLI::App& app, int& exit_code);
 void add_member_command(CLI::App& app, int& exit_code);
 void add_member_list(CLI::App& member_command, int& exit_code);  // member list
 void add_transfer_command(CLI::App& app, int& exit_code);
+void add_wait_command(CLI::App& app, int& exit_code);
 void add_snapshot_command(CLI::App& app, int& exit_code);
 void add_demo_command(CLI::App& app, int& exit_code);
 void add_backup_command(CLI::App& app, int& exit_code);

@@ -61,6 +61,48 @@ void add_node_options(Settings& settings, Options& options) {
               options.advertise_peer);
 }
 
+void add_failover_options(Settings& settings, Options& options) {
+  add_address(settings, "sentinel-listen",
+              "Address at which this node answers as a Redis\n"
+              "Sentinel, so that clients find another node by\n"
+              "themselves. By default there is none",
+              options.sentinel_listen);
+  settings
+      .add_text("sentinel-name",
+                "Name of the master for which clients ask there.\nThe same on all nodes",
+                options.sentinel_name)
+      ->default_str(options.sentinel_name);
+  settings.add_secret("sentinel-password", SecretKind::kPassword,
+                      "Password for --sentinel-listen. Without it, anybody\n"
+                      "who can connect learns the nodes' addresses",
+                      "File that contains that password", options.sentinel_password);
+  add_address(settings, "advertise-sentinel",
+              "Address at which clients reach --sentinel-listen,\nif it differs",
+              options.advertise_sentinel);
+  add_address(settings, "replica-listen",
+              "A second address for clients, at which a follower\n"
+              "calls itself a replica. Without it, a node with\n"
+              "--sentinel-listen does so at --listen",
+              options.replica_listen);
+  add_address(settings, "advertise-replica",
+              "Address at which clients reach --replica-listen,\nif it differs",
+              options.advertise_replica);
+  settings
+      .add_choice(
+          "redis-mode",
+          "The mode that INFO, HELLO and CLUSTER show. Choose\n"
+          "standalone for libraries that take cluster mode\n"
+          "from that, and then refuse commands on several keys",
+          {"cluster", "standalone"},
+          [&options](const std::string& mode) { options.is_standalone = mode == "standalone"; })
+      ->default_str("cluster");
+  settings.add_flag("announce-moves",
+                    "Before this node stops, tell clients that support\n"
+                    "MOVING the address of another one. They never\n"
+                    "return to their DNS name or load balancer",
+                    options.announces_moves);
+}
+
 void add_cluster_options(Settings& settings, Options& options, ServerList& members) {
   settings.add_list(
       "cluster", "ID=HOST:PORT,…",
@@ -357,6 +399,7 @@ ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {
       "its variable, and that over the file",
       options_.config_file);
   add_security(settings_, options_);
+  add_failover_options(settings_, options_);
   add_limits(settings_, options_);
   add_timeouts(settings_, options_);
   add_modes(settings_, options_);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -38,10 +39,15 @@ struct ClientState {
   Index user_created_at;                     // see kv::User::created_at
   bool is_restricted = false;  // the user does not have all rights, so each command is checked
   int wrong_passwords = 0;
-  bool cluster_aware = false;  // has asked for the cluster's nodes, so it understands -MOVED
-  bool can_redirect = false;   // CLIENT CAPA redirect
-  bool read_only = false;      // READONLY: this node serves its reads even if it does not lead
-  Duration max_stale{};        // READONLY MAXSTALE: maximum age of its reads; zero: linearizable
+  // At the sentinel port: the user of the data whose password the client has sent, and its hash.
+  std::optional<std::pair<std::string, std::string>> data_login;
+  bool is_peer = false;         // stands for a client of another node; see answer_peer()
+  bool is_operator = false;     // has sent a RAFT command
+  bool sees_true_role = false;  // a follower tells it that it is a replica; see master_of()
+  bool cluster_aware = false;   // has asked for the cluster's nodes, so it understands -MOVED
+  bool can_redirect = false;    // CLIENT CAPA redirect
+  bool read_only = false;       // READONLY: this node serves its reads even if it does not lead
+  Duration max_stale{};         // READONLY MAXSTALE: maximum age of its reads; zero: linearizable
 
   // CLIENT MAINT_NOTIFICATIONS: gets a MOVING message when it should connect to another node.
   bool wants_moves = false;
@@ -80,12 +86,15 @@ struct ConnectionLoad {
 std::string flags_of(const ClientState& client, const ConnectionLoad& load);
 // Returns the client's line for CLIENT LIST, without a line break. It has only fields that Redis
 // has too, because go-redis rejects a line with any other field.
-std::string describe(const ClientState& client, const ConnectionLoad& load, Instant now);
+std::string describe(const ClientState& client, const ConnectionLoad& load, Instant now,
+                     std::uint64_t id_offset = 0);
 
 // Selects clients for CLIENT LIST and CLIENT KILL. A client matches if it meets all conditions.
 struct ClientFilter {
   using Condition = std::function<bool(const ClientState&, const ConnectionLoad&)>;
-  std::vector<Condition> conditions;
+  std::vector<Condition> conditions = {};
+  bool names_user = false;
+  bool names_connection = false;  // by its id or its address
 
   bool matches(const ClientState& client, const ConnectionLoad& load) const {
     return std::ranges::all_of(conditions, [&](const Condition& is) { return is(client, load); });

@@ -11,9 +11,8 @@
 
 namespace holdfast::frontend {
 
-// Returns the address of the leader if the client should use that node as its master, or nullopt if
-// this node is its master. -MOVED, ROLE, INFO, HELLO and the CLUSTER commands all ask this
-// function, so they never contradict each other.
+// Returns the address of the leader if the client must send its commands there, or nullopt if this
+// node serves them.
 //
 // Only a client that knows clusters is sent to the leader. Any other client can't follow a
 // redirect, and some refuse to work with a node that is not a master. So this node is their master,
@@ -22,16 +21,24 @@ namespace holdfast::frontend {
 std::optional<Address> master_elsewhere(const ClientState& client, const NodeServices& services,
                                         const Settings& settings);
 
+// The node that ROLE, INFO, HELLO and the CLUSTER commands name as the client's master; zero if
+// there is none. It is the one that serves the client, with two exceptions. A node that is cut off
+// names nobody. And clients that a sentinel has sent to a replica check that it is one, so
+// ClientState::sees_true_role names the leader, although this node serves those clients, too.
+NodeId master_of(const ClientState& client, const NodeServices& services, const Settings& settings);
+
 // The cluster as a client sees it: one shard that owns all slots.
 struct ClusterNode {
   NodeId id;
   Address address;
   bool is_master = false;
   bool is_self = false;
+  NodeState state;
 };
 struct ClusterView {
   replica::Status status;
-  std::vector<ClusterNode> nodes;  // the master first; without nodes whose address is unknown
+  std::vector<ClusterNode>
+      nodes;  // the master first, if any; without nodes whose address is unknown
 };
 ClusterView view_cluster(const ClientState& client, const NodeServices& services,
                          const Settings& settings);

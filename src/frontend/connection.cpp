@@ -89,6 +89,20 @@ Instant Connection::idle_until() const {
   return waits || limit == Duration() ? Instant::max() : c_.client.last_received_at + limit;
 }
 
+// A pending request may still succeed, so it keeps its connection. Operators need theirs, and a
+// client that accepts old data has chosen this node on purpose.
+bool Connection::should_leave(Instant now, bool has_failed) const {
+  constexpr Duration kIdleTime = std::chrono::seconds(2);
+  const ClientState& client = c_.client;
+  if (client.tracking.is_on || c_.services.shared.subscriptions.has_client(client.id)) {
+    return has_failed || now - client.connected_at >= kIdleTime;
+  }
+  if (client.is_operator || client.is_monitor || client.is_kept) return false;
+  const bool is_idle = c_.out.replies.empty() && c_.hold == Hold::kNone &&
+                       now - client.last_received_at >= kIdleTime;
+  return has_failed || (is_idle && client.max_stale == Duration());
+}
+
 void Connection::receive(Instant now, std::string_view bytes) {
   c_.services.shared.statistics.received(now, bytes.size());
   c_.now = c_.client.last_received_at = now;
@@ -172,7 +186,9 @@ bool Connection::send_monitor_line(std::string_view line) {
 
 // The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
 bool Connection::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
-  const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3;
+  // A client keeps the address in the message, and never returns to its DNS name or load balancer.
+  const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3 &&
+                           (c_.client.wants_no_address || c_.settings.announces_moves);
   if (!can_be_told || c_.client.closing || c_.out.overflowed) return false;
   std::string message;
   resp::ReplyWriter writer(message, c_.client.protocol);
@@ -233,6 +249,11 @@ void Connection::end_pause(Instant now) {
   if (c_.hold == Hold::kUntilPauseEnds) process_input();
 }
 
+void Connection::link_changed(Instant now) {
+  c_.now = now;
+  if (c_.hold == Hold::kUntilElectionEnds) process_input();
+}
+
 void Connection::end_login_delay(Instant now) {
   c_.now = now;
   if (c_.hold == Hold::kUntilLoginMayBeTried) process_input();
@@ -276,8 +297,8 @@ bool Connection::should_close() const {
   return c_.out.overflowed || (ends && c_.out.replies.empty() && c_.out.bytes.empty());
 }
 
-std::string Connection::describe(Instant now) const {
-  return frontend::describe(c_.client, c_.load(), now);
+std::string Connection::describe(Instant now, std::uint64_t id_offset) const {
+  return frontend::describe(c_.client, c_.load(), now, id_offset);
 }
 
 std::size_t Connection::memory() const {
@@ -299,7 +320,10 @@ void Connection::process_input() {
       c_.add_reply(too_large(c_.parser.excess(), c_.settings));
       continue;
     }
-    ClientCall call = resolve(c_.parser.args());
+    // Load balancers check a node by inline commands. They should use followers, too, and no
+    // library that looks for a replica sends such commands.
+    if (c_.parser.is_inline() && !c_.settings.has_replica_port) c_.client.sees_true_role = false;
+    ClientCall call = c_.parsed_call();
     if (is_new && c_.services.shared.statistics.monitors > 0) tell_monitors(c_, call);
     c_.hold = run_command(call);
     if (c_.hold != Hold::kNone) return;
@@ -326,9 +350,11 @@ bool Connection::is_released() {
     case Hold::kUntilAllAnswered:
       return c_.out.replies.empty();
     case Hold::kUntilPauseEnds:
-      return !is_paused(c_, resolve(c_.parser.args()));
+      return !is_paused(c_, c_.parsed_call());
     case Hold::kUntilLoginMayBeTried:
       return login_.may_try_login();
+    case Hold::kUntilElectionEnds:
+      return c_.services.cluster.link() != Link::kElecting;
   }
   return true;
 }
@@ -427,13 +453,17 @@ Hold Connection::run_local(const ClientCall& call) {
   if (call.is(LocalKind::kBeforeAuth)) {
     if (const Hold hold = login_.hold_for_login(call.args); hold != Hold::kNone) return hold;
   }
+  if (call.is(LocalKind::kAfterElection) && c_.services.cluster.link() == Link::kElecting) {
+    return Hold::kUntilElectionEnds;
+  }
+  const bool is_alone = call.is(LocalKind::kAsksPeers) && peers_to_ask(c_.services).empty();
   if (call.is(LocalKind::kExec)) return run_exec(c_, call);
   if (call.is(LocalKind::kWatch)) return run_watch(call.args);
   if (call.is(LocalKind::kWait)) {
     blocked_.begin(command, call.args);
   } else if (subscribes) {
     subscriber_.run(command, call.args);
-  } else if (command.submit != nullptr) {
+  } else if (command.submit != nullptr && !is_alone) {
     c_.submit_local(command, call.args);
   } else {
     c_.add_reply(c_.execute_local(command, call.args));

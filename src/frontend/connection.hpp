@@ -42,6 +42,7 @@ class Connection {
   // the user is off, the certificate has no effect.
   void log_in(std::string_view user);
   void set_local_address(std::string address) { c_.client.local_address = std::move(address); }
+  void show_true_role() { c_.client.sees_true_role = true; }
   // The client got a place that is kept free for operators. They need no data, so the client is
   // refused with kTooManyClients when it wants any.
   void serve_operator_only() { is_for_operator_ = true; }
@@ -61,7 +62,8 @@ class Connection {
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
   // Tells the client to connect to `address` within `seconds`. `number` identifies the message.
-  // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS).
+  // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
+  // it wants an address and Settings::announces_moves is off.
   bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
   // Sends a message that no request has asked for, for example {"message", channel, text}. It is a
   // push in RESP3, and an array in RESP2.
@@ -86,6 +88,8 @@ class Connection {
   bool end_wait(Instant now, kv::Reply reply);
   // CLIENT PAUSE is over.
   void end_pause(Instant now);
+  // Cluster::link() has changed.
+  void link_changed(Instant now);
   // The client's login has waited as long as LoginDelays demands.
   void end_login_delay(Instant now);
   // Must be called when the output of take_output() was sent. Continues with the remaining input.
@@ -116,6 +120,9 @@ class Connection {
   // When the connection must be closed if nothing arrives; Instant::max() if never. See
   // Settings::idle_time_max.
   Instant idle_until() const;
+  // Whether a node that is cut off should close this connection, so that the client goes elsewhere.
+  // `has_failed`: a request of the client has just failed.
+  bool should_leave(Instant now, bool has_failed) const;
   bool matches(const ClientFilter& filter) const { return filter.matches(c_.client, c_.load()); }
   // The memory that the client takes, in bytes: for what it has sent and not read yet, and for the
   // names that it watches or has subscribed to.
@@ -123,7 +130,7 @@ class Connection {
   // CLIENT NO-EVICT: the client is not disconnected because all clients take too much memory.
   bool is_kept() const { return c_.client.is_kept; }
   // Returns the client's line for CLIENT LIST, without a line break.
-  std::string describe(Instant now) const;
+  std::string describe(Instant now, std::uint64_t id_offset = 0) const;
 
  private:
   // Appends the replies that are due to the output, and runs commands from the input, until a limit

@@ -29,6 +29,7 @@ enum class Hold : std::uint8_t {
   kUntilAllAnswered,
   kUntilPauseEnds,
   kUntilLoginMayBeTried,
+  kUntilElectionEnds,
 };
 
 // The state of a connection that all of its parts use, and the steps that most commands share. A
@@ -36,6 +37,10 @@ enum class Hold : std::uint8_t {
 struct Conversation {
   using Path = ReplyQueue::Path;
 
+  // The command that the parser has found last.
+  ClientCall parsed_call() {
+    return services.is_sentinel() ? resolve_at_sentinel(parser.args()) : resolve(parser.args());
+  }
   // Appends the reply to a command that is complete.
   void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
   // Counts the command as rejected and appends the reply.
@@ -52,6 +57,7 @@ struct Conversation {
   std::uint64_t expect(Path path, ReplyQueue::Form form, const kv::Command& row, kv::Args words);
   void note_command(const kv::Command& row) {
     client.last_command = row.name;
+    client.is_operator |= row.group == &kv::group::kRaft;
     is_caching_announced = false;
   }
   // Sends a read whose reply only tells that this node has applied all acknowledged writes.

@@ -53,7 +53,7 @@ std::string_view reason_of(const Denial& denial) {
 
 // Tells the node if the client asked for a command of Redis that Holdfast does not have.
 void report_missing(const Conversation& c, std::string_view command) {
-  if (command.empty() || !c.client.authenticated) return;
+  if (command.empty() || !c.client.authenticated || c.services.is_sentinel()) return;
   std::string client = c.client.address;
   for (const std::string& label : {c.client.name, c.client.lib_name}) {
     if (!label.empty()) client += " " + quoted(label);

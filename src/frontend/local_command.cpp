@@ -12,23 +12,40 @@ namespace {
 // In bytes. No command has a longer name, so a longer argument is refused before it is copied.
 constexpr std::size_t kNameMax = 64;
 
-const LocalCommand* find_exact(const std::string& name) {
-  const auto rows = local_commands();
+using LocalTable = std::span<const LocalCommand>;
+
+const LocalCommand* find_exact(LocalTable rows, const std::string& name) {
   const auto by_name = [](const LocalCommand& row) { return row.spec.name; };
   const auto at = std::ranges::lower_bound(rows, std::string_view(name), {}, by_name);
   return at != rows.end() && at->spec.name == name ? &*at : nullptr;
 }
 
+const LocalCommand* find_in(LocalTable rows, std::string_view name) {
+  if (name.size() > kNameMax || name.find('|') != std::string_view::npos) return nullptr;
+  return find_exact(rows, lower(name));
+}
+
+const LocalCommand* find_in(LocalTable rows, std::string_view container,
+                            std::string_view subcommand) {
+  if (subcommand.size() > kNameMax) return nullptr;
+  return find_exact(rows, lower(container) + "|" + lower(subcommand));
+}
+
+void find_local_rows(LocalTable rows, ClientCall& call) {
+  call.first = call.local = find_in(rows, call.args[0]);
+  const bool is_container =
+      call.first != nullptr && call.first->kind == LocalCommand::Kind::kContainer;
+  if (is_container && call.args.size() > 1) call.local = find_in(rows, call.args[0], call.args[1]);
+}
+
 }  // namespace
 
 const LocalCommand* find_local(std::string_view name) {
-  if (name.size() > kNameMax || name.find('|') != std::string_view::npos) return nullptr;
-  return find_exact(lower(name));
+  return find_in(local_commands(), name);
 }
 
 const LocalCommand* find_local(std::string_view container, std::string_view subcommand) {
-  if (subcommand.size() > kNameMax) return nullptr;
-  return find_exact(lower(container) + "|" + lower(subcommand));
+  return find_in(local_commands(), container, subcommand);
 }
 
 Specs all_specs() {
@@ -60,12 +77,36 @@ const kv::Command* find_spec(std::string_view name) {
 
 ClientCall resolve(kv::Args words) {
   ClientCall call{kv::parse_call(words)};
-  if (call.row != nullptr) return call;
-  call.first = call.local = find_local(call.args[0]);
-  const bool is_container =
-      call.first != nullptr && call.first->kind == LocalCommand::Kind::kContainer;
-  if (is_container && call.args.size() > 1) call.local = find_local(call.args[0], call.args[1]);
+  if (call.row == nullptr) find_local_rows(local_commands(), call);
   return call;
+}
+
+ClientCall resolve_at_sentinel(kv::Args words) {
+  ClientCall call{{.words = words, .args = words}};
+  find_local_rows(sentinel_commands(), call);
+  return call;
+}
+
+std::vector<NodeId> peers_to_ask(const NodeServices& services) {
+  std::vector<NodeId> peers;
+  const replica::Status status = services.replica.status();
+  for (const raft::Member& member : status.membership.members) {
+    if (services.cluster.state_of(member.id).answers_questions) peers.push_back(member.id);
+  }
+  return peers;
+}
+
+kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& services,
+                      Instant now) {
+  const LocalCommand* command = resolve(words).local;
+  const bool can_run = command != nullptr && command->run != nullptr &&
+                       command->spec.has(kv::flag::kAdmin) && command->spec.accepts(words.size());
+  if (!can_run) return kv::unknown_command(words);
+  ClientState client;
+  client.is_peer = true;
+  const ConnectionLoad load;
+  LocalCall call{words, client, load, settings, services, now};
+  return command->run(call);
 }
 
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand) {

@@ -41,7 +41,9 @@ struct LocalCommand {
     kMonitor,
     kCaching,  // CLIENT CACHING, which is about the next command
     kUnpause,
-    kContainer,  // has subcommands; some of them may be data commands in `kv`
+    kAfterElection,  // waits while a leader is being elected
+    kAsksPeers,      // `run` is about this node; `submit` also asks the others
+    kContainer,      // has subcommands; some of them may be data commands in `kv`
   };
 
   kv::Command spec;
@@ -50,6 +52,7 @@ struct LocalCommand {
   // Used instead of `run`, except in a transaction. Without `run`, the command is refused there.
   SubmitHandler submit = nullptr;
   bool is_never_queued = false;  // it ends a transaction, or has its own error in one
+  bool is_at_sentinel = false;   // the sentinel port has it, too
   Subscriptions::Kind topic =
       {};  // for kSubscribe, which ends subscriptions if spec has no channels
 
@@ -73,9 +76,18 @@ struct ClientCall : kv::Call {
   const kv::Command* spec() const { return is_on_data() || !local ? outer() : &local->spec; }
 };
 ClientCall resolve(kv::Args words);
+// The same for the sentinel port, whose calls are never on data.
+ClientCall resolve_at_sentinel(kv::Args words);
+
+// The other members that are up and understand AskPeers.
+std::vector<NodeId> peers_to_ask(const NodeServices& services);
+// Runs a local command for a client of another node, which has checked the client's rights.
+kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& services,
+                      Instant now);
 
 // The rows of all files in frontend/commands, sorted by name.
 std::span<const LocalCommand> local_commands();
+std::span<const LocalCommand> sentinel_commands();  // those of the sentinel port
 // Find a local command, or a subcommand of a container. Return null if there is none.
 const LocalCommand* find_local(std::string_view name);
 const LocalCommand* find_local(std::string_view container, std::string_view subcommand);

@@ -75,10 +75,25 @@ void log_in_at_first(ClientState& client, const Settings& settings, const NodeSe
 
 bool is_kept_out(const ClientState& client, const Settings& settings,
                  const NodeServices& services) {
+  if (const DataPort* data = services.data) {
+    return is_kept_out(client, data->settings, data->services) && !user_of_data(client, *data);
+  }
   if (!settings.protected_mode) return false;
   if (Address::parse(client.address).value_or(Address{}).is_loopback()) return false;
   const auto user = find_user(kv::kDefaultUser, settings, services);
   return user->is_on() && user->needs_no_password();
+}
+
+std::optional<kv::User> user_of_data(const ClientState& client, const DataPort& data) {
+  if (const auto& login = client.data_login) {
+    auto user = find_user(login->first, data.settings, data.services);
+    return user && user->accepts(login->second) ? user : std::nullopt;
+  }
+  ClientState fresh;
+  fresh.address = client.address;
+  fresh.certificate_user = client.certificate_user;
+  log_in_at_first(fresh, data.settings, data.services);
+  return fresh.authenticated ? find_user(fresh.user, data.settings, data.services) : std::nullopt;
 }
 
 }  // namespace holdfast::frontend

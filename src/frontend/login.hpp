@@ -51,4 +51,8 @@ void log_in_at_first(ClientState& client, const Settings& settings, const NodeSe
 // user needs no password.
 bool is_kept_out(const ClientState& client, const Settings& settings, const NodeServices& services);
 
+// The user that a client of the sentinel port would be at the port for data: by the password that
+// it has sent, or else without one. Returns nullopt if it would have to authenticate there.
+std::optional<kv::User> user_of_data(const ClientState& client, const DataPort& data);
+
 }  // namespace holdfast::frontend

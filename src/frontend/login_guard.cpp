@@ -21,6 +21,7 @@ Hold LoginGuard::hold_for_login(kv::Args args) {
   // node refuses a login, it makes sure that it knows every change that was answered: it waits for
   // a linearizable read. Without a leader there can be no new change.
   has_asked_for_user_ = !has_asked_for_user_ && credentials && c_.services.cluster.leader() &&
+                        !c_.services.is_sentinel() &&
                         !is_right_password(c_.client, *credentials, c_.settings, c_.services);
   if (has_asked_for_user_) return ask_for_users(false), Hold::kUntilAllAnswered;
   login_at_.reset();
@@ -52,8 +53,9 @@ LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
     return Verdict::kSuffices;
   }
   using enum LocalCommand::Kind;
-  // A transaction that needs the cluster has waited, or failed, before its EXEC.
-  if (call.is(kExec)) return Verdict::kSuffices;
+  // A transaction that needs the cluster has waited, or failed, before its EXEC. Peers are only
+  // asked if they are there.
+  if (call.is(kExec) || call.is(kAsksPeers)) return Verdict::kSuffices;
   const LocalCommand* local = call.local != nullptr ? call.local : call.first;
   const bool needs_cluster =
       call.is_on_data() ? c_.client.transaction.is_open() || call.outer()->is_write() ||

@@ -37,9 +37,17 @@ struct Read {
   std::optional<Instant> at = {};          // as for Write
 };
 struct MakeSnapshot {};
+// Runs a local command at other nodes; see answer_peer(). The client's reply is combine() of
+// `own_reply` and the replies that arrive in time.
+struct AskPeers {
+  std::vector<NodeId> nodes;
+  kv::Args words;
+  std::optional<kv::Reply> own_reply;
+  kv::Reply (*combine)(std::vector<kv::Reply> replies);
+};
 // A request of a connection to the replica. The views in it are valid only during submit().
 using Request = std::variant<Write, Read, replica::MemberRequest, MakeSnapshot,
-                             replica::FetchRequest, replica::EntriesRequest>;
+                             replica::FetchRequest, replica::EntriesRequest, AskPeers>;
 
 // The replica of this node.
 class LocalReplica {
@@ -58,6 +66,29 @@ class LocalReplica {
   virtual bool has_users() const = 0;
 };
 
+// Whether this node is in contact with a leader.
+enum class Link : std::uint8_t {
+  kNoCluster,  // the node knows no members yet
+  kUp,
+  kElecting,  // not for a moment
+  kCutOff,    // not for several seconds, so clients should go elsewhere
+};
+
+// A member as this node knows it.
+struct NodeState {
+  bool is_up = false;              // it is connected, and has not been silent for long
+  bool is_current = false;         // see LocalReplica::is_current()
+  bool answers_questions = false;  // it is another node that is up and understands AskPeers
+  Index applied = {};
+  std::uint64_t unapplied = 0;  // see wire::Report
+  Duration silence = {};        // since its last message
+  std::optional<Address> sentinel_address = {};
+  std::optional<Address> replica_address = {};  // see ClientState::sees_true_role
+};
+
+inline constexpr const char* kTransferInProgress =
+    "ERR a leadership transfer is already in progress";
+
 // The nodes of the cluster, as this one knows them.
 class Cluster {
  public:
@@ -67,8 +98,8 @@ class Cluster {
   // The address at which a node serves clients. Returns nullopt if this node has not been connected
   // to that node yet.
   virtual std::optional<Address> client_address(NodeId node) const = 0;
-  // Whether there is a connection to the node. True for this node itself.
-  virtual bool is_connected(NodeId node) const = 0;
+  virtual NodeState state_of(NodeId node) const = 0;
+  virtual Link link() const = 0;
   // Returns the reply to RAFT TRANSFER. If `target` is zero, any follower may become the leader.
   virtual kv::Reply transfer_leadership(NodeId target) = 0;
   // Drops all messages to and from these peers (RAFT CUT), and returns the reply. An empty list
@@ -97,8 +128,10 @@ class ConnectedClients {
   virtual bool has_client(std::uint64_t id) const = 0;
   // Sends a line to every connection that runs MONITOR.
   virtual void notify_monitors(const std::string& line) = 0;
-  // The text of CLIENT LIST, with a line for each connection that matches.
-  virtual std::string list(Instant now, const ClientFilter& filter) const = 0;
+  // The text of CLIENT LIST, with a line for each connection that matches. The ids in it are higher
+  // by `id_offset`.
+  virtual std::string list(Instant now, const ClientFilter& filter,
+                           std::uint64_t id_offset) const = 0;
   // Closes the connections that match at the end of the turn, and returns their number.
   virtual std::size_t kill(const ClientFilter& filter) = 0;
   // Ends the command in which a client waits, with this reply unless it gets something just now.
@@ -139,6 +172,14 @@ struct SharedState {
   std::optional<Pause> pause;
 };
 
+struct NodeServices;
+struct Settings;
+// The port for data, as the sentinel port knows it: only to check passwords.
+struct DataPort {
+  const Settings& settings;
+  const NodeServices& services;
+};
+
 // The parts of a node that its connections use.
 struct NodeServices {
   const kv::StateMachine& machine;  // as of the last applied entry; newer ones may be committed
@@ -148,6 +189,9 @@ struct NodeServices {
   Process& process;
   ConnectedClients& clients;
   AuditLog& audit;
+  const DataPort* data = nullptr;  // only for the connections of the sentinel port
+
+  bool is_sentinel() const { return data != nullptr; }
 };
 
 }  // namespace holdfast::frontend

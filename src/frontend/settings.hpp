@@ -24,6 +24,11 @@ struct Settings {
   // afterwards. Zero: never.
   Duration login_time_max = std::chrono::minutes(1);
   Duration idle_time_max{};
+  bool is_standalone = false;    // INFO, HELLO and CLUSTER answer as a single Redis does
+  bool announces_moves = false;  // a MOVING message may name another node
+  bool has_replica_port = false;
+  std::string sentinel_name = "mymaster";
+  Duration down_after{};  // a node that is silent for this long counts as down
   bool enable_debug = false;
   bool has_config_file = false;
   std::uint32_t databases = 16;  // clients can select numbers below this; up to kv::kDatabasesMax

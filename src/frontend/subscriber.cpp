@@ -26,13 +26,14 @@ bool begins(const LocalCommand& command) {
 // ones.
 void Subscriber::run(const LocalCommand& command, kv::Args args) {
   c_.note_command(command.spec);
-  if (!begins(command)) {
+  if (auto refusal = refuse_long_pattern(command, args)) {
+    return c_.reject(command.spec.name, std::move(*refusal));
+  }
+  // The messages of a sentinel don't come from the log.
+  if (!begins(command) || c_.services.is_sentinel()) {
     c_.next_form();
     c_.send(change_subscriptions(command, args));
     return c_.services.shared.statistics.answered(c_.now, command.spec, Duration(), Reply::ok());
-  }
-  if (auto refusal = refuse_long_pattern(command, args)) {
-    return c_.reject(command.spec.name, std::move(*refusal));
   }
   ReplyQueue::Form form = c_.next_form();
   form.silent = true;  // finish() answers by messages
@@ -183,6 +184,10 @@ void Subscriber::count_receivers(Reply& reply) const {
   std::int64_t count = 0;
   c_.services.shared.subscriptions.for_each_receiver(wanted->channel, wanted->is_sharded,
                                                      [&](auto, auto) { ++count; });
+  if (!c_.client.cluster_aware) {
+    count += static_cast<std::int64_t>(c_.services.machine.subscribers().receivers(
+        wanted->channel, wanted->is_sharded, c_.settings.node));
+  }
   reply = Reply::integer(count);
 }
 

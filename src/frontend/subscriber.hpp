@@ -30,7 +30,8 @@ class Subscriber {
   void invalidate(kv::Args keys, bool is_redirected);
   void redirect_broke();
   void remember_keys(const kv::KeyNames& keys);
-  // Replaces each kv::Reply::Receivers by their number.
+  // Replaces each kv::Reply::Receivers by their number. As in Redis Cluster, a client in cluster
+  // mode is told about those at this node only.
   void count_receivers(kv::Reply& reply) const;
 
  private:

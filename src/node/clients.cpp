@@ -274,8 +274,11 @@ bool Clients::make_room() {
 void Clients::complete(Instant now, replica::Completion&& completion) {
   Client* client = find_open(completion.key.client);
   if (client == nullptr) return;
+  const bool has_failed =
+      completion.reply.is_error() && services_.cluster.link() == frontend::Link::kCutOff;
   client->connection_.complete(now, std::move(completion));
   client->touch();
+  if (has_failed && client->connection_.should_leave(now, true)) client->drain();
 }
 
 Client* Clients::find_open(std::uint64_t id) const {
@@ -324,6 +327,20 @@ void Clients::drain_others() {
   for (const auto& client : clients_ | std::views::values) {
     if (!client->is_told_to_move_) client->drain();
   }
+}
+
+void Clients::dismiss(Instant now) {
+  for (const std::uint64_t id : services_.shared.tracking.clients()) {
+    Client* client = find_open(id);
+    if (client != nullptr && !client->is_draining_) invalidate(now, *client, {});
+  }
+  // A simulation must not depend on the order of the table.
+  std::vector<std::uint64_t> leaving;
+  for (const auto& [id, client] : clients_) {
+    if (client->connection_.should_leave(now, false)) leaving.push_back(id);
+  }
+  std::ranges::sort(leaving);
+  for (const std::uint64_t id : leaving) clients_.at(id)->drain();
 }
 
 bool Clients::is_idle() const {
@@ -479,14 +496,16 @@ void Clients::notify_monitors(const std::string& line) {
   }
 }
 
-std::string Clients::list(Instant now, const frontend::ClientFilter& filter) const {
+std::string Clients::list(Instant now, const frontend::ClientFilter& filter,
+                          std::uint64_t id_offset) const {
   std::vector<std::uint64_t> ids;
   for (const auto& [id, client] : clients_) {
     if (client->is_open_ && client->connection_.matches(filter)) ids.push_back(id);
   }
   std::ranges::sort(ids);
   std::string text;
-  for (const std::uint64_t id : ids) text += clients_.at(id)->connection_.describe(now) + "\n";
+  for (const std::uint64_t id : ids)
+    text += clients_.at(id)->connection_.describe(now, id_offset) + "\n";
   return text;
 }
 

@@ -34,6 +34,8 @@ class Client {
   void sent(Instant now);
   // The connection is broken. The object must not be used afterwards.
   void closed();
+  // See frontend::ClientState::sees_true_role.
+  void show_true_role() { connection_.show_true_role(); }
 
  private:
   friend class Clients;
@@ -101,6 +103,9 @@ class Clients final : public frontend::ConnectedClients {
   // connections. drain_others() leaves out the clients that were asked to move.
   void drain();
   void drain_others();
+  // For a node that is cut off: tells all caches to drop everything, and drains the clients that
+  // should go elsewhere; see frontend::Connection::should_leave().
+  void dismiss(Instant now);
   // Whether all replies that are ready have been sent.
   bool is_idle() const;
   void close_all();
@@ -125,7 +130,8 @@ class Clients final : public frontend::ConnectedClients {
 
   bool has_client(std::uint64_t id) const override { return find_open(id) != nullptr; }
   void notify_monitors(const std::string& line) override;
-  std::string list(Instant now, const frontend::ClientFilter& filter) const override;
+  std::string list(Instant now, const frontend::ClientFilter& filter,
+                   std::uint64_t id_offset) const override;
   std::size_t kill(const frontend::ClientFilter& filter) override;
   bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) override;
 

@@ -49,7 +49,9 @@ Peers::Self make_self(const Options& options, const Start& start) {
           .added_at = is_joining ? Index() : restored.hard_state.votes_from.index,
           .added_term = is_joining ? Term() : restored.hard_state.votes_from.term,
           .is_joining = is_joining,
-          .rules = options.replica.rules};
+          .rules = options.replica.rules,
+          .sentinel_address = start.sentinel_address ? start.sentinel_address->to_string() : "",
+          .replica_address = start.replica_address ? start.replica_address->to_string() : ""};
 }
 
 }  // namespace
@@ -66,6 +68,11 @@ frontend::Settings make_settings(const Options& options) {
   settings.password = options.password;
   settings.protected_mode = options.protected_mode;
   settings.idle_time_max = options.idle_time_max;
+  settings.is_standalone = options.is_standalone;
+  settings.announces_moves = options.announces_moves;
+  settings.has_replica_port = options.replica_listen.has_value();
+  settings.sentinel_name = options.sentinel_name;
+  settings.down_after = down_after(options);
   settings.enable_debug = options.enable_debug_command;
   settings.has_config_file = !options.config_file.empty();
   settings.databases = options.databases;
@@ -85,13 +92,34 @@ Context::Context(const Options& settings, Start& start, Environment& machine)
       replica(make_config(options, Prng(start.seed).next()), std::move(start.restored), start.seed,
               started, std::move(start.initial)) {}
 
+bool Context::is_up(NodeId node) const {
+  if (node == options.id) return true;
+  const auto known = reports.find(node);
+  return environment.is_connected(node) && (known == reports.end() || !known->second.is_silent);
+}
+
+const wire::Report* Context::report_of(NodeId peer) const {
+  const auto known = reports.find(peer);
+  return known == reports.end() || !known->second.report ? nullptr : &*known->second.report;
+}
+
+bool Context::knows_reports(NodeId peer) const {
+  const wire::Hello* hello = peers.hello_of(peer);
+  return hello != nullptr && std::min(hello->rules, options.replica.rules) >= kv::kRulesAtRealSize;
+}
+
+void Context::send_later(std::vector<replica::Outgoing> messages) {
+  std::ranges::move(messages, std::back_inserter(outbox));
+  has_work = true;
+}
+
 std::optional<Address> Context::address_to_move_to() const {
   const NodeId leader = raft().leader();
   if (leader != options.id) {
     if (auto address = peers.client_address(leader)) return address;
   }
   for (const raft::Member& member : raft().membership().members) {
-    if (member.id == options.id || !environment.is_connected(member.id)) continue;
+    if (member.id == options.id || !is_up(member.id)) continue;
     if (auto address = peers.client_address(member.id)) return address;
   }
   return std::nullopt;

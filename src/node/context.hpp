@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "frontend/node_services.hpp"
 #include "node/environment.hpp"
 #include "node/exit.hpp"
 #include "node/options.hpp"
+#include "node/peer_reports.hpp"
 #include "node/peers.hpp"
 #include "replica/replica.hpp"
 
@@ -20,6 +22,9 @@ struct Start {
   raft::Restored restored;          // read from the data folder
   replica::InitialState initial;
   std::uint64_t seed = 0;  // random, and different at each start
+  // See wire::Hello.
+  std::optional<Address> sentinel_address = {};
+  std::optional<Address> replica_address = {};
 };
 
 // The state that all parts of a Node work on. A test of one part needs only this and an
@@ -34,6 +39,17 @@ struct Context {
   std::uint32_t rules() const { return replica.machine().rules(); }
   // The client address of the leader if that is another node, otherwise of any connected member.
   std::optional<Address> address_to_move_to() const;
+  // Whether the node is connected, and has not been silent for long. True for this node itself.
+  bool is_up(NodeId node) const;
+  const wire::Report* report_of(NodeId peer) const;  // null if there is none
+  // Whether both nodes know wire::Report and the messages after it.
+  bool knows_reports(NodeId peer) const;
+  // The time for a request to the replica, which needs times that don't go back.
+  Instant submission_time(std::optional<Instant> known = {}) {
+    return submitted_at = std::max(submitted_at, known ? *known : now());
+  }
+  // Sends the messages at the end of the turn, because that is not allowed at every moment.
+  void send_later(std::vector<replica::Outgoing> messages);
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) const {
     environment.log(level, fmt::format(text, std::forward<Args>(args)...));
@@ -48,7 +64,11 @@ struct Context {
   const Instant started;
   Peers peers;
   replica::Replica replica;
-  bool has_work = false;  // something was submitted while the turn ended
+  PeerReports reports;
+  frontend::Link link = frontend::Link::kNoCluster;
+  std::vector<replica::Outgoing> outbox;  // see send_later()
+  Instant submitted_at;                   // see submission_time()
+  bool has_work = false;                  // something was submitted while the turn ended
   std::optional<Exit> exit;
 };
 

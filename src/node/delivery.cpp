@@ -78,7 +78,7 @@ void Delivery::serve_waiting_clients() {
     return node_.replica.machine().available(awaited);
   };
   const auto ready =
-      shared_.pause ? std::vector<std::uint64_t>() : shared_.waiters.take_ready(available);
+      shared_.pause ? std::vector<std::uint64_t>() : shared_.waiters.take_ready(now, available);
   for (const std::uint64_t client : ready) clients_.try_again(now, client);
   for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
     clients_.end_wait(now, client, kv::Reply::null_array());
@@ -90,8 +90,9 @@ void Delivery::serve_waiting_clients() {
     clients_.end_wait(now, client, reply);
 }
 
-void Delivery::leader_changed(NodeId leader) {
-  waiting_ends_at_ = leader ? Instant::max() : node_.now() + node_.options.replica.request_timeout;
+void Delivery::link_changed(bool has_leader) {
+  const Instant end = node_.now() + node_.options.replica.request_timeout;
+  waiting_ends_at_ = has_leader ? Instant::max() : std::min(waiting_ends_at_, end);
 }
 
 void Delivery::maybe_announce_move() {
@@ -102,7 +103,7 @@ void Delivery::maybe_announce_move() {
 }
 
 Instant Delivery::next_deadline() const {
-  return std::min({shared_.pause ? shared_.pause->until : Instant::max(),
+  return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
                    shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
                    waiting_ends_at_});
 }

@@ -17,8 +17,8 @@ class Delivery {
   // CLIENT PAUSE, or with their login because of wrong passwords.
   void serve_waiting_clients();
   Instant next_deadline() const;
-  // `leader` is zero if none is known now.
-  void leader_changed(NodeId leader);
+  // This node has found a leader, or has lost it.
+  void link_changed(bool has_leader);
   // If another node becomes the leader before `until`, maybe_announce_move() asks the clients to
   // reconnect to it.
   void expect_transfer(Instant until) { announces_until_ = until; }

@@ -20,12 +20,15 @@ constexpr Duration kFollowerPatience = std::chrono::milliseconds(5);
 
 Node::Node(const Options& options, Start start, Environment& environment)
     : node_(options, start, environment),
-      services_(node_, clients_, delivery_, shutdown_, start),
+      services_(node_, clients_, delivery_, shutdown_, one_server_, start),
       identity_(node_, shutdown_, start),
       birth_(node_, identity_, start) {
   frontend::Tunables& tunables = shared_.statistics.tunables;
   tunables.maxmemory = options.maxmemory;
   tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
+  if (options.sentinel_listen) {
+    sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, one_server_.questions);
+  }
 }
 
 void Node::start() {
@@ -35,19 +38,29 @@ void Node::start() {
 }
 
 Client* Node::accept(std::string address, ClientStream& stream,
-                     std::optional<std::string> certificate_name) {
+                     std::optional<std::string> certificate_name, Port port) {
   // A node that joins is a client at first. Nodes are trusted with everything.
   if (certificate_name && certified_node(*certificate_name, node_.options.cluster_name)) {
     certificate_name = kv::kDefaultUser;
   }
+  if (port == Port::kSentinel) {
+    return sentinel_->clients().accept(node_.now(), std::move(address), stream, certificate_name);
+  }
   const std::uint64_t refused = clients_.refused();
   Client* client = clients_.accept(node_.now(), std::move(address), stream, certificate_name);
+  const bool is_for_replicas = node_.options.replica_listen ? port == Port::kReplica : !!sentinel_;
+  if (client != nullptr && is_for_replicas) client->show_true_role();
   if (refused == 0 && clients_.refused() == 1) {
     node_.log(LogLevel::kWarning,
               "refused a client: {} clients are connected, the limit that --max-clients sets",
               node_.options.max_clients);
   }
   return client;
+}
+
+void Node::close_clients() {
+  clients_.close_all();
+  if (sentinel_) sentinel_->clients().close_all();
 }
 
 // Other nodes wait for this node's messages and disk writes, so these come first in a turn.
@@ -102,13 +115,46 @@ void Node::process() {
   node_.replica.turn_took(now, node_.now());
   report(output);
   distribute(std::move(output));
+  follow_presence(now);
+  one_server_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
+  tell_peers(now);
   // A busy leader starts the disk write before it answers clients, so that both happen at once.
   const bool is_busy_leader = node_.raft().is_leader() && !node_.replica.is_free();
   if (is_busy_leader && !unwritten_.empty()) {
     node_.environment.write_log(std::exchange(unwritten_, {}));
   }
   for (const std::uint64_t client : clients_.flush(now)) node_.replica.forget_client(client);
+  if (sentinel_) sentinel_->end_turn(now);
+}
+
+void Node::follow_presence(Instant now) {
+  if (node_.exit) return;
+  const frontend::Link before = node_.link;
+  const bool has_listeners = !shared_.subscriptions.empty() || shared_.waiters.size() > 0 ||
+                             !shared_.tracking.clients().empty();
+  if (!presence_.end_turn(now, has_listeners)) return;
+  if (node_.link != before) delivery_.link_changed(node_.link == frontend::Link::kUp);
+  if (sentinel_) {
+    sentinel_->publish_changes(now);
+    if (node_.link != before)
+      sentinel_->clients().tell_all(now, &frontend::Connection::link_changed);
+  }
+  if (node_.link != frontend::Link::kCutOff) return;
+  clients_.dismiss(now);
+  if (sentinel_) sentinel_->clients().dismiss(now);
+}
+
+// This comes before the replies to clients. So the count of a new subscriber is on its way to the
+// leader before that client can tell anybody to publish.
+void Node::tell_peers(Instant now) {
+  if (node_.exit) return;
+  if (one_server_.subscribers.end_turn(now)) {
+    note_memory();
+    distribute(node_.replica.take_urgent(node_.now()));
+  }
+  one_server_.waiters.end_turn(now);
+  if (!node_.outbox.empty()) node_.environment.send(std::exchange(node_.outbox, {}));
 }
 
 void Node::begin_work() {
@@ -140,15 +186,18 @@ void Node::distribute(replica::Output output) {
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
+  one_server_.subscribers.completed(output.completions);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
   node_.environment.end_work();
 }
 
 Instant Node::next_deadline() const {
-  if (node_.has_work || clients_.has_work()) return Instant();
+  if (node_.has_work || clients_.has_work() || one_server_.subscribers.has_work()) return Instant();
   return std::min({node_.replica.next_deadline(), birth_.next_deadline(), clients_.next_deadline(),
-                   delivery_.next_deadline(), shutdown_.next_deadline()});
+                   delivery_.next_deadline(), shutdown_.next_deadline(), presence_.next_deadline(),
+                   one_server_.waiters.next_deadline(),
+                   sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
 void Node::set_wall_clock(Instant now) {
@@ -203,7 +252,6 @@ void Node::report_leader() {
   const Leadership current{core.leader(), core.term(), core.is_leader()};
   if (reported_ == current) return;
   if (!reported_ || reported_->leader != current.leader) {
-    delivery_.leader_changed(current.leader);
     const std::uint64_t term = current.term.value();
     current.leader
         ? node_.log(LogLevel::kInfo, "leader: node {}, term {}", current.leader.value(), term)
@@ -219,6 +267,8 @@ void Node::peer_introduced(const wire::Hello& hello) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
   }
+  presence_.introduced(hello.from);
+  one_server_.waiters.link_reset(hello.from);
   node_.replica.peer_connected(hello.from, hello.directory);
   // This node may be elected before the peer sends its clock again.
   node_.replica.receive(node_.now(), hello.from, wire::WallClock{hello.unix_ms});
@@ -231,11 +281,30 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   // Until Peers knows the cluster and can tell them apart, all messages are dropped.
   const bool has_new_cluster = node_.raft().membership().cluster != node_.peers.cluster();
   if (node_.exit || has_new_cluster || !node_.peers.accepts_messages_of(from)) return;
-  node_.replica.receive(node_.now(), from, std::move(message));
+  const Instant now = node_.now();
+  presence_.heard(from, now);
+  if (const auto* report = std::get_if<wire::Report>(&message)) {
+    presence_.receive(from, *report);
+  } else if (const auto* waiters = std::get_if<wire::Waiters>(&message)) {
+    one_server_.waiters.receive(from, *waiters);
+  } else if (const auto* question = std::get_if<wire::Question>(&message)) {
+    one_server_.questions.receive(from, *question);
+  } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
+    one_server_.questions.receive(from, *answer);
+  } else {
+    node_.replica.receive(now, from, std::move(message));
+  }
+}
+
+void Node::peer_link_reset(NodeId peer) {
+  node_.replica.link_reset(node_.now(), peer);
+  one_server_.waiters.link_reset(peer);
 }
 
 void Node::peer_is_sending(NodeId from) {
-  if (node_.peers.accepts_messages_of(from)) node_.replica.peer_is_sending(node_.now(), from);
+  if (!node_.peers.accepts_messages_of(from)) return;
+  presence_.heard(from, node_.now());
+  node_.replica.peer_is_sending(node_.now(), from);
 }
 
 void Node::peer_lost(NodeId peer) {

@@ -1,10 +1,15 @@
 #pragma once
 
 #include "node/birth.hpp"
+#include "node/presence.hpp"
 #include "node/recovery.hpp"
+#include "node/sentinel.hpp"
 #include "node/services.hpp"
 
 namespace holdfast::node {
+
+// The ports at which clients connect; see Options.
+enum class Port : std::uint8_t { kData, kReplica, kSentinel };
 
 // A whole Holdfast node without sockets, threads and clocks: the replica, its connections to
 // clients and peers, and how the node starts, logs and stops. The server and the simulator run the
@@ -26,8 +31,9 @@ class Node final : public PeerEvents {
 
   // A client has connected. `certificate_name` is the common name of its certificate, if it has
   // shown one. Returns null, and closes the stream, if the client is refused.
+  // REQUIRES: the options have that port.
   Client* accept(std::string address, ClientStream& stream,
-                 std::optional<std::string> certificate_name = {});
+                 std::optional<std::string> certificate_name = {}, Port port = Port::kData);
 
   // PeerEvents
   wire::Hello hello_to(NodeId peer) const override { return identity_.hello_to(peer); }
@@ -39,7 +45,7 @@ class Node final : public PeerEvents {
   void peer_introduced(const wire::Hello& hello) override;
   void peer_message(NodeId from, wire::PeerMessage message) override;
   void peer_is_sending(NodeId from) override;
-  void peer_link_reset(NodeId peer) override { node_.replica.link_reset(node_.now(), peer); }
+  void peer_link_reset(NodeId peer) override;
   void peer_lost(NodeId peer) override;
 
   // All batches up to this ticket are durable.
@@ -70,7 +76,7 @@ class Node final : public PeerEvents {
   const std::optional<Rejoin>& rejoin() const { return identity_.rejoin(); }
   bool is_stopping() const { return shutdown_.has_begun(); }
   // Closes all connections to clients. To be called once exit() has a value.
-  void close_clients() { clients_.close_all(); }
+  void close_clients();
 
   // For tests and for the simulator's checks.
   replica::Replica& replica() { return node_.replica; }
@@ -87,6 +93,8 @@ class Node final : public PeerEvents {
   void note_memory();
   void send_urgent();
   void process();
+  void tell_peers(Instant now);
+  void follow_presence(Instant now);
   bool write_log();
   void set_wall_clock(Instant now);
   void follow_rules();
@@ -102,11 +110,14 @@ class Node final : public PeerEvents {
   Clients clients_{node_.options.max_clients, settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   Shutdown shutdown_{node_, clients_};
+  OneServer one_server_{node_, shared_, settings_, for_clients_};
   Services services_;
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_};
   Identity identity_;
   Birth birth_;
+  Presence presence_{node_};
+  std::optional<Sentinel> sentinel_;
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn
   std::optional<Leadership> reported_;    // the last leadership that was logged

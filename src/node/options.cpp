@@ -1,5 +1,6 @@
 #include "node/options.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "base/integer.hpp"
@@ -70,11 +71,33 @@ std::optional<std::string> check_advertised(const Options& options) {
   if (unusable(options.advertise_peer)) {
     return "--advertise-peer needs a host and a port to connect to";
   }
+  if (unusable(options.advertise_sentinel)) {
+    return "--advertise-sentinel needs a host and a port to connect to";
+  }
+  if (unusable(options.advertise_replica)) {
+    return "--advertise-replica needs a host and a port to connect to";
+  }
   const auto own = options.cluster.find(options.id);
   if (options.advertise_peer && own != options.cluster.end() &&
       own->second != *options.advertise_peer) {
     return "--advertise-peer is " + options.advertise_peer->to_string() +
            ", but --cluster says that this node is at " + own->second.to_string();
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_sentinel(const Options& options) {
+  const std::string& name = options.sentinel_name;
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~' && c != ','; };
+  if (name.empty() || name.size() > kNameBytesMax || !std::ranges::all_of(name, is_visible)) {
+    return "--sentinel-name needs 1 to " + std::to_string(kNameBytesMax) +
+           " ASCII characters, without spaces and commas";
+  }
+  if (options.advertise_sentinel && !options.sentinel_listen) {
+    return "--advertise-sentinel needs --sentinel-listen";
+  }
+  if (options.advertise_replica && !options.replica_listen) {
+    return "--advertise-replica needs --replica-listen";
   }
   return std::nullopt;
 }
@@ -118,8 +141,11 @@ std::optional<std::string> check_security(const Options& options) {
 
 std::optional<std::string> check_hosts(const Options& options) {
   std::vector<Address> addresses{options.listen, options.peer_listen};
-  if (options.advertise) addresses.push_back(*options.advertise);
-  if (options.advertise_peer) addresses.push_back(*options.advertise_peer);
+  for (const auto& address :
+       {options.advertise, options.advertise_peer, options.sentinel_listen,
+        options.advertise_sentinel, options.replica_listen, options.advertise_replica}) {
+    if (address) addresses.push_back(*address);
+  }
   for (const auto& [id, address] : options.cluster) addresses.push_back(address);
   for (const Address& address : options.join) addresses.push_back(address);
   for (const Address& address : addresses) {
@@ -209,6 +235,7 @@ std::optional<std::string> check(const Options& options) {
   if (auto error = check_join(options)) return error;
   if (auto error = check_advertised(options)) return error;
   if (auto error = check_cluster(options)) return error;
+  if (auto error = check_sentinel(options)) return error;
   if (options.repair && options.join.empty() && options.cluster.size() < 2) {
     return "--repair needs --join HOST:PORT, the client address of a member, or --cluster with "
            "several nodes: this node gets its data from the others";
@@ -228,6 +255,10 @@ const std::string& peer_secret(const Options& options) {
   return options.cluster_secret.empty() ? options.password : options.cluster_secret;
 }
 
+Duration down_after(const Options& options) {
+  return std::max<Duration>(std::chrono::seconds(2), 2 * options.replica.raft.election_timeout_max);
+}
+
 std::string certificate_name(NodeId node, const std::string& cluster_name) {
   return "node-" + std::to_string(node.value()) + (cluster_name.empty() ? "" : ".") + cluster_name;
 }
@@ -245,6 +276,13 @@ Address advertised_address(const Options& options, const Address& bound) {
   if (!is_wildcard(bound.host)) return bound;
   const auto own = options.cluster.find(options.id);
   return own == options.cluster.end() ? bound : Address{own->second.host, bound.port};
+}
+
+Address advertised_port(const Options& options, const std::optional<Address>& given,
+                        const Address& bound, const Address& main) {
+  if (given) return *given;
+  const bool is_beside_main = is_wildcard(bound.host) || bound.host == options.listen.host;
+  return {is_beside_main ? main.host : bound.host, bound.port};
 }
 
 Address advertised_peer_address(const Options& options, const Address& bound) {

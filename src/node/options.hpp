@@ -32,6 +32,17 @@ struct Options {
   // The address at which peers reach this node. If absent, this node's address in `cluster` is
   // used, or `peer_listen` if that has no usable one.
   std::optional<Address> advertise_peer;
+  // Where this node speaks the protocol of Redis Sentinel, and the name that the cluster has there.
+  std::optional<Address> sentinel_listen;
+  std::optional<Address> advertise_sentinel;
+  std::string sentinel_name = "mymaster";
+  std::string sentinel_password;
+  // A further port for data, at which a follower says that it is a replica. Without it, a node with
+  // `sentinel_listen` says so at `listen`.
+  std::optional<Address> replica_listen;
+  std::optional<Address> advertise_replica;
+  bool is_standalone = false;    // see frontend::Settings
+  bool announces_moves = false;  // see frontend::Settings
   // The voters with which the cluster begins, and the addresses at which peers reach them. If it is
   // empty, this node joins the cluster of `join`. If that is empty too, it begins a cluster of one,
   // unless `id_is_given`.
@@ -87,6 +98,9 @@ PeerProof peer_proof(const Options& options);
 // The secret of PeerProof::kSecret: --cluster-secret-file, or else the password.
 const std::string& peer_secret(const Options& options);
 
+// A member that is silent for this long counts as down.
+Duration down_after(const Options& options);
+
 // The common name of a node's certificate: "node-3", or "node-3.shop" if --cluster-name is `shop`.
 std::string certificate_name(NodeId node, const std::string& cluster_name);
 // The node to which this common name belongs. Returns nullopt for every other name.
@@ -98,6 +112,10 @@ std::optional<std::string> check(const Options& options);
 
 // The address that clients are given for this node. `bound` is the one that it listens on.
 Address advertised_address(const Options& options, const Address& bound);
+// The address that clients are given for a further port, which listens on `bound`. `given` is the
+// one from the settings, and `main` the result of advertised_address().
+Address advertised_port(const Options& options, const std::optional<Address>& given,
+                        const Address& bound, const Address& main);
 // The address that peers are given for this node. `bound` is the one that it listens on.
 Address advertised_peer_address(const Options& options, const Address& bound);
 

@@ -41,11 +41,13 @@ class Peers {
     // The nodes with which this one wants to begin a cluster, as a text that must be equal on all
     // of them. Empty if it may not begin one.
     std::string first_nodes;
-    std::uint64_t backup = 0;          // see wire::Hello
-    Index added_at;                    // see wire::Hello
-    Term added_term;                   // see wire::Hello
-    bool is_joining = false;           // see HardState::is_joining()
-    std::uint32_t rules = kv::kRules;  // see wire::Hello
+    std::uint64_t backup = 0;           // see wire::Hello
+    Index added_at;                     // see wire::Hello
+    Term added_term;                    // see wire::Hello
+    bool is_joining = false;            // see HardState::is_joining()
+    std::uint32_t rules = kv::kRules;   // see wire::Hello
+    std::string sentinel_address = {};  // see wire::Hello
+    std::string replica_address = {};   // see wire::Hello
   };
 
   explicit Peers(Self self) : self_(std::move(self)) {}

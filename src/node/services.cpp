@@ -9,13 +9,13 @@ using kv::Reply;
 
 void Services::submit(replica::RequestKey key, const frontend::Request& request) {
   node_.has_work = true;
-  // The replica needs times that don't go back.
   const auto now = [this](std::optional<Instant> known = {}) {
-    return submitted_at_ = std::max(submitted_at_, known ? *known : node_.now());
+    return node_.submission_time(known);
   };
   std::visit(
       Overload{
           [&](const frontend::Write& write) {
+            one_server_.subscribers.submit_changes();
             kv::Call call = write.call;
             call.sender = sender_of(key.client);
             node_.replica.submit_write(now(write.at), key, call);
@@ -33,6 +33,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
           [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
           [&](replica::EntriesRequest wanted) { node_.replica.submit_entries(now(), key, wanted); },
+          [&](const frontend::AskPeers& ask) { one_server_.questions.ask(clients_, key, ask); },
       },
       request);
 }
@@ -45,8 +46,30 @@ std::optional<kv::Sender> Services::sender_of(std::uint64_t client) const {
   return kv::Sender{state.user, state.user_created_at};
 }
 
-bool Services::is_connected(NodeId node) const {
-  return node == node_.options.id || node_.environment.is_connected(node);
+frontend::NodeState Services::state_of(NodeId node) const {
+  frontend::NodeState state{.is_up = node_.is_up(node)};
+  const auto take_addresses = [&](const wire::Hello& hello) {
+    state.sentinel_address = Address::parse(hello.sentinel_address);
+    state.replica_address = Address::parse(hello.replica_address);
+  };
+  if (node == node_.options.id) {
+    take_addresses(node_.peers.hello_to(node, 0));
+    state.is_current = node_.replica.is_current();
+    state.applied = node_.replica.machine().applied_index();
+    return state;
+  }
+  if (const wire::Hello* hello = node_.peers.hello_of(node)) take_addresses(*hello);
+  const auto known = node_.reports.find(node);
+  state.silence =
+      node_.now() - (known == node_.reports.end() ? node_.started : known->second.heard_at);
+  state.answers_questions = state.is_up && node_.knows_reports(node);
+  state.is_current = !node_.knows_reports(node);  // an older version does not tell
+  if (const wire::Report* report = node_.report_of(node)) {
+    state.is_current = report->is_current;
+    state.applied = report->applied;
+    state.unapplied = report->unapplied;
+  }
+  return state;
 }
 
 std::vector<std::pair<std::string, std::string>> Services::process_info() const {
@@ -66,8 +89,7 @@ Reply Services::transfer_leadership(NodeId target) {
   if (!node_.raft().is_leader())
     return Reply::error("ERR this node is not the leader; RAFT STATUS names it");
   if (!node_.replica.transfer_leadership(node_.now(), target)) {
-    if (node_.raft().is_transferring())
-      return Reply::error("ERR a leadership transfer is already in progress");
+    if (node_.raft().is_transferring()) return Reply::error(frontend::kTransferInProgress);
     if (!target) return Reply::error("ERR there is no other voter");
     return Reply::error("ERR node " + std::to_string(target.value()) + " does not answer");
   }

@@ -2,6 +2,7 @@
 
 #include "kv/core/call.hpp"
 #include "node/delivery.hpp"
+#include "node/one_server.hpp"
 #include "node/shutdown.hpp"
 
 namespace holdfast::node {
@@ -11,12 +12,13 @@ class Services final : public frontend::LocalReplica,
                        public frontend::Cluster,
                        public frontend::Process {
  public:
-  Services(Context& node, const Clients& clients, Delivery& delivery, Shutdown& shutdown,
-           const Start& start)
+  Services(Context& node, Clients& clients, Delivery& delivery, Shutdown& shutdown,
+           OneServer& one_server, const Start& start)
       : node_(node),
         clients_(clients),
         delivery_(delivery),
         shutdown_(shutdown),
+        one_server_(one_server),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users) {}
 
@@ -33,7 +35,8 @@ class Services final : public frontend::LocalReplica,
   std::optional<Address> client_address(NodeId node) const override {
     return node_.peers.client_address(node);
   }
-  bool is_connected(NodeId node) const override;
+  frontend::NodeState state_of(NodeId node) const override;
+  frontend::Link link() const override { return node_.link; }
   kv::Reply transfer_leadership(NodeId target) override;
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
 
@@ -47,12 +50,12 @@ class Services final : public frontend::LocalReplica,
   std::optional<kv::Sender> sender_of(std::uint64_t client) const;
 
   Context& node_;
-  const Clients& clients_;
+  Clients& clients_;
   Delivery& delivery_;
   Shutdown& shutdown_;
+  OneServer& one_server_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the log that the node has found at its start
-  Instant submitted_at_;          // of the last request
 };
 
 // Writes what clients have done to the node's log, in a way that can't fill the disk.

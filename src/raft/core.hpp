@@ -122,6 +122,8 @@ class Core {
   // Config::election_timeout_min has passed. Returns false if this node is not the leader, if a
   // transfer is under way already, or if there is no suitable target.
   bool transfer(Instant now, NodeId target = {});
+  // These peers have not applied their logs. A transfer without a target prefers the others.
+  void set_peers_behind(std::set<NodeId> peers) { peers_behind_ = std::move(peers); }
 
   // Ends the turn and returns what the caller has to do.
   Effects take_effects(Instant now);
@@ -330,6 +332,7 @@ class Core {
   bool has_forgotten_ = false;
   bool is_contradicted_ = false;
   std::optional<std::string> fault_;
+  std::set<NodeId> peers_behind_;
   Effects effects_;
 };
 

@@ -274,11 +274,12 @@ bool Core::transfer(Instant now, NodeId target) {
 NodeId Core::best_successor(Instant now) const {
   const auto& leader = std::get<Leader>(role_);
   NodeId best;
-  std::tuple<bool, Index, Instant> best_state;
+  std::tuple<bool, bool, Index, Instant> best_state;
   for (const auto& [node, peer] : leader.peers) {
     const Member* member = membership().find(node);
     if (member == nullptr || !member->votes) continue;
-    const std::tuple state(answers(now, node), peer.match(), peer.last_heard());
+    const std::tuple state(answers(now, node), !peers_behind_.contains(node), peer.match(),
+                           peer.last_heard());
     if (best && state <= best_state) continue;
     best = node;
     best_state = state;

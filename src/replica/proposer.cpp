@@ -142,7 +142,7 @@ bool Proposer::must_raise_rules() const {
 
 void Proposer::propose(Instant now, std::string payload) {
   is_awaited_ = !forwarded_.empty();
-  const auto index = core_.propose(Payload(std::move(payload)), is_awaited_);
+  const auto index = core_.propose(Payload(std::move(payload)), is_awaited_ || peers_listen_);
   CHECK(index.has_value());
   last_proposed_ = *index;
   gather_until_ = now + kGatheringTime;

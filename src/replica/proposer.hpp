@@ -35,6 +35,7 @@ class Proposer {
   // to it if older ones are in force.
   void set_known_rules(std::uint32_t version) { known_rules_ = version; }
   std::uint32_t known_rules() const { return known_rules_; }
+  void set_peers_listen(bool listen) { peers_listen_ = listen; }  // see PeerHints
   // Proposes the writes that have gathered, unless it is better to wait for more of them.
   void step(Instant now);
   // Entries up to the core's durable_index() are on this node's disk.
@@ -72,6 +73,7 @@ class Proposer {
   Index rules_proposed_at_;  // the last entry that raises the rules; zero: none in this leadership
   Instant gather_until_;  // after the last entry, while a nearby majority may still acknowledge it
   bool is_awaited_ = false;
+  bool peers_listen_ = false;
   EntryTimes entry_times_;
   std::vector<Payload> forwarded_;  // batches of other nodes, to be proposed by the next step()
   std::size_t forwarded_bytes_ = 0;

@@ -195,6 +195,7 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::DiskFull&) { state_->disk.note_full_peer(now, from); },
           [&](const wire::WallClock& m) { state_->wall_clocks.reported(from, now, m.unix_ms); },
           [&](const wire::Alive& m) { state_->note_alive(from, m); },
+          [](const auto& /*for_the_node*/) {},
       },
       message);
 }
@@ -272,6 +273,11 @@ void Replica::set_disk_room(storage::DiskRoom room) {
 bool Replica::transfer_leadership(Instant now, NodeId target) {
   state_->now = now;
   return state_->core.transfer(now, target);
+}
+
+void Replica::set_peer_hints(PeerHints hints) {
+  state_->core.set_peers_behind(std::move(hints.behind));
+  state_->proposer.set_peers_listen(hints.have_listeners);
 }
 
 void Replica::tick(Instant now) {

@@ -105,6 +105,7 @@ class Replica {
   // is zero. False if this node is not the leader or the target can't become one. The transfer
   // succeeds or is given up within an election timeout.
   bool transfer_leadership(Instant now, NodeId target = {});
+  void set_peer_hints(PeerHints hints);
   // All members know this version of the rules for log entries, so the leader may put them in
   // force; see kv::kRules. Zero: the versions of some members are not known.
   void set_known_rules(std::uint32_t version);

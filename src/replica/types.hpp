@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -103,6 +104,12 @@ struct Completion {
   Timings timings = {};
   kv::KeyNames keys_read = {};               // by its scripts; see Replica::set_interest()
   std::shared_ptr<PageBuffer> encoded = {};  // of a LongRead; is sent instead of `reply`
+};
+
+// The peers have reported this about themselves. It only makes the cluster serve sooner.
+struct PeerHints {
+  std::set<NodeId> behind;      // these have not applied their logs, so they should not lead
+  bool have_listeners = false;  // their clients wait for entries, so they learn of commits at once
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };

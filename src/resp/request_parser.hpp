@@ -51,6 +51,7 @@ class RequestParser {
   // feed(). After feed(), args() may be called again for the same command. REQUIRES: the last event
   // was kCommand.
   std::span<const std::string_view> args();
+  bool is_inline() const { return inline_; }  // the last command was a line of text
   // The limit that a skipped command exceeded: the size of one argument, the number of arguments,
   // or the size of the whole command.
   enum class Excess : std::uint8_t { kNone, kArgument, kArguments, kCommand };

@@ -27,14 +27,23 @@ Address bound_address(const tcp::acceptor& acceptor, const std::string& host) {
 node::Start make_start(const node::Options& options, Machine::Parts& parts) {
   const Address clients = bound_address(parts.clients, options.listen.host);
   const Address peers = bound_address(parts.peers, options.peer_listen.host);
-  return {.client_address = advertised_address(options, clients),
-          .peer_address = advertised_peer_address(options, peers),
-          .directory = parts.recovered.folder.identity().directory,
-          .may_begin_cluster = parts.recovered.may_begin_cluster,
-          .has_data_set_aside = parts.recovered.folder.was_set_aside(),
-          .restored = std::move(parts.recovered.stored.restored),
-          .initial = std::move(parts.recovered.stored.initial),
-          .seed = random_number()};
+  node::Start start{.client_address = advertised_address(options, clients),
+                    .peer_address = advertised_peer_address(options, peers),
+                    .directory = parts.recovered.folder.identity().directory,
+                    .may_begin_cluster = parts.recovered.may_begin_cluster,
+                    .has_data_set_aside = parts.recovered.folder.was_set_aside(),
+                    .restored = std::move(parts.recovered.stored.restored),
+                    .initial = std::move(parts.recovered.stored.initial),
+                    .seed = random_number()};
+  if (options.sentinel_listen) start.replica_address = start.client_address;
+  for (const Machine::FurtherPort& further : parts.further_ports) {
+    const bool is_sentinel = further.port == node::Port::kSentinel;
+    const auto& listen = is_sentinel ? options.sentinel_listen : options.replica_listen;
+    (is_sentinel ? start.sentinel_address : start.replica_address) = advertised_port(
+        options, is_sentinel ? options.advertise_sentinel : options.advertise_replica,
+        bound_address(further.acceptor, listen->host), start.client_address);
+  }
+  return start;
 }
 
 }  // namespace
@@ -47,10 +56,6 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
       added_at_(parts.recovered.stored.restored.hard_state.votes_from),
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
-      clients_(io, std::move(parts.clients), std::move(parts.client_security), options,
-               [this](ClientSession& client) {
-                 return node_.accept(client.address(), client, client.certificate_name());
-               }),
       peers_(io, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
              options.cluster_name),
       persisted_waker_(io.get_executor()),
@@ -62,7 +67,19 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
                      node_.snapshot_done(std::move(result));
                    });
                  }),
-      log_(std::move(parts.recovered.stored.wal), *this) {}
+      log_(std::move(parts.recovered.stored.wal), *this) {
+  add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
+  for (FurtherPort& further : parts.further_ports) {
+    add_port(further.port, std::move(further.acceptor), std::move(further.security));
+  }
+}
+
+void Machine::add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security) {
+  clients_.emplace_back(
+      io_, std::move(acceptor), std::move(security), options_, [this, port](ClientSession& client) {
+        return node_.accept(client.address(), client, client.certificate_name(), port);
+      });
+}
 
 node::Exit Machine::run() {
   std::unique_lock lock(node_mutex_);
@@ -70,7 +87,7 @@ node::Exit Machine::run() {
   wait_for_signals();
   node_.start();
   watch_for_removal();
-  clients_.start();
+  for (ClientSockets& port : clients_) port.start();
   try {
     while (!node_.exit()) run_turn();
   } catch (const std::exception& error) {
@@ -95,7 +112,7 @@ void Machine::run_turn() {
   const Ticket persisted(persisted_);
   if (std::exchange(reported_persisted_, persisted) != persisted) node_.log_persisted(persisted);
   node_.end_turn();
-  clients_.end_turn();
+  for (ClientSockets& port : clients_) port.end_turn();
   if (removal_watch_ && !node_.replica().core().membership().members.empty()) {
     removal_watch_->stop();
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <list>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -25,12 +26,18 @@ namespace holdfast::server {
 // execute long reads, report to the same loop.
 class Machine final : private node::Environment, private LogThread::Events {
  public:
+  struct FurtherPort {
+    node::Port port;
+    tcp::acceptor acceptor;
+    std::optional<Security> security;
+  };
   struct Parts {
     tcp::acceptor clients;
     tcp::acceptor peers;
     node::Recovered recovered;
     std::optional<Security> client_security = {};
     std::optional<Security> peer_security = {};
+    std::vector<FurtherPort> further_ports = {};  // for clients
   };
 
   // REQUIRES: `io` and `options` outlive this object.
@@ -41,6 +48,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   const node::Node& node() const { return node_; }
 
  private:
+  void add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security);
   void wait_for_signals();
   void watch_for_removal();
   void run_turn();
@@ -63,7 +71,9 @@ class Machine final : private node::Environment, private LogThread::Events {
     work_watch_.begin(alive, patience);
   }
   void end_work() override { work_watch_.end(); }
-  void stop_accepting_clients() override { clients_.stop_accepting(); }
+  void stop_accepting_clients() override {
+    for (ClientSockets& port : clients_) port.stop_accepting();
+  }
   std::size_t allocated_bytes() const override;
   std::vector<std::pair<std::string, std::string>> process_info() const override;
   void sleep(Duration duration) override;
@@ -87,7 +97,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   mutable MemoryMeter memory_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
-  ClientSockets clients_;
+  std::list<ClientSockets> clients_;  // one for each port
   PeerNetwork peers_;
 
   std::mutex node_mutex_;  // held by the thread that runs the node's turns

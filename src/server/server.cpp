@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include <csignal>
+#include <tuple>
 #include <utility>
 
 #include "base/prng.hpp"
@@ -42,6 +43,25 @@ void warn_of_memory_limits() {
   }
 }
 
+// Opens --sentinel-listen and --replica-listen, if they are set.
+std::expected<std::vector<Machine::FurtherPort>, std::string> open_further_ports(
+    asio::io_context& io, const node::Options& options) {
+  std::vector<Machine::FurtherPort> ports;
+  for (const auto& [port, address, flag] :
+       {std::tuple(node::Port::kSentinel, options.sentinel_listen, "--sentinel-listen"),
+        std::tuple(node::Port::kReplica, options.replica_listen, "--replica-listen")}) {
+    if (!address) continue;
+    auto acceptor = listen_on(io, *address, flag);
+    if (!acceptor) return std::unexpected(acceptor.error());
+    auto security = client_security(options);
+    if (!security) return std::unexpected(security.error());
+    spdlog::info("{} is {}", flag,
+                 Address{address->host, acceptor->local_endpoint().port()}.to_string());
+    ports.push_back({port, std::move(*acceptor), std::move(*security)});
+  }
+  return ports;
+}
+
 // `rejoin` is set if the node must be started again to join its cluster.
 Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
   asio::io_context io(1);
@@ -58,10 +78,17 @@ Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
     spdlog::critical("{}", security->error());
     return Exit::kUsage;
   }
+  auto further_ports = open_further_ports(io, options);
+  if (!further_ports) {
+    spdlog::critical("{}", further_ports.error());
+    return Exit::kFailed;
+  }
   if (options.allow_plaintext) {
     spdlog::warn("--allow-plaintext: clients and nodes may connect without TLS and proof");
   }
-  const std::size_t room = make_room_for_clients(options.max_clients);
+  // The sentinel port has as many places again.
+  const std::size_t ports = options.sentinel_listen ? 2 : 1;
+  const std::size_t room = (make_room_for_clients(ports * options.max_clients) + ports - 1) / ports;
   if (room < options.max_clients) {
     spdlog::warn(
         "the limit of open files allows {} clients, not {} (--max-clients); raise it "
@@ -77,7 +104,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
                    .peers = std::move(*peers),
                    .recovered = std::move(recovered),
                    .client_security = std::move(*client_security),
-                   .peer_security = std::move(*peer_security)});
+                   .peer_security = std::move(*peer_security),
+                   .further_ports = std::move(*further_ports)});
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
                Address{options.peer_listen.host, peers_port}.to_string());

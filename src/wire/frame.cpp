@@ -101,6 +101,8 @@ std::string encode(const Hello& hello) {
   fields.put(std::uint8_t{hello.is_settled});
   fields.put(hello.added_term);
   fields.put(hello.membership_term);
+  fields.put_bytes(hello.sentinel_address);
+  fields.put_bytes(hello.replica_address);
   CHECK(content.size() <= kHelloBytesMax);
 
   std::string bytes;
@@ -178,6 +180,10 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
   if (!fields.finished()) {
     hello.added_term = fields.id<Term>();
     hello.membership_term = fields.id<Term>();
+  }
+  if (!fields.finished()) {
+    hello.sentinel_address = fields.bytes();
+    hello.replica_address = fields.bytes();
   }
   // A newer version of Holdfast may have added fields at the end.
   if (!fields.ok()) return std::unexpected(FrameError::kMalformed);

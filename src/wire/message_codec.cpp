@@ -29,6 +29,10 @@ enum class Type : std::uint8_t {
   kDiskFull = 15,
   kWallClock = 16,
   kAlive = 17,
+  kReport = 18,
+  kWaiters = 19,
+  kQuestion = 20,
+  kAnswer = 21,
 };
 
 // For each type of message, a function fields() lists the fields in their order on the wire. With a
@@ -220,6 +224,26 @@ void fields(auto& io, Is<WallClock> auto& m) {
   io.field(m.unix_ms);
 }
 
+void fields(auto& io, Is<Report> auto& m) {
+  io.field(m.applied);
+  io.field(m.unapplied);
+  io.field(m.is_current);
+  io.field(m.has_listeners);
+  io.field(m.hears_receiver);
+}
+void fields(auto& io, Is<Waiters> auto& m) {
+  io.field(m.is_complete);
+  io.field(m.places);
+}
+void fields(auto& io, Is<Question> auto& m) {
+  io.field(m.number);
+  io.field(m.words);
+}
+void fields(auto& io, Is<Answer> auto& m) {
+  io.field(m.number);
+  io.field(m.reply);
+}
+
 Type type_of(const raft::Message& message) {
   return static_cast<Type>(message.index() + 1);
 }
@@ -232,7 +256,8 @@ std::expected<PeerMessage, FrameError> get(Reader& in, std::string payloads) {
   FieldReader io(in, std::move(payloads));
   fields(io, message);
   if (io.damaged()) return std::unexpected(FrameError::kDamaged);
-  if (!io.finished()) return std::unexpected(FrameError::kMalformed);
+  const bool is_valid = std::same_as<M, Report> ? in.ok() : io.finished();
+  if (!is_valid) return std::unexpected(FrameError::kMalformed);
   return PeerMessage(std::move(message));
 }
 
@@ -255,6 +280,10 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const DiskFull& full) { put(Type::kDiskFull, full); },
                  [&](const WallClock& clock) { put(Type::kWallClock, clock); },
                  [&](const Alive& alive) { put(Type::kAlive, alive); },
+                 [&](const Report& report) { put(Type::kReport, report); },
+                 [&](const Waiters& waiters) { put(Type::kWaiters, waiters); },
+                 [&](const Question& question) { put(Type::kQuestion, question); },
+                 [&](const Answer& answer) { put(Type::kAnswer, answer); },
              },
              message);
 }
@@ -296,6 +325,14 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<Alive>(in, std::move(payloads));
     case Type::kWallClock:
       return get<WallClock>(in, std::move(payloads));
+    case Type::kReport:
+      return get<Report>(in, std::move(payloads));
+    case Type::kWaiters:
+      return get<Waiters>(in, std::move(payloads));
+    case Type::kQuestion:
+      return get<Question>(in, std::move(payloads));
+    case Type::kAnswer:
+      return get<Answer>(in, std::move(payloads));
   }
   return std::unexpected(FrameError::kMalformed);
 }

@@ -49,6 +49,10 @@ struct Hello {
   // version, which does not send them.
   Term added_term;
   Term membership_term;
+  // Where `from` answers as a sentinel, and where it tells clients that it is a replica, HOST:PORT.
+  // Empty if it does not.
+  std::string sentinel_address = {};
+  std::string replica_address = {};
 
   bool operator==(const Hello&) const = default;
 };
@@ -122,7 +126,46 @@ struct Alive {
   bool operator==(const Alive&) const = default;
 };
 
+// The following messages concern neither the log nor the state. They are sent to every member whose
+// hello names version 5 of the rules or a newer one, whichever rules are in force.
+
+// The sender's own state, which it tells all members several times a second; see node::Presence.
+// Newer versions of Holdfast may add fields at the end, which older ones ignore.
+struct Report {
+  Index applied;
+  std::uint64_t unapplied = 0;  // entries that it knows to be committed, but has not applied
+  bool is_current = false;      // it knows a leader, and has applied the log from before its start
+  bool has_listeners = false;   // its clients wait for messages, elements or invalidations
+  bool hears_receiver = true;
+
+  bool operator==(const Report&) const = default;
+};
+
+// The places of the sender's clients that wait in commands such as BLPOP; see frontend::Waiters.
+struct Waiters {
+  bool is_complete = false;  // nobody waits for other keys; otherwise these have not changed
+  // For each key: bytes key, u32 database, u8 type, for a stream bytes group, u8 number of places,
+  // and each place as u64.
+  Payload places;
+
+  bool operator==(const Waiters&) const = default;
+};
+
+// A command that the receiver runs for a client of the sender; see node::PeerQuestions.
+struct Question {
+  std::uint64_t number = 0;
+  Payload words;  // written by kv::put_command()
+
+  bool operator==(const Question&) const = default;
+};
+struct Answer {
+  std::uint64_t number = 0;  // of the question
+  Payload reply;             // written by kv::encode()
+
+  bool operator==(const Answer&) const = default;
+};
+
 using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, StateDigest,
-                                 DiskFull, WallClock, Alive>;
+                                 DiskFull, WallClock, Alive, Report, Waiters, Question, Answer>;
 
 }  // namespace holdfast::wire

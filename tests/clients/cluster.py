@@ -117,12 +117,12 @@ class Cluster:
         self.leader()
 
     @contextlib.contextmanager
-    def steady(self):
+    def steady(self, *options):
         """Restarts the nodes with long election timeouts, so that only the test changes the leader."""
         usual, first = self.options, self.leader()
         try:
             self.kill_all()
-            self.options = (*usual, STEADY)
+            self.options = (*usual, STEADY, *options)
             # This node is elected at once. When it stops, it hands over to another one.
             self.start(first, "--election-timeout-min=300ms", "--election-timeout-max=600ms")
             self.start_all()

@@ -36,7 +36,8 @@ Servers::~Servers() {
 // Only node 1 starts with short timeouts, so that it is elected at once. When it stops, it hands
 // over to another node.
 SteadyServers::SteadyServers()
-    : Servers(NotStarted(), {"--config=" HOLDFAST_TESTS_DIR "/e2e/steady.toml"}) {
+    : Servers(NotStarted(),
+              {"--config=" HOLDFAST_TESTS_DIR "/e2e/steady.toml", "--announce-moves"}) {
   servers().start(1, {"--cluster=" + members_of(*this), "--election-timeout-min=300ms",
                       "--election-timeout-max=600ms"});
   for (const int id : others(1)) servers().start(id);

@@ -43,7 +43,8 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
                    },
                    [&](const MakeSnapshot&) { snapshots.push_back(key.request); },
                    [&](const replica::FetchRequest& wanted) { fetches.push_back(wanted); },
-                   [](replica::EntriesRequest) {},
+                   [&](replica::EntriesRequest) { record(key.request, false, {}); },
+                   [&](const AskPeers& ask) { record(key.request, false, ask.words); },
                },
                request);
   }
@@ -58,8 +59,12 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     const auto found = addresses.find(node);
     return found == addresses.end() ? std::nullopt : std::optional(found->second);
   }
-  bool is_connected(NodeId node) const override { return node != NodeId(3); }
-  std::string list(Instant, const ClientFilter&) const override {
+  NodeState state_of(NodeId node) const override {
+    const auto found = states.find(node);
+    return found == states.end() ? NodeState{.is_up = true, .is_current = true} : found->second;
+  }
+  Link link() const override { return fake_link; }
+  std::string list(Instant, const ClientFilter&, std::uint64_t) const override {
     return "id=1 addr=a:1\nid=12 addr=b:2\n";
   }
   std::size_t used_memory() const override { return memory; }
@@ -127,6 +132,8 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
   replica::Status fake_status = leader_status();
   std::map<NodeId, Address> addresses{
       {NodeId(1), {"one", 7001}}, {NodeId(2), {"two", 7002}}, {NodeId(3), {"three", 7003}}};
+  std::map<NodeId, NodeState> states;  // the others are up and current
+  Link fake_link = Link::kUp;
   Duration max_stale{};
   replica::ReplyEncoder encode = nullptr;  // of the last read
   std::deque<Submitted> submitted;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "frontend/node.hpp"
+#include "kv/store/content.hpp"
 
 namespace holdfast::frontend {
 namespace {

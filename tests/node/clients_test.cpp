@@ -155,7 +155,7 @@ class ConnectedClients : public testing::Test {
 TEST_F(ConnectedClients, List_HasOnlyThoseThatMatch) {
   const std::string list = clients_.list(
       Instant(),
-      {{[](const frontend::ClientState& client, const auto&) { return client.id == 2; }}});
+      {{[](const frontend::ClientState& client, const auto&) { return client.id == 2; }}}, 0);
   EXPECT_TRUE(list.starts_with("id=2 "));
   EXPECT_EQ(std::ranges::count(list, '\n'), 1);
 }

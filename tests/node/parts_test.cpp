@@ -142,7 +142,7 @@ TEST(Delivery, NoLeaderForTooLong_WaitingClientGetsAnError) {
   replica::Output output;
   output.completions.push_back({{1, node.fake.submitted.at(0).request}, kv::Reply::null_array()});
   delivery.tell_clients(output);
-  delivery.leader_changed(NodeId());
+  delivery.link_changed(false);
   ASSERT_EQ(delivery.next_deadline(), now + node.options.replica.request_timeout);
   node.environment.time = delivery.next_deadline();
   delivery.serve_waiting_clients();
@@ -153,7 +153,8 @@ TEST(Delivery, NoLeaderForTooLong_WaitingClientGetsAnError) {
 TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
   FirstNode node;
   Delivery delivery(node.context, node.fake.shared, node.clients);
-  Services services(node.context, node.clients, delivery, node.shutdown, node.start);
+  OneServer one_server(node.context, node.fake.shared, node.settings, node.fake.services);
+  Services services(node.context, node.clients, delivery, node.shutdown, one_server, node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());
   EXPECT_TRUE(services.cut_peers({}).is_error());
   node.options.enable_fault_injection = true;

@@ -26,7 +26,7 @@ wait_until() { # COMMAND…
 # Fills in the commented settings of the packaged file, as an operator would on three machines.
 configure_node() { # ID PACKAGED_FILE
   sed -E "s/^#id = 1/id = $1/; s/^#(cluster|password-file|cluster-secret-file) /\1 /
-          s/127\.0\.0\.1:/$network.$1:/; s/10\.0\.0\./$network./g; s/:6379/:16001/; s/:16379/:16002/g
+          s/127\.0\.0\.1:/$network.$1:/; s/10\.0\.0\./$network./g; s/:6379/:16001/; s/:16379/:16002/g; s/:26379/:16003/
           s|^data = \"(.*)\"|data = \"\1/$1\"|" "$2" >"/etc/holdfast/node$1.toml"
 }
 

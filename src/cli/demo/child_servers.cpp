@@ -86,7 +86,8 @@ ChildServers::ChildServers(int count, const Home& home, std::vector<std::string>
       environment_(std::move(variables)),
       program_(std::move(program)),
       is_temporary_(home.folder.empty()),
-      first_port_(home.first_port) {
+      first_port_(home.first_port),
+      has_sentinels_(home.has_sentinels) {
   for (char** next = environ; *next != nullptr; ++next) {
     if (!std::string_view(*next).starts_with("HOLDFAST_")) environment_.emplace_back(*next);
   }
@@ -102,7 +103,12 @@ ChildServers::Node ChildServers::make_node(int id) {
     const auto port = static_cast<std::uint16_t>(first_port_ == 0 ? 0 : first_port_ + distance);
     return ports_.emplace_back(std::make_unique<ReservedPort>(port))->address();
   };
-  return {reserve(id - 1), reserve(id - 1 + kPeerPortDistance)};
+  Node node{reserve(id - 1), reserve(id - 1 + kPeerPortDistance)};
+  if (has_sentinels_) {
+    node.sentinel = reserve(id - 1 + kSentinelPortDistance);
+    node.replica = reserve(id - 1 + kReplicaPortDistance);
+  }
+  return node;
 }
 
 int ChildServers::add() {
@@ -134,6 +140,10 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
                                    "--data=" + data_folder(id).string(),
                                    "--listen=" + node.client.to_string(),
                                    "--peer-listen=" + node.peer.to_string()};
+  if (has_sentinels_) {
+    args.push_back("--sentinel-listen=" + node.sentinel.to_string());
+    args.push_back("--replica-listen=" + node.replica.to_string());
+  }
   args.insert(args.end(), cluster_options.begin(), cluster_options.end());
   args.insert(args.end(), args_.begin(), args_.end());
   const std::vector<char*> argv = pointers_to(args);

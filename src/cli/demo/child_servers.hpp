@@ -26,8 +26,11 @@ class ChildServers {
     // Node 1 serves clients on this port, node 2 on the next one, and so on. The ports for peers
     // are kPeerPortDistance higher. Zero: the kernel chooses all ports.
     std::uint16_t first_port = 0;
+    bool has_sentinels = false;  // the nodes get --sentinel-listen and --replica-listen
   };
   static constexpr int kPeerPortDistance = 100;
+  static constexpr int kSentinelPortDistance = 200;
+  static constexpr int kReplicaPortDistance = 300;
 
   // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
   // line of every server. `program` is the holdfast binary, by default the one that is running.
@@ -64,6 +67,7 @@ class ChildServers {
   int count() const { return static_cast<int>(nodes_.size()); }
   Address client_address(int id) const { return nodes_.at(id).client; }
   Address peer_address(int id) const { return nodes_.at(id).peer; }
+  Address sentinel_address(int id) const { return nodes_.at(id).sentinel; }
   std::vector<Address> endpoints() const;
   std::filesystem::path folder() const { return folder_; }
   std::filesystem::path data_folder(int id) const;
@@ -76,6 +80,8 @@ class ChildServers {
   struct Node {
     Address client;
     Address peer;
+    Address sentinel = {};
+    Address replica = {};
     pid_t pid = 0;
     int end_status = 0;
     std::uintmax_t log_bytes_at_start = 0;
@@ -91,6 +97,7 @@ class ChildServers {
   std::string program_;
   bool is_temporary_;
   std::uint16_t first_port_;
+  bool has_sentinels_;
   std::filesystem::path folder_;
   std::map<int, Node> nodes_;
   std::string cluster_;

@@ -49,7 +49,7 @@ std::unique_ptr<ChildServers> reserve_servers(const LocalSettings& local,
   std::vector<std::string> variables;
   if (!local.password.empty()) variables.push_back("HOLDFAST_PASSWORD=" + local.password);
   try {
-    return std::make_unique<ChildServers>(kLocalNodes, ChildServers::Home{folder, local.port},
+    return std::make_unique<ChildServers>(kLocalNodes, ChildServers::Home{folder, local.port, true},
                                           local.server_args, std::move(variables));
   } catch (const std::system_error& error) {
     throw std::runtime_error(std::string(error.what()) + "; choose other ports with --port");
@@ -86,9 +86,10 @@ void add_local_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   as_number(command->add_option("--port", local->port,
                                 "Port of node 1 for clients. The other nodes take the\n"
-                                "next two, and the ports between the nodes are 100\n"
-                                "higher. 0: any free ports"),
-            0, 65'536 - kLocalNodes - ChildServers::kPeerPortDistance)
+                                "next two. The ports between the nodes are 100\n"
+                                "higher, those of the sentinels 200, and those for\n"
+                                "reading from replicas 300. 0: any free ports"),
+            0, 65'536 - kLocalNodes - ChildServers::kReplicaPortDistance)
       ->type_name("PORT")
       ->capture_default_str();
   local->settings.add_secret("password", SecretKind::kPassword, "Password that clients must send",

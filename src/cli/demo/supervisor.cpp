@@ -112,11 +112,13 @@ void Supervisor::report_failure(int id) {
 void Supervisor::print_welcome(bool has_data) const {
   std::string nodes;
   std::string endpoints;
+  std::string sentinels;
   for (const int id : running_) {
     const std::string address = servers_.client_address(id).to_string();
     nodes += fmt::format("  node {}   {}   process {}   log {}\n", id, address,
                          servers_.process_id(id), servers_.log_file(id).filename().string());
     endpoints += (endpoints.empty() ? "" : ",") + address;
+    sentinels += (sentinels.empty() ? "" : ",") + servers_.sentinel_address(id).to_string();
   }
   const Address first = servers_.client_address(*running_.begin());
   tell(fmt::format(
@@ -126,11 +128,12 @@ void Supervisor::print_welcome(bool has_data) const {
       "  redis://{}\n"
       "  export HOLDFAST_ENDPOINTS={}\n"
       "  {} status\n\n"
+      "For failover, give a client of Redis Sentinel {}\n\n"
       "Ctrl-C stops the nodes. Their data stays.",
       has_data ? "the data that was in" : "a new, empty store in", servers_.folder().string(),
       nodes, access_.password.empty() ? "" : ", with the password", first.port,
       access_.password.empty() ? "" : " --askpass", first.to_string(), endpoints,
-      program_invocation_name));
+      program_invocation_name, sentinels));
 }
 
 void Supervisor::watch() {

@@ -278,6 +278,13 @@ std::optional<Reply> take_client_ids(kv::Args& args, std::set<std::uint64_t>& id
   return std::nullopt;
 }
 
+// A client of another node is shown with a number that no client of this node has.
+constexpr int kNodeIdShift = 40;
+
+std::uint64_t id_offset(const LocalCall& call) {
+  return call.client.is_peer ? call.settings.node.value() << kNodeIdShift : 0;
+}
+
 ClientCondition is_not_client(std::uint64_t id) {
   return [id](const ClientState& client, const ConnectionLoad&) { return client.id != id; };
 }
@@ -305,11 +312,14 @@ std::expected<ClientFilter, Reply> parse_client_filter(const LocalCall& call, bo
     conditions[words.name] = std::move(*condition);
   }
   for (auto& [name, set] : ids) {
-    conditions[name] = [wanted = std::move(set)](const ClientState& client, const ConnectionLoad&) {
-      return wanted.contains(client.id);
+    conditions[name] = [wanted = std::move(set), offset = id_offset(call)](
+                           const ClientState& client, const ConnectionLoad&) {
+      return wanted.contains(offset + client.id);
     };
   }
   ClientFilter filter;
+  filter.names_user = conditions.contains("user");
+  filter.names_connection = conditions.contains("id") || conditions.contains("addr");
   for (auto& [name, condition] : conditions) {
     if (name.starts_with("not-")) condition = std::not_fn(std::move(condition));
     filter.conditions.push_back(std::move(condition));
@@ -321,7 +331,7 @@ std::expected<ClientFilter, Reply> parse_client_filter(const LocalCall& call, bo
 // If the filter matches the connection that sent this command, that connection closes itself after
 // its reply. It must not be destroyed while it runs a command.
 std::size_t kill_matching(LocalCall& call, ClientFilter filter) {
-  const bool is_me = filter.matches(call.client, call.load);
+  const bool is_me = !call.client.is_peer && filter.matches(call.client, call.load);
   filter.conditions.push_back(is_not_client(call.client.id));
   const std::size_t others = call.services.clients.kill(filter);
   if (!is_me) return others;
@@ -331,8 +341,31 @@ std::size_t kill_matching(LocalCall& call, ClientFilter filter) {
 
 // CLIENT LIST [filter …]
 Reply do_client_list(LocalCall& call) {
-  const auto filter = parse_client_filter(call, false);
-  return filter ? Reply::verbatim(call.services.clients.list(call.now, *filter)) : filter.error();
+  auto filter = parse_client_filter(call, false);
+  if (!filter) return filter.error();
+  if (call.client.is_peer) {
+    filter->conditions.emplace_back(
+        [](const ClientState& client, const ConnectionLoad&) { return !client.name.empty(); });
+  }
+  return Reply::verbatim(call.services.clients.list(call.now, *filter, id_offset(call)));
+}
+
+Reply join_lists(std::vector<Reply> lists) {
+  std::string text;
+  for (const Reply& list : lists) {
+    if (const auto* lines = std::get_if<Reply::Verbatim>(&list.value)) text += lines->text;
+  }
+  return Reply::verbatim(std::move(text));
+}
+
+// Libraries find their workers by name. A client in cluster mode asks each node itself.
+std::optional<Reply> submit_client_list(LocalCall& call, std::uint64_t request) {
+  Reply own = do_client_list(call);
+  if (own.is_error() || call.client.cluster_aware) return own;
+  call.services.replica.submit(
+      {call.client.id, request},
+      AskPeers{peers_to_ask(call.services), call.args, std::move(own), join_lists});
+  return std::nullopt;
 }
 
 // CLIENT KILL address, or CLIENT KILL filter …
@@ -346,44 +379,77 @@ Reply do_client_kill(LocalCall& call) {
   return Reply::integer(static_cast<std::int64_t>(kill_matching(call, std::move(*filter))));
 }
 
+// The replies are numbers, or else OK if a node had the address.
+Reply add_up_kills(std::vector<Reply> replies) {
+  Reply sum = replies.front();
+  for (const Reply& reply : std::span(replies).subspan(1)) {
+    const auto* count = std::get_if<std::int64_t>(&reply.value);
+    if (auto* total = std::get_if<std::int64_t>(&sum.value))
+      *total += count != nullptr ? *count : 0;
+    if (reply == Reply::ok()) sum = reply;
+  }
+  return sum;
+}
+
+// A user may be connected to any node, and so may a client that CLIENT LIST has shown.
+std::optional<Reply> submit_client_kill(LocalCall& call, std::uint64_t request) {
+  const auto filter = call.args.size() == 3 ? ClientFilter{.names_connection = true}
+                                            : parse_client_filter(call, true);
+  if (!filter) return filter.error();
+  Reply own = do_client_kill(call);
+  const bool has_found_none = own.is_error() || own == Reply::integer(0);
+  if (!filter->names_user && !(filter->names_connection && has_found_none)) return own;
+  call.services.replica.submit(
+      {call.client.id, request},
+      AskPeers{peers_to_ask(call.services), call.args, std::move(own), add_up_kills});
+  return std::nullopt;
+}
+
 }  // namespace
 
 // clang-format off
 constexpr LocalCommand kClientTable[] = {
     {.spec = {.name = "client", .arity = -2, .categories = 0, .since = "2.4.0",
-     .summary = "The connections of this node."}, .kind = Kind::kContainer},
+     .summary = "The connections of clients."}, .kind = Kind::kContainer,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|capa", .arity = -3, .since = "8.0.0",
      .syntax = "capability [capability ...]",
-     .summary = "Has no effect, except on the filter CAPA."}, .run = do_client_capa},
+     .summary = "Has no effect, except on the filter CAPA."}, .run = do_client_capa,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|getname", .arity = 2, .since = "2.6.9",
-     .summary = "Tells what CLIENT SETNAME has stored."}, .run = do_client_getname},
+     .summary = "Tells what CLIENT SETNAME has stored."}, .run = do_client_getname,
+     .is_at_sentinel = true},
     help_of("client|help", group::kConnection, "5.0.0"),
     {.spec = {.name = "client|id", .arity = 2, .since = "5.0.0",
-     .summary = "Tells the number that this node has given the connection."}, .run = do_client_id},
+     .summary = "Tells the number that this node has given the connection."}, .run = do_client_id,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|info", .arity = 2, .since = "6.2.0",
-     .summary = "Shows this connection's line of CLIENT LIST."}, .run = do_client_info},
+     .summary = "Shows this connection's line of CLIENT LIST."}, .run = do_client_info,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|maint_notifications", .arity = -3, .since = "8.4.0",
      .syntax = "<ON | OFF> [MOVING-ENDPOINT-TYPE type]",
      .summary = "Controls whether the client is notified when it should move to another node."},
-     .run = do_client_maint_notifications},
+     .run = do_client_maint_notifications, .is_at_sentinel = true},
     {.spec = {.name = "client|no-evict", .arity = 3, .flags = kAdmin, .since = "7.0.0",
      .syntax = "ON | OFF",
      .summary = "Keeps the client connected even if all clients take too much memory."},
-     .run = do_client_no_evict},
+     .run = do_client_no_evict, .is_at_sentinel = true},
     {.spec = {.name = "client|no-touch", .arity = 3, .since = "7.2.0", .syntax = "ON | OFF",
      .summary = "Accepted, but has no effect: accesses to keys are not recorded."},
-     .run = do_client_on_off},
+     .run = do_client_on_off, .is_at_sentinel = true},
     {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .since = "3.0.0",
      .syntax = "timeout [WRITE | ALL]", .summary = "Suspends the commands of this node's clients."},
      .run = do_client_pause},
     {.spec = {.name = "client|reply", .arity = 3, .since = "3.2.0", .syntax = "ON | OFF | SKIP",
-     .summary = "Switches replies on or off, or skips the next one."}, .run = do_client_reply},
+     .summary = "Switches replies on or off, or skips the next one."}, .run = do_client_reply,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|setinfo", .arity = 4, .since = "7.2.0",
      .syntax = "LIB-NAME name | LIB-VER version",
      .summary = "Notes the client's library and its version for CLIENT LIST."},
-     .run = do_client_setinfo},
+     .run = do_client_setinfo, .is_at_sentinel = true},
     {.spec = {.name = "client|setname", .arity = 3, .since = "2.6.9", .syntax = "name",
-     .summary = "Labels the connection for CLIENT LIST and the logs."}, .run = do_client_setname},
+     .summary = "Labels the connection for CLIENT LIST and the logs."}, .run = do_client_setname,
+     .is_at_sentinel = true},
     {.spec = {.name = "client|unblock", .arity = -3, .flags = kAdmin, .since = "5.0.0",
      .syntax = "client-id [TIMEOUT | ERROR]",
      .summary = "Ends the waiting of another client, as if by its timeout or with an error."},
@@ -395,13 +461,13 @@ constexpr LocalCommand kClientTable[] = {
          "[LADDR address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS "
          "flags] [LIB-NAME name] [LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
      .summary = "Disconnects the clients that fit the filters. NOT- negates a filter."},
-     .run = do_client_kill},
+     .run = do_client_kill, .kind = Kind::kAsksPeers, .submit = submit_client_kill},
     {.spec = {.name = "client|list", .arity = -2, .flags = kAdmin, .since = "2.4.0",
      .syntax = "[ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] [LADDR "
          "address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] "
          "[LIB-NAME name] [LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",
-     .summary = "Shows a line for each client of this node. NOT- negates a filter."},
-     .run = do_client_list},
+     .summary = "Shows the clients of this node, and named ones of others. NOT- negates a filter."},
+     .run = do_client_list, .kind = Kind::kAsksPeers, .submit = submit_client_list},
 };
 // clang-format on
 constexpr LocalRows kClientRows{group::kConnection, kClientTable};

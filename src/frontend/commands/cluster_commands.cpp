@@ -24,16 +24,23 @@ Reply shard_node(const ClusterNode& node, const replica::Status& status) {
   fields.add("role", node.is_master ? "master" : "replica");
   fields.add("replication-offset",
              Reply::integer(static_cast<std::int64_t>(status.commit_index.value())));
-  fields.add("health", "online");
+  const bool is_loading = !node.state.is_current && node.state.unapplied > 0;
+  fields.add("health", !node.state.is_up ? "fail" : is_loading ? "loading" : "online");
   return fields.take();
 }
 
-// [[first slot, last slot, [host, port, id, metadata] of the master and of each replica]]
+// [[first slot, last slot, [host, port, id, metadata] of the master and of each replica that is
+// up]]
 Reply do_cluster_slots(LocalCall& call) {
   const ClusterView view = view_for_aware_client(call);
+  // After an error, clients ask another node.
+  if (call.services.cluster.link() == Link::kCutOff) {
+    return Reply::error("CLUSTERDOWN this node is cut off from the majority");
+  }
   if (view.nodes.empty()) return Reply::array({});
   Reply::Array range = {Reply::integer(0), Reply::integer(kLastSlot)};
   for (const ClusterNode& node : view.nodes) {
+    if (!node.state.is_up && !node.is_master) continue;
     range.push_back(Reply::array({Reply::bulk(node.address.host), Reply::integer(node.address.port),
                                   Reply::bulk(node_name(node.id)), Reply::array({})}));
   }
@@ -59,8 +66,10 @@ Reply do_cluster_nodes(LocalCall& call) {
     if (node.is_master) master = node_name(node.id);
     text += node_name(node.id) + " " + node.address.to_string() + "@0 ";
     if (node.is_self) text += "myself,";
-    text += node.is_master ? "master -" : "slave " + master;
-    text += " 0 0 " + epoch + " connected";
+    text += node.is_master ? "master" : "slave";
+    text += node.state.is_up ? " " : ",fail ";
+    text += node.is_master ? "-" : master;
+    text += " 0 0 " + epoch + (node.state.is_up ? " connected" : " disconnected");
     if (node.is_master) text += " 0-" + std::to_string(kLastSlot);
     text += "\n";
   }
@@ -69,7 +78,8 @@ Reply do_cluster_nodes(LocalCall& call) {
 
 Reply do_cluster_info(LocalCall& call) {
   const replica::Status status = call.services.replica.status();
-  const bool has_leader = static_cast<bool>(call.services.cluster.leader());
+  const bool has_leader =
+      call.services.cluster.leader() && call.services.cluster.link() != Link::kCutOff;
   const std::string term = std::to_string(status.term.value());
   std::string text = has_leader ? "cluster_state:ok\r\n" : "cluster_state:fail\r\n";
   text +=
@@ -117,29 +127,41 @@ Reply do_asking(LocalCall&) {
   return Reply::ok();
 }
 
+template <LocalHandler kRun>
+Reply in_cluster_mode(LocalCall& call) {
+  if (!call.settings.is_standalone) return kRun(call);
+  return Reply::error("ERR This instance has cluster support disabled");
+}
+
 }  // namespace
 
 // clang-format off
 constexpr LocalCommand kClusterTable[] = {
     {.spec = {.name = "asking", .arity = 1, .flags = kFast,
      .categories = categories({"connection"}), .since = "3.0.0",
-     .summary = "Accepted, but has no effect: slots never migrate."}, .run = do_asking},
+     .summary = "Accepted, but has no effect: slots never migrate."},
+     .run = in_cluster_mode<do_asking>},
     {.spec = {.name = "cluster", .arity = -2, .since = "3.0.0",
      .summary = "Holdfast as clients of Redis Cluster see it."}, .kind = Kind::kContainer},
     help_of("cluster|help", group::kCluster, "5.0.0"),
     {.spec = {.name = "cluster|info", .arity = 2, .since = "3.0.0",
-     .summary = "Sums up the cluster in the fields of Redis Cluster."}, .run = do_cluster_info},
+     .summary = "Sums up the cluster in the fields of Redis Cluster."},
+     .run = in_cluster_mode<do_cluster_info>},
     {.spec = {.name = "cluster|keyslot", .arity = 3, .since = "3.0.0", .syntax = "key",
-     .summary = "Computes the slot to which a key hashes."}, .run = do_cluster_keyslot},
+     .summary = "Computes the slot to which a key hashes."},
+     .run = in_cluster_mode<do_cluster_keyslot>},
     {.spec = {.name = "cluster|myid", .arity = 2, .since = "3.0.0",
-     .summary = "Tells the name that this node has in CLUSTER NODES."}, .run = do_cluster_myid},
+     .summary = "Tells the name that this node has in CLUSTER NODES."},
+     .run = in_cluster_mode<do_cluster_myid>},
     {.spec = {.name = "cluster|nodes", .arity = 2, .since = "3.0.0",
-     .summary = "Shows one line for each member, as Redis Cluster does."}, .run = do_cluster_nodes},
+     .summary = "Shows one line for each member, as Redis Cluster does."},
+     .run = in_cluster_mode<do_cluster_nodes>},
     {.spec = {.name = "cluster|shards", .arity = 2, .since = "7.0.0",
      .summary = "Shows the single shard, which has all slots and all nodes."},
-     .run = do_cluster_shards},
+     .run = in_cluster_mode<do_cluster_shards>},
     {.spec = {.name = "cluster|slots", .arity = 2, .since = "3.0.0",
-     .summary = "Shows the single range of slots, and who serves it."}, .run = do_cluster_slots},
+     .summary = "Shows the single range of slots, and who serves it."},
+     .run = in_cluster_mode<do_cluster_slots>},
     {.spec = {.name = "readonly", .arity = -1, .flags = kFast,
      .categories = categories({"connection"}), .since = "3.0.0",
      .syntax = "[MAXSTALE milliseconds]",

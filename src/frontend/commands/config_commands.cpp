@@ -233,7 +233,7 @@ std::vector<Option> fixed_options(const LocalCall& call) {
       {"acl-pubsub-default", "resetchannels"},
       {"bind", address.host},
       {"client-query-buffer-limit", std::to_string(settings.command_bytes_max)},
-      {"cluster-enabled", "yes"},
+      {"cluster-enabled", settings.is_standalone ? "no" : "yes"},
       {"cluster-require-full-coverage", "yes"},
       {"daemonize", "no"},
       {"databases", std::to_string(settings.databases)},

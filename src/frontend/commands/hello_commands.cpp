@@ -28,8 +28,31 @@ Reply wrong_password(LocalCall& call, std::string_view user) {
   return Reply::error("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
+// At the sentinel port, the password of a user of the data is as good as the port's own. A user
+// that accepts any password proves nothing.
+bool log_in_to_data(LocalCall& call, const Credentials& credentials) {
+  const DataPort& data = *call.services.data;
+  const auto user = find_user(credentials.user, data.settings, data.services);
+  if (!is_right_password(call.client, credentials, data.settings, data.services)) return false;
+  if (user->needs_no_password() && !call.settings.password.empty()) return false;
+  call.client.data_login = {std::string(credentials.user), password_hash(credentials.password)};
+  frontend::log_in(call.client, kv::kDefaultUser, "", call.services);
+  return true;
+}
+
+// Whether a password for `default` would be compared with anything.
+bool has_default_password(const Settings& settings, const NodeServices& services) {
+  if (!find_user(kv::kDefaultUser, settings, services)->needs_no_password()) return true;
+  return services.is_sentinel() &&
+         has_default_password(services.data->settings, services.data->services);
+}
+
 // Returns an error reply if the credentials are wrong.
 std::optional<Reply> log_in(LocalCall& call, const Credentials& credentials) {
+  if (call.services.is_sentinel()) {
+    if (log_in_to_data(call, credentials)) return std::nullopt;
+    if (call.settings.password.empty()) return wrong_password(call, credentials.user);
+  }
   if (!is_right_password(call.client, credentials, call.settings, call.services)) {
     return wrong_password(call, credentials.user);
   }
@@ -59,14 +82,18 @@ std::optional<Reply> parse_hello(kv::Args args, HelloOptions& options) {
 }
 
 Reply describe_server(const LocalCall& call) {
-  const bool is_master = !master_elsewhere(call.client, call.services, call.settings);
+  const bool is_master = master_of(call.client, call.services, call.settings) == call.settings.node;
   Fields fields;
   fields.add("server", "redis");
   fields.add("version", kRedisVersion);
   fields.add("proto", Reply::integer(static_cast<int>(call.client.protocol)));
   fields.add("id", Reply::integer(static_cast<std::int64_t>(call.client.id)));
-  fields.add("mode", "cluster");
-  fields.add("role", is_master ? "master" : "replica");
+  if (call.services.is_sentinel()) {
+    fields.add("mode", "sentinel");
+  } else {
+    fields.add("mode", call.settings.is_standalone ? "standalone" : "cluster");
+    fields.add("role", is_master ? "master" : "replica");
+  }
   fields.add("modules", Reply::array({}));
   return fields.take();
 }
@@ -98,8 +125,7 @@ Reply do_hello(LocalCall& call) {
 Reply do_auth(LocalCall& call) {
   const auto credentials = credentials_in(call.args);
   if (!credentials) return syntax_error();
-  const auto default_user = find_user(kv::kDefaultUser, call.settings, call.services);
-  if (call.args.size() == 2 && default_user->needs_no_password()) {
+  if (call.args.size() == 2 && !has_default_password(call.settings, call.services)) {
     return Reply::error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
@@ -110,6 +136,10 @@ Reply do_auth(LocalCall& call) {
 
 Reply do_ping(LocalCall& call) {
   if (call.args.size() > 2) return kv::wrong_arity("ping");
+  // Probes of liveness that are made for Redis know this error, and don't restart the server.
+  if (call.services.cluster.link() == Link::kCutOff) {
+    return Reply::error("MASTERDOWN this node is cut off from the majority; use another one");
+  }
   // RESP2 clients that have subscribed take every reply for a message, which is an array.
   if (call.client.protocol == resp::Protocol::kResp2 &&
       call.services.shared.subscriptions.has_client(call.client.id)) {
@@ -136,6 +166,7 @@ Reply do_reset(LocalCall& call) {
   fresh.id = call.client.id;
   fresh.address = call.client.address;
   fresh.local_address = call.client.local_address;
+  fresh.sees_true_role = call.client.sees_true_role;
   fresh.can_redirect = call.client.can_redirect;
   fresh.certificate_user = call.client.certificate_user;
   fresh.lib_name = call.client.lib_name;
@@ -177,22 +208,22 @@ constexpr LocalCommand kHelloTable[] = {
     {.spec = {.name = "auth", .arity = -2, .flags = kFast | flag::kHasPassword, .since = "1.0.0",
      .syntax = "[username] password",
      .summary = "Logs in with a password, as `default` or as another user."}, .run = do_auth,
-     .kind = Kind::kBeforeAuth},
+     .kind = Kind::kBeforeAuth, .is_at_sentinel = true},
     {.spec = {.name = "echo", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "message",
      .summary = "Replies with its argument."}, .run = do_echo},
     {.spec = {.name = "hello", .arity = -1, .flags = kFast | flag::kHasPassword, .since = "6.0.0",
      .syntax = "[protocol [AUTH username password] [SETNAME name]]",
      .summary = "Chooses RESP2 or RESP3, can log in, and describes the node."}, .run = do_hello,
-     .kind = Kind::kBeforeAuth},
+     .kind = Kind::kBeforeAuth, .is_at_sentinel = true},
     {.spec = {.name = "ping", .arity = -1, .flags = kFast | flag::kForSubscribers, .since = "1.0.0",
-     .syntax = "[message]", .summary = "Replies with PONG or its argument, even without a leader."},
-     .run = do_ping},
+     .syntax = "[message]", .summary = "Replies with PONG, unless the node is cut off for seconds."},
+     .run = do_ping, .is_at_sentinel = true},
     {.spec = {.name = "quit", .arity = -1, .flags = kFast | flag::kForSubscribers, .since = "1.0.0",
      .summary = "Disconnects after the replies that are due."}, .run = do_quit,
-     .kind = Kind::kBeforeAuth, .is_never_queued = true},
+     .kind = Kind::kBeforeAuth, .is_never_queued = true, .is_at_sentinel = true},
     {.spec = {.name = "reset", .arity = 1, .flags = kFast | flag::kNoAuth | flag::kForSubscribers,
      .since = "6.2.0", .summary = "Makes the connection like a new one."}, .run = do_reset,
-     .kind = Kind::kAfterPrevious, .is_never_queued = true},
+     .kind = Kind::kAfterPrevious, .is_never_queued = true, .is_at_sentinel = true},
     {.spec = {.name = "select", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "index",
      .summary = "Chooses the database for the following commands."}, .run = do_select},
 };

@@ -78,7 +78,7 @@ void add_process_lines(const Facts& facts, bool (*belongs)(std::string_view), Se
 void server(const Facts& facts, Section& section) {
   section.add("redis_version", kRedisVersion);
   section.add("redis_git_sha1", "00000000");  // Redis shows this if it is unknown
-  section.add("redis_mode", "cluster");
+  section.add("redis_mode", facts.call.settings.is_standalone ? "standalone" : "cluster");
   section.add("holdfast_version", facts.call.settings.version);
   section.add("arch_bits", sizeof(void*) * 8);
   section.add("server_time_usec", facts.call.services.process.unix_time_us());
@@ -198,7 +198,7 @@ void latency_statistics(const Facts& facts, Section& section) {
 void add_replicas(const Facts& facts, Section& section) {
   std::vector<std::string> lines;
   for (const ClusterNode& node : facts.cluster.nodes) {
-    if (node.is_self || !facts.call.services.cluster.is_connected(node.id)) continue;
+    if (node.is_self || !node.state.is_up) continue;
     const auto& matches = facts.cluster.status.match;
     const auto match = matches.find(node.id);
     if (match == matches.end()) continue;
@@ -213,8 +213,9 @@ void add_replicas(const Facts& facts, Section& section) {
 // is less than 1 s old.
 void add_master(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
-  const NodeId leader = facts.call.services.cluster.leader();
-  const auto address = leader ? facts.call.services.cluster.client_address(leader) : std::nullopt;
+  const Cluster& cluster = facts.call.services.cluster;
+  const NodeId leader = cluster.link() == Link::kCutOff ? NodeId() : cluster.leader();
+  const auto address = leader ? cluster.client_address(leader) : std::nullopt;
   section.add("master_host", address ? address->host : "?");
   section.add("master_port", address ? address->port : 0);
   section.add("master_link_status", leader ? "up" : "down");
@@ -227,8 +228,8 @@ void add_master(const Facts& facts, Section& section) {
 
 void replication(const Facts& facts, Section& section) {
   const LocalCall& call = facts.call;
-  const auto master = master_elsewhere(call.client, call.services, call.settings);
-  section.add("role", master ? "slave" : "master");
+  const NodeId master = master_of(call.client, call.services, call.settings);
+  section.add("role", master == call.settings.node ? "master" : "slave");
   // Clients decide by the role alone. Monitoring needs the link also where the role is `master`.
   const bool leads = call.services.cluster.leader() == call.settings.node;
   leads ? add_replicas(facts, section) : add_master(facts, section);
@@ -239,8 +240,8 @@ void cpu(const Facts& facts, Section& section) {
   add_process_lines(facts, is_cpu, section);
 }
 
-void cluster(const Facts&, Section& section) {
-  section.add("cluster_enabled", 1);
+void cluster(const Facts& facts, Section& section) {
+  section.add("cluster_enabled", facts.call.settings.is_standalone ? 0 : 1);
 }
 
 void keyspace(const Facts& facts, Section& section) {

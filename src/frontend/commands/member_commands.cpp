@@ -17,6 +17,16 @@ std::string_view standing_of(const raft::Member& member) {
   return member.joins ? "joining" : "learner";
 }
 
+// The entries that a member has yet to store or to apply. A node that is not current lacks at least
+// the entry that it has proposed at its start. One that is down never has a lag of zero.
+Reply lag_of(const NodeState& state, Index match, Index last) {
+  const std::uint64_t unstored = last.value() - match.value();
+  if (!state.is_up) return unstored > 0 ? number_reply(unstored) : Reply::null();
+  if (state.is_current) return number_reply(unstored + state.unapplied);
+  return number_reply(
+      std::max<std::uint64_t>(last.value() - std::min(match, state.applied).value(), 1));
+}
+
 // Only the leader knows `match` and `lag`. Other nodes send null instead.
 Reply describe_member(const raft::Member& member, const replica::Status& status,
                       const NodeServices& services) {
@@ -31,10 +41,11 @@ Reply describe_member(const raft::Member& member, const replica::Status& status,
   fields.add("standing", standing_of(member));
   fields.add("replaces", member.replaces.value());
   fields.add("leader", member.id == status.leader ? 1 : 0);
-  fields.add("connected", services.cluster.is_connected(member.id) ? 1 : 0);
+  const NodeState state = services.cluster.state_of(member.id);
+  fields.add("connected", state.is_up ? 1 : 0);
   fields.add("match", is_known ? number_reply(match_index) : Reply::null());
-  fields.add("lag",
-             is_known ? number_reply(status.last_index.value() - match_index) : Reply::null());
+  fields.add("lag", is_known ? lag_of(state, match->second, status.last_index) : Reply::null());
+  fields.add("last_index", status.last_index.value());
   return fields.take();
 }
 

@@ -1,45 +1,52 @@
-// PUBSUB. As in Redis Cluster, it only knows the subscribers of this node.
+#include <algorithm>
+#include <iterator>
+#include <ranges>
 
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
 
 namespace holdfast::frontend {
 namespace {
 
-// PUBSUB SHARDCHANNELS and SHARDNUMSUB are about shard channels.
-const Subscriptions::Topics& channels(const LocalCall& call) {
-  const bool is_sharded = lower(call.args[1]).starts_with("shard");
-  return call.services.shared.subscriptions.topics(is_sharded ? Subscriptions::Kind::kShardChannel
-                                                              : Subscriptions::Kind::kChannel);
-}
+// The subscribers of this node, and those that the other nodes have written to the log. As in Redis
+// Cluster, a client in cluster mode sees only the former, because it adds up all nodes.
+class VisibleSubscribers final : public kv::SubscriberView {
+ public:
+  explicit VisibleSubscribers(const LocalCall& call) : call_(call) {}
 
-// PUBSUB CHANNELS|SHARDCHANNELS [pattern]
-Reply do_pubsub_channels(LocalCall& call) {
-  if (call.args.size() > 3) return syntax_error();
-  const auto pattern =
-      kv::Glob::parse(call.args.size() == 3 ? call.args[2] : "*", kv::Case::kExact);
-  Reply::Array names;
-  for (const auto& [name, topic] : channels(call)) {
-    if (pattern && pattern->matches(name)) names.push_back(Reply::bulk(name));
+  std::uint64_t count(Topic kind, std::string_view name) const override {
+    if (is_counted_by_master()) return 0;
+    const std::uint64_t own = call_.services.shared.subscriptions.count(kind, name);
+    return call_.client.cluster_aware ? own : own + logged().count(kind, name, call_.settings.node);
   }
-  return Reply::array(std::move(names));
-}
 
-// PUBSUB NUMSUB|SHARDNUMSUB [channel …]
-Reply do_pubsub_numsub(LocalCall& call) {
-  Reply::Array counts;
-  for (const std::string_view name : call.args.subspan(2)) {
-    const auto topic = channels(call).find(name);
-    counts.push_back(Reply::bulk(std::string(name)));
-    counts.push_back(
-        number_reply(topic == channels(call).end() ? 0 : topic->second.clients.size()));
+  std::vector<std::string_view> names(Topic kind) const override {
+    std::vector<std::string_view> own, others, all;
+    std::ranges::copy(call_.services.shared.subscriptions.topics(kind) | std::views::keys,
+                      std::back_inserter(own));
+    if (!call_.client.cluster_aware) others = logged().names(kind, call_.settings.node);
+    std::ranges::set_union(own, others, std::back_inserter(all));
+    return all;
   }
-  return Reply::array(std::move(counts));
-}
 
-Reply do_pubsub_numpat(LocalCall& call) {
-  return number_reply(
-      call.services.shared.subscriptions.topics(Subscriptions::Kind::kPattern).size());
+ private:
+  const kv::Subscribers& logged() const { return call_.services.machine.subscribers(); }
+
+  // ioredis in cluster mode asks for the slots on a connection of its own, and sends READONLY on
+  // those to replicas. Its connection to the master looks like any other, and is told the total. So
+  // the replicas must add nothing.
+  bool is_counted_by_master() const {
+    const ClientState& client = call_.client;
+    return client.read_only && client.max_stale == Duration() && !client.cluster_aware &&
+           !call_.settings.is_standalone &&
+           call_.services.cluster.leader() != call_.settings.node &&
+           call_.services.machine.rules() >= kv::kRulesAtRealSize;
+  }
+
+  const LocalCall& call_;
+};
+
+Reply do_pubsub(LocalCall& call) {
+  return kv::answer_pubsub(call.args, VisibleSubscribers(call));
 }
 
 }  // namespace
@@ -49,27 +56,28 @@ constexpr LocalCommand kPubsubTable[] = {
     {.spec = {.name = "psubscribe", .arity = -2, .channels = kv::Channels::kAllArePatterns,
      .since = "2.0.0", .syntax = "pattern [pattern ...]",
      .summary = "Like SUBSCRIBE, for all channels that fit patterns."}, .kind = Kind::kSubscribe,
-     .topic = Topic::kPattern},
+     .is_at_sentinel = true, .topic = Topic::kPattern},
     {.spec = {.name = "pubsub", .arity = -2, .categories = 0, .since = "2.8.0",
-     .summary = "The subscriptions at this node."}, .kind = Kind::kContainer},
+     .summary = "The subscriptions at all nodes."}, .kind = Kind::kContainer},
     {.spec = {.name = "pubsub|channels", .arity = -2, .since = "2.8.0", .syntax = "[pattern]",
-     .summary = "Names the channels that have subscribers at this node."},
-     .run = do_pubsub_channels},
+     .summary = "Names the channels that have subscribers."},
+     .run = do_pubsub},
     help_of("pubsub|help", group::kPubsub, "6.2.0", 0),
     {.spec = {.name = "pubsub|numpat", .arity = 2, .since = "2.8.0",
-     .summary = "Counts the patterns that have subscribers at this node."},
-     .run = do_pubsub_numpat},
+     .summary = "Counts the patterns that have subscribers."},
+     .run = do_pubsub},
     {.spec = {.name = "pubsub|numsub", .arity = -2, .since = "2.8.0", .syntax = "[channel ...]",
-     .summary = "Tells for each channel how many subscribers this node has."},
-     .run = do_pubsub_numsub},
+     .summary = "Tells for each channel how many subscribers it has."},
+     .run = do_pubsub},
     {.spec = {.name = "pubsub|shardchannels", .arity = -2, .since = "7.0.0", .syntax = "[pattern]",
-     .summary = "Like PUBSUB CHANNELS, for SSUBSCRIBE."}, .run = do_pubsub_channels},
+     .summary = "Like PUBSUB CHANNELS, for SSUBSCRIBE."}, .run = do_pubsub},
     {.spec = {.name = "pubsub|shardnumsub", .arity = -2, .since = "7.0.0",
      .syntax = "[shardchannel ...]", .summary = "Like PUBSUB NUMSUB, for SSUBSCRIBE."},
-     .run = do_pubsub_numsub},
+     .run = do_pubsub},
     {.spec = {.name = "punsubscribe", .arity = -1, .since = "2.0.0", .syntax = "[pattern ...]",
      .summary = "Ends subscriptions of PSUBSCRIBE; without arguments, all."},
-     .kind = Kind::kSubscribe, .topic = Topic::kPattern},
+     .kind = Kind::kSubscribe,
+     .is_at_sentinel = true, .topic = Topic::kPattern},
     {.spec = {.name = "ssubscribe", .arity = -2, .channels = kv::Channels::kAll, .since = "7.0.0",
      .syntax = "shardchannel [shardchannel ...]",
      .summary = "Like SUBSCRIBE, for the messages of SPUBLISH."}, .kind = Kind::kSubscribe,
@@ -77,13 +85,15 @@ constexpr LocalCommand kPubsubTable[] = {
     {.spec = {.name = "subscribe", .arity = -2, .channels = kv::Channels::kAll, .since = "2.0.0",
      .syntax = "channel [channel ...]",
      .summary = "Delivers every later message of these channels, from whichever node."},
-     .kind = Kind::kSubscribe, .topic = Topic::kChannel},
+     .kind = Kind::kSubscribe,
+     .is_at_sentinel = true, .topic = Topic::kChannel},
     {.spec = {.name = "sunsubscribe", .arity = -1, .since = "7.0.0", .syntax = "[shardchannel ...]",
      .summary = "Ends subscriptions of SSUBSCRIBE; without arguments, all."},
      .kind = Kind::kSubscribe, .topic = Topic::kShardChannel},
     {.spec = {.name = "unsubscribe", .arity = -1, .since = "2.0.0", .syntax = "[channel ...]",
      .summary = "Ends subscriptions of SUBSCRIBE; without arguments, all."},
-     .kind = Kind::kSubscribe, .topic = Topic::kChannel},
+     .kind = Kind::kSubscribe,
+     .is_at_sentinel = true, .topic = Topic::kChannel},
 };
 // clang-format on
 constexpr LocalRows kPubsubRows{group::kPubsub, kPubsubTable};

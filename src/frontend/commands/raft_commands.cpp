@@ -109,6 +109,10 @@ Reply do_raft_transfer(LocalCall& call) {
       if (!call.services.replica.status().membership.find(target)->votes) {
         return Reply::error(name + " is a learner, which can't lead");
       }
+      const NodeState state = call.services.cluster.state_of(target);
+      if (state.is_up && !state.is_current && state.unapplied > 0) {
+        return Reply::error(name + " is still applying its log; try again later");
+      }
     }
   }
   return call.services.cluster.transfer_leadership(target);
@@ -133,16 +137,18 @@ Reply do_raft_heal(LocalCall& call) {
 // ["slave", host, port, state, offset]. Only the leader has replicas.
 Reply do_role(LocalCall& call) {
   const replica::Status status = call.services.replica.status();
-  if (const auto master = master_elsewhere(call.client, call.services, call.settings)) {
-    return Reply::array({Reply::bulk("slave"), Reply::bulk(master->host),
-                         Reply::integer(master->port), Reply::bulk("connected"),
+  if (const NodeId id = master_of(call.client, call.services, call.settings); id != status.id) {
+    const auto master = call.services.cluster.client_address(id);
+    return Reply::array({Reply::bulk("slave"), Reply::bulk(master ? master->host : "?"),
+                         Reply::integer(master ? master->port : 0),
+                         Reply::bulk(master ? "connected" : "connect"),
                          number_reply(status.applied_index.value())});
   }
   Reply::Array replicas;
   for (const auto& [node, index] : status.match) {
     const auto address =
         node == status.id ? std::nullopt : call.services.cluster.client_address(node);
-    if (!address) continue;
+    if (!address || !call.services.cluster.state_of(node).is_up) continue;
     replicas.push_back(
         Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port)),
                       Reply::bulk(std::to_string(index.value()))}));

@@ -7,32 +7,60 @@
 
 namespace holdfast::frontend {
 
-std::span<const LocalCommand> local_commands() {
-  static const std::vector<LocalCommand> kSorted = [] {
-    std::vector<LocalCommand> all;
-    for (const LocalRows& rows : {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows,
-                                  kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows,
-                                  kServerRows, kSlowlogRows, kTrackingRows, kTransactionRows}) {
-      for (LocalCommand row : rows.rows) {
-        if (row.spec.group == nullptr) row.spec.group = &rows.group;
-        row.spec.flags |= flag::kLocal | row.spec.group->flags;
-        if (row.kind == Kind::kBeforeAuth) row.spec.flags |= flag::kNoAuth;
-        if (row.kind == Kind::kSubscribe) row.spec.flags |= flag::kForSubscribers;
-        all.push_back(row);
-      }
+namespace {
+
+// Fills in the columns that follow from the file and from other columns, and adds the rows.
+std::vector<LocalCommand> sorted_with(std::vector<LocalCommand> all,
+                                      std::initializer_list<LocalRows> files) {
+  for (const LocalRows& rows : files) {
+    for (LocalCommand row : rows.rows) {
+      if (row.spec.group == nullptr) row.spec.group = &rows.group;
+      row.spec.flags |= flag::kLocal | row.spec.group->flags;
+      if (row.kind == Kind::kBeforeAuth) row.spec.flags |= flag::kNoAuth;
+      if (row.kind == Kind::kSubscribe) row.spec.flags |= flag::kForSubscribers;
+      all.push_back(row);
     }
-    std::ranges::sort(all, {}, [](const LocalCommand& command) { return command.spec.name; });
-    return all;
+  }
+  std::ranges::sort(all, {}, [](const LocalCommand& command) { return command.spec.name; });
+  return all;
+}
+
+Specs subcommands_at(const NodeServices& services, const kv::Command& container) {
+  if (!services.is_sentinel()) return subcommands(container);
+  Specs specs;
+  for (const LocalCommand& row : sentinel_commands()) {
+    if (row.spec.name.starts_with(std::string(container.name) + "|")) specs.push_back(&row.spec);
+  }
+  return specs;
+}
+
+}  // namespace
+
+std::span<const LocalCommand> local_commands() {
+  static const std::vector<LocalCommand> kSorted =
+      sorted_with({}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows,
+                       kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows, kSlowlogRows,
+                       kTrackingRows, kTransactionRows});
+  return kSorted;
+}
+
+std::span<const LocalCommand> sentinel_commands() {
+  static const std::vector<LocalCommand> kSorted = [] {
+    std::vector<LocalCommand> shared;
+    std::ranges::copy_if(local_commands(), std::back_inserter(shared),
+                         &LocalCommand::is_at_sentinel);
+    return sorted_with(std::move(shared), {kSentinelRows});
   }();
   return kSorted;
 }
 
 Reply do_help(LocalCall& call) {
-  const kv::Command& container = find_local(call.args[0])->spec;
+  const auto find = call.services.is_sentinel() ? resolve_at_sentinel : resolve;
+  const kv::Command& container = find(call.args).first->spec;
   Reply::Array lines;
   lines.push_back(Reply::status(shown_name(container.name) +
                                 " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-  for (const kv::Command* spec : subcommands(container)) {
+  for (const kv::Command* spec : subcommands_at(call.services, container)) {
     const std::string syntax(spec->syntax);
     lines.push_back(Reply::status(shown_name(spec->name.substr(container.name.size() + 1)) +
                                   (syntax.empty() ? "" : " " + syntax)));

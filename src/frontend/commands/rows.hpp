@@ -15,8 +15,8 @@ struct LocalRows {
   std::span<const LocalCommand> rows;
 };
 extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows,
-    kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows, kSlowlogRows, kTrackingRows,
-    kTransactionRows;
+    kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSentinelRows, kServerRows, kSlowlogRows,
+    kTrackingRows, kTransactionRows;
 
 Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
 

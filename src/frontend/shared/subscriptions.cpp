@@ -24,12 +24,26 @@ void Subscriptions::add(std::uint64_t client, Kind kind, std::string_view name) 
     topic->second.pattern = kv::Glob::parse(name, kv::Case::kExact);
   }
   topic->second.clients.insert(client);
+  note_change(kind, name, topic->second.clients.size() - 1, topic->second.clients.size());
+}
+
+void Subscriptions::note_change(Kind kind, std::string_view name, std::size_t before,
+                                std::size_t after) {
+  digest_ += kv::Subscribers::digest_of(kind, name, after) -
+             kv::Subscribers::digest_of(kind, name, before);
+  changes_.emplace(kind, name);
+}
+
+std::size_t Subscriptions::count(Kind kind, std::string_view name) const {
+  const auto topic = topics(kind).find(name);
+  return topic == topics(kind).end() ? 0 : topic->second.clients.size();
 }
 
 void Subscriptions::remove(std::uint64_t client, Kind kind, std::string_view name) {
   const auto at = static_cast<std::size_t>(kind);
   const auto topic = topics_[at].find(name);
   if (topic == topics_[at].end() || topic->second.clients.erase(client) == 0) return;
+  note_change(kind, name, topic->second.clients.size() + 1, topic->second.clients.size());
   if (topic->second.clients.empty()) topics_[at].erase(topic);
   const auto found = clients_.find(client);
   auto& [names, bytes] = found->second;

@@ -9,15 +9,16 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
-#include "kv/core/glob.hpp"
+#include "kv/machine/subscribers.hpp"
 
 namespace holdfast::frontend {
 
 // The channels and patterns to which the clients of a node have subscribed.
 class Subscriptions {
  public:
-  enum class Kind : std::uint8_t { kChannel, kPattern, kShardChannel };
+  using Kind = kv::Subscribers::Kind;
   using Names = std::set<std::string, std::less<>>;
   using Counts = std::array<std::size_t, 3>;  // by kind
 
@@ -40,6 +41,14 @@ class Subscriptions {
   Names names_of(std::uint64_t client, Kind kind) const;
   // The memory that the client's subscriptions take.
   std::size_t bytes_of(std::uint64_t client) const;
+
+  // For node::SubscriberLog: the names whose number of clients has changed since the last
+  // take_changes(), and the digest that kv::Subscribers has for this node when it is up to date.
+  using Changes = std::set<std::pair<Kind, std::string>>;
+  bool has_changes() const { return !changes_.empty(); }
+  Changes take_changes() { return std::exchange(changes_, {}); }
+  std::uint64_t digest() const { return digest_; }
+  std::size_t count(Kind kind, std::string_view name) const;
 
   // All names with at least one subscriber.
   struct Topic {
@@ -69,10 +78,13 @@ class Subscriptions {
     std::array<Names, 3> names;  // by kind
     std::size_t bytes = 0;
   };
+  void note_change(Kind kind, std::string_view name, std::size_t before, std::size_t after);
 
   std::array<Topics, 3> topics_;                       // by kind
   std::unordered_map<std::uint64_t, Client> clients_;  // those with a subscription
   std::set<std::uint64_t> pending_;                    // see set_pending()
+  Changes changes_;
+  std::uint64_t digest_ = 0;
 };
 
 }  // namespace holdfast::frontend

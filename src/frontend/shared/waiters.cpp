@@ -1,10 +1,23 @@
 #include "frontend/shared/waiters.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/check.hpp"
+#include "kv/store/content.hpp"
 
 namespace holdfast::frontend {
+
+namespace {
+
+// If a key gets more elements at once, later clients may overtake those at other nodes.
+constexpr std::size_t kPlacesToldMax = 16;
+
+bool is_contested(const kv::Awaited& awaited) {
+  return awaited.type != kv::Type::kStream || awaited.group;
+}
+
+}  // namespace
 
 void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awaited> awaited,
                   Instant deadline) {
@@ -62,7 +75,7 @@ std::vector<std::uint64_t> Waiters::take_expired(Instant now) {
 bool Waiters::has_idle(const std::vector<kv::Awaited>& awaited) const {
   return std::ranges::any_of(awaited, [&](const kv::Awaited& key) {
     const auto queue = queues_.find(key);
-    return queue != queues_.end() && !queue->second.idle.empty();
+    return (queue != queues_.end() && !queue->second.idle.empty()) || rivals_.wait_for(key);
   });
 }
 
@@ -83,14 +96,57 @@ Waiters::KeyCounts Waiters::count_keys() const {
   const kv::Awaited* last = nullptr;
   const kv::Awaited* last_of_group = nullptr;
   for (const auto& [awaited, queue] : queues_) {
-    if (queue.idle.empty() && queue.trying == 0) continue;
+    if (queue.idle.empty() && queue.trying.empty()) continue;
     count(awaited, last, counts.all);
     if (awaited.group) count(awaited, last_of_group, counts.of_groups);
   }
   return counts;
 }
 
+void Waiters::set_rivals(NodeId node, const kv::Awaited& awaited, Rivals::Places places) {
+  for (const std::uint64_t place : places) last_place_ = std::max(last_place_, place);
+  if (rivals_.set(node, awaited, std::move(places))) look_again(awaited);
+}
+
+void Waiters::forget_rivals(NodeId node) {
+  for (const kv::Awaited& awaited : rivals_.awaited_at(node)) set_rivals(node, awaited, {});
+}
+
+std::set<kv::Awaited> Waiters::contested_keys() const {
+  std::set<kv::Awaited> keys;
+  for (const auto& [awaited, queue] : queues_) {
+    if (is_contested(awaited)) keys.insert(awaited);
+  }
+  return keys;
+}
+
+Rivals::Places Waiters::first_places(const kv::Awaited& awaited) const {
+  const auto found = queues_.find(awaited);
+  if (found == queues_.end()) return {};
+  const Queue& queue = found->second;
+  Rivals::Places places;
+  for (const std::uint64_t place : queue.trying | std::views::take(kPlacesToldMax)) {
+    places.push_back(place);
+  }
+  for (const auto& [place, client] : queue.idle | std::views::take(kPlacesToldMax)) {
+    places.push_back(place);
+  }
+  std::ranges::sort(places);
+  places.resize(std::min(places.size(), kPlacesToldMax));
+  return places;
+}
+
+// The places are told again after each change of the key, since a peer may have forgotten them.
 void Waiters::note_change(Queues::iterator queue) {
+  if (is_contested(queue->first)) news_.insert(queue->first);
+  look_again(queue);
+}
+
+void Waiters::look_again(const kv::Awaited& awaited) {
+  if (const auto queue = queues_.find(awaited); queue != queues_.end()) look_again(queue);
+}
+
+void Waiters::look_again(Queues::iterator queue) {
   if (!std::exchange(queue->second.is_changed, true)) changed_.push_back(queue);
 }
 
@@ -98,14 +154,14 @@ void Waiters::begin_to_try(Waiter& waiter) {
   waiter.is_trying = true;
   for (const auto queue : waiter.queues) {
     queue->second.idle.erase(waiter.place);
-    ++queue->second.trying;
+    queue->second.trying.insert(waiter.place);
   }
 }
 
 void Waiters::stop_trying(Waiter& waiter) {
   waiter.is_trying = false;
   for (const auto queue : waiter.queues) {
-    --queue->second.trying;
+    queue->second.trying.erase(waiter.place);
     note_change(queue);
   }
 }

@@ -16,6 +16,7 @@ class Journal;
 class Libraries;
 class Scripts;
 class Sessions;
+class Subscribers;
 
 // The data that a write command may read and change, and properties of the log entry that has it.
 struct Execution {
@@ -24,6 +25,7 @@ struct Execution {
   Scripts& scripts;
   Libraries& libraries;
   Users& users;
+  Subscribers& subscribers;
   Notifier& notifier;
   RequestLimits& request_limits;
   Journal& journal;
@@ -60,6 +62,7 @@ struct Reading {
   const Scripts& scripts;
   const Libraries& libraries;
   const Users& users;
+  const Subscribers& subscribers;
   const RequestLimits& request_limits;
   std::uint32_t rules;  // the rules in force; see kRules
   std::uint32_t database;
@@ -72,6 +75,7 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
           .scripts = execution.scripts,
           .libraries = execution.libraries,
           .users = execution.users,
+          .subscribers = execution.subscribers,
           .request_limits = execution.request_limits,
           .rules = execution.rules,
           .database = execution.database,

@@ -76,8 +76,8 @@ struct Reply {
     bool operator==(const BigNumber&) const = default;
   };
 
-  // The reply to PUBLISH: how many clients of the answering node get a message of this channel.
-  // Each node has its own subscribers, so the number is not known before the reply is sent.
+  // The reply to PUBLISH: how many clients get a message of this channel. The answering node
+  // counts them when it sends the reply, because only it knows its own subscribers exactly.
   struct Receivers {
     std::string channel;
     bool is_sharded = false;

@@ -33,6 +33,7 @@ inline constexpr std::uint32_t kRulesBeyondStrings = 4;
 //  - A batch has a budget of memory, and rights are checked when a request is executed.
 //  - Scripts count their steps by their real cost.
 //  - Commands answer as in Redis 8 and Valkey 9 where these agree against Redis 7.0.
+//  - The state has the numbers of subscribers, which PUBLISH and PUBSUB in a script return.
 inline constexpr std::uint32_t kRulesAtRealSize = 5;
 
 inline constexpr std::uint32_t kRules = kRulesAtRealSize;  // the newest that this version knows

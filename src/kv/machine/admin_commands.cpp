@@ -1,7 +1,9 @@
-// The internal commands that a node makes of CONFIG SET and ACL; see transaction.hpp.
+// The internal commands that a node makes of CONFIG SET, ACL and subscriptions; see
+// transaction.hpp.
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/machine/subscribers.hpp"
 #include "kv/machine/transaction.hpp"
 
 namespace holdfast::kv {
@@ -51,6 +53,24 @@ Reply do_delete_users(Execution& execution, Args args) {
   return Reply::integer(count);
 }
 
+// |subscribers NODE [KIND NAME COUNT …]
+Reply do_set_subscribers(Execution& execution, Args args) {
+  constexpr std::uint64_t kNameWork = 500;
+  const auto node = parse_unsigned<std::uint64_t>(args[1]);
+  if (!node || args.size() % 3 != 2) return syntax_error();
+  if (args.size() == 2) execution.subscribers.remove(NodeId(*node));
+  for (std::size_t at = 2; at < args.size(); at += 3) {
+    const auto kind = parse_unsigned<std::size_t>(args[at]);
+    const auto count = parse_unsigned<std::uint32_t>(args[at + 2]);
+    const bool is_set =
+        kind && *kind < Subscribers::kKinds.size() && count &&
+        execution.subscribers.set(NodeId(*node), Subscribers::kKinds[*kind], args[at + 1], *count);
+    if (!is_set) return syntax_error();
+    execution.work_done += kNameWork;
+  }
+  return Reply::ok();
+}
+
 constexpr Command operators_command(std::string_view name) {
   return {.name = name, .flags = flag::kAdmin, .group = &group::kServer};
 }
@@ -71,6 +91,8 @@ constexpr Command kAdminCommands[] = {
      .checked_as = &kAclSetuser},
     {.name = kDeleteUsers, .arity = -2, .flags = flag::kAlone, .run = do_delete_users,
      .checked_as = &kAclDeluser},
+    {.name = kSetSubscribers, .arity = -2, .flags = flag::kAlone | kFrees,
+     .run = do_set_subscribers, .rules = kRulesAtRealSize},
 };
 // clang-format on
 extern constexpr Rows kAdminRows{group::kServer, kRulesBeyondStrings, kAdminCommands};

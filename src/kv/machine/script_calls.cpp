@@ -8,24 +8,65 @@
 #include "kv/commands/estimates.hpp"
 #include "kv/machine/command_table.hpp"
 #include "kv/machine/script_replies.hpp"
+#include "kv/machine/subscribers.hpp"
 
 namespace holdfast::kv {
 namespace {
 
+constexpr Command pubsub_row(std::string_view name, int arity) {
+  return {.name = name,
+          .arity = arity,
+          .flags = flag::kPubsub,
+          .rules = kRulesAtRealSize,
+          .group = &group::kPubsub};
+}
+
 // When a client sends one of these, its node answers it without the log. A script gets the same
 // answer on every node.
-constexpr std::array<Command, 4> kOwnCommands{{
+constexpr std::array<Command, 9> kOwnCommands{{
     {.name = "echo", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
     {.name = "ping", .arity = -1, .flags = flag::kFast, .group = &group::kConnection},
     {.name = "select", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
     {.name = "time", .arity = 1, .flags = flag::kFast, .group = &group::kServer},
+    pubsub_row("pubsub|channels", -2),
+    pubsub_row("pubsub|numpat", 2),
+    pubsub_row("pubsub|numsub", -2),
+    pubsub_row("pubsub|shardchannels", -2),
+    pubsub_row("pubsub|shardnumsub", -2),
 }};
+
+bool is_called_by(Args args, const Command& row) {
+  const std::size_t bar = row.name.find('|');
+  if (!same_word(args[0], row.name.substr(0, bar))) return false;
+  return !row.is_subcommand() || (args.size() > 1 && same_word(args[1], row.name.substr(bar + 1)));
+}
+
+// The subscribers that the log has told about. It counts the work of looking at them.
+struct LoggedSubscribers final : SubscriberView {
+  static constexpr std::uint64_t kNameWork = 100;
+  static constexpr std::uint64_t kByteWork = 4;  // to match a pattern
+
+  explicit LoggedSubscribers(const Subscribers& subscribers) : all(subscribers) {}
+  std::uint64_t count(Subscribers::Kind kind, std::string_view name) const override {
+    work += kNameWork + name.size();
+    return all.count(kind, name);
+  }
+  std::vector<std::string_view> names(Subscribers::Kind kind) const override {
+    auto found = all.names(kind);
+    for (const std::string_view name : found) work += kNameWork + kByteWork * name.size();
+    return found;
+  }
+
+  const Subscribers& all;
+  mutable std::uint64_t work = 0;
+};
 
 // If the rules in force don't have a command, other nodes may not know it.
 const Command* find_allowed(Args args, std::uint32_t rules) {
   if (const Command* row = parse_call(args).outer()) return row->rules <= rules ? row : nullptr;
-  const auto* own = std::ranges::find_if(
-      kOwnCommands, [&](const Command& row) { return same_word(args[0], row.name); });
+  const auto* own = std::ranges::find_if(kOwnCommands, [&](const Command& row) {
+    return row.rules <= rules && is_called_by(args, row);
+  });
   return own == kOwnCommands.end() ? nullptr : own;
 }
 
@@ -92,6 +133,8 @@ Reply ScriptCalls::run(Args args) {
   if (notifier != nullptr && !refusal) notifier->called(reading_.database, spec.name, args);
   Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(*command, args);
   if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
+  const auto* receivers = std::get_if<Reply::Receivers>(&reply.value);
+  if (receivers != nullptr && reading_.rules >= kRulesAtRealSize) return count(*receivers);
   return reply;
 }
 
@@ -148,11 +191,29 @@ std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
 
 Reply ScriptCalls::answer(std::string_view own_command, Args args) {
   if (own_command == "select") return select(args[1]);
+  if (own_command.starts_with("pubsub|")) return pubsub(args);
   if (own_command == "time") {
     return clock_reply(
         std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms()));
   }
   return args.size() == 2 ? Reply::bulk_of(args[1]) : Reply::status("PONG");
+}
+
+Reply ScriptCalls::pubsub(Args args) {
+  const LoggedSubscribers view(reading_.subscribers);
+  Reply reply = answer_pubsub(args, view);
+  return take_work(view.work).value_or(std::move(reply));
+}
+
+Reply ScriptCalls::count(const Reply::Receivers& receivers) {
+  const Subscribers& all = reading_.subscribers;
+  const std::uint64_t pattern_work =
+      LoggedSubscribers::kNameWork + LoggedSubscribers::kByteWork * receivers.channel.size();
+  if (auto refusal = take_work(pattern_work * all.size(Subscribers::Kind::kPattern))) {
+    return std::move(*refusal);
+  }
+  return Reply::integer(
+      static_cast<std::int64_t>(all.receivers(receivers.channel, receivers.is_sharded)));
 }
 
 std::optional<Reply> ScriptCalls::refuse_for_size(const Command& command, Args args) {

@@ -43,6 +43,8 @@ class ScriptCalls final : public script::Commands {
   std::optional<Reply> take_work(std::uint64_t work);
   Reply answer(std::string_view own_command, Args args);
   Reply select(std::string_view number);
+  Reply pubsub(Args args);
+  Reply count(const Reply::Receivers& receivers);
 
   Reading reading_;
   Execution* execution_;

@@ -48,6 +48,7 @@ struct State {
   Scripts scripts;
   Libraries libraries;
   Users users;
+  Subscribers subscribers;
   RequestLimits request_limits;
   Sources sources;
   Journal journal{databases, scripts, libraries, notifier};

@@ -38,6 +38,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->next_keys = header.next_keys;
   state_->notifier.setting = header.key_events;
   state_->request_limits = header.request_limits;
+  if (!state_->subscribers.restore(header.subscribers)) return false;
   return header.users.empty() || state_->users.restore(header.users);
 }
 

@@ -75,6 +75,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .scripts = scripts,
                       .libraries = libraries,
                       .users = users,
+                      .subscribers = subscribers,
                       .notifier = notifier,
                       .request_limits = request_limits,
                       .journal = journal,
@@ -216,6 +217,7 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .scripts = state_->scripts,
                         .libraries = state_->libraries,
                         .users = state_->users,
+                        .subscribers = state_->subscribers,
                         .request_limits = state_->request_limits,
                         .rules = state_->rules,
                         .database = call.database,
@@ -297,6 +299,10 @@ std::uint64_t StateMachine::footprint() const {
 
 const Users& StateMachine::users() const {
   return state_->users;
+}
+
+const Subscribers& StateMachine::subscribers() const {
+  return state_->subscribers;
 }
 
 std::uint32_t StateMachine::rules() const {

@@ -12,6 +12,7 @@
 #include "kv/core/request_limits.hpp"
 #include "kv/machine/command_table.hpp"
 #include "kv/machine/detached_read.hpp"
+#include "kv/machine/subscribers.hpp"
 #include "kv/store/apply_events.hpp"
 #include "kv/store/session.hpp"
 
@@ -108,6 +109,7 @@ class StateMachine {
   const RequestLimits& request_limits() const;
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   const Users& users() const;
+  const Subscribers& subscribers() const;
   std::uint64_t cluster_time_ms() const;
   // A digest of the whole state, equal on two replicas with the same applied index. The run time
   // depends on the number of sessions and on the keys of the slots that have changed since the last

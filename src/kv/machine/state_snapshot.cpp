@@ -88,7 +88,8 @@ void StateMachine::begin_snapshot() {
               .key_events = state.notifier.setting,
               .scripts = scripts.size(),
               .users = state.users.encoded(),
-              .request_limits = state.request_limits},
+              .request_limits = state.request_limits,
+              .subscribers = state.subscribers.encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

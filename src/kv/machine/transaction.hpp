@@ -33,6 +33,9 @@ namespace holdfast::kv {
 //       Creates or changes a user, see Users::set(). Passwords are hashed already.
 //   |delete-users name …
 //       Deletes users, and replies with the number of those that existed.
+//   |subscribers node [kind name count …]
+//       Sets how many clients of the node have subscribed to these names; see Subscribers. Without
+//       names, the node has no subscribers from now on.
 inline constexpr std::string_view kExec = "|exec";
 inline constexpr std::string_view kLocalReply = "|reply";
 inline constexpr std::string_view kVersions = "|versions";
@@ -40,6 +43,7 @@ inline constexpr std::string_view kSetKeyEvents = "|key-events";
 inline constexpr std::string_view kConfigure = "|configure";
 inline constexpr std::string_view kSetUser = "|set-user";
 inline constexpr std::string_view kDeleteUsers = "|delete-users";
+inline constexpr std::string_view kSetSubscribers = "|subscribers";
 
 struct Transaction {
   struct Watch {

@@ -122,6 +122,7 @@ void put_header(const StateHeader& header, Writer& out) {
   if (header.rules < kRulesAtRealSize) return;
   for (const LimitSetting& setting : limit_settings())
     out.put(header.request_limits.*setting.field);
+  out.put_bytes(header.subscribers);
 }
 
 StateHeader get_header(Reader& in) {
@@ -160,6 +161,7 @@ StateHeader get_header(Reader& in) {
     header.request_limits.*setting.field = in.u64();
     if (!setting.allows(header.request_limits.*setting.field)) in.fail();
   }
+  header.subscribers = in.bytes();
   return header;
 }
 

@@ -42,6 +42,9 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 bytes in the form of ACL LIST
 //             Only if version 5 of the rules or a newer one is in force:
 //               u64 for each of the settings max-work-ms, max-reply-bytes and max-script-memory
+//               bytes subscribers, for each name and each node that has some:
+//                 u64 node, u8 kind (0: channel, 1: pattern, 2: shard channel), bytes name,
+//                 u32 number of clients
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -93,6 +96,7 @@ struct StateHeader {
   std::uint64_t scripts = 0;     // including libraries of functions
   std::string users = {};        // see Users::encoded()
   RequestLimits request_limits = {};
+  std::string subscribers = {};  // see Subscribers::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -19,6 +19,8 @@ constexpr std::size_t kInboxesMax = 256;
 bool is_bulk(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return true;
   if (std::holds_alternative<wire::SnapshotChunk>(message)) return true;
+  if (std::holds_alternative<wire::Waiters>(message)) return true;
+  if (std::holds_alternative<wire::Answer>(message)) return true;
   const auto* raft = std::get_if<raft::Message>(&message);
   const auto* append = raft != nullptr ? std::get_if<raft::AppendRequest>(raft) : nullptr;
   return append != nullptr && !append->entries.empty();

@@ -145,6 +145,7 @@ TEST(ClientCommands, AreAnsweredAsLibrariesExpect) {
 
 TEST(ClientMaintNotifications, On_MovingMessageIsSentBetweenReplies) {
   Client client;
+  client.settings.announces_moves = true;
   const Address other{"two", 7002};
   EXPECT_FALSE(client.connection->announce_move(other, 2, 1)) << "it has not asked";
   EXPECT_THAT(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "ON"}), StartsWith("-ERR "))
@@ -161,6 +162,13 @@ TEST(ClientMaintNotifications, On_MovingMessageIsSentBetweenReplies) {
             "$1\r\n1\r\n>4\r\n$6\r\nMOVING\r\n:5\r\n:2\r\n$8\r\ntwo:7002\r\n$1\r\n2\r\n");
   EXPECT_EQ(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "OFF"}), "+OK\r\n");
   EXPECT_FALSE(client.connection->announce_move(other, 2, 6));
+}
+
+TEST(ClientMaintNotifications, OperatorHasNotAskedForMoves_NoAddressIsSent) {
+  Client client;
+  client.call({"HELLO", "3"});
+  EXPECT_EQ(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "ON"}), "+OK\r\n");
+  EXPECT_FALSE(client.connection->announce_move({"two", 7002}, 2, 1));
 }
 
 TEST(ClientMaintNotifications, EndpointTypeNone_MessageHasNoAddress) {
@@ -223,6 +231,7 @@ TEST(Info, HasTheFieldsThatClientsNeed) {
 
 TEST(Info, OnTheLeader_CountsConnectedReplicas) {
   Client client;
+  client.node.states[NodeId(3)] = {};
   client.node.fake_status.match = {{NodeId(2), Index(8)}, {NodeId(3), Index(9)}};
   EXPECT_THAT(
       client.call({"INFO", "replication"}),

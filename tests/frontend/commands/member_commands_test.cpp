@@ -120,6 +120,7 @@ std::string field(const std::string& name, const std::string& value) {
 
 TEST(RaftMembers, OnTheLeader_ShowsStandingAndProgress) {
   Client client;
+  client.node.states[NodeId(3)] = {};
   replica::Status& status = client.node.fake_status;
   status.last_index = Index(20);
   status.match = {{NodeId(1), Index(20)}, {NodeId(3), Index(8)}};
@@ -128,7 +129,7 @@ TEST(RaftMembers, OnTheLeader_ShowsStandingAndProgress) {
   status.membership.members[1].replaces = NodeId(7);
   const std::string reply = client.call({"RAFT", "MEMBERS"});
   EXPECT_THAT(reply,
-              StartsWith("*2\r\n*18\r\n" + field("id", ":1") + field("address", "$7\r\npeer1:1") +
+              StartsWith("*2\r\n*20\r\n" + field("id", ":1") + field("address", "$7\r\npeer1:1") +
                          field("client_address", "$8\r\none:7001")));
   EXPECT_THAT(reply, AllOf(HasSubstr(field("standing", "$5\r\nvoter")),
                            HasSubstr(field("leader", ":1")), HasSubstr(field("connected", ":1")),

@@ -31,9 +31,11 @@ class WaitersTest : public testing::Test {
     waiters.key_changed(key);
   }
   std::vector<std::uint64_t> ready() {
-    return waiters.take_ready([this](const kv::Awaited& awaited) { return elements[awaited.key]; });
+    return waiters.take_ready(now,
+                              [this](const kv::Awaited& awaited) { return elements[awaited.key]; });
   }
 
+  Instant now;
   Waiters waiters;
   std::map<std::string, std::uint64_t> elements;
 };
@@ -49,6 +51,28 @@ TEST_F(WaitersTest, AsManyTryAsThereAreElements_InTheOrderOfTheirArrival) {
   EXPECT_THAT(ready(), ElementsAre(3)) << "one client tries already";
   set("k", 9);
   EXPECT_THAT(ready(), ElementsAre(5));
+}
+
+TEST_F(WaitersTest, EarlierClientAtAnotherNode_GetsTheFirstElement) {
+  waiters.set_rivals(NodeId(2), list("k"), {0x70002});
+  EXPECT_TRUE(waiters.has_idle({list("k")}));
+  add(1, {"k"});
+  add(2, {"k"});
+  set("k", 2);
+  EXPECT_THAT(ready(), ElementsAre(1));
+  waiters.set_rivals(NodeId(2), list("k"), {0xf0002});  // it has left, and a later one has come
+  EXPECT_THAT(ready(), ElementsAre(2));
+}
+
+TEST_F(WaitersTest, RivalThatTakesNothing_IsPassedOverAfterAWhile) {
+  waiters.set_rivals(NodeId(2), list("k"), {0x70002});
+  add(1, {"k"});
+  set("k", 1);
+  EXPECT_THAT(ready(), IsEmpty());
+  ASSERT_EQ(waiters.yielding_ends_at(), now + Rivals::kPatience);
+  now += Rivals::kPatience;
+  EXPECT_THAT(ready(), ElementsAre(1));
+  EXPECT_EQ(waiters.yielding_ends_at(), Instant::max());
 }
 
 // Catches a client that is overtaken while its first try is on its way.

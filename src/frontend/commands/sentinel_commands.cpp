@@ -1,0 +1,329 @@
+// The commands that only the sentinel port has. It shares a few others with the port for data; see
+// LocalCommand::is_at_sentinel.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "frontend/cluster_view.hpp"
+#include "frontend/commands/rows.hpp"
+#include "frontend/login.hpp"
+#include "frontend/sentinel_view.hpp"
+#include "frontend/text.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+using WatchedNode = SentinelView::Node;
+
+// A node that listens on all interfaces and advertises no address knows only the host by which the
+// client has reached it.
+Address reachable(Address address, const LocalCall& call) {
+  const auto local = Address::parse(call.client.local_address);
+  if (local && (address.host == "0.0.0.0" || address.host == "::")) address.host = local->host;
+  return address;
+}
+
+// Predis reads these fields by their position. All values are text, also in RESP3.
+Fields sentinel_entry(const LocalCall& call, const std::string& name, const Address& address,
+                      NodeId id, const std::string& flags) {
+  Fields fields;
+  fields.add("name", name);
+  fields.add("ip", reachable(address, call).host);
+  fields.add("port", std::to_string(address.port));
+  fields.add("runid", node_name(id));
+  fields.add("flags", flags);
+  fields.add("link-pending-commands", "0");
+  fields.add("link-refcount", "1");
+  const auto silence = call.services.cluster.state_of(id).silence / std::chrono::milliseconds(1);
+  fields.add("last-ping-sent", "0");
+  fields.add("last-ok-ping-reply", std::to_string(silence));
+  fields.add("last-ping-reply", std::to_string(silence));
+  fields.add("down-after-milliseconds",
+             std::to_string(call.settings.down_after / std::chrono::milliseconds(1)));
+  return fields;
+}
+
+void add_reported_role(std::string_view role, Fields& fields) {
+  fields.add("info-refresh", "0");
+  fields.add("role-reported", role);
+  fields.add("role-reported-time", "0");
+}
+
+Reply master_entry(const LocalCall& call, const SentinelView& view) {
+  const WatchedNode& master = *view.master();
+  Fields fields =
+      sentinel_entry(call, call.settings.sentinel_name, master.address, master.id, "master");
+  add_reported_role("master", fields);
+  fields.add("config-epoch", std::to_string(view.term.value()));
+  fields.add("num-slaves", std::to_string(view.replicas().size()));
+  fields.add("num-other-sentinels", std::to_string(view.other_sentinels().size()));
+  fields.add("quorum", std::to_string(view.quorum));
+  fields.add("failover-timeout",
+             std::to_string(call.settings.down_after / std::chrono::milliseconds(1)));
+  fields.add("parallel-syncs", std::to_string(view.replicas().size()));
+  return fields.take();
+}
+
+std::string sentinel_flags(const std::string& role, bool serves, bool is_up) {
+  return (serves ? "" : "s_down,") + role + (is_up ? "" : ",disconnected");
+}
+
+Reply replica_entry(const LocalCall& call, const SentinelView& view, const WatchedNode& node) {
+  const Address& address = *node.state.replica_address;
+  Fields fields = sentinel_entry(call, reachable(address, call).to_string(), address, node.id,
+                                 sentinel_flags("slave", node.serves(), node.state.is_up));
+  add_reported_role("slave", fields);
+  const Address master = reachable(view.master()->address, call);
+  fields.add("master-link-down-time", "0");
+  fields.add("master-link-status", node.serves() ? "ok" : "err");
+  fields.add("master-host", master.host);
+  fields.add("master-port", std::to_string(master.port));
+  fields.add("slave-priority", "100");
+  fields.add("slave-repl-offset", std::to_string(node.state.applied.value()));
+  fields.add("replica-announced", "1");
+  return fields.take();
+}
+
+bool names_this_cluster(const LocalCall& call) {
+  return call.args[2] == call.settings.sentinel_name;
+}
+
+Reply no_such_master() {
+  return Reply::error("ERR No such master with that name");
+}
+
+// Clients ask the next sentinel when they get IDONTKNOW.
+std::optional<Reply> refuse_without_master(const LocalCall& call, const SentinelView& view) {
+  if (!names_this_cluster(call)) return no_such_master();
+  if (view.master() != nullptr) return std::nullopt;
+  return Reply::error("IDONTKNOW this node knows no leader; ask another sentinel");
+}
+
+Reply do_sentinel_address(LocalCall& call) {
+  const SentinelView view = view_as_sentinel(call.services);
+  if (refuse_without_master(call, view)) return Reply::null_array();
+  const Address address = reachable(view.master()->address, call);
+  return Reply::array_of(Reply::bulk(address.host), Reply::bulk(std::to_string(address.port)));
+}
+
+Reply do_sentinel_master(LocalCall& call) {
+  const SentinelView view = view_as_sentinel(call.services);
+  auto refusal = refuse_without_master(call, view);
+  return refusal ? std::move(*refusal) : master_entry(call, view);
+}
+
+Reply do_sentinel_masters(LocalCall& call) {
+  const SentinelView view = view_as_sentinel(call.services);
+  Reply::Array masters;
+  if (view.master() != nullptr) masters.push_back(master_entry(call, view));
+  return Reply::array(std::move(masters));
+}
+
+Reply do_sentinel_replicas(LocalCall& call) {
+  const SentinelView view = view_as_sentinel(call.services);
+  if (auto refusal = refuse_without_master(call, view)) return std::move(*refusal);
+  Reply::Array replicas;
+  for (const WatchedNode* node : view.replicas()) {
+    replicas.push_back(replica_entry(call, view, *node));
+  }
+  return Reply::array(std::move(replicas));
+}
+
+Reply do_sentinel_sentinels(LocalCall& call) {
+  if (!names_this_cluster(call)) return no_such_master();
+  const SentinelView view = view_as_sentinel(call.services);
+  Reply::Array sentinels;
+  for (const WatchedNode* node : view.other_sentinels()) {
+    const NodeState& state = node->state;
+    Fields fields = sentinel_entry(call, node_name(node->id), *state.sentinel_address, node->id,
+                                   sentinel_flags("sentinel", state.is_up, state.is_up));
+    fields.add("last-hello-message", std::to_string(state.silence / std::chrono::milliseconds(1)));
+    fields.add("voted-leader", "?");
+    fields.add("voted-leader-epoch", "0");
+    sentinels.push_back(fields.take());
+  }
+  return Reply::array(std::move(sentinels));
+}
+
+Reply do_sentinel_myid(LocalCall& call) {
+  return Reply::bulk(node_name(call.settings.node));
+}
+
+// Only voters elect a leader, so only they count.
+Reply do_sentinel_ckquorum(LocalCall& call) {
+  if (!names_this_cluster(call)) return no_such_master();
+  const auto is_up = [&](NodeId id) { return call.services.cluster.state_of(id).is_up; };
+  const replica::Status status = call.services.replica.status();
+  const std::string usable =
+      fmt::format("{} usable Sentinels. ", std::ranges::count_if(status.voters, is_up));
+  if (!status.voters.empty() && status.membership.has_quorum(is_up)) {
+    return Reply::status("OK " + usable + "Quorum and failover authorization can be reached");
+  }
+  return Reply::error("NOQUORUM " + usable + "A majority of the voters can't be reached");
+}
+
+Reply failover_reply(std::vector<Reply> replies) {
+  if (replies.empty())
+    return Reply::error("ERR the leader has not answered; it may still fail over");
+  const auto* error = std::get_if<Reply::Error>(&replies.back().value);
+  if (error == nullptr) return Reply::ok();
+  if (error->text == kTransferInProgress)
+    return Reply::error("INPROG Failover already in progress");
+  return replies.back();
+}
+
+std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t request) {
+  static constexpr std::array<std::string_view, 2> kTransfer{"RAFT", "TRANSFER"};
+  const auto user = user_of_data(call.client, *call.services.data);
+  if (!user) {
+    return Reply::error("NOAUTH SENTINEL FAILOVER needs AUTH as an administrator of the data");
+  }
+  if (user->check(find_local(kTransfer[0], kTransfer[1])->spec, kTransfer)) {
+    return Reply::error("NOPERM SENTINEL FAILOVER needs the right to run RAFT TRANSFER");
+  }
+  const SentinelView view = view_as_sentinel(call.services);
+  if (auto refusal = refuse_without_master(call, view)) return refusal;
+  const auto may_lead = [&](NodeId id) {
+    return id != view.leader && view.find(id) != nullptr && view.find(id)->serves();
+  };
+  if (std::ranges::none_of(call.services.replica.status().voters, may_lead)) {
+    return Reply::error("NOGOODSLAVE No suitable replica to promote");
+  }
+  if (view.leader == view.self) {
+    return failover_reply({call.services.cluster.transfer_leadership({})});
+  }
+  if (!view.master()->state.answers_questions) {
+    return Reply::error("ERR the leader runs an older version of Holdfast; use holdfast transfer");
+  }
+  call.services.replica.submit({call.client.id, request},
+                               AskPeers{{view.leader}, kTransfer, {}, failover_reply});
+  return std::nullopt;
+}
+
+// A node keeps nothing about members that are gone, so there is nothing to reset.
+Reply do_sentinel_reset(LocalCall& call) {
+  const auto pattern = kv::Glob::parse(call.args[2], kv::Case::kExact);
+  return Reply::integer(pattern && pattern->matches(call.settings.sentinel_name) ? 1 : 0);
+}
+
+Reply do_sentinel_pending_scripts(LocalCall& /*call*/) {
+  return Reply::array({});
+}
+
+Reply refuse_sentinel_setup(LocalCall& /*call*/) {
+  return Reply::error(
+      "ERR this sentinel is a part of its cluster, and has no configuration of its own; see "
+      "holdfast member --help and holdfast server --help");
+}
+
+Reply do_sentinel_role(LocalCall& call) {
+  return Reply::array_of(Reply::bulk("sentinel"),
+                         Reply::array({Reply::bulk(call.settings.sentinel_name)}));
+}
+
+std::string sentinel_section(const LocalCall& call) {
+  const SentinelView view = view_as_sentinel(call.services);
+  const WatchedNode* master = view.master();
+  return fmt::format(
+      "sentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\n"
+      "sentinel_running_scripts:0\r\nsentinel_scripts_queue_length:0\r\n"
+      "master0:name={},status={},address={},slaves={},sentinels={}\r\n",
+      call.settings.sentinel_name, master != nullptr ? "ok" : "odown",
+      master != nullptr ? reachable(master->address, call).to_string() : "?:0",
+      view.replicas().size(), view.other_sentinels().size() + 1);
+}
+
+std::string sentinel_server_section(const LocalCall& call) {
+  std::string text = fmt::format(
+      "redis_version:{}\r\nredis_mode:sentinel\r\nholdfast_version:{}\r\nrun_id:{}\r\n"
+      "tcp_port:{}\r\n",
+      kRedisVersion, call.settings.version, node_name(call.settings.node),
+      Address::parse(call.client.local_address).value_or(Address()).port);
+  for (const auto& [name, value] : call.services.process.process_info()) {
+    if (name.starts_with("uptime_")) text += fmt::format("{}:{}\r\n", name, value);
+  }
+  return text;
+}
+
+// INFO [section …]
+Reply do_sentinel_info(LocalCall& call) {
+  std::string text;
+  const auto add = [&](std::string_view title, const std::string& lines) {
+    const auto names_it = [&](std::string_view name) {
+      return same_word(name, title) || same_word(name, "default") || same_word(name, "all") ||
+             same_word(name, "everything");
+    };
+    if (call.args.size() > 1 && std::ranges::none_of(call.args.subspan(1), names_it)) return;
+    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", title, lines);
+  };
+  add("Server", sentinel_server_section(call));
+  add("Clients", fmt::format("connected_clients:{}\r\n", call.services.shared.statistics.clients));
+  add("Sentinel", sentinel_section(call));
+  return Reply::verbatim(std::move(text));
+}
+
+// The row of a subcommand whose answer depends on the leader.
+constexpr LocalCommand about_master(std::string_view name, LocalHandler run,
+                                    std::string_view summary, int arity = 3) {
+  return {.spec = {.name = name,
+                   .arity = arity,
+                   .syntax = arity == 3 ? "name" : "",
+                   .summary = summary},
+          .run = run,
+          .kind = Kind::kAfterElection};
+}
+
+constexpr LocalCommand not_configurable(std::string_view name) {
+  return {.spec = {.name = name,
+                   .arity = -2,
+                   .summary = "Refused: the nodes watch their own cluster, and no other."},
+          .run = refuse_sentinel_setup};
+}
+
+}  // namespace
+
+// clang-format off
+constexpr LocalCommand kSentinelTable[] = {
+    {.spec = {.name = "info", .arity = -1}, .run = do_sentinel_info},
+    {.spec = {.name = "role", .arity = 1}, .run = do_sentinel_role},
+    {.spec = {.name = "sentinel", .arity = -2}, .kind = Kind::kContainer},
+    help_of("client|help", group::kConnection, "5.0.0"),
+    help_of("sentinel|help", group::kServer, "6.2.0"),
+    about_master("sentinel|get-master-addr-by-name", do_sentinel_address,
+                 "Tells the host and the port of the leader."),
+    about_master("sentinel|get-primary-addr-by-name", do_sentinel_address,
+                 "Another name for GET-MASTER-ADDR-BY-NAME."),
+    about_master("sentinel|master", do_sentinel_master, "Describes the leader."),
+    about_master("sentinel|primary", do_sentinel_master, "Another name for MASTER."),
+    about_master("sentinel|masters", do_sentinel_masters, "Describes the leader, in a list.", 2),
+    about_master("sentinel|primaries", do_sentinel_masters, "Another name for MASTERS.", 2),
+    about_master("sentinel|replicas", do_sentinel_replicas, "Describes the other members."),
+    about_master("sentinel|slaves", do_sentinel_replicas, "Another name for REPLICAS."),
+    {.spec = {.name = "sentinel|sentinels", .arity = 3, .syntax = "name",
+     .summary = "Describes the sentinel ports of the other members."},
+     .run = do_sentinel_sentinels},
+    {.spec = {.name = "sentinel|myid", .arity = 2, .summary = "Tells the id of this sentinel."},
+     .run = do_sentinel_myid},
+    {.spec = {.name = "sentinel|ckquorum", .arity = 3, .syntax = "name",
+     .summary = "Tells whether this node reaches a majority of the voters."},
+     .run = do_sentinel_ckquorum},
+    {.spec = {.name = "sentinel|failover", .arity = 3, .flags = kLogged, .syntax = "name",
+     .summary = "Transfers leadership. It needs AUTH as an administrator of the data."},
+     .kind = Kind::kAfterElection, .submit = submit_sentinel_failover},
+    {.spec = {.name = "sentinel|reset", .arity = 3, .syntax = "pattern",
+     .summary = "Accepted, but has no effect: the members are always known."},
+     .run = do_sentinel_reset},
+    {.spec = {.name = "sentinel|pending-scripts", .arity = 2,
+     .summary = "Returns an empty list: no scripts are run."}, .run = do_sentinel_pending_scripts},
+    not_configurable("sentinel|config"),
+    not_configurable("sentinel|flushconfig"),
+    not_configurable("sentinel|monitor"),
+    not_configurable("sentinel|remove"),
+    not_configurable("sentinel|set"),
+};
+// clang-format on
+constexpr LocalRows kSentinelRows{group::kServer, kSentinelTable};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,43 @@
+#pragma once
+
+#include "frontend/sentinel_view.hpp"
+#include "node/peer_questions.hpp"
+
+namespace holdfast::node {
+
+// The port at which a node speaks the protocol of Redis Sentinel.
+//
+// Its connections are of the same class as those of the port for data, but they have their own
+// settings, commands, channels and clients. Their state machine is an empty one, and they can
+// submit neither reads nor writes.
+class Sentinel final : private frontend::LocalReplica {
+ public:
+  // REQUIRES: the arguments outlive this object.
+  Sentinel(Context& node, const frontend::DataPort& data, PeerQuestions& questions);
+
+  Clients& clients() { return clients_; }
+  // Publishes what has changed in the cluster since the last call.
+  void publish_changes(Instant now);
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  void submit(replica::RequestKey key, const frontend::Request& request) override;
+  void cancel_write(replica::RequestKey /*key*/) override {}
+  replica::Status status() const override { return node_.replica.status(); }
+  std::uint64_t state_digest() override { return 0; }
+  bool is_current() const override { return true; }
+  bool has_users() const override { return false; }
+
+  Context& node_;
+  PeerQuestions& questions_;
+  const frontend::DataPort data_;
+  const frontend::Settings settings_;
+  const kv::StateMachine no_data_;
+  frontend::SharedState shared_;
+  Clients clients_{node_.options.max_clients, settings_, services_};
+  frontend::NodeServices services_;
+  frontend::SentinelView published_;
+};
+
+}  // namespace holdfast::node
