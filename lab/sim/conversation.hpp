@@ -26,6 +26,7 @@ class Conversation final : private StreamEnd {
 
   // REQUIRES: the callback of the last call was called.
   void ask(const Commands& commands, Callback callback);
+  bool is_open() const { return stream_ != 0; }
 
  private:
   void finish(std::optional<resp::Value> reply);

@@ -44,7 +44,7 @@ void MessageClient::send(const std::vector<std::string>& words) {
 }
 
 void MessageClient::send_next() {
-  if (!is_listening_ && subscribes_) return send({"SUBSCRIBE", "numbers"});
+  if (!is_listening_ && subscribes_) return send({"SUBSCRIBE", kChannel});
   if (!is_listening_) return send({"CLIENT", "TRACKING", "ON"});
   if (rng_.chance(0.7)) return send({"GET", "number"});
   send({"EVAL", "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))", "1", "number"});

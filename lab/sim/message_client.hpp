@@ -26,6 +26,8 @@ class MessageClient final : public Client, private StreamEnd {
   void stop() override;
   bool is_idle() const override { return stream_ == 0; }
 
+  static constexpr const char* kChannel = "numbers";
+
  private:
   void later(void (MessageClient::*step)());
   void send(const std::vector<std::string>& words);

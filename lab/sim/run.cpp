@@ -8,6 +8,7 @@
 
 #include "base/check.hpp"
 #include "lincheck/check.hpp"
+#include "sim/any_node_check.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
 #include "sim/queue_client.hpp"
@@ -185,6 +186,9 @@ void Run::heal_and_check() {
   check_queues();
   check_appends();
   check_expired();
+  AnyNodeCheck any_node(cluster_, result_.counters);
+  if (plan_.queue_clients > 0) any_node.check_waiters();
+  if (plan_.message_clients > 0) any_node.check_subscribers(MessageClient::kChannel);
 }
 
 void Run::check_queues() {

@@ -1,0 +1,134 @@
+#include "sim/any_node_check.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <list>
+
+#include "sim/command_call.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+constexpr Duration kSettleTime = std::chrono::seconds(60);
+constexpr Duration kAskPause = std::chrono::milliseconds(300);
+
+std::int64_t last_number(const std::optional<resp::Value>& reply) {
+  if (!reply) return -1;
+  const auto* array = std::get_if<resp::Value::Array>(&reply->value);
+  const auto* number =
+      std::get_if<std::int64_t>(array ? &array->items.back().value : &reply->value);
+  return number == nullptr ? -1 : *number;
+}
+
+}  // namespace
+
+AnyNodeCheck::AnyNodeCheck(Cluster& cluster, Counters& counters)
+    : cluster_(cluster), counters_(counters), membership_(cluster.membership()) {
+  for (const raft::Member& member : membership_.members) members_.push_back(member.id);
+}
+
+bool AnyNodeCheck::is_steady() const {
+  return !members_.empty() && std::ranges::all_of(members_, [this](NodeId id) {
+    if (!cluster_.is_up(id)) return false;
+    const replica::Replica& replica = cluster_.process(id).program()->node()->replica();
+    return replica.machine().rules() >= kv::kRulesAtRealSize &&
+           replica.core().membership() == membership_;
+  });
+}
+
+std::optional<resp::Value> AnyNodeCheck::call(NodeId node, const std::vector<std::string>& words) {
+  bool is_over = false;
+  std::optional<resp::Value> reply;
+  const CommandCall call(cluster_, node, words, [&](std::optional<resp::Value> answer) {
+    reply = std::move(answer);
+    is_over = true;
+  });
+  cluster_.run_until([&] { return is_over; }, kSettleTime);
+  return reply;
+}
+
+void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<NodeId>& at,
+                                std::size_t count) {
+  const Instant end = cluster_.now() + kSettleTime;
+  const Conversation::Commands ways{
+      {"PUBSUB", "NUMSUB", channel},
+      {"PUBLISH", channel, "0"},
+      {"EVAL", "return redis.call('publish', ARGV[1], 0)", "0", channel}};
+  for (const NodeId node : at) {
+    for (const auto& words : ways) {
+      for (; is_steady(); cluster_.run_for(kAskPause)) {
+        const std::int64_t found = last_number(call(node, words));
+        if (found == static_cast<std::int64_t>(count)) break;
+        if (cluster_.now() < end) continue;
+        throw Monitor::Violation(fmt::format("{} at node {} counts {} subscribers instead of {}",
+                                             words[0], node.value(), found, count));
+      }
+    }
+  }
+}
+
+void AnyNodeCheck::check_subscribers(const std::string& channel) {
+  if (!is_steady()) return;
+  demand_count(channel, members_, 0);
+  std::list<Conversation> subscribers;
+  std::size_t confirmed = 0;
+  for (const NodeId node : members_) {
+    subscribers.emplace_back(cluster_, 0, node).ask({{"SUBSCRIBE", channel}}, [&](auto reply) {
+      confirmed += last_number(reply) == 1 ? 1 : 0;
+    });
+  }
+  if (!cluster_.run_until([&] { return confirmed == members_.size(); }, kSettleTime)) return;
+  demand_count(channel, members_, members_.size());
+  counters_.add("checks of subscribers' counts");
+
+  const NodeId last = members_.back();
+  if (!membership_.has_quorum([&](NodeId id) { return id != last; })) return;
+  cluster_.partition({cluster_.others(last)});
+  demand_count(channel, {members_.begin(), members_.end() - 1}, members_.size() - 1);
+  if (!cluster_.run_until([&] { return !subscribers.back().is_open(); }, kSettleTime)) {
+    throw Monitor::Violation("a node that is cut off keeps its subscriber");
+  }
+  cluster_.heal();
+  demand_count(channel, members_, members_.size() - 1);
+}
+
+void AnyNodeCheck::take_token(Worker& worker) {
+  worker.conversation.ask({{"BLPOP", "token", "0"}}, [this, &worker](auto reply) {
+    has_lost_token_ |= !reply || reply->is_error();
+    if (has_lost_token_) return;
+    ++worker.turns;
+    ++turns_;
+    return_token(worker);
+  });
+}
+
+void AnyNodeCheck::return_token(Worker& worker) {
+  worker.conversation.ask({{"RPUSH", "token", "t"}}, [this, &worker](auto reply) {
+    has_lost_token_ |= !reply || reply->is_error();
+    if (!has_lost_token_) take_token(worker);
+  });
+}
+
+// Two workers use the leader, so that one of them always waits there.
+void AnyNodeCheck::check_waiters() {
+  constexpr int kRounds = 8;
+  if (!is_steady() || !cluster_.leader()) return;
+  std::list<Worker> workers;
+  for (const NodeId node : members_) take_token(workers.emplace_back(cluster_, node));
+  take_token(workers.emplace_back(cluster_, cluster_.leader()));
+  cluster_.run_for(kAskPause);
+  has_lost_token_ |= last_number(call(members_.front(), {"RPUSH", "token", "t"})) != 1;
+  const int turns = kRounds * static_cast<int>(workers.size());
+  cluster_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
+  if (has_lost_token_ || !is_steady()) return;
+  for (const Worker& worker : workers) {
+    if (worker.turns >= kRounds / 2) continue;
+    throw Monitor::Violation(fmt::format("a worker at node {} starves: it had {} of {} turns",
+                                         worker.node.value(), worker.turns, turns_));
+  }
+  counters_.add("checks of waiters' turns");
+}
+
+}  // namespace holdfast::sim
