@@ -1,11 +1,14 @@
 #pragma once
 
-#include <CLI/App.hpp>
 #include <memory>
 #include <vector>
 
 #include "base/address.hpp"
 #include "client/access.hpp"
+
+namespace CLI {
+class App;
+}  // namespace CLI
 
 namespace holdfast::cli {
 

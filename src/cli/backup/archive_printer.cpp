@@ -47,16 +47,17 @@ std::string request_text(const LoggedRequest& request) {
 // search knows fewer scripts.
 void note_scripts_of(storage::Disk& disk, const BaseFile& base, LogSearch& search) {
   kv::StateReader reader;
-  static_cast<void>(storage::read_snapshot(disk, base.path, [&](std::string_view chunk) {
-    const auto contents = reader.read(chunk);
-    if (!contents) return false;
-    const auto* scripts = std::get_if<std::vector<kv::ScriptSource>>(&*contents);
-    if (scripts == nullptr) return std::holds_alternative<kv::StateHeader>(*contents);
-    for (const kv::ScriptSource& script : *scripts) {
-      search.note_script(script.source, script.is_library);
-    }
-    return true;
-  }));
+  [[maybe_unused]] const auto ended =
+      storage::read_snapshot(disk, base.path, [&](std::string_view chunk) {
+        const auto contents = reader.read(chunk);
+        if (!contents) return false;
+        const auto* scripts = std::get_if<std::vector<kv::ScriptSource>>(&*contents);
+        if (scripts == nullptr) return std::holds_alternative<kv::StateHeader>(*contents);
+        for (const kv::ScriptSource& script : *scripts) {
+          search.note_script(script.source, script.is_library);
+        }
+        return true;
+      });
 }
 
 class ArchivePrinter {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <CLI/App.hpp>
 #include <iostream>
 #include <ranges>
 #include <thread>
@@ -83,7 +82,7 @@ void apply_entries(const Archive& archive, const Moment& moment, Index last, Rep
   if (moment.index) last = moment.index.prev();
   const Index base = replay.end().last.index;
   if (base == last) return;
-  Progress progress("applying the log");
+  BackupProgress progress("applying the log");
   const auto apply = [&](const ArchivedEntry& next) {
     if (moment.is_reached_by(next.index, next.time_ms)) return false;
     CHECK(next.index == replay.end().last.index.next());
@@ -106,19 +105,6 @@ void accept_damage(const BackupError& error, const Replay& replay, bool is_accep
 }
 
 }  // namespace
-
-void add_target_options(CLI::App& command, ArchiveTarget& target, const std::string& until_help) {
-  // An empty variable in a script must not restore the mistake, too.
-  const auto set_until = [&target](const std::string& text) {
-    if (text.empty()) throw CLI::ValidationError("--until", "the value is empty");
-    target.until = text;
-  };
-  command.add_option_function<std::string>("--until", set_until, until_help)
-      ->type_name("INDEX|TIME");
-  command.add_flag(
-      "--stop-at-damage", target.stops_at_damage,
-      "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
-}
 
 void replay_archive(storage::Disk& disk, const std::string& dir, const ArchiveTarget& target,
                     storage::SnapshotDraft& draft) {

@@ -15,7 +15,7 @@ struct ArchiveTarget {
   std::string until;  // the text of --until; empty: the end of the archive
   bool stops_at_damage = false;
 };
-// Adds --until, which has this help, and --stop-at-damage.
+// Adds --until, which has this help, and --stop-at-damage. It is in restore_command.cpp.
 void add_target_options(CLI::App& command, ArchiveTarget& target, const std::string& until_help);
 
 // Writes a backup of the state at a moment to an empty draft. All backups of the same entry have

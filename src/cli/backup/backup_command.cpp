@@ -35,7 +35,7 @@ struct BackupSettings {
   std::optional<Duration> keep;
 };
 
-void deliver_backup(const Destination& destination, storage::SnapshotDraft& draft,
+void deliver_backup(const BackupOutput& destination, storage::SnapshotDraft& draft,
                     const BackupSummary& backup, const std::string& source) {
   destination.deliver(draft);
   (destination.is_stream() ? std::cerr : std::cout) << fmt::format(
@@ -72,7 +72,7 @@ int back_up(const BackupSettings& settings) {
   if (settings.follows && settings.file == "-") throw BadValue("--follow needs a folder");
   if (settings.follows) follow_cluster(*settings.endpoints, settings.file, settings.keep);
   storage::PosixDisk disk;
-  const Destination destination(disk, settings.file);
+  const BackupOutput destination(disk, settings.file);
   if (destination.is_terminal()) {
     throw BackupError(destination.name() +
                       " is a terminal; pipe the backup into a program, or name a file");

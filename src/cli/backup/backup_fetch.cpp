@@ -126,7 +126,7 @@ class Fetcher {
   }
 
   void fetch_into(storage::SnapshotDraft& draft, const Chunk& first) {
-    Progress progress("fetching");
+    BackupProgress progress("fetching");
     or_throw(draft.append(first.bytes));
     std::uint64_t requested = draft.size();
     while (draft.size() < first.total) {

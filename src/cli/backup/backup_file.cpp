@@ -13,18 +13,18 @@ namespace holdfast::cli {
 
 using storage::StorageError;
 
-Progress::Progress(std::string what)
+BackupProgress::BackupProgress(std::string what)
     : what_(std::move(what)), is_terminal_(::isatty(STDERR_FILENO) != 0) {}
 
-Progress::~Progress() {
+BackupProgress::~BackupProgress() {
   if (has_line_) std::cerr << "\n";
 }
 
-void Progress::show_bytes(std::uint64_t done, std::uint64_t total) {
+void BackupProgress::show_bytes(std::uint64_t done, std::uint64_t total) {
   if (total >> 20 != 0) show(fmt::format("{} of {} MiB", done >> 20, total >> 20));
 }
 
-void Progress::show(const std::string& text) {
+void BackupProgress::show(const std::string& text) {
   if (!is_terminal_) return;
   has_line_ = true;
   std::cerr << "\r" + what_ + ": " + text;

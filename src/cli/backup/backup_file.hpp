@@ -42,12 +42,12 @@ T or_throw(std::expected<T, Error> result) {
 }
 
 // Shows on a terminal how far long work has come.
-class Progress {
+class BackupProgress {
  public:
-  explicit Progress(std::string what);
-  ~Progress();
-  Progress(const Progress&) = delete;
-  Progress& operator=(const Progress&) = delete;
+  explicit BackupProgress(std::string what);
+  ~BackupProgress();
+  BackupProgress(const BackupProgress&) = delete;
+  BackupProgress& operator=(const BackupProgress&) = delete;
 
   void show_bytes(std::uint64_t done, std::uint64_t total);
   void show(const std::string& text);

@@ -74,9 +74,12 @@ storage::SnapshotDraft make_spool(storage::Disk& disk, const std::string& near) 
                     "); set TMPDIR to a folder with room for the backup");
 }
 
-Destination::Destination(storage::Disk& disk, const std::string& path) : disk_(disk), name_(path) {
+BackupOutput::BackupOutput(storage::Disk& disk, const std::string& path)
+    : disk_(disk), name_(path) {
   if (path == "-" || path == "/dev/stdout") {
     name_ = "stdout";
+    // An inherited descriptor never has this flag. main() has put /dev/null in its place.
+    if ((::fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC) != 0) throw BackupError("stdout is closed");
     stream_.emplace(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
   } else if (is_pipe_or_device(path) || names_a_descriptor(path)) {
     stream_.emplace(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY));
@@ -88,18 +91,18 @@ Destination::Destination(storage::Disk& disk, const std::string& path) : disk_(d
   std::signal(SIGPIPE, SIG_IGN);  // so that a closed pipe gives a message
 }
 
-bool Destination::is_terminal() const {
+bool BackupOutput::is_terminal() const {
   return stream_ && ::isatty(stream_->get()) != 0;
 }
 
-storage::SnapshotDraft Destination::draft() const {
+storage::SnapshotDraft BackupOutput::draft() const {
   if (stream_) return make_spool(disk_);
   return or_throw(storage::SnapshotDraft::create(disk_, name_ + ".part"));
 }
 
-void Destination::deliver(storage::SnapshotDraft& draft) const {
+void BackupOutput::deliver(storage::SnapshotDraft& draft) const {
   if (!stream_) return or_throw(draft.publish(name_));
-  Progress progress("writing");
+  BackupProgress progress("writing");
   for (std::uint64_t done = 0; done < draft.size();) {
     const std::string bytes = or_throw(draft.file().read(done, kCopiedAtOnce));
     if (bytes.empty()) throw BackupError(draft.path() + " has lost its end");
@@ -110,7 +113,7 @@ void Destination::deliver(storage::SnapshotDraft& draft) const {
   finish();
 }
 
-void Destination::write(std::string_view bytes) const {
+void BackupOutput::write(std::string_view bytes) const {
   while (!bytes.empty()) {
     const ssize_t size = ::write(stream_->get(), bytes.data(), bytes.size());
     if (size >= 0) {
@@ -122,7 +125,7 @@ void Destination::write(std::string_view bytes) const {
 }
 
 // The stream may be a file, whose errors only a sync reveals. Other streams can't be synced.
-void Destination::finish() const {
+void BackupOutput::finish() const {
   if (::fsync(stream_->get()) == 0) return;
   if (errno == EIO || errno == ENOSPC || errno == EDQUOT) fail_with_errno("write to", name_);
 }

@@ -17,9 +17,9 @@ namespace holdfast::cli {
 storage::SnapshotDraft make_spool(storage::Disk& disk, const std::string& near = {});
 
 // The place to which a command writes: a file, or a stream such as "-", a pipe or a device.
-class Destination {
+class BackupOutput {
  public:
-  Destination(storage::Disk& disk, const std::string& path);
+  BackupOutput(storage::Disk& disk, const std::string& path);
 
   const std::string& name() const { return name_; }
   bool is_stream() const { return stream_.has_value(); }

@@ -34,7 +34,7 @@ struct ExportSettings {
 // Writes the commands that rebuild a backup.
 class Output {
  public:
-  explicit Output(const Destination& destination) : destination_(destination) {
+  explicit Output(const BackupOutput& destination) : destination_(destination) {
     if (!destination.is_stream()) draft_.emplace(destination.draft());
   }
 
@@ -72,7 +72,7 @@ class Output {
     buffer_.clear();
   }
 
-  const Destination& destination_;
+  const BackupOutput& destination_;
   std::optional<storage::SnapshotDraft> draft_;
   RebuildCommands keys_;
   std::string buffer_;
@@ -90,7 +90,8 @@ void name_what_is_left_out(const kv::StateHeader& state) {
 }
 
 // REQUIRES: the backup was verified, so that no command of a damaged one is written.
-int write_commands(storage::File& backup, const std::string& name, const Destination& destination) {
+int write_commands(storage::File& backup, const std::string& name,
+                   const BackupOutput& destination) {
   Output out(destination);
   const auto write_pair = [&](std::uint32_t database, const kv::Pair& pair) {
     out.select(database);
@@ -113,7 +114,7 @@ bool is_stdin_a_device() {
 
 int run_export(const ExportSettings& settings) {
   storage::PosixDisk disk;
-  const Destination destination(disk, settings.output);
+  const BackupOutput destination(disk, settings.output);
   if (settings.file.empty()) {
     FetchedBackup fetched = fetch_backup(*settings.endpoints, [&] { return make_spool(disk); });
     return write_commands(fetched.draft.file(), fetched.draft.path(), destination);

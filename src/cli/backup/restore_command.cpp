@@ -100,6 +100,19 @@ void add_options(CLI::App& command, RestoreSettings& settings) {
 
 }  // namespace
 
+void add_target_options(CLI::App& command, ArchiveTarget& target, const std::string& until_help) {
+  // An empty variable in a script must not restore the mistake, too.
+  const auto set_until = [&target](const std::string& text) {
+    if (text.empty()) throw CLI::ValidationError("--until", "the value is empty");
+    target.until = text;
+  };
+  command.add_option_function<std::string>("--until", set_until, until_help)
+      ->type_name("INDEX|TIME");
+  command.add_flag(
+      "--stop-at-damage", target.stops_at_damage,
+      "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
+}
+
 void add_restore_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("restore",
                                          "Create the data folder of a node of a new cluster\n"
