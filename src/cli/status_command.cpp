@@ -46,9 +46,10 @@ constexpr std::array kNumbers{"id",
                               "making_snapshot",
                               "snapshots_sending",
                               "snapshot_received",
-                              "snapshot_total"};
-constexpr std::array kTexts{"role",    "leader_address", "digest",
-                            "cluster", "membership",     "snapshot_trouble"};
+                              "snapshot_total",
+                              "import_stepped_ms"};
+constexpr std::array kTexts{"role",       "leader_address",   "digest",       "cluster",
+                            "membership", "snapshot_trouble", "import_source"};
 
 void print_table(const std::vector<Row>& rows, bool digest) {
   constexpr auto kLine = "{:<22} {:>3}  {:<13} {:>6} {:>6} {:>10} {:>10} {:>10}  {}\n";
@@ -67,6 +68,20 @@ void print_table(const std::vector<Row>& rows, bool digest) {
                              status.number("last_index"), status.number("commit_index"),
                              status.number("applied_index"), status.text("digest"));
   }
+}
+
+void print_import(const std::vector<Row>& rows) {
+  const auto leader =
+      std::ranges::find_if(rows, [](const Row& row) { return row.status && row.status->leads(); });
+  const Row& row = leader != rows.end() ? *leader : rows.front();
+  if (!row.status || row.status->text("import_source").empty()) return;
+  const std::chrono::milliseconds stepped(row.status->number("import_stepped_ms"));
+  const auto silence = std::chrono::system_clock::now().time_since_epoch() - stepped;
+  std::cout << fmt::format(
+      "\nThe cluster follows {}, and refuses other writers. `holdfast import` last wrote {} s "
+      "ago.\n`holdfast import --end` ends this.\n",
+      row.status->text("import_source"),
+      std::max<std::int64_t>(silence / std::chrono::seconds(1), 0));
 }
 
 void print_json(const std::vector<Row>& rows) {
@@ -109,6 +124,7 @@ int show(const Endpoints& endpoints, bool json, bool digest) {
     rows = ask_all(endpoints, digest);
   }
   json ? print_json(rows) : print_table(rows, digest);
+  if (!json) print_import(rows);
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });
   return all_answer && std::ranges::any_of(rows, knows_leader) ? 0 : 1;
 }

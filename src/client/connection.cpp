@@ -153,17 +153,23 @@ Connection::Result<resp::Value> Connection::receive(Clock::time_point until) {
 }
 
 Connection::Result<void> Connection::read(Clock::time_point until) {
+  std::string bytes;
+  auto received = receive_bytes(bytes, until);
+  parser_.feed(bytes);
+  return received;
+}
+
+Connection::Result<void> Connection::receive_bytes(std::string& out, Clock::time_point until) {
   std::array<char, kReadBytes> buffer;
   while (true) {
     const ssize_t size = ::recv(socket_, buffer.data(), buffer.size(), 0);
     if (size > 0) {
       const std::string_view bytes(buffer.data(), static_cast<std::size_t>(size));
-      if (!tls_) return parser_.feed(bytes), Result<void>();
-      std::string plain;
+      if (!tls_) return out += bytes, Result<void>();
+      const std::size_t before = out.size();
       const std::lock_guard lock(tls_->mutex);
-      const auto received = tls_->session.receive(bytes, plain);
-      parser_.feed(plain);
-      if (received || !plain.empty()) return {};
+      const auto received = tls_->session.receive(bytes, out);
+      if (received || out.size() > before) return {};
       return std::unexpected("TLS: " + received.error().reason);
     } else if (size == 0) {
       return std::unexpected("the server closed the connection");

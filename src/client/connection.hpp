@@ -36,6 +36,9 @@ class Connection {
   [[nodiscard]] Result<void> send_bytes(std::string_view bytes, Clock::time_point until);
   // Returns the next reply. Replies come in the order of the requests.
   [[nodiscard]] Result<resp::Value> receive(Clock::time_point until);
+  // Waits for bytes that are no replies, such as a replication stream, and appends them to `out`.
+  // With TLS it may append nothing. REQUIRES: all that arrived before was returned by receive().
+  [[nodiscard]] Result<void> receive_bytes(std::string& out, Clock::time_point until);
   // Sends a command and returns its reply.
   [[nodiscard]] Result<resp::Value> call(const std::vector<std::string>& args,
                                          Clock::duration timeout = std::chrono::seconds(10));

@@ -144,6 +144,9 @@ RequestParser::Step RequestParser::read_inline() {
   // A load balancer may begin with a binary header (PROXY protocol). A part of it looks like QUIT.
   if (line.contains('\0')) return fail("zero byte in an inline request");
   pos_ = end + 1;
+  if (limits_.allows_comments &&
+      line.substr(std::min(line.find_first_not_of(" \t"), line.size())).starts_with('#'))
+    line = {};
   if (!split_inline(line, inline_text_, ranges_)) return fail("unbalanced quotes in request");
   begin_ = pos_;
   inline_ = !ranges_.empty();

@@ -17,6 +17,7 @@ struct RequestLimits {
   std::int64_t announced_arguments_max = INT32_MAX;
   std::int64_t bulk_bytes_max = 512 << 20;
   std::size_t line_bytes_max = 64 << 10;  // inline commands and length lines
+  bool allows_comments = false;           // a line that begins with '#' is skipped
   // A client that has not authenticated may send only small requests.
   bool authenticated = true;
   static constexpr std::int64_t kUnauthenticatedArgumentsMax = 10;

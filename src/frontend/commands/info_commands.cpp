@@ -234,6 +234,12 @@ void replication(const Facts& facts, Section& section) {
   const bool leads = call.services.cluster.leader() == call.settings.node;
   leads ? add_replicas(facts, section) : add_master(facts, section);
   section.add("master_repl_offset", facts.cluster.status.commit_index.value());
+  const kv::ImportState& import = call.services.machine.import_state();
+  section.add("import_phase", import.phase_name());
+  if (!import.is_active()) return;
+  section.add("import_source", import.source);
+  section.add("import_offset", import.offset);
+  section.add("import_last_step_ms", import.stepped_ms);
 }
 
 void cpu(const Facts& facts, Section& section) {

@@ -50,6 +50,7 @@ Reply refusal(const Execution& execution, DumpError error) {
     case DumpError::kFooter:
       return Reply::error("ERR DUMP payload version or checksum are wrong");
     case DumpError::kBody:
+    case DumpError::kEmpty:
       return Reply::error("ERR Bad data format");
     case DumpError::kSize:
       return too_long(execution);
@@ -75,13 +76,13 @@ Reply do_restore(Execution& execution, Args args) {
   const std::uint64_t now_ms = execution.keyspace().now_ms();
   const auto expires_ms = parse_restored_expiry(args[2], options->absolute ? 0 : now_ms);
   if (!expires_ms) return expires_ms.error();
-  auto entry = load_dump(args[1], args[3], execution.value_bytes_max);
+  auto entry = load_dump(args[1], args[3], execution.value_bytes_max, execution.rules);
   const bool has_footer = entry || entry.error() != DumpError::kFooter;
   if (execution.rules < kRulesBeyondStrings && has_footer && !args[3].starts_with('\0')) {
     return refusal(execution, DumpError::kBody);
   }
   if (!entry) return refusal(execution, entry.error());
-  if (*expires_ms != 0 && *expires_ms <= now_ms) {
+  if (*expires_ms != 0 && *expires_ms <= execution.keyspace().expired_until_ms()) {
     delete_key(execution.keyspace(), args[1]);
   } else {
     (*entry)->expires_ms = *expires_ms;

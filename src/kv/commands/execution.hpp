@@ -6,6 +6,7 @@
 #include "kv/acl/users.hpp"
 #include "kv/core/call.hpp"
 #include "kv/core/common_replies.hpp"
+#include "kv/core/import_state.hpp"
 #include "kv/core/step.hpp"
 #include "kv/store/databases.hpp"
 
@@ -28,6 +29,7 @@ struct Execution {
   Subscribers& subscribers;
   Notifier& notifier;
   RequestLimits& request_limits;
+  ImportState& import;
   Journal& journal;
   Index index;                    // of the log entry
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
@@ -50,6 +52,10 @@ struct Execution {
   const User* user = nullptr;          // who sent the request; null: one who has all rights
   Step* step = nullptr;                // of the transaction or script that is being executed
   bool is_refused_for_memory = false;  // the outcome of the last execute_request()
+  // These two are set by a command for the rest of its request. With the first one, an error ends
+  // and undoes a transaction. The second one becomes `import` if the transaction is committed.
+  bool aborts_at_error = false;
+  std::optional<ImportState> import_after = {};
 
   Keyspace& keyspace() const { return databases[database]; }
   // A seed for random choices. Each command gets another one, but it is equal on all replicas.
@@ -64,6 +70,7 @@ struct Reading {
   const Users& users;
   const Subscribers& subscribers;
   const RequestLimits& request_limits;
+  const ImportState& import;
   std::uint32_t rules;  // the rules in force; see kRules
   std::uint32_t database;
   ScriptLimits limits;
@@ -77,6 +84,7 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
           .users = execution.users,
           .subscribers = execution.subscribers,
           .request_limits = execution.request_limits,
+          .import = execution.import,
           .rules = execution.rules,
           .database = execution.database,
           .limits = execution.limits,

@@ -52,7 +52,7 @@ Reply expire(Execution& execution, Args args, ExpiryForm form, std::string_view 
   if (!ms) return ms.error();
   const Entry* entry = execution.keyspace().find(args[1]);
   if (entry == nullptr || !allows(conditions, entry->expires_ms, *ms)) return Reply::integer(0);
-  if (*ms <= static_cast<std::int64_t>(execution.keyspace().now_ms())) {
+  if (*ms <= static_cast<std::int64_t>(execution.keyspace().expired_until_ms())) {
     delete_key(execution.keyspace(), args[1]);
   } else {
     execution.keyspace().set_expiry(args[1], static_cast<std::uint64_t>(*ms));

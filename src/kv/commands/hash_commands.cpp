@@ -139,7 +139,7 @@ Reply set_fields(Execution& execution, Args args, std::string_view command) {
   std::int64_t added = 0;
   edit_hash(keyspace, args[1], [&](Hash& hash) {
     for (std::size_t i = 2; i < args.size(); i += 2) {
-      erase_if_expired(hash, args[i], keyspace.now_ms());
+      erase_if_expired(hash, args[i], keyspace.expired_until_ms());
       added += hash.set(args[i], args[i + 1]) ? 1 : 0;
     }
     return true;

@@ -116,13 +116,13 @@ bool may_expire(ExpireIf condition, std::uint64_t old_ms, std::uint64_t new_ms) 
 template <class Done>
 void expire_fields(Keyspace& keyspace, std::string_view key, Args names, std::uint64_t expires_ms,
                    ExpireIf condition, const Done& done) {
-  const std::uint64_t now_ms = keyspace.now_ms();
-  const bool is_past = expires_ms != 0 && expires_ms <= now_ms;
+  const std::uint64_t expired_until_ms = keyspace.expired_until_ms();
+  const bool is_past = expires_ms != 0 && expires_ms <= expired_until_ms;
   edit_hash(keyspace, key, [&](Hash& hash) {
     bool has_changed = false;
     for (const std::string_view name : names) {
       const auto field = hash.find(name);
-      const bool exists = field && !has_expired(*field, now_ms);
+      const bool exists = field && !has_expired(*field, expired_until_ms);
       const bool changes = exists && may_expire(condition, field->expires_ms, expires_ms);
       if (changes) is_past ? hash.erase(name) : hash.set_expiry(name, expires_ms);
       has_changed = has_changed || changes;
@@ -149,7 +149,7 @@ Reply expire_fields(Execution& execution, Args args, ExpiryForm form, std::strin
   const auto names = parse_fields(args.subspan(condition == ExpireIf::kAlways ? 3 : 4),
                                   "ERR Parameter `numFields` should be greater than 0");
   if (!names) return names.error();
-  const std::int64_t done = *expires_ms <= keyspace.now_ms() ? 2 : 1;
+  const std::int64_t done = *expires_ms <= keyspace.expired_until_ms() ? 2 : 1;
   Reply::Array replies;
   expire_fields(keyspace, args[1], *names, *expires_ms, condition, [&](bool exists, bool set) {
     replies.push_back(Reply::integer(!exists ? -2 : set ? done : 0));
@@ -310,7 +310,7 @@ Reply do_hgetex(Execution& execution, Args args) {
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
   const std::uint64_t expires_ms = options->expires_ms.value_or(0);
-  const bool is_past = expires_ms != 0 && expires_ms <= keyspace.now_ms();
+  const bool is_past = expires_ms != 0 && expires_ms <= keyspace.expired_until_ms();
   ReplyItems values = values_of(execution, *hash, options->words, is_past);
   if (options->expires_ms && !values.is_too_long()) {
     const ExpireIf condition = *options->expires_ms == 0 ? ExpireIf::kXx : ExpireIf::kAlways;
@@ -330,11 +330,11 @@ Reply do_hsetex(Execution& execution, Args args) {
   if (!old) return old.error();
   if (!allows(*options, *old)) return Reply::integer(0);
   const std::uint64_t expires_ms = options->expires_ms.value_or(0);
-  const bool is_past = expires_ms != 0 && expires_ms <= now_ms;
+  const bool is_past = expires_ms != 0 && expires_ms <= keyspace.expired_until_ms();
   edit_hash(keyspace, args[1], [&](Hash& hash) {
     for (std::size_t i = 0; i < options->words.size(); i += 2) {
       const std::string_view name = options->words[i];
-      erase_if_expired(hash, name, now_ms);
+      erase_if_expired(hash, name, keyspace.expired_until_ms());
       const auto field = options->keeps_expiry ? hash.find(name) : std::nullopt;
       if (is_past) {
         hash.erase(name);

@@ -17,7 +17,7 @@ namespace {
 // Sets the key. If the client gives an expiry that has already passed, the key is deleted.
 void store(Keyspace& keyspace, std::string_view key, std::string_view value,
            std::uint64_t expires_ms = 0) {
-  const bool has_expired = expires_ms != 0 && expires_ms <= keyspace.now_ms();
+  const bool has_expired = expires_ms != 0 && expires_ms <= keyspace.expired_until_ms();
   has_expired ? static_cast<void>(keyspace.erase(key)) : keyspace.set(key, value, expires_ms);
   keyspace.report(EventClass::kString, "set", key);
   if (expires_ms != 0) keyspace.report(EventClass::kGeneric, "expire", key);
@@ -197,7 +197,7 @@ Reply do_getex(Execution& execution, Args args) {
   const std::uint64_t now_ms = execution.keyspace().now_ms();
   const auto expires_ms = parse_lifetime(options->expiry, options->expiry_form(now_ms), "getex");
   if (!expires_ms) return expires_ms.error();
-  if (*expires_ms <= now_ms) {
+  if (*expires_ms <= execution.keyspace().expired_until_ms()) {
     delete_key(execution.keyspace(), args[1]);
   } else {
     execution.keyspace().set_expiry(args[1], *expires_ms);

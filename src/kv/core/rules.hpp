@@ -34,6 +34,8 @@ inline constexpr std::uint32_t kRulesBeyondStrings = 4;
 //  - Scripts count their steps by their real cost.
 //  - Commands answer as in Redis 8 and Valkey 9 where these agree against Redis 7.0.
 //  - The state has the numbers of subscribers, which PUBLISH and PUBSUB in a script return.
+//  - IMPORT and its state (see ImportState). RESTORE takes all encodings up to Redis 8.8 and
+//    Valkey 9.1, and ZUNION and ZINTER take AGGREGATE COUNT.
 inline constexpr std::uint32_t kRulesAtRealSize = 5;
 
 inline constexpr std::uint32_t kRules = kRulesAtRealSize;  // the newest that this version knows

@@ -11,11 +11,11 @@ namespace holdfast::kv {
 
 // The files that have commands.
 extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFunctionRows,
-    kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kKeyRows, kLcsRows, kListRows,
-    kMessageRows, kNumberRows, kObjectRows, kScanRows, kScriptRows, kSessionRows,
-    kSetOperationsRows, kSetRows, kSortRows, kSortedSetCombineRows, kSortedSetRangeRows,
-    kSortedSetRows, kStreamDeletionRows, kStreamGroupRows, kStreamInfoRows, kStreamPendingRows,
-    kStreamReadRows, kStreamRows, kStringRows, kTransactionRows, kWaitingRows;
+    kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows, kImportValueRows, kKeyRows,
+    kLcsRows, kListRows, kMessageRows, kNumberRows, kObjectRows, kScanRows, kScriptRows,
+    kSessionRows, kSetOperationsRows, kSetRows, kSortRows, kSortedSetCombineRows,
+    kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows, kStreamGroupRows, kStreamInfoRows,
+    kStreamPendingRows, kStreamReadRows, kStreamRows, kStringRows, kTransactionRows, kWaitingRows;
 
 namespace {
 
@@ -71,6 +71,8 @@ struct CommandTable {
                              &kHashExpiryRows,
                              &kHashRows,
                              &kHyperLogLogRows,
+                             &kImportRows,
+                             &kImportValueRows,
                              &kKeyRows,
                              &kLcsRows,
                              &kListRows,

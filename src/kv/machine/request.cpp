@@ -123,7 +123,12 @@ Reply execute_step(const Command& command, Execution& execution, Args args) {
     execution.is_refused_for_memory = limit == Limit::kMemory;
     return step.refusal(*limit, !is_script(command));
   }
+  if (execution.aborts_at_error && reply.is_error()) {
+    execution.journal.undo();
+    return reply;
+  }
   execution.journal.commit();
+  if (execution.import_after) execution.import = std::move(*execution.import_after);
   return reply;
 }
 
@@ -169,6 +174,11 @@ Reply execute_write_in_step(const Command& command, Execution& execution, Args a
 }  // namespace
 
 Reply execute(const Command& command, Execution& execution, Args args) {
+  if (execution.import.is_active() && !execution.import_after &&
+      is_refused_by_import(command, args)) {
+    execution.aborts_at_error = true;
+    return import_refusal(execution.import);
+  }
   return std::visit(Overload{
                         [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
                         [&](ContextReadHandler handler) {
@@ -212,6 +222,8 @@ Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t ru
 Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.work_left = kWorkMax;
   execution.is_refused_for_memory = false;
+  execution.aborts_at_error = false;
+  execution.import_after.reset();
   if (command.has(flag::kAlone)) return execute(command, execution, args);
   if (execution.is_of_first_release) return execute_as_first_release(command, execution, args);
   if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);

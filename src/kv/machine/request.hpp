@@ -33,6 +33,9 @@ Reply execute_request(const Command& command, const Reading& reading, Args args)
 // afterwards, the reply means nothing. REQUIRES: `step` is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
 Reply execute_part(const Command& command, const Reading& reading, Args args);
+// Whether only the steps of an active import may execute this command, and the error for others.
+bool is_refused_by_import(const Command& command, Args args);
+Reply import_refusal(const ImportState& state);
 // Executes a request with ONCE, unless its session has recorded the reply.
 Reply execute_once(const Call& call, Execution& execution);
 

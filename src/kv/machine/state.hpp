@@ -50,6 +50,7 @@ struct State {
   Users users;
   Subscribers subscribers;
   RequestLimits request_limits;
+  ImportState import;
   Sources sources;
   Journal journal{databases, scripts, libraries, notifier};
 

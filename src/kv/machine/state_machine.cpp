@@ -78,6 +78,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .subscribers = subscribers,
                       .notifier = notifier,
                       .request_limits = request_limits,
+                      .import = import,
                       .journal = journal,
                       .index = applied_index,
                       .session_time_ms = session_time_ms,
@@ -219,6 +220,7 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .users = state_->users,
                         .subscribers = state_->subscribers,
                         .request_limits = state_->request_limits,
+                        .import = state_->import,
                         .rules = state_->rules,
                         .database = call.database,
                         .limits = call.limits,
@@ -291,6 +293,10 @@ const EventSetting& StateMachine::key_events() const {
 
 const RequestLimits& StateMachine::request_limits() const {
   return state_->request_limits;
+}
+
+const ImportState& StateMachine::import_state() const {
+  return state_->import;
 }
 
 std::uint64_t StateMachine::footprint() const {

@@ -9,6 +9,7 @@
 
 #include "kv/acl/users.hpp"
 #include "kv/commands/waiting.hpp"
+#include "kv/core/import_state.hpp"
 #include "kv/core/request_limits.hpp"
 #include "kv/machine/command_table.hpp"
 #include "kv/machine/detached_read.hpp"
@@ -107,6 +108,7 @@ class StateMachine {
   // The setting notify-keyspace-events, which is the same on all nodes.
   const EventSetting& key_events() const;
   const RequestLimits& request_limits() const;
+  const ImportState& import_state() const;
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   const Users& users() const;
   const Subscribers& subscribers() const;

@@ -89,7 +89,8 @@ void StateMachine::begin_snapshot() {
               .scripts = scripts.size(),
               .users = state.users.encoded(),
               .request_limits = state.request_limits,
-              .subscribers = state.subscribers.encoded()},
+              .subscribers = state.subscribers.encoded(),
+              .import = state.import},
              out);
   put_scripts(scripts, state.first_chunks);
 }

@@ -82,11 +82,15 @@ Reply do_exec(Execution& execution, Args args) {
     } else {
       replies.push_back(execute_part(*call.row, execution, call.args));
       step->add_reply(full_bytes(replies.back()));
-      if (step->reached()) break;
+      if (step->reached() || (execution.aborts_at_error && replies.back().is_error())) break;
     }
   }
   execution.database = database_outside;
   execution.replied_bytes_max = limit_outside;
+  if (execution.aborts_at_error && replies.back().is_error()) {
+    return discarded_because_of(std::get<Reply::Error>(replies.back().value).text + " (command " +
+                                std::to_string(replies.size()) + ")");
+  }
   return Reply::array(std::move(replies));
 }
 

@@ -18,7 +18,8 @@ struct Payload {
   unsigned version;
 };
 
-std::expected<Payload, DumpError> open(std::string_view payload, std::size_t size_max) {
+std::expected<Payload, DumpError> open(std::string_view payload, std::size_t size_max,
+                                       std::uint32_t rules = kRules) {
   if (payload.size() < kFooterBytes) return std::unexpected(DumpError::kFooter);
   const std::size_t body = payload.size() - kFooterBytes;
   RdbReader footer(payload.substr(body), 0);
@@ -26,7 +27,15 @@ std::expected<Payload, DumpError> open(std::string_view payload, std::size_t siz
   if (footer.little(8) != rdb_checksum(payload.substr(0, body + 2))) {
     return std::unexpected(DumpError::kFooter);
   }
-  return Payload{RdbReader(payload.substr(0, body), size_max), version};
+  return Payload{RdbReader(payload.substr(0, body), size_max, rules), version};
+}
+
+std::expected<EntryHandle, DumpError> load_body(std::string_view key, Payload payload) {
+  RdbReader& in = payload.body;
+  const unsigned type = in.byte();
+  EntryHandle entry = read_rdb_entry(key, type, payload.version, in);
+  if (!in.ok()) return std::unexpected(in.error());
+  return entry;
 }
 
 }  // namespace
@@ -106,14 +115,15 @@ std::expected<std::vector<std::string>, DumpError> load_libraries(std::string_vi
 
 // Like Redis, ignores any bytes between the value and the version.
 std::expected<EntryHandle, DumpError> load_dump(std::string_view key, std::string_view payload,
-                                                std::size_t size_max) {
-  auto opened = open(payload, size_max);
+                                                std::size_t size_max, std::uint32_t rules) {
+  const auto opened = open(payload, size_max, rules);
   if (!opened) return std::unexpected(opened.error());
-  RdbReader& in = opened->body;
-  const unsigned type = in.byte();
-  EntryHandle entry = read_rdb_entry(key, type, opened->version, in);
-  if (!in.ok()) return std::unexpected(in.error());
-  return entry;
+  return load_body(key, *opened);
+}
+
+std::expected<EntryHandle, DumpError> load_rdb_value(std::string_view key, std::string_view value,
+                                                     unsigned version, std::size_t size_max) {
+  return load_body(key, {RdbReader(value, size_max), version});
 }
 
 std::uint64_t unpacked_size(std::string_view payload) {

@@ -24,7 +24,10 @@ std::string with_footer(std::string body, unsigned version = kRdbVersion);
 // Returns a new entry for the key, with the value of a payload. Strings in it may have up to
 // `size_max` bytes.
 std::expected<EntryHandle, DumpError> load_dump(std::string_view key, std::string_view payload,
-                                                std::size_t size_max);
+                                                std::size_t size_max, std::uint32_t rules = kRules);
+// The same for a value without a version and a checksum.
+std::expected<EntryHandle, DumpError> load_rdb_value(std::string_view key, std::string_view value,
+                                                     unsigned version, std::size_t size_max);
 
 // The payload of FUNCTION DUMP and FUNCTION RESTORE: the sources of libraries in the same format.
 std::string dump_libraries(const std::vector<std::string_view>& sources);

@@ -85,7 +85,8 @@ std::string Listpack::finish() {
   return std::move(bytes_);
 }
 
-PackedReader::PackedReader(std::string_view bytes, Format format) : format_(format), in_(bytes, 0) {
+PackedReader::PackedReader(std::string_view bytes, Format format, const RdbReader& outer)
+    : format_(format), reads_short_lengths_(outer.reads_all_encodings()), in_(bytes, 0) {
   const std::size_t header = format == Format::kListpack ? 6 : 10;
   const bool has_frame = bytes.size() > header && bytes.back() == kEnd;
   in_ = RdbReader(has_frame ? bytes.substr(0, bytes.size() - 1) : std::string_view(), 0);
@@ -129,7 +130,14 @@ std::string_view PackedReader::next_of_listpack() {
   } else {
     in_.fail();
   }
-  in_.raw(bytes_of_length(before - in_.remaining()));
+  // The lengths 2^14 - 1, 2^21 - 1 and 2^28 - 1 begin with a needless zero byte, which Redis 8.8
+  // and Valkey 9.1 leave out.
+  const std::size_t length = before - in_.remaining();
+  const std::size_t bytes = bytes_of_length(length);
+  const bool may_be_short =
+      reads_short_lengths_ && bytes > bytes_of_length(length - 1) && bytes > 2;
+  const bool is_short = in_.byte() != 0 && may_be_short;
+  in_.raw(bytes - (is_short ? 2 : 1));
   return text;
 }
 

@@ -31,7 +31,8 @@ class Listpack {
 class PackedReader {
  public:
   enum class Format { kListpack, kZiplist };
-  PackedReader(std::string_view bytes, Format format);
+  // `outer` is the reader from which the bytes come.
+  PackedReader(std::string_view bytes, Format format, const RdbReader& outer);
 
   bool ok() const { return in_.ok(); }
   bool at_end() const { return in_.at_end(); }
@@ -46,6 +47,7 @@ class PackedReader {
   std::string_view text_of(std::uint64_t number, unsigned bits);
 
   Format format_;
+  bool reads_short_lengths_;
   RdbReader in_;
   std::optional<IntegerText> number_;
 };

@@ -1,7 +1,8 @@
 #include "kv/rdb/rdb_reader.hpp"
 
 #include <algorithm>
-#include <boost/crc.hpp>
+#include <array>
+#include <cstring>
 
 namespace holdfast::kv {
 namespace {
@@ -35,11 +36,37 @@ bool decompress(std::string_view packed, std::size_t size, std::string& out) {
   return in.ok() && out.size() == size;
 }
 
+// Table n has the checksums of each byte followed by n zero bytes.
+constexpr auto kCrcTables = [] {
+  constexpr std::uint64_t kPolynomial = 0x95ac9329ac4bc9b5;
+  std::array<std::array<std::uint64_t, 256>, 8> tables{};
+  for (std::size_t byte = 0; byte < 256; ++byte) {
+    std::uint64_t crc = byte;
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) crc = crc >> 1 ^ ((crc & 1) * kPolynomial);
+      table[byte] = crc;
+    }
+  }
+  return tables;
+}();
+
 }  // namespace
 
-// CRC-64/Jones, with reflected input and output.
-std::uint64_t rdb_checksum(std::string_view bytes) {
-  return boost::crc<64, 0xad93d23594c935a9, 0, 0, true, true>(bytes.data(), bytes.size());
+// CRC-64/Jones, with reflected input and output. It takes eight bytes at a time, because Boost.CRC,
+// which takes one, is slower than all other work of an import.
+std::uint64_t rdb_checksum(std::string_view bytes, std::uint64_t before) {
+  const auto& t = kCrcTables;
+  std::uint64_t crc = before;
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, bytes.data(), sizeof(word));
+    word ^= crc;
+    crc = t[7][word & 0xff] ^ t[6][word >> 8 & 0xff] ^ t[5][word >> 16 & 0xff] ^
+          t[4][word >> 24 & 0xff] ^ t[3][word >> 32 & 0xff] ^ t[2][word >> 40 & 0xff] ^
+          t[1][word >> 48 & 0xff] ^ t[0][word >> 56];
+  }
+  for (const char c : bytes) crc = crc >> 8 ^ t[0][(crc ^ static_cast<unsigned char>(c)) & 0xff];
+  return crc;
 }
 
 std::string_view RdbReader::raw(std::uint64_t size) {

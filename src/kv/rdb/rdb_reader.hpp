@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/integer.hpp"
+#include "kv/core/rules.hpp"
 
 namespace holdfast::kv {
 
@@ -17,6 +18,7 @@ enum class DumpError {
   kFooter,  // the payload is too short or its checksum is wrong
   kBody,    // the payload does not hold a valid value
   kSize,    // a string is too long, or the strings would become too large without compression
+  kEmpty,   // a collection other than a stream has no elements
 };
 
 // The first byte of a length in an RDB file. Its top two bits tell how the length is stored.
@@ -32,8 +34,9 @@ inline constexpr unsigned kInt32 = 2;
 inline constexpr unsigned kCompressed = 3;
 }  // namespace rdb
 
-// The checksum at the end of RDB files and of payloads for RESTORE.
-std::uint64_t rdb_checksum(std::string_view bytes);
+// The checksum at the end of RDB files and of payloads for RESTORE. `before` is that of the
+// bytes that precede these.
+std::uint64_t rdb_checksum(std::string_view bytes, std::uint64_t before = 0);
 
 // The text of an integer of so many bits, of which the highest is the sign.
 inline IntegerText with_sign(std::uint64_t number, unsigned bits) {
@@ -45,8 +48,9 @@ inline IntegerText with_sign(std::uint64_t number, unsigned bits) {
 class RdbReader {
  public:
   // Fails with kSize at a string of more than `string_bytes_max` bytes.
-  RdbReader(std::string_view bytes, std::size_t string_bytes_max)
+  RdbReader(std::string_view bytes, std::size_t string_bytes_max, std::uint32_t rules = kRules)
       : bytes_(bytes),
+        reads_all_encodings_(rules >= kRulesAtRealSize),
         string_bytes_max_(string_bytes_max),
         unpacked_left_(string_bytes_max + kUnpackedPerByte * bytes.size()) {}
 
@@ -57,6 +61,8 @@ class RdbReader {
     bytes_ = {};
   }
 
+  // Older rules refuse zipmaps, and what only the newest versions of Redis and Valkey write.
+  bool reads_all_encodings() const { return reads_all_encodings_; }
   bool at_end() const { return bytes_.empty(); }
   std::size_t remaining() const { return bytes_.size(); }
 
@@ -83,6 +89,7 @@ class RdbReader {
   std::string compressed();
 
   std::string_view bytes_;
+  bool reads_all_encodings_;
   std::size_t string_bytes_max_;
   std::size_t unpacked_left_;
   std::size_t repeated_left_ = (1 << 30) + 16 * bytes_.size();

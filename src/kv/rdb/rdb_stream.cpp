@@ -23,10 +23,7 @@ using collection::Stream;
 using collection::StreamId;
 using Format = PackedReader::Format;
 
-// The types in Redis 5.0, 7.0 and 7.2.
-constexpr unsigned kStream = 15;
-constexpr unsigned kStream2 = 19;
-constexpr unsigned kStream3 = 21;
+using enum rdb::Type;
 
 constexpr std::uint64_t kIsDeleted = 1;
 constexpr std::uint64_t kHasSameFields = 2;
@@ -64,7 +61,10 @@ void read_entries(StreamId first, PackedReader& packed, Stream& stream, RdbReade
   std::vector<std::string> texts;
   for (std::uint64_t i = 0; i < count && packed.ok() && in.ok(); ++i) {
     const std::uint64_t flags = packed.next_number();
-    const std::uint64_t ms = first.ms + packed.next_number();
+    // A difference of 2^63 or more is stored as a negative number.
+    const auto ms_after = parse_integer(packed.next());
+    if (!ms_after || (*ms_after < 0 && !in.reads_all_encodings())) return in.fail();
+    const std::uint64_t ms = first.ms + static_cast<std::uint64_t>(*ms_after);
     // This difference may be negative if the milliseconds are not equal.
     const std::int64_t seq = parse_integer(packed.next()).value_or(0);
     const StreamId id{ms, first.seq + static_cast<std::uint64_t>(seq)};
@@ -106,7 +106,30 @@ void read_consumers(unsigned type, std::map<StreamId, StoredDelivery> pending, C
       group.set_pending({id, name, delivery.mapped().ms, delivery.mapped().count});
     }
   }
+  // XNACK has released these entries. See IMPORT XNACK for how they are stored.
+  for (std::uint64_t count = type < kStream5 ? 0 : in.length(); count > 0 && in.ok(); --count) {
+    const auto delivery = pending.extract(read_key(in));
+    if (!in.ok() || delivery.empty()) return in.fail();
+    group.set_consumer({});
+    group.set_pending(
+        {.id = delivery.key(), .consumer = "", .deliveries = delivery.mapped().count});
+  }
   if (!pending.empty()) in.fail();
+}
+
+// Redis 8.6 remembers which entries each producer has added lately, for the option IDMP of XADD.
+void skip_producers(RdbReader& in) {
+  in.length();  // for how long
+  in.length();  // how many at most
+  for (std::uint64_t producers = in.length(); producers > 0 && in.ok(); --producers) {
+    in.string();
+    for (std::uint64_t entries = in.length(); entries > 0 && in.ok(); --entries) {
+      in.string();
+      read_id(in);
+    }
+  }
+  in.length();  // two counters
+  in.length();
 }
 
 void read_group(unsigned type, Stream& stream, RdbReader& in) {
@@ -116,7 +139,7 @@ void read_group(unsigned type, Stream& stream, RdbReader& in) {
   if (type >= kStream2) {
     const std::uint64_t entries_read = in.length();
     if (entries_read != UINT64_MAX) group.entries_read = entries_read;
-  } else {
+  } else if (stream.count() == stream.entries_added) {  // false if the entries were read separately
     group.entries_read = added_up_to(stream, group.last_delivered, kRules);
   }
   std::map<StreamId, StoredDelivery> pending;
@@ -213,21 +236,22 @@ void put_rdb_value(const Stream& stream, std::string& out) {
   for (const auto& [name, group] : stream.groups) put_group(name, group, out);
 }
 
-Stream read_rdb_stream(unsigned type, RdbReader& in) {
-  Stream stream;
-  if (type != kStream && type != kStream2 && type != kStream3) return in.fail(), Stream();
+void read_stream_entries(RdbReader& in, Stream& stream) {
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const std::string key = in.string();
     const std::string listpack = in.string();
     RdbReader id(key, 0);
     const StreamId first = read_key(id);
-    if (!in.ok() || !id.ok() || !id.at_end()) return in.fail(), Stream();
-    PackedReader packed(listpack, Format::kListpack);
+    if (!in.ok() || !id.ok() || !id.at_end()) return in.fail();
+    PackedReader packed(listpack, Format::kListpack, in);
     read_entries(first, packed, stream, in);
   }
+}
+
+std::uint64_t read_stream_rest(unsigned type, RdbReader& in, Stream& stream) {
   const std::uint64_t count = in.length();
   const StreamId last = read_id(in);
-  if (count != stream.count() || last < stream.last_id) in.fail();
+  if (last < stream.last_id) in.fail();
   stream.last_id = last;
   stream.entries_added = count;
   if (type >= kStream2) {
@@ -238,6 +262,15 @@ Stream read_rdb_stream(unsigned type, RdbReader& in) {
   for (std::uint64_t groups = in.length(); groups > 0 && in.ok(); --groups) {
     read_group(type, stream, in);
   }
+  if (type >= kStream4) skip_producers(in);
+  return count;
+}
+
+Stream read_rdb_stream(unsigned type, RdbReader& in) {
+  Stream stream;
+  if (!rdb::is_stream(type)) in.fail();
+  read_stream_entries(in, stream);
+  if (read_stream_rest(type, in, stream) != stream.count()) in.fail();
   return stream;
 }
 

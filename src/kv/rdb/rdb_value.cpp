@@ -13,35 +13,14 @@ namespace {
 
 using Format = PackedReader::Format;
 
-// The types of Redis, except those of strings and streams. Valkey 9 has given another meaning to
-// number 22.
-enum RdbType : unsigned {
-  kList = 1,
-  kSet = 2,
-  kSortedSetAsText = 3,
-  kHash = 4,
-  kSortedSet = 5,
-  kZiplist = 10,
-  kIntegerSet = 11,
-  kSortedSetZiplist = 12,
-  kHashZiplist = 13,
-  kQuicklist = 14,
-  kHashListpack = 16,
-  kSortedSetListpack = 17,
-  kQuicklist2 = 18,
-  kSetListpack = 20,
-  kValkeyHash = 22,           // with the expiries of fields
-  kExpiringHash = 24,         // the same in Redis 7.4
-  kExpiringHashListpack = 25  // the same
-};
-constexpr unsigned kValkeyVersion = 80;
+using enum rdb::Type;
 
 // Calls add(element) for all elements of a listpack or ziplist.
 template <class Add>
 void read_packed(Format format, RdbReader& in, const Add& add) {
   const std::string bytes = in.string();
   if (!in.ok()) return;
-  PackedReader packed(bytes, format);
+  PackedReader packed(bytes, format, in);
   while (packed.ok() && !packed.at_end()) add(packed);
   if (!packed.ok()) in.fail();
 }
@@ -113,27 +92,49 @@ void read_sorted_set(unsigned type, RdbReader& in, collection::SortedSet& set) {
   }
 }
 
-void read_hash(unsigned type, RdbReader& in, collection::Hash& hash) {
+// Redis 2.4 stored small hashes in this form: a count, names and values, and an end mark. Each
+// string has its length before it, and a value also the number of unused bytes that follow it.
+template <class Add>
+void read_zipmap(RdbReader& in, const Add& add) {
+  constexpr unsigned kLongLength = 254, kEndMark = 255;
+  const std::string bytes = in.string();
+  RdbReader map(bytes, 0);
+  const auto length = [&](unsigned first) { return first == kLongLength ? map.little(4) : first; };
+  map.byte();
+  for (unsigned first = map.byte(); first != kEndMark && map.ok(); first = map.byte()) {
+    const std::string_view name = map.raw(length(first));
+    const std::uint64_t size = length(map.byte());
+    const unsigned unused = map.byte();
+    add(name, map.raw(size), 0);
+    map.raw(unused);
+  }
+  if (!map.ok() || !map.at_end()) in.fail();
+}
+
+void read_hash(unsigned type, bool is_of_valkey, RdbReader& in, collection::Hash& hash) {
   const auto add = [&](std::string_view name, std::string_view value, std::uint64_t expires_ms) {
     if (expires_ms > INT64_MAX) in.fail();
     if (in.ok() && !hash.set(name, value, expires_ms)) in.fail();
   };
+  if (type == kZipmap) return read_zipmap(in, add);
+  const bool has_packed_expiries = type == kExpiringHashListpack || type == kEarlyHashListpack;
   const bool has_first_expiry = type == kExpiringHash || type == kExpiringHashListpack;
   const std::uint64_t first_ms = has_first_expiry ? in.little(8) : 0;
-  if (type == kHashZiplist || type == kHashListpack || type == kExpiringHashListpack) {
+  if (type == kHashZiplist || type == kHashListpack || has_packed_expiries) {
     const Format format = type == kHashZiplist ? Format::kZiplist : Format::kListpack;
     return read_packed(format, in, [&](PackedReader& packed) {
       const std::string name(packed.next());
       const std::string value(packed.next());
-      add(name, value, type == kExpiringHashListpack ? packed.next_number() : 0);
+      add(name, value, has_packed_expiries ? packed.next_number() : 0);
     });
   }
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const std::uint64_t after = type == kExpiringHash ? in.length() : 0;
     std::uint64_t expires_ms = after == 0 ? 0 : first_ms + after - 1;
+    if (type == kEarlyOrValkeyHash && !is_of_valkey) expires_ms = in.length();
     const std::string name = in.string();
     const std::string value = in.string();
-    if (type == kValkeyHash) {
+    if (type == kEarlyOrValkeyHash && is_of_valkey) {
       const std::uint64_t ms = in.little(8);
       expires_ms = ms == UINT64_MAX ? 0 : std::max<std::uint64_t>(ms, 1);
     }
@@ -182,7 +183,7 @@ template <class T, class Read>
 Content read_as(const Read& read, unsigned type, RdbReader& in) {
   T value;
   read(type, in, value);
-  if (value.count() == 0) in.fail();
+  if (value.count() == 0) in.fail(DumpError::kEmpty);
   return to_content(std::move(value));
 }
 
@@ -193,6 +194,13 @@ void put_rdb_collection(const Content& content, std::string& out) {
 }
 
 EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in) {
+  const bool is_of_valkey = version >= rdb::kValkeyVersion;
+  const bool is_rare = type == kZipmap || type == kEarlyHashListpack || type >= kStream4 ||
+                       (type == kEarlyOrValkeyHash && !is_of_valkey);
+  if (is_rare && !in.reads_all_encodings()) in.fail();
+  const auto read_any_hash = [&](unsigned /*type*/, RdbReader& /*in*/, collection::Hash& hash) {
+    read_hash(type, is_of_valkey, in, hash);
+  };
   switch (type) {
     case kRdbString:
       return {key, in.string()};
@@ -210,20 +218,18 @@ EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version
     case kSortedSetZiplist:
     case kSortedSetListpack:
       return {key, read_as<collection::SortedSet>(read_sorted_set, type, in)};
-    case kValkeyHash:
-      if (version < kValkeyVersion) break;
-      [[fallthrough]];
+    case kZipmap:
+    case kEarlyOrValkeyHash:
+    case kEarlyHashListpack:
     case kHash:
     case kHashZiplist:
     case kHashListpack:
     case kExpiringHash:
     case kExpiringHashListpack:
-      return {key, read_as<collection::Hash>(read_hash, type, in)};
+      return {key, read_as<collection::Hash>(read_any_hash, type, in)};
     default:
       return {key, to_content(read_rdb_stream(type, in))};
   }
-  in.fail();
-  return {key, Content()};
 }
 
 }  // namespace holdfast::kv

@@ -16,6 +16,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
   while (count() <= number) {
     Keyspace& keyspace = keyspaces_.emplace_back();
     keyspace.advance(now_ms, 0);
+    keyspace.hold_expiry(keyspaces_.front().holds_expiry());
     keyspace.report_to(notifier_, count() - 1);
     if (is_in_step_) keyspace.begin_step();
   }
@@ -35,6 +36,10 @@ void Databases::report_to(const Notifier& notifier) {
 
 void Databases::advance(std::uint64_t now_ms, std::size_t count) {
   for (Keyspace& keyspace : keyspaces_) count -= keyspace.advance(now_ms, count);
+}
+
+void Databases::hold_expiry(bool holds) {
+  for (Keyspace& keyspace : keyspaces_) keyspace.hold_expiry(holds);
 }
 
 void Databases::exchange(std::uint32_t first, std::uint32_t second) {

@@ -38,6 +38,7 @@ class Databases {
   // Sets the time and removes up to `count` expired keys, counted over all databases.
   // REQUIRES: the time does not go back.
   void advance(std::uint64_t now_ms, std::size_t count);
+  void hold_expiry(bool holds);  // see Keyspace::expired_until_ms()
   // Exchanges the contents of two databases, in constant time. This counts as a change of each of
   // their keys.
   void swap(std::uint32_t first, std::uint32_t second);

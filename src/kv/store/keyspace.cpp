@@ -56,6 +56,7 @@ void Keyspace::note_removal(std::uint16_t slot, std::uint64_t revision) {
 std::size_t Keyspace::advance(std::uint64_t now_ms, std::size_t count) {
   CHECK(now_ms >= now_ms_);
   now_ms_ = now_ms;
+  if (holds_expiry_) return 0;
   std::size_t removed = 0;
   for (; removed < count && keys_.deadlines().has_due(now_ms); ++removed) {
     erase_at(keys_.locate(keys_.deadlines().next_key()));
@@ -67,14 +68,15 @@ std::size_t Keyspace::advance(std::uint64_t now_ms, std::size_t count) {
 }
 
 std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t count) {
-  if (const Location location = keys_.locate(key); has_expired(***location.entry, now_ms_)) {
+  if (const Location location = keys_.locate(key);
+      has_expired(***location.entry, expired_until_ms())) {
     erase_at(location);
     return 1;
   }
   const std::string copy(key);  // the entry may be erased
   std::size_t erased = 0;
   edit(copy, Type::kHash, [&](Content& content) {
-    erased = find_in<collection::Hash>(content)->erase_expired(now_ms_, count);
+    erased = find_in<collection::Hash>(content)->erase_expired(expired_until_ms(), count);
     report(EventClass::kHash, "hexpired", copy);
     return true;
   });
@@ -83,7 +85,7 @@ std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t cou
 
 KeyTables::Location Keyspace::locate_unexpired(std::string_view key) {
   Location location = keys_.locate(key);
-  if (location.entry && has_expired(***location.entry, now_ms_)) {
+  if (location.entry && has_expired(***location.entry, expired_until_ms())) {
     erase_at(location);
     location.entry.reset();
   }
@@ -216,14 +218,14 @@ void Keyspace::erase_at(const Location& location) {
   const Entry& entry = ***location.entry;
   // An expired key counts as deleted from its expiry on, whether or not it has been removed. So its
   // removal is not a change and gets no new revision.
-  const bool is_due = has_expired(entry, now_ms_);
+  const bool is_due = has_expired(entry, expired_until_ms());
   note_removal(location.slot, is_due
                                   ? std::max(revisions_.last_removal(location.slot), entry.revision)
                                   : revisions_.next());
   report_change(entry.key());
   if (is_due) {
     ++expired_;
-    if (entry.expires_ms != 0 && entry.expires_ms <= now_ms_) {
+    if (entry.expires_ms != 0 && entry.expires_ms <= expired_until_ms()) {
       report(EventClass::kExpired, "expired", entry.key());
     } else {
       report(EventClass::kHash, "hexpired", entry.key());
@@ -313,12 +315,13 @@ void Keyspace::end_snapshot() {
 
 const Entry* Keyspace::find(std::string_view key) const {
   const Entry* entry = keys_.find(key_slot(key), key);
-  return entry == nullptr || has_expired(*entry, now_ms_) ? nullptr : entry;
+  return entry == nullptr || has_expired(*entry, expired_until_ms()) ? nullptr : entry;
 }
 
 Keyspace Keyspace::excerpt(std::span<const Entry* const> entries) const {
   Keyspace copy;
   copy.now_ms_ = now_ms_;
+  copy.holds_expiry_ = holds_expiry_;
   copy.keys_ = KeyTables::of_copies(entries);
   return copy;
 }
@@ -327,7 +330,7 @@ Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position
                                       std::vector<PositionedKey>& keys) const {
   CHECK(count > 0);
   const std::size_t begin = keys.size();
-  add_first(keys_.slot(slot), position, count, now_ms_, ExpiredKeys::kInclude, keys);
+  add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kInclude, keys);
   ScanStep step{.count = keys.size() - begin, .next = std::nullopt};
   if (step.count >= count) step.next = keys.back().position + 1;
   const auto added =
@@ -340,14 +343,14 @@ Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position
 std::vector<PositionedKey> Keyspace::keys_from(std::uint16_t slot, std::uint64_t position,
                                                std::size_t count) const {
   std::vector<PositionedKey> keys;
-  add_first(keys_.slot(slot), position, count, now_ms_, ExpiredKeys::kSkip, keys);
+  add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kSkip, keys);
   return keys;
 }
 
 const Entry* Keyspace::nth_of_slot(std::uint16_t slot, std::size_t nth) const {
   if (nth >= size_of_slot(slot)) return nullptr;
   const Entry& entry = keys_.slot(slot).nth(nth);
-  return has_expired(entry, now_ms_) ? nullptr : &entry;
+  return has_expired(entry, expired_until_ms()) ? nullptr : &entry;
 }
 
 // The version of an existing key is even, that of a missing one odd. An expired key counts as
@@ -357,8 +360,8 @@ std::uint64_t Keyspace::version_of(std::string_view key) const {
   const std::uint64_t removal = std::max(revisions_.last_removal(slot), revisions().all_changed);
   const Entry* entry = keys_.find(slot, key);
   if (entry == nullptr) return removal * 2 + 1;
-  return has_expired(*entry, now_ms_) ? std::max(removal, entry->revision) * 2 + 1
-                                      : revision_of(*entry) * 2;
+  return has_expired(*entry, expired_until_ms()) ? std::max(removal, entry->revision) * 2 + 1
+                                                 : revision_of(*entry) * 2;
 }
 
 void Keyspace::restore_revisions(const Revisions& revisions) {

@@ -44,9 +44,15 @@ class Keyspace {
   std::size_t advance(std::uint64_t now_ms, std::size_t count);
   // Cluster time, in milliseconds of Unix time.
   std::uint64_t now_ms() const { return now_ms_; }
+  // Keys and fields whose expiry is at or before this time count as deleted. It is now_ms(), or
+  // zero while expiry is held for an import; see ImportState.
+  std::uint64_t expired_until_ms() const { return holds_expiry_ ? 0 : now_ms_; }
+  void hold_expiry(bool holds) { holds_expiry_ = holds; }
+  bool holds_expiry() const { return holds_expiry_; }
   // The earliest expiry of any key or field; nullopt if none expires. It is in the past if not all
   // of them have been removed yet.
   std::optional<std::uint64_t> next_expiry_ms() const {
+    if (holds_expiry_) return std::nullopt;
     const auto key_ms = keys_.deadlines().next_ms(), field_ms = keys_.field_deadlines().next_ms();
     return key_ms && field_ms ? std::min(key_ms, field_ms) : std::max(key_ms, field_ms);
   }
@@ -127,7 +133,7 @@ class Keyspace {
   template <class Visit>
   void for_each_in_slot(std::uint16_t slot, const Visit& visit) const {
     keys_.slot(slot).for_each([&](const Entry& entry) {
-      if (!has_expired(entry, now_ms_)) visit(entry);
+      if (!has_expired(entry, expired_until_ms())) visit(entry);
     });
   }
   // Visits `count` keys of the slot (at least one) in the order of their hash positions, beginning
@@ -226,6 +232,7 @@ class Keyspace {
   void note_removal(std::uint16_t slot, std::uint64_t revision);
 
   std::uint64_t now_ms_ = 0;
+  bool holds_expiry_ = false;
   std::uint64_t expired_ = 0;
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;

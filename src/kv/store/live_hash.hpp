@@ -25,7 +25,7 @@ class LiveHash {
   static std::expected<LiveHash, Reply> find(const Keyspace& keyspace, std::string_view key) {
     const auto hash = find_typed<collection::Hash>(keyspace, key);
     if (!hash) return std::unexpected(hash.error());
-    return LiveHash(*hash, keyspace.now_ms());
+    return LiveHash(*hash, keyspace.expired_until_ms());
   }
 
   std::uint64_t count() const { return hash_ == nullptr ? 0 : hash_->count() - expired_; }
@@ -87,7 +87,7 @@ template <class Change>
 void edit_hash(Keyspace& keyspace, std::string_view key, const Change& change) {
   edit_typed<collection::Hash>(keyspace, key, [&](collection::Hash& hash) {
     const bool has_changed = change(hash);
-    if (has_changed && hash.has_expired(keyspace.now_ms())) {
+    if (has_changed && hash.has_expired(keyspace.expired_until_ms())) {
       hash.discard(keyspace.garbage());
     }
     return has_changed;
@@ -107,7 +107,7 @@ inline std::size_t erase_fields(Keyspace& keyspace, std::string_view key, Args n
   edit_hash(keyspace, key, [&](collection::Hash& hash) {
     for (const std::string_view name : names) {
       const auto field = hash.next_expiry_ms() ? hash.find(name) : std::nullopt;
-      const bool is_expired = field && has_expired(*field, keyspace.now_ms());
+      const bool is_expired = field && has_expired(*field, keyspace.expired_until_ms());
       if (!is_expired && hash.erase(name)) ++erased;
     }
     if (erased > 0) keyspace.report(EventClass::kHash, "hdel", key);

@@ -123,6 +123,7 @@ void put_header(const StateHeader& header, Writer& out) {
   for (const LimitSetting& setting : limit_settings())
     out.put(header.request_limits.*setting.field);
   out.put_bytes(header.subscribers);
+  put_import_state(header.import, out);
 }
 
 StateHeader get_header(Reader& in) {
@@ -162,6 +163,7 @@ StateHeader get_header(Reader& in) {
     if (!setting.allows(header.request_limits.*setting.field)) in.fail();
   }
   header.subscribers = in.bytes();
+  header.import = get_import_state(in);
   return header;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/codec.hpp"
 #include "kv/core/batch.hpp"
+#include "kv/core/import_state.hpp"
 #include "kv/core/request_limits.hpp"
 #include "kv/store/keyspace.hpp"
 #include "kv/store/session.hpp"
@@ -45,6 +46,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               bytes subscribers, for each name and each node that has some:
 //                 u64 node, u8 kind (0: channel, 1: pattern, 2: shard channel), bytes name,
 //                 u32 number of clients
+//               u8 phase of an import (see ImportState), and unless that is zero: bytes source,
+//               u64 owner, u64 writes, u64 time, bytes replication id, u64 offset, u32 database
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -97,6 +100,7 @@ struct StateHeader {
   std::string users = {};        // see Users::encoded()
   RequestLimits request_limits = {};
   std::string subscribers = {};  // see Subscribers::encoded()
+  ImportState import = {};
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -30,6 +30,7 @@ struct Source {
   const SortedSet* scored = nullptr;
   const Set* plain = nullptr;
   double weight = 1;
+  bool ignores_scores = false;  // with AGGREGATE COUNT, all scores count as 1
 
   std::uint64_t count() const {
     return scored != nullptr ? scored->count() : plain != nullptr ? plain->count() : 0;
@@ -54,7 +55,7 @@ struct Source {
 
  private:
   double weighted(double score) const {
-    const double product = weight * score;
+    const double product = ignores_scores ? weight : weight * score;
     return std::isnan(product) ? 0 : product;  // infinity times zero
   }
 };
@@ -94,6 +95,7 @@ struct Accepted {
   bool weights = false;  // and AGGREGATE
   bool with_scores = false;
   bool limit = false;
+  bool counts = false;  // AGGREGATE COUNT, of Redis 8.8
 };
 
 std::optional<Reply> parse_combine_options(Args words, const Accepted& accepted, Combination& out) {
@@ -105,7 +107,9 @@ std::optional<Reply> parse_combine_options(Args words, const Accepted& accepted,
             in.checked(parse_double(in.word()), [] { return "ERR weight value is not a float"; });
       }
     } else if (accepted.weights && in.take("aggregate", 1)) {
-      const bool is_known = in.set("sum", out.aggregate, Aggregate::kSum) ||
+      const bool counts = accepted.counts && in.set("count", out.aggregate, Aggregate::kSum);
+      for (auto& source : out.sources) source.ignores_scores = counts;
+      const bool is_known = counts || in.set("sum", out.aggregate, Aggregate::kSum) ||
                             in.set("min", out.aggregate, Aggregate::kMin) ||
                             in.set("max", out.aggregate, Aggregate::kMax);
       if (!is_known) in.fail();
@@ -215,8 +219,10 @@ std::vector<Scored> combine(Combination combination, Combine how) {
   return members;
 }
 
-Reply combine(const Keyspace& keyspace, Args args, Combine how) {
-  const Accepted accepted{.weights = how != Combine::kDifference, .with_scores = true};
+Reply combine(const Keyspace& keyspace, std::uint32_t rules, Args args, Combine how) {
+  const Accepted accepted{.weights = how != Combine::kDifference,
+                          .with_scores = true,
+                          .counts = rules >= kRulesAtRealSize};
   auto combination = parse_combination(keyspace, args.subspan(1), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   const bool with_scores = combination->with_scores;
@@ -235,7 +241,8 @@ SortedSet combined(Combination combination, Combine how) {
   if (how == Combine::kUnion) {
     std::ranges::stable_sort(combination.sources, {}, &Source::count);
     const Source& largest = combination.sources.back();
-    if (largest.scored != nullptr && largest.weight == 1 && largest.count() > SortedSet::kFewMax) {
+    if (largest.scored != nullptr && largest.weight == 1 && !largest.ignores_scores &&
+        largest.count() > SortedSet::kFewMax) {
       copied = largest;
       result = copied.scored->clone();
       combination.sources.pop_back();
@@ -250,7 +257,8 @@ SortedSet combined(Combination combination, Combine how) {
 
 Reply combine_and_store(Execution& execution, Args args, Combine how, std::string_view event) {
   Keyspace& keyspace = execution.keyspace();
-  const Accepted accepted{.weights = how != Combine::kDifference};
+  const Accepted accepted{.weights = how != Combine::kDifference,
+                          .counts = execution.rules >= kRulesAtRealSize};
   auto combination = parse_combination(keyspace, args.subspan(2), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   SortedSet result = combined(std::move(*combination), how);
@@ -260,16 +268,16 @@ Reply combine_and_store(Execution& execution, Args args, Combine how, std::strin
   return size_reply(count);
 }
 
-Reply do_zdiff(const Keyspace& keyspace, Args args) {
-  return combine(keyspace, args, Combine::kDifference);
+Reply do_zdiff(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return combine(keyspace, rules, args, Combine::kDifference);
 }
 
-Reply do_zinter(const Keyspace& keyspace, Args args) {
-  return combine(keyspace, args, Combine::kIntersection);
+Reply do_zinter(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return combine(keyspace, rules, args, Combine::kIntersection);
 }
 
-Reply do_zunion(const Keyspace& keyspace, Args args) {
-  return combine(keyspace, args, Combine::kUnion);
+Reply do_zunion(const Keyspace& keyspace, std::uint32_t rules, Args args) {
+  return combine(keyspace, rules, args, Combine::kUnion);
 }
 
 // ZINTERCARD numkeys key [key …] [LIMIT limit]
@@ -311,7 +319,7 @@ constexpr Command kSortedSetCombineCommands[] = {
      .summary = "Like ZDIFF, but writes the result to a key."},
     {.name = "zinter", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zinter,
      .work = kOnIntersection, .since = "6.2.0", .syntax = "numkeys key [key ...] [WEIGHTS weight "
-         "...] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+         "...] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
      .summary = "Finds the members that all sorted sets have, and combines their scores."},
     {.name = "zintercard", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zintercard,
      .work = kOnIntersection, .since = "7.0.0", .syntax = "numkeys key [key ...] [LIMIT limit]",
@@ -319,15 +327,15 @@ constexpr Command kSortedSetCombineCommands[] = {
     {.name = "zinterstore", .arity = -4, .flags = kGrows, .keys = kStoreCounted,
      .run = do_zinterstore, .work = kOnIntersection, .since = "2.0.0",
      .syntax = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | "
-         "MAX>]", .summary = "Like ZINTER, but writes the result to a key."},
+         "MAX | COUNT>]", .summary = "Like ZINTER, but writes the result to a key."},
     {.name = "zunion", .arity = -3, .keys = counted_keys(Use::kRead, 1), .run = do_zunion,
      .work = kOnUnion<Type::kSortedSet>, .since = "6.2.0", .syntax = "numkeys key [key ...] "
-         "[WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+         "[WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
      .summary = "Finds the members that any sorted set has, and combines their scores."},
     {.name = "zunionstore", .arity = -4, .flags = kGrows, .keys = kStoreCounted,
      .run = do_zunionstore, .work = kOnUnion<Type::kSortedSet>, .since = "2.0.0",
      .syntax = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | "
-         "MAX>]", .summary = "Like ZUNION, but writes the result to a key."},
+         "MAX | COUNT>]", .summary = "Like ZUNION, but writes the result to a key."},
 };
 // clang-format on
 extern constexpr Rows kSortedSetCombineRows{group::kSortedSet, kRulesBeyondStrings,
