@@ -29,6 +29,8 @@ find_package(CLI11 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(codecs REQUIRED IMPORTED_TARGET zlib liblzma liblz4)
+find_package(BZip2 REQUIRED)
 pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(mpfr REQUIRED IMPORTED_TARGET mpfr)
 pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
@@ -51,9 +53,10 @@ holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls 
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                          LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
-                                 tls script
+                                 tls script collection
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
-                              PkgConfig::tomlplusplus Threads::Threads)
+                              PkgConfig::tomlplusplus Threads::Threads PkgConfig::zstd
+                              PkgConfig::codecs BZip2::BZip2)
 # See traversal.cpp, string_table.cpp and inner_costs.cpp in src/script.
 foreach(function luaH_next luaS_newlstr luaH_getnum luaH_setnum luaH_set luaH_getn luaT_gettm
                  luaC_step luaC_fullgc luaD_call lua_pcall lua_lessthan luaL_addlstring luaX_next)

@@ -26,8 +26,9 @@ holdfast_fuzz(requests LINK resp SOURCES requests_fuzz.cpp)
 holdfast_fuzz(frames LINK wire SOURCES frames_fuzz.cpp)
 holdfast_fuzz(tls LINK tls SOURCES tls_fuzz.cpp)
 holdfast_fuzz(users LINK kv SOURCES users_fuzz.cpp)
-holdfast_fuzz(values LINK kv resp SOURCES values_fuzz.cpp ${CMAKE_SOURCE_DIR}/src/cli/import/rdb_file.cpp
-  ${CMAKE_SOURCE_DIR}/src/cli/backup/rebuild_commands.cpp)
+set(snapshot_reader input.cpp snapshot_reader.cpp terminal.cpp value_reader.cpp)
+list(TRANSFORM snapshot_reader PREPEND ${CMAKE_SOURCE_DIR}/src/cli/import/)
+holdfast_fuzz(values LINK kv SOURCES values_fuzz.cpp ${snapshot_reader})
 # Uses the simulated node of the frontend tests.
 holdfast_fuzz(commands LINK frontend SOURCES commands_fuzz.cpp)
 target_link_libraries(fuzz_commands PRIVATE GTest::gtest)

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/check.hpp"
-#include "cli/import/rdb_file.hpp"
+#include "cli/import/snapshot_reader.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 
@@ -35,10 +35,29 @@ void restore(std::string body) {
   CHECK(again && count_in((*again)->content()) == count_in((*entry)->content()));
 }
 
-void import_file(std::string file) {
-  put_little(rdb_checksum(file), 8, file);
-  if (!cli::is_rdb_file(file)) return;
-  static_cast<void>(cli::convert_rdb_file(file, [](std::string_view) { return true; }));
+// Splits values into tiny parts, and loads each.
+struct PartLoader : cli::importing::SnapshotSink {
+  std::size_t part_bytes() const override { return 16; }
+  void add_command(const cli::importing::Place&, Args) override {}
+  void add_part(const cli::importing::StoredKey& key,
+                const cli::importing::ValuePart& part) override {
+    static_cast<void>(load_rdb_value(key.name, part.bytes, key.version, kStringBytesMax));
+  }
+  void end_key(const cli::importing::StoredKey&) override {}
+};
+
+void import_file(std::string_view file) {
+  using namespace cli::importing;
+  Input input(file);
+  if (!is_snapshot(input)) return;
+  const LeaveOut skip = [](const Place&, const std::string&) { return true; };
+  PartLoader loader;
+  Extremes extremes;
+  try {
+    SnapshotReader(input, &loader, skip, extremes).read({});
+  } catch (const Failure&) {
+    return;  // a refusal is a right answer
+  }
 }
 
 void load_piece(Type type, std::string_view piece) {

@@ -58,6 +58,9 @@ foreach(program clients differential docs)
   set_tests_properties(${program}/all PROPERTIES LABELS ${program} TIMEOUT 600 RUN_SERIAL TRUE)
 endforeach()
 
+add_test(NAME moving_in/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/moving_in/run $<TARGET_FILE:holdfast>)
+set_tests_properties(moving_in/all PROPERTIES LABELS moving_in TIMEOUT 600)
+
 # Tests with the folders, backups and names that the releases have stored.
 add_test(NAME releases/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/releases/run $<TARGET_FILE:holdfast>)
 set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)

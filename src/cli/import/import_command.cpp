@@ -1,156 +1,163 @@
 #include "cli/commands.hpp"
 
-#include <fcntl.h>
-#include <fmt/format.h>
-#include <sys/mman.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
-#include <cerrno>
-#include <cstring>
-#include <iostream>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 
-#include "cli/cli.hpp"
 #include "cli/endpoints.hpp"
-#include "cli/import/importer.hpp"
-#include "cli/import/rdb_file.hpp"
-#include "client/node_status.hpp"
+#include "cli/import/server_import.hpp"
+#include "cli/settings/addresses.hpp"
+#include "cli/settings/settings.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
-constexpr int kUnknown = 4;
-constexpr auto kConnectTime = std::chrono::seconds(10);
+// The Redis server from which data comes.
+struct SourceSettings {
+  explicit SourceSettings(CLI::App& command) : settings(command) {
+    settings.add_text("source-user", "User to log in as at the source", access.user);
+    settings.add_secret("source-password", SecretKind::kPassword, "",
+                        "File that contains the source's password. The\n"
+                        "variable HOLDFAST_SOURCE_PASSWORD can have it too",
+                        access.password);
+    settings.add_path(
+        "source-tls-ca-cert-file", "FILE",
+        "Certificates of the authorities by which the\nsource's certificate is checked",
+        files.authorities);
+    settings.add_path("source-tls-cert-file", "FILE",
+                      "Certificate by which this client proves to the\nsource who it is",
+                      files.certificate);
+    settings.add_path("source-tls-key-file", "FILE", "Private key of that certificate", files.key);
+  }
+
+  importing::Server read(const std::string& url) {
+    settings.collect();
+    settings.read();
+    print_warnings(settings);
+    ServerList servers;
+    try {
+      servers = read_servers(url);
+    } catch (const BadValue& error) {
+      throw CLI::ValidationError("the source", error.what());
+    }
+    if (servers.addresses.size() != 1) throw CLI::ValidationError("the source is one server");
+    take_login(servers, Source::kFlag, {access.user, settings.source_of("source-user")},
+               {access.password, settings.source_of("source-password")});
+    if (servers.uses_tls || !files.authorities.empty() || !files.certificate.empty()) {
+      auto context = tls::Context::from_files(files, tls::Demand::kRequired);
+      if (!context) throw CLI::ValidationError(context.error());
+      access.tls = std::make_shared<const tls::Context>(std::move(*context));
+    }
+    return {servers.addresses.front(), access};
+  }
+
+  Settings settings;
+  client::Access access;
+  tls::Files files;
+};
 
 struct ImportSettings {
-  std::string file = "-";
+  std::string input = "-";
+  importing::Options options;
+  bool follows = false;
+  bool switches = false;
+  bool ends = false;
   std::shared_ptr<Endpoints> endpoints;
+  std::optional<SourceSettings> source;
 };
 
-// Prefers the leader, which need not forward the commands. Otherwise takes any node that answers.
-std::optional<Address> choose_node(const Endpoints& endpoints) {
-  std::optional<Address> chosen;
-  for (const Address& address : endpoints.addresses) {
-    const auto status = client::ask_status(address, endpoints.access);
-    if (!status) {
-      std::cerr << "holdfast: " << address.to_string() << ": " << status.error() << "\n";
-      continue;
-    }
-    if (status->leads()) return address;
-    if (!chosen) chosen = address;
+importing::Link connect_before_sending(importing::Cluster& cluster) {
+  try {
+    return cluster.connect();
+  } catch (const importing::Failure& failure) {
+    throw importing::Failure(std::string(failure.what()) + "; nothing was sent");
   }
-  return chosen;
 }
 
-// A file in memory.
-class MappedFile {
- public:
-  explicit MappedFile(int file) {
-    struct ::stat status {};
-    if (::fstat(file, &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0) return;
-    const auto size = static_cast<std::size_t>(status.st_size);
-    void* memory = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, file, 0);
-    if (memory != MAP_FAILED) bytes_ = {static_cast<const char*>(memory), size};
+int run_import(ImportSettings& settings) {
+  importing::Cluster cluster(settings.endpoints->addresses, settings.endpoints->access);
+  const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
+  if (!is_server && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError("--follow and --switch-over need a server: redis://HOST:PORT");
   }
-  ~MappedFile() {
-    if (!bytes_.empty()) ::munmap(const_cast<char*>(bytes_.data()), bytes_.size());
+  if (!is_server && !settings.ends) {
+    auto files = importing::open_input_files(settings.input);
+    importing::catch_interruptions();
+    return importing::import_files(std::move(files), connect_before_sending(cluster),
+                                   settings.options);
   }
-  MappedFile(const MappedFile&) = delete;
-  MappedFile& operator=(const MappedFile&) = delete;
+  const auto source = settings.ends ? importing::Server() : settings.source->read(settings.input);
+  connect_before_sending(cluster);
+  importing::catch_interruptions();
+  if (settings.ends) return importing::end_import(cluster);
+  if (settings.follows)
+    return importing::follow(source, cluster, settings.options, settings.switches);
+  if (settings.switches) return importing::switch_over(source, cluster);
+  return importing::copy_server(source, cluster, settings.options);
+}
 
-  std::string_view bytes() const { return bytes_; }  // empty if the file can't be mapped
-
- private:
-  std::string_view bytes_;
-};
-
-// Sends the commands of an RDB file. One thread converts the file, while the importer reads the
-// commands as if they came from a file.
-Importer::Outcome import_rdb(Importer& importer, std::string_view file) {
-  int sockets[2];
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) != 0) {
-    return {.stopped = std::string("can't make a socket: ") + std::strerror(errno)};
-  }
-  const auto write = [&](std::string_view commands) {
-    while (!commands.empty()) {
-      const ssize_t size = ::send(sockets[1], commands.data(), commands.size(), MSG_NOSIGNAL);
-      if (size < 0 && errno == EINTR) continue;
-      if (size < 0) return false;  // the importer has stopped
-      commands.remove_prefix(static_cast<std::size_t>(size));
-    }
-    return true;
-  };
-  std::expected<void, std::string> converted;
-  std::jthread converter([&] {
-    converted = convert_rdb_file(file, write);
-    ::close(sockets[1]);
+void add_compare_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("compare",
+                                         "Compare the keys, values, expiries and functions of\n"
+                                         "a Redis or Valkey server with those of a cluster.\n"
+                                         "Exit code 1: they differ, or could not be compared");
+  const auto settings = std::make_shared<ImportSettings>();
+  command
+      ->add_option("SOURCE", settings->input,
+                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
+      ->required();
+  settings->source.emplace(*command);
+  settings->endpoints = add_endpoints(*command);
+  command->callback([settings, &exit_code] {
+    importing::Cluster cluster(settings->endpoints->addresses, settings->endpoints->access);
+    exit_code = importing::compare(settings->source->read(settings->input), cluster);
   });
-  Importer::Outcome outcome = importer.run(sockets[0]);
-  ::close(sockets[0]);
-  converter.join();
-  if (!converted) outcome.stopped = converted.error();
-  return outcome;
-}
-
-int report(const Importer::Outcome& outcome, double seconds) {
-  std::cout << fmt::format("{} commands answered in {:.1f} s, {} errors\n", outcome.answered,
-                           seconds, outcome.errors);
-  if (outcome.stopped) std::cerr << "holdfast: import stopped: " << *outcome.stopped << "\n";
-  if (outcome.unanswered > 0) return kUnknown;
-  return outcome.stopped || outcome.errors > 0 ? kFailed : 0;
-}
-
-int run_import(const ImportSettings& settings) {
-  const bool is_stdin = settings.file == "-";
-  const int input = is_stdin ? STDIN_FILENO : ::open(settings.file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (input < 0) {
-    std::cerr << "holdfast: " << settings.file << ": " << std::strerror(errno) << "\n";
-    return kFailed;
-  }
-  const auto address = choose_node(*settings.endpoints);
-  if (!address) {
-    std::cerr << "holdfast: no node answered; nothing was sent\n";
-    return kFailed;
-  }
-  auto connection = client::connect(*address, settings.endpoints->access, kConnectTime);
-  if (!connection) {
-    std::cerr << "holdfast: " << address->to_string() << ": " << connection.error()
-              << "; nothing was sent\n";
-    return kFailed;
-  }
-  const auto begin = client::Clock::now();
-  Importer importer(std::move(*connection));
-  const MappedFile file(input);
-  const auto outcome =
-      is_rdb_file(file.bytes()) ? import_rdb(importer, file.bytes()) : importer.run(input);
-  if (!is_stdin) ::close(input);
-  return report(outcome, std::chrono::duration<double>(client::Clock::now() - begin).count());
 }
 
 }  // namespace
 
 void add_import_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("import",
-                                         "Send the commands in a file to a cluster. The file\n"
-                                         "comes from `holdfast export`, or is a snapshot (RDB)\n"
-                                         "or an append-only file of Redis or Valkey.\n"
+                                         "Bring data into a cluster: from a running Redis or\n"
+                                         "Valkey, from its snapshot (RDB) or append-only file\n"
+                                         "or folder, or from commands, as `holdfast export`\n"
+                                         "writes them. Files may be compressed.\n"
                                          "Exit code 1: a command or the whole import failed\n"
                                          "Exit code 4: some commands may or may not have\n"
                                          "been executed");
   const auto settings = std::make_shared<ImportSettings>();
+  importing::Options& options = settings->options;
   command
-      ->add_option("FILE", settings->file,
-                   "Commands in the Redis protocol, or one per line.\n- reads them from stdin")
+      ->add_option("FILE", settings->input,
+                   "A file, a folder, - for stdin, or a server:\n"
+                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
       ->capture_default_str();
+  command->add_flag("--allow-truncated", options.allows_truncated,
+                    "Import a file that is cut off, up to the cut");
+  command->add_flag("--skip-unsupported", options.skips_unsupported,
+                    "Skip and list what Holdfast can't store, such as the\ndata of modules");
+  auto* follow = command->add_flag("--follow", settings->follows,
+                                   "Copy the server, and then apply its writes until the\n"
+                                   "switch-over. The cluster refuses other writers");
+  command
+      ->add_flag("--replace", options.replaces,
+                 "With --follow: delete the keys that the cluster has")
+      ->needs(follow);
+  auto* switch_over = command->add_flag("--switch-over", settings->switches,
+                                        "Make the server refuse writes, wait for its last\n"
+                                        "ones, and open the cluster for writes");
+  command
+      ->add_flag(
+          "--end", settings->ends,
+          "End an import whose process is gone: the cluster\ntakes writes, and keys expire again")
+      ->excludes(follow, switch_over);
+  settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   command->callback([settings, &exit_code] { exit_code = run_import(*settings); });
+  add_compare_command(app, exit_code);
 }
 
 }  // namespace holdfast::cli

@@ -1,183 +1,156 @@
 #include "cli/import/importer.hpp"
 
-#include <unistd.h>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <iostream>
 #include <iterator>
-#include <span>
-#include <string_view>
 #include <thread>
 #include <utility>
 
-#include "cli/import/rdb_file.hpp"
-#include "kv/core/call.hpp"
+#include "cli/cli.hpp"
+#include "cli/import/link.hpp"
+#include "kv/machine/command_table.hpp"
 
-namespace holdfast::cli {
+namespace holdfast::cli::importing {
 
 namespace {
 
-using Event = resp::RequestParser::Event;
+using kv::same_word;
 
-constexpr std::size_t kReadBytes = 256 << 10;
+constexpr int kUnknown = 4;
 constexpr std::size_t kBatchBytes = 64 << 10;
 // Limits of the commands that have no reply yet. A command above the limit is sent alone.
 constexpr std::size_t kSentMax = 1000;
 constexpr std::size_t kSentBytesMax = 16 << 20;
 constexpr std::uint64_t kReportsMax = 10;
-constexpr std::size_t kValueBytesMax = 512 << 20;
 // Longer than the default --request-timeout of a server.
 constexpr auto kReplyTimeout = std::chrono::minutes(2);
 constexpr auto kRetryTime = std::chrono::minutes(1);
 constexpr auto kRetryPause = std::chrono::milliseconds(200);
 
-resp::RequestLimits limits() {
-  resp::RequestLimits limits;
-  limits.argument_bytes_max = kValueBytesMax;
-  limits.command_bytes_max = 2 * kValueBytesMax;
-  return limits;
-}
-
-bool same_word(std::string_view word, std::string_view upper) {
-  return std::ranges::equal(word, upper, [](char a, char b) {
-    return (a >= 'a' && a <= 'z' ? static_cast<char>(a - 'a' + 'A') : a) == b;
-  });
-}
-
 // CLIENT REPLY suppresses replies, so later ones could not be matched with their commands.
-bool silences_replies(std::span<const std::string_view> args) {
-  return args.size() > 1 && same_word(args[0], "CLIENT") && same_word(args[1], "REPLY");
+bool silences_replies(Args args) {
+  return args.size() > 1 && same_word(args[0], "client") && same_word(args[1], "reply");
 }
 
-// Why the input can't be commands, judging by its first bytes.
-std::optional<std::string> objection_to(std::string_view bytes) {
-  if (is_rdb_file(bytes)) {
-    return "a snapshot of Redis (RDB) can't be imported from stdin: give the name of its file; see "
-           "docs/backup.md, \"Import from Redis\"";
-  }
-  if (bytes.starts_with("\x1f\x8b") || bytes.starts_with("\x28\xb5\x2f\xfd") ||
-      bytes.starts_with("BZh") ||
-      bytes.starts_with("\xfd"
-                        "7zXZ")) {
-    return "the input is compressed: decompress it first";
-  }
-  if (bytes.starts_with("HOLDSNAP")) {
-    return "the input is a backup, not commands: pipe it through holdfast export";
-  }
-  return std::nullopt;
+std::uint64_t count_of(const StreamCommand& command) {
+  std::uint64_t count = command.place.count;
+  for (const Place& place : command.later) count += place.count;
+  return count;
 }
 
 }  // namespace
 
-Importer::Outcome Importer::run(int input) {
-  parser_.set_limits(limits());
+Importer::Outcome Importer::run(const std::function<void()>& produce) {
+  std::optional<std::string> failure;
+  const auto attempt = [&](const std::function<void()>& work) {
+    try {
+      work();
+    } catch (const std::exception& error) {
+      if (!failure) failure = error.what();
+    }
+  };
   {
     const std::jthread receiver([this] { receive_all(); });
-    read_all(input);
-    (void)wait_until([this] { return sent_.empty(); });
+    attempt(produce);
+    attempt([this] { wait_for_all(); });
     const std::lock_guard lock(mutex_);
     is_all_sent_ = true;
     changed_.notify_all();
   }
+  if (failure) outcome_.stopped = failure;
   report_refused(refused_.take());
-  outcome_.unanswered = sent_.size();
+  for (const StreamCommand& command : sent_) outcome_.unanswered += count_of(command);
   if (outcome_.unanswered > 0) {
-    std::cerr << "holdfast: " << sent_.size() << " commands, beginning with command "
-              << sent_.front().number << " at offset " << sent_.front().offset
-              << ", may or may not have been executed.\nImport them again only if it does no harm "
-                 "to execute them twice, as with SET.\n";
+    notice(fmt::format(
+        "{} commands, beginning with {}, may or may not have been executed.\nImport them again "
+        "only if it does no harm to execute them twice, as with SET.",
+        outcome_.unanswered, sent_.front().place.text()));
   }
   return outcome_;
 }
 
-void Importer::read_all(int input) {
-  std::string buffer(kReadBytes, '\0');
-  while (!is_stopped()) {
-    const ssize_t size = ::read(input, buffer.data(), buffer.size());
-    if (size < 0 && errno == EINTR) continue;
-    if (size < 0) return stop(std::string("can't read the input: ") + std::strerror(errno));
-    if (size == 0) return end_of_input();
-    std::string_view bytes(buffer.data(), static_cast<std::size_t>(size));
-    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-    if (fed_ == 0 && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-    if (const auto objection = fed_ == 0 ? objection_to(bytes) : std::nullopt) {
-      return stop(*objection);
-    }
-    if (!feed(bytes) || !send_batch()) return;
-  }
-}
-
-bool Importer::feed(std::string_view bytes) {
-  parser_.feed(bytes);
-  fed_ += bytes.size();
-  return take_commands();
-}
-
-bool Importer::take_commands() {
-  for (;;) {
-    const Event event = parser_.next();
-    const std::uint64_t number = next_number_;
-    const std::uint64_t offset = next_offset_;
-    if (event == Event::kNeedMore) return true;
-    if (event == Event::kError) {
-      stop("command " + std::to_string(number) + " at offset " + std::to_string(offset) +
-           " is malformed: " + parser_.error());
-      return false;
-    }
-    ++next_number_;
-    next_offset_ = fed_ - parser_.unread_bytes();
-    if (event == Event::kTooLarge) {
-      report(number, offset, "the command is too large");
-    } else if (!add_command(number, offset)) {
-      return false;
-    }
-    if (batch_bytes_ >= kBatchBytes && !send_batch()) return false;
-  }
-}
-
-// Adds the newline that may be missing after the last command.
-void Importer::end_of_input() {
-  if (parser_.is_within_command() && !feed("\r\n")) return;
-  if (send_batch() && parser_.is_within_command()) {
-    stop("the input ends within command " + std::to_string(next_number_) +
-         ", which begins at offset " + std::to_string(next_offset_));
-  }
-}
-
-bool Importer::add_command(std::uint64_t number, std::uint64_t offset) {
-  const auto args = parser_.args();
+void Importer::add(const Place& place, Args args) {
   if (silences_replies(args)) {
-    report(number, offset, "CLIENT REPLY can't be imported");
-    return true;
+    const std::lock_guard lock(mutex_);
+    report(place, "CLIENT REPLY can't be imported");
+  } else if (args.size() == 2 && same_word(args[0], "select")) {
+    select(place, args);
+  } else if (transaction_) {
+    add_to_transaction(place, args);
+  } else if (args.size() == 1 && same_word(args[0], "multi")) {
+    transaction_.emplace(place, args, database_.added);
+  } else {
+    add_to_batch({place, args, database_.added});
   }
-  bool is_confirmed = true;
-  if (args.size() == 2 && same_word(args[0], "SELECT")) {
-    const auto database = kv::parse_database(args[1], kv::kDatabasesMax);
-    is_confirmed = database && !databases_.insert(*database).second;
-    database_ = database.value_or(database_);
+}
+
+// The first SELECT of each database must be answered before anything else is sent.
+void Importer::select(const Place& place, Args args) {
+  const auto database = kv::parse_database(args[1], kv::kDatabasesMax);
+  if (!database || !database_.known.contains(*database)) {
+    const std::uint32_t before = transaction_ ? transaction_->database : database_.added;
+    wait_for_all();
+    add_to_batch({place.uncounted(), args, before});
+    add_to_batch(StreamCommand::select(before));
+    wait_for_all();
+    const std::lock_guard lock(mutex_);
+    if (const auto error = std::exchange(select_error_, std::nullopt); error || !database) {
+      throw Failure(place.text() + " selects a database that the server does not have: " +
+                    error.value_or("") + ". The commands before it were imported; those after it " +
+                    "were not. The server's option --databases sets how many there are");
+    }
+    database_.known.insert(*database);
   }
-  batch_bytes_ += batch_.emplace_back(number, offset, args, database_).request.size();
-  return is_confirmed || (send_batch() && wait_until([this] { return sent_.empty(); }));
+  database_.added = *database;
+  const StreamCommand command(place, args, *database);
+  transaction_ ? transaction_->append(command) : add_to_batch(command);
+}
+
+// A transaction ends in the database in which it began. So the commands after it get the right one,
+// whether it is executed or not.
+void Importer::add_to_transaction(const Place& place, Args args) {
+  const Args inner = kv::parse_call(args).args;
+  const bool is_last = inner.size() == 1 && same_word(inner[0], "exec");
+  const bool changes_database = is_last && database_.added != transaction_->database;
+  if (changes_database) transaction_->append(StreamCommand::select(transaction_->database));
+  transaction_->append({place, args});
+  if (is_last) add_to_batch(*std::exchange(transaction_, std::nullopt));
+  if (changes_database) add_to_batch(StreamCommand::select(database_.added));
+}
+
+void Importer::discard_transaction() {
+  if (transaction_) database_.added = std::exchange(transaction_, std::nullopt)->database;
+}
+
+void Importer::add_to_batch(StreamCommand command) {
+  if (command.request.size() >= kBatchBytes) send_batch();
+  batch_bytes_ += batch_.emplace_back(std::move(command)).request.size();
+  if (batch_bytes_ >= kBatchBytes || batch_.size() >= kSentMax / 4) send_batch();
 }
 
 // Sends the batch once the server has answered enough of the earlier commands.
-bool Importer::send_batch() {
-  if (batch_.empty()) return !is_stopped();
-  const bool is_ready = wait_until([this] {
+void Importer::send_batch() {
+  if (batch_.empty()) return;
+  wait_until([this] {
     const bool has_room =
         sent_.size() + batch_.size() <= kSentMax && sent_bytes_ + batch_bytes_ <= kSentBytesMax;
     return has_room || sent_.empty();
   });
   batch_bytes_ = 0;
-  return is_ready && send(std::exchange(batch_, {}));
+  send(std::exchange(batch_, {}));
+}
+
+void Importer::wait_for_all() {
+  send_batch();
+  wait_until([this] { return sent_.empty(); });
 }
 
 // Refused commands are sent again when everything else has been answered, and before any new one,
 // so that writes of the same key keep their order.
 template <class Condition>
-bool Importer::wait_until(Condition is_ready) {
+void Importer::wait_until(Condition is_ready) {
   for (;;) {
     std::deque<StreamCommand> again;
     {
@@ -185,19 +158,19 @@ bool Importer::wait_until(Condition is_ready) {
       changed_.wait(lock, [&] {
         return outcome_.stopped || (refused_.empty() ? is_ready() : sent_.empty());
       });
-      if (outcome_.stopped) return false;
-      if (refused_.empty()) return true;
+      if (outcome_.stopped) throw Failure(*outcome_.stopped);
+      if (refused_.empty()) return;
       again = take_refused();
     }
     std::this_thread::sleep_for(kRetryPause);
-    if (!send(std::move(again))) return false;
+    send(std::move(again));
   }
 }
 
 // Selects for each command the database for which it was meant, and then the present one again.
 std::deque<StreamCommand> Importer::take_refused() {
   std::deque<StreamCommand> commands;
-  std::uint32_t selected = sent_database_;
+  std::uint32_t selected = database_.sent;
   const auto select = [&](std::uint32_t database) {
     if (database != std::exchange(selected, database)) {
       commands.push_back(StreamCommand::select(database));
@@ -207,12 +180,12 @@ std::deque<StreamCommand> Importer::take_refused() {
     select(command.database);
     commands.push_back(std::move(command));
   }
-  select(sent_database_);
+  select(database_.sent);
   return commands;
 }
 
-bool Importer::send(std::deque<StreamCommand> commands) {
-  sent_database_ = commands.back().database;
+void Importer::send(std::deque<StreamCommand> commands) {
+  database_.sent = commands.back().database;
   std::string bytes;
   for (const StreamCommand& command : commands) bytes += command.request;
   {
@@ -222,79 +195,89 @@ bool Importer::send(std::deque<StreamCommand> commands) {
   }
   changed_.notify_all();
   const auto sent = connection_.send_bytes(bytes, client::Clock::now() + kReplyTimeout);
-  if (!sent) stop(sent.error());
-  return sent.has_value();
+  if (sent) return;
+  stop(sent.error());
+  throw Failure(sent.error());
 }
 
 void Importer::receive_all() {
-  while (awaits_reply()) {
-    const auto reply = connection_.receive(client::Clock::now() + kReplyTimeout);
-    if (!reply) return stop(reply.error());
-    check(*reply);
+  std::vector<resp::Value> replies;
+  while (const std::size_t count = await_replies()) {
+    for (replies.clear(); replies.size() < count;) {
+      auto reply = connection_.receive(client::Clock::now() + kReplyTimeout);
+      if (!reply) return stop(reply.error());
+      replies.push_back(std::move(*reply));
+    }
+    check(replies);
   }
 }
 
-// Blocks until a reply is due. Returns false if none will come any more.
-bool Importer::awaits_reply() {
+std::size_t Importer::await_replies() {
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [this] { return !sent_.empty() || is_all_sent_ || outcome_.stopped; });
-  return !sent_.empty();
+  return sent_.empty() ? 0 : 1 + sent_.front().later.size();
 }
 
-void Importer::check(const resp::Value& reply) {
-  std::unique_lock lock(mutex_);
+void Importer::check(const std::vector<resp::Value>& replies) {
+  const std::lock_guard lock(mutex_);
   StreamCommand command = std::move(sent_.front());
   sent_.pop_front();
-  sent_bytes_ -= command.request.size();
-  const auto* error = std::get_if<resp::Value::Error>(&reply.value);
+  const std::size_t bytes = command.request.size();
+  sent_bytes_ -= bytes;
+  const std::string* error = error_in(replies.back());
   if (error != nullptr && command.is_select) {
-    // The lock stays held: the sender would go on if it saw the empty queue without the stop.
-    outcome_.stopped = outcome_.stopped.value_or(
-        "command " + std::to_string(command.number) + " at offset " +
-        std::to_string(command.offset) + " selects a database that the server does not have: " +
-        error->text + ". The commands before it were imported; those after it were not. The " +
-        "server's option --databases sets how many there are");
-    return changed_.notify_all();
-  }
-  if (error != nullptr && is_to_be_sent_again(*error)) {
-    refused_.add(std::move(command), error->text);
+    select_error_ = *error;
+  } else if (error != nullptr && is_to_be_sent_again(*error)) {
+    refused_.add(std::move(command), *error);
   } else {
-    if (command.number != 0) ++outcome_.answered;
-    refused_since_.reset();
-    const auto overtaken = refused_.overtaken_by(command);
-    lock.unlock();
-    report_refused(overtaken);
-    if (error != nullptr) report(command.number, command.offset, error->text);
+    outcome_.answered += count_of(command);
+    if (!command.is_select) refused_since_.reset();
+    if (!refused_.empty()) report_refused(refused_.overtaken_by(command));
+    report_errors(command, replies);
   }
-  changed_.notify_all();
+  // The sender needs room for a whole batch, so it is not woken for each reply.
+  if (sent_.size() % (kSentMax / 8) == 0 || bytes >= kBatchBytes) {
+    changed_.notify_all();
+  }
 }
 
-bool Importer::is_to_be_sent_again(const resp::Value::Error& error) {
-  if (!RefusedCommands::is_refusal(error.text)) return false;
+void Importer::report_errors(const StreamCommand& command,
+                             const std::vector<resp::Value>& replies) {
+  for (std::size_t i = 0; i < replies.size(); ++i) {
+    const std::string* error = error_in(replies[i]);
+    if (error != nullptr) report(i == 0 ? command.place : command.later[i - 1], *error);
+  }
+  if (command.later.empty()) return;
+  if (std::holds_alternative<resp::Value::Null>(replies.back().value)) {
+    report(command.later.back(), "the transaction was not executed, because a watched key changed");
+  }
+  const auto& results = items_in(replies.back());
+  for (std::size_t i = 0; i < std::min(results.size(), command.later.size()); ++i) {
+    if (const std::string* error = error_in(results[i])) report(command.later[i], *error);
+  }
+}
+
+bool Importer::is_to_be_sent_again(const std::string& error) {
+  if (!RefusedCommands::is_refusal(error)) return false;
   const auto now = client::Clock::now();
   if (!refused_since_) {
     refused_since_ = now;
-    std::cerr << "holdfast: sending again the commands that the cluster refused: " << error.text
-              << std::endl;
+    notice("sending again the commands that the cluster refused: " + error);
   }
   return now - *refused_since_ < kRetryTime;
 }
 
 void Importer::report_refused(const std::deque<RefusedCommands::Refused>& refused) {
   for (const auto& [command, error] : refused) {
-    {
-      const std::lock_guard lock(mutex_);
-      ++outcome_.answered;
-    }
-    report(command.number, command.offset, error);
+    outcome_.answered += count_of(command);
+    report(command.place, error);
   }
 }
 
-void Importer::report(std::uint64_t number, std::uint64_t offset, const std::string& error) {
-  const std::lock_guard lock(mutex_);
+void Importer::report(const Place& place, const std::string& error) {
   if (++outcome_.errors > kReportsMax) return;
-  std::cerr << "holdfast: command " << number << " at offset " << offset << ": " << error << "\n";
-  if (outcome_.errors == kReportsMax) std::cerr << "holdfast: further errors are not shown\n";
+  notice(place.text() + ": " + with_remedy(error));
+  if (outcome_.errors == kReportsMax) notice("further errors are not shown");
 }
 
 void Importer::stop(const std::string& reason) {
@@ -305,9 +288,13 @@ void Importer::stop(const std::string& reason) {
   changed_.notify_all();
 }
 
-bool Importer::is_stopped() {
-  const std::lock_guard lock(mutex_);
-  return outcome_.stopped.has_value();
+int report_outcome(const Importer::Outcome& outcome, client::Clock::time_point begin) {
+  const std::chrono::duration<double> taken = client::Clock::now() - begin;
+  std::cout << fmt::format("{} commands answered in {:.1f} s, {} errors\n", outcome.answered,
+                           taken.count(), outcome.errors);
+  if (outcome.stopped) notice("import stopped: " + *outcome.stopped);
+  if (outcome.unanswered > 0) return kUnknown;
+  return outcome.stopped || outcome.errors > 0 ? kFailed : 0;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::cli::importing

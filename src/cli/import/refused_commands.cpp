@@ -12,13 +12,16 @@
 
 namespace holdfast::cli {
 
-StreamCommand::StreamCommand(std::uint64_t n, std::uint64_t at,
-                             std::span<const std::string_view> args, std::uint32_t db)
-    : number(n),
-      offset(at),
+StreamCommand::StreamCommand(const importing::Place& at, std::span<const std::string_view> args,
+                             std::uint32_t db)
+    : place(at),
       database(db),
       is_select(frontend::same_word(args[0], "select")),
       writes_(!is_select) {
+  constexpr std::size_t kFrameBytes = 24;
+  std::size_t bytes = kFrameBytes;
+  for (const std::string_view word : args) bytes += word.size() + kFrameBytes;
+  request.reserve(bytes);
   resp::write_request(args, request);
   const kv::Call call = kv::parse_call(args);
   if (!call.is_valid()) return;
@@ -32,7 +35,12 @@ StreamCommand::StreamCommand(std::uint64_t n, std::uint64_t at,
 
 StreamCommand StreamCommand::select(std::uint32_t database) {
   const std::string number = std::to_string(database);
-  return {0, 0, std::array<std::string_view, 2>{"SELECT", number}, database};
+  return {{}, std::array<std::string_view, 2>{"SELECT", number}, database};
+}
+
+void StreamCommand::append(const StreamCommand& next) {
+  request += next.request;
+  later.push_back(next.place);
 }
 
 bool StreamCommand::conflicts_with(const StreamCommand& other) const {

@@ -8,23 +8,27 @@
 #include <utility>
 #include <vector>
 
+#include "cli/import/destination.hpp"
+
 namespace holdfast::cli {
 
-// A command that `holdfast import` sends.
+// A command that `holdfast import` sends, or a whole transaction.
 struct StreamCommand {
-  // `n` is the command's number in the input, `at` its offset, and `db` the selected database.
-  // REQUIRES: `args` is not empty.
-  StreamCommand(std::uint64_t n, std::uint64_t at, std::span<const std::string_view> args,
+  // `db` is the selected database. REQUIRES: `args` is not empty.
+  StreamCommand(const importing::Place& at, std::span<const std::string_view> args,
                 std::uint32_t db = 0);
   // A command that is not in the input.
   static StreamCommand select(std::uint32_t database);
 
+  // Adds the next command of a transaction. REQUIRES: this object began with MULTI.
+  void append(const StreamCommand& next);
+
   // Whether the result depends on which of the two is executed first: both may write the same key.
   bool conflicts_with(const StreamCommand& other) const;
 
-  std::uint64_t number;  // from one; zero: not in the input
-  std::uint64_t offset;
-  std::uint32_t database;  // the one that is selected after this command
+  importing::Place place;
+  std::vector<importing::Place> later;  // of the commands after MULTI
+  std::uint32_t database;               // the one that is selected after this command
   bool is_select;
   std::string request;
 

@@ -8,7 +8,7 @@ namespace {
 using Words = std::vector<std::string_view>;
 
 StreamCommand command(const Words& words, std::uint64_t number = 1) {
-  return {number, 0, words};
+  return {{.number = number}, words};
 }
 
 TEST(RefusedCommands, WritesOfOneKey_Conflict) {
@@ -36,12 +36,12 @@ TEST(RefusedCommands, OvertakenByAWriteOfTheirKey_AreRemoved) {
   refused.add(command({"SET", "c", "1"}, 4), "TRYAGAIN x");
   const auto overtaken = refused.overtaken_by(command({"SET", "a", "2"}, 5));
   ASSERT_EQ(overtaken.size(), 2u);
-  EXPECT_EQ(overtaken[0].command.number, 1u);
-  EXPECT_EQ(overtaken[1].command.number, 3u);
+  EXPECT_EQ(overtaken[0].command.place.number, 1u);
+  EXPECT_EQ(overtaken[1].command.place.number, 3u);
   const auto rest = refused.take();
   ASSERT_EQ(rest.size(), 2u);
-  EXPECT_EQ(rest[0].command.number, 2u);
-  EXPECT_EQ(rest[1].command.number, 4u);
+  EXPECT_EQ(rest[0].command.place.number, 2u);
+  EXPECT_EQ(rest[1].command.place.number, 4u);
   EXPECT_TRUE(refused.empty());
 }
 

@@ -1,0 +1,265 @@
+#include <fmt/format.h>
+
+#include <future>
+#include <thread>
+
+#include "cli/import/command_reader.hpp"
+#include "cli/import/replica_link.hpp"
+#include "cli/import/server_import.hpp"
+#include "cli/import/step_writer.hpp"
+
+namespace holdfast::cli::importing {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Leaves out the commands with which a server only watches its replicas.
+class WithoutPings : public Destination {
+ public:
+  explicit WithoutPings(Destination& next) : next_(next) {}
+  void add(const Place& place, Args args) override {
+    if (!kv::same_word(args[0], "ping") && !kv::same_word(args[0], "replconf"))
+      next_.add(place, args);
+  }
+
+ private:
+  Destination& next_;
+};
+
+// The source does not allow PSYNC.
+struct Forbidden : Failure {
+  using Failure::Failure;
+};
+
+Failure cluster_is_not_empty() {
+  return Failure(
+      "the cluster has keys or functions, and following begins by deleting them. Add --replace if "
+      "that is what you want");
+}
+
+class SourceFollower {
+ public:
+  SourceFollower(const Server& source, Cluster& cluster, const Options& options, bool switches)
+      : source_(source), cluster_(cluster), options_(options), switches_(switches) {}
+
+  // Returns only by an exception: ImportEnded if all went well.
+  [[noreturn]] void run();
+  bool has_begun() const { return writer_.has_value(); }
+  // Waits for the thread that switches over, if there is one, and throws its failure.
+  void finish_switch();
+
+ private:
+  void examine_both_sides();
+  void begin();
+  [[noreturn]] void follow_one_connection();
+  void copy(ReplicaLink& replica, const Position& position);
+  void wait_for_source(const LinkLost& lost);
+  void show_lag(ReplicaLink& replica, StatusLine& line);
+  void tend_switch();
+
+  const Server& source_;
+  Cluster& cluster_;
+  const Options& options_;
+  bool switches_;
+  Target target_;
+  std::optional<StepWriter> writer_;  // once the cluster is in import mode
+  bool has_caught_up_ = false;
+  std::string last_trouble_;
+  std::future<int> switch_;
+};
+
+void SourceFollower::examine_both_sides() {
+  Link node = cluster_.connect();
+  target_ = examine_target(node);
+  if (!target_.takes_import_commands) {
+    throw Failure(
+        "to follow a server, all nodes must run Holdfast 0.3 or later, and the user needs +import");
+  }
+  Link source(source_);
+  source.demand({"PING"});
+  if (Fields::of_info(source.call({"CLUSTER", "INFO"})).number("cluster_size") > 1) {
+    throw Failure(source.name() + " has only a part of the keys of a Redis Cluster. Stop its " +
+                  "writers, and import each of its masters without --follow");
+  }
+  const Fields replication = Fields::of_info(source.call({"INFO", "replication"}));
+  const Fields status = cluster_.import_status();
+  const std::string id = status.text("replication-id");
+  if (status.text("phase") != "copying" && status.text("phase") != "following") {
+    if (!options_.replaces && !node.databases().empty()) throw cluster_is_not_empty();
+    return;
+  }
+  // A replica of the source continues the same stream under another address.
+  const bool is_same = status.text("source") == source_.url() ||
+                       (!id.empty() && (id == replication.text("master_replid") ||
+                                        id == replication.text("master_replid2")));
+  if (!is_same && !options_.replaces) {
+    throw Failure("the cluster follows " + status.text("source") +
+                  ". Add --replace to delete its data and follow this server instead");
+  }
+  begin();
+}
+
+void SourceFollower::begin() {
+  Link::Words words{"IMPORT", "BEGIN", source_.url()};
+  if (options_.replaces) words.emplace_back("REPLACE");
+  const resp::Value reply = cluster_.call(words);
+  if (const std::string* error = error_in(reply)) {
+    if (error->starts_with("NOTEMPTY")) throw cluster_is_not_empty();
+    throw Failure("the cluster refuses IMPORT BEGIN: " + *error);
+  }
+  writer_.emplace(cluster_, Fields::of_pairs(reply), target_, options_.skips_unsupported);
+}
+
+void SourceFollower::run() {
+  examine_both_sides();
+  for (;;) {
+    try {
+      follow_one_connection();
+    } catch (const LinkLost& lost) {
+      wait_for_source(lost);
+    }
+  }
+}
+
+// An empty step shows that this process is alive, and tells it if the import has been ended.
+void SourceFollower::wait_for_source(const LinkLost& lost) {
+  if (std::exchange(last_trouble_, lost.what()) != lost.what()) {
+    notice("trying again: " + last_trouble_);
+  }
+  has_caught_up_ = false;
+  if (writer_) {
+    writer_->flush();
+    writer_->end_write(writer_->stored_offset());
+    writer_->flush();
+  }
+  tend_switch();
+  std::this_thread::sleep_for(200ms);
+  stop_if_interrupted();
+}
+
+void SourceFollower::follow_one_connection() {
+  using Kind = ReplicaLink::Answer::Kind;
+  const Position stored =
+      writer_ ? Position{writer_->stream(), writer_->stored_offset()} : Position();
+  ReplicaLink replica(source_);
+  const ReplicaLink::Answer answer = replica.attach(stored);
+  if (answer.kind == Kind::kForbids) throw Forbidden(answer.error);
+  last_trouble_.clear();
+  if (answer.kind == Kind::kContinues) {
+    notice(fmt::format("resuming at offset {} of {}", stored.offset, source_.url()));
+    replica.start(stored.offset);
+  } else {
+    notice(
+        stored.id.empty()
+            ? "copying a snapshot of " + source_.url()
+            : fmt::format("the source's backlog has run out, or the source was restarted: it can't "
+                          "resume at offset {}, so all data is copied afresh. A larger "
+                          "repl-backlog-size there bridges longer breaks",
+                          stored.offset));
+    copy(replica, answer.position);
+  }
+  writer_->use_stream(answer.position.id);
+  Translator translator(*writer_, target_, leave_out_if_allowed(options_));
+  WithoutPings writes(translator);
+  CommandReader commands({}, answer.position.offset, writes);
+  std::uint64_t offset = answer.position.offset;
+  const auto end_write = [&](std::uint64_t end) { writer_->end_write(offset = end); };
+  StatusLine line;
+  for (Clock::time_point stepped_at;;) {
+    if (Clock::now() - stepped_at >= 1s) {
+      end_write(offset);
+      stepped_at = Clock::now();
+    }
+    std::string bytes = replica.take(0ms);
+    if (bytes.empty()) writer_->flush();
+    replica.acknowledge(writer_->stored_offset());
+    show_lag(replica, line);
+    tend_switch();
+    if (bytes.empty()) bytes = replica.take(200ms);
+    commands.feed(bytes, end_write);
+    stop_if_interrupted();
+  }
+}
+
+// The cluster keeps its old data until the new snapshot has been verified.
+void SourceFollower::copy(ReplicaLink& replica, const Position& position) {
+  const File snapshot = replica.receive_snapshot();
+  replica.start(position.offset);
+  Link node = cluster_.connect();
+  check_snapshot(snapshot, node, target_, options_);
+  if (!writer_) begin();
+  writer_->use_stream({});
+  writer_->add_words({}, {"FLUSHALL"});
+  writer_->add_words({}, {"FUNCTION", "FLUSH"});
+  Translator translator(*writer_, target_, leave_out_if_allowed(options_));
+  load_snapshot(snapshot, translator, options_);
+  writer_->use_stream(position.id);
+  writer_->end_write(position.offset);
+  writer_->flush();
+}
+
+void SourceFollower::show_lag(ReplicaLink& replica, StatusLine& line) {
+  const ReplicaLink::Lag lag = replica.lag();
+  const std::chrono::duration<double> seconds = lag.time;
+  const auto text = [&] {
+    return fmt::format("following at offset {}, lag {:.2f} s ({})", writer_->stored_offset(),
+                       seconds.count(), bytes_text(lag.bytes));
+  };
+  if (lag.time < 1s && !std::exchange(has_caught_up_, true)) {
+    notice(text() + (switches_ ? ""
+                               : ". When you are ready, run `holdfast import " + source_.url() +
+                                     " --switch-over`"));
+  } else if (line.is_due()) {
+    line.show(text());
+  }
+}
+
+void SourceFollower::finish_switch() {
+  try {
+    if (switch_.valid()) switch_.get();
+  } catch (const LinkLost& lost) {
+    throw Failure(lost.what());  // so that it is not taken for a break in the stream
+  }
+}
+
+void SourceFollower::tend_switch() {
+  if (has_caught_up_ && std::exchange(switches_, false)) {
+    switch_ =
+        std::async(std::launch::async, [source = source_, cluster = cluster_.another()]() mutable {
+          return switch_over(source, cluster);
+        });
+  }
+  if (switch_.valid() && switch_.wait_for(0s) == std::future_status::ready) {
+    finish_switch();
+    throw ImportEnded("the import was ended");
+  }
+}
+
+}  // namespace
+
+int follow(const Server& source, Cluster& cluster, const Options& options, bool switches) {
+  SourceFollower follower(source, cluster, options, switches);
+  try {
+    follower.run();
+  } catch (const ImportEnded&) {
+    follower.finish_switch();
+    if (cluster.import_status().text("phase") != "switched") {
+      throw Failure("the import was ended without a switch-over, so later writes are missing");
+    }
+    notice("the import has ended with a switch-over");
+    return 0;
+  } catch (const Forbidden& refusal) {
+    if (!follower.has_begun() && !switches) {
+      return copy_by_scanning(source, cluster, options, refusal.what());
+    }
+    throw Failure(std::string("the source refuses PSYNC (") + refusal.what() +
+                  "). Stop its writers, and copy it without --follow and --switch-over");
+  } catch (const Failure& failure) {
+    if (!follower.has_begun()) throw;
+    throw Failure(std::string(failure.what()) +
+                  "\nholdfast: the cluster still refuses other writers. Repeat this command to go "
+                  "on, or run `holdfast import --end`");
+  }
+}
+
+}  // namespace holdfast::cli::importing
