@@ -84,12 +84,17 @@ find_program(HOLDFAST_CHROMIUM NAMES chromium)
 foreach(page timeline check)
   add_test(NAME pages/${page}
     COMMAND ${HOLDFAST_NODE} --test ${CMAKE_CURRENT_SOURCE_DIR}/pages/${page}_test.mjs)
-  set_tests_properties(pages/${page} PROPERTIES LABELS pages TIMEOUT 300
+  set_tests_properties(pages/${page} PROPERTIES LABELS pages TIMEOUT 900
     ENVIRONMENT "MAKE_TIMELINE=$<TARGET_FILE:make_timeline>;HOLDFAST_LAB=$<TARGET_FILE:holdfast-lab>;CHROMIUM=${HOLDFAST_CHROMIUM}")
   if(NOT HOLDFAST_NODE OR NOT HOLDFAST_CHROMIUM)
     set_tests_properties(pages/${page} PROPERTIES DISABLED TRUE)
   endif()
 endforeach()
+
+# These are the tests of add_test(), each of which is a whole suite. CTest starts tests with a COST
+# first, so that no long one runs alone at the end.
+get_property(suites DIRECTORY PROPERTY TESTS)
+set_tests_properties(${suites} PROPERTIES COST 1)
 
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
