@@ -56,8 +56,8 @@ class RedisCli(unittest.TestCase):
         self.assertIn("All 16384 slots covered", redis_cli(follower, "--cluster", "check", address))
         redis_cli(follower, "SET", "seen", "x" * 1000)
         self.assertIn("seen", redis_cli(follower, "--scan", "--pattern", "see*"))
-        self.assertRegex(redis_cli(follower, "--bigkeys"), r"Biggest string found '\"")
-        self.assertRegex(redis_cli(follower, "--memkeys"), r"Biggest string found '\"")
+        self.assertRegex(redis_cli(follower, "--bigkeys"), r"Biggest string found '?\"")
+        self.assertRegex(redis_cli(follower, "--memkeys"), r"Biggest string found '?\"")
 
 
 class Failover(unittest.TestCase):

@@ -58,11 +58,19 @@ def different_categories(pair, is_old):
     return None
 
 
+def worded_as_in_7_0(reply):
+    """Redis 8.0 names the user in a refusal of ACL DRYRUN."""
+    is_refusal = reply.startswith(b"$")
+    return parse(reply).replace(b"User ann has", b"This user has") if is_refusal else reply
+
+
 def rights(server):
     """Leaves out the rules for commands: Redis 7.0 writes other ones with the same effect."""
     fields = parse(server.ask("ACL", "GETUSER", "ann")) or []
-    return {name: value for name, value in zip(fields[::2], fields[1::2])
-            if name in (b"flags", b"passwords", b"keys", b"channels")}
+    found = {name: value for name, value in zip(fields[::2], fields[1::2])
+             if name in (b"flags", b"passwords", b"keys", b"channels")}
+    # In Redis 8.0, each new user has this flag.
+    return found | {b"flags": [flag for flag in found.get(b"flags", []) if flag != b"sanitize-payload"]}
 
 
 def first_difference(pair, seed, rounds=400):
@@ -71,7 +79,7 @@ def first_difference(pair, seed, rounds=400):
     sent = []
 
     def differs(*command):
-        replies = [server.ask(*command) for server in pair]
+        replies = [worded_as_in_7_0(server.ask(*command)) for server in pair]
         return replies[0] != replies[1] and f"{' '.join(command)} after {sent[-20:]}: {replies}"
 
     for _ in range(rounds):

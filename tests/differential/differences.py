@@ -1,5 +1,7 @@
 """Lists the intended differences between the replies of Redis and Holdfast, with their reasons."""
 
+import re
+
 from dump import TYPES
 from streams import description, has_same_fields, without_idle_times
 from wire import parse
@@ -99,6 +101,14 @@ def same_numbers(redis, holdfast):
     return redis[:1] == holdfast[:1] and numbers(parse(redis)) == numbers(parse(holdfast))
 
 
+def same_coordinates(redis, holdfast):
+    def equal(one, other):
+        if isinstance(one, list) and isinstance(other, list):
+            return len(one) == len(other) and all(map(equal, one, other))
+        return abs(one - other) < 1e-16 if isinstance(one, float) and isinstance(other, float) else one == other
+    return both_are_arrays(redis, holdfast) and equal(numbers(parse(redis)), numbers(parse(holdfast)))
+
+
 def negative_zero(redis, holdfast):
     return redis.replace(b"$2\r\n-0\r", b"$1\r\n0\r").replace(b",-0\r", b",0\r") == holdfast
 
@@ -155,12 +165,21 @@ def lacks_with_score(redis, holdfast):
     return redis.startswith(b"-ERR wrong number of arguments") and holdfast == b"-ERR syntax error\r\n"
 
 
+def has_unusual_float(args):
+    return args[0].lower().startswith((b"z", b"bz", b"geo")) and any(re.match(rb"\(?(\s|0x)", arg) for arg in args)
+
+
+def has_negative_offset(args):
+    return args[0][:1] in b"zZ" and any(a.lower() == b"limit" and b[:1] == b"-" for a, b in zip(args, args[1:]))
+
+
 CLOCKS = "the two servers have clocks of their own"
 ANY = None
 WITH_SCORES = {"zadd", "zdiff", "zincrby", "zinter", "zmpop", "zmscore", "zpopmax", "zpopmin", "zrange",
                "zrangebyscore", "zrevrange", "zrevrangebyscore", "zscore", "zunion"}
+WITH_COORDINATES = {"geopos", "georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro", "geosearch"}
 
-# (command names, a function that tells whether two different replies are both correct, the reason)
+# (command names or a test of the arguments, a test whether two different replies are both correct, the reason)
 DIFFERENCES = [
     (ANY, error_of_size, "the limit has another name in Holdfast"),
     ({"getbit", "bitfield_ro"}, bit_offset_error, "Holdfast allows reads beyond the longest value"),
@@ -212,11 +231,22 @@ WITH_OLD_REDIS = DIFFERENCES + [
     ({"sort", "sort_ro"}, no_number_to_sort, "it sorts an empty string as zero"),
 ]
 
+SCRIPT_ERRORS_OF_8_0 = (b"-ERR Invalid log level.", b"-ERR redis.set_repl() requires one argument.",
+                        b"-ERR Wrong number of args for redis.acl_check_cmd()")
+WITH_REDIS_8_0 = WITH_OLD_REDIS + [
+    (WITH_COORDINATES, same_coordinates, "it prints significant digits, where Redis 7.0 prints 17 decimal places"),
+    ({"eval", "eval_ro", "evalsha", "evalsha_ro"}, lambda r, h: r.startswith(SCRIPT_ERRORS_OF_8_0),
+     "Holdfast answers these wrong calls as Redis 7.0 does"),
+    (has_unusual_float, lambda r, h: is_error(r), "it refuses hexadecimal numbers and leading spaces"),
+    (has_negative_offset, lambda r, h: h in (b"*0\r\n", b":0\r\n"), "it counts from the end in large sorted sets"),
+]
+
 
 def is_meant(args, redis, holdfast, listed=DIFFERENCES):
     name = args[0].lower().decode()
-    return redis == holdfast or any((names is ANY or name in names) and holds(redis, holdfast)
-                                    for names, holds, _ in listed)
+    return redis == holdfast or any(
+        (which is ANY or (which(args) if callable(which) else name in which)) and holds(redis, holdfast)
+        for which, holds, _ in listed)
 
 
 def has_same_effect(args, redis, holdfast):

@@ -9,7 +9,8 @@ import cluster as holdfast_servers
 import differences
 from wire import Connection, parse
 
-OLD, REDIS, VALKEY = "Redis 7.0", "Redis 8", "Valkey 9"
+# Debian 12 has Redis 7.0, and Debian 13 has 8.0. Both are only asked for the commands of 7.0.
+OLD, REDIS, VALKEY = "Debian's Redis", "Redis 8", "Valkey 9"
 # In Redis 7.0, SORT fails if an earlier command got a number out of range, unless a command like this one follows it.
 BEFORE_SORT = [b"GEORADIUS_RO", b"none", b"0", b"0", b"1", b"m"]
 
@@ -50,9 +51,10 @@ def started(binary, programs, holdfast_options=(), reference_options=()):
         yield Panel(references, stack.enter_context(Connection(node.ports[1])))
 
 
-def is_right(args, replies, holdfast):
+def is_right(args, replies, holdfast, with_old):
     """Whether Holdfast's reply is right. `replies` has those of the other servers, by their names.
 
+    `with_old` lists the intended differences from the server OLD.
     Where Redis 8 and Valkey 9 agree, they are right. Otherwise any server is.
     """
     newer = [reply for name, reply in replies.items() if name != OLD]
@@ -63,7 +65,7 @@ def is_right(args, replies, holdfast):
     if OLD not in replies:
         # Errors of the newest commands have no common texts.
         return holdfast.startswith(b"-ERR ") and any(reply.startswith(b"-ERR ") for reply in newer)
-    return differences.is_meant(args, replies[OLD], holdfast, differences.WITH_OLD_REDIS)
+    return differences.is_meant(args, replies[OLD], holdfast, with_old)
 
 
 class Panel:
@@ -76,6 +78,8 @@ class Panel:
         self.only_reading = set(parse(holdfast.ask("COMMAND", "LIST", "FILTERBY", "ACLCAT", "read")))
         self.only_reading |= {b"xinfo", b"object", b"memory"}
         self.has_same_data = True
+        self.has_7_0 = OLD in references and b"redis_version:7.0." in references[OLD].ask("INFO", "server")
+        self.with_old = differences.WITH_OLD_REDIS if self.has_7_0 else differences.WITH_REDIS_8_0
 
     def only(self, names):
         """Returns a panel of those of the named servers that run."""
@@ -104,7 +108,7 @@ class Panel:
             if all(reply == holdfast for reply in others):
                 continue
             replies = dict(zip(self.references, others))
-            if not is_right(args, replies, holdfast):
+            if not is_right(args, replies, holdfast, self.with_old):
                 return at, {**replies, "Holdfast": holdfast}
             if args[0].lower() not in self.only_reading and not all(
                     differences.has_same_effect(args, reply, holdfast) for reply in others):
