@@ -160,7 +160,10 @@ def value_of(client: Client, key: bytes, with_fields: bool) -> Any:
     if kind == b"+hash":
         words = client.do(["HGETALL", key])
         names = words[::2]
-        times = client.do(["HPEXPIRETIME", key, "FIELDS", len(names), *names]) if with_fields else [-1] * len(names)
+        times = []
+        for at in range(0, len(names), 500):
+            some = names[at:at + 500]
+            times += client.do(["HPEXPIRETIME", key, "FIELDS", len(some), *some]) if with_fields else [-1] * len(some)
         return dict(zip(names, zip(words[1::2], times)))
     return stream_contents(client, key)
 
