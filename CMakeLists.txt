@@ -46,14 +46,18 @@ holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
 holdfast_module(kv       DEPENDS base script collection
                          LINK Boost::boost absl::btree absl::int128 fmt::fmt)
+holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage wire)
-holdfast_module(frontend DEPENDS base kv resp replica LINK OpenSSL::Crypto fmt::fmt)
-holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls LINK fmt::fmt)
+holdfast_module(frontend DEPENDS base kv resp replica health LINK OpenSSL::Crypto fmt::fmt)
+holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls health
+                         LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
-                         LINK Boost::boost fmt::fmt spdlog::spdlog Threads::Threads)
+                                 health
+                         LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog Threads::Threads)
+holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
-                                 tls script collection
+                                 tls script collection health
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
                               PkgConfig::tomlplusplus Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2)

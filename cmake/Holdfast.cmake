@@ -142,10 +142,10 @@ endfunction()
 
 # holdfast_page(MODULE PAGE NAME)
 #
-# Embeds the HTML page lab/MODULE/PAGE, with its scripts and styles, as the constant
+# Embeds the HTML page PAGE in the folder of MODULE, with its scripts and styles, as the constant
 # holdfast::MODULE::NAME.
 function(holdfast_page module page name)
-  set(source ${PROJECT_SOURCE_DIR}/lab/${module}/${page})
+  file(GLOB source ${PROJECT_SOURCE_DIR}/src/${module}/${page} ${PROJECT_SOURCE_DIR}/lab/${module}/${page})
   set(output ${CMAKE_BINARY_DIR}/pages/${module}_${name}.cpp)
   get_filename_component(folder ${source} DIRECTORY)
   file(GLOB parts CONFIGURE_DEPENDS ${folder}/*.html ${folder}/*.js ${folder}/*.css

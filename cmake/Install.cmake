@@ -30,7 +30,9 @@ holdfast_install_step(server
 install(FILES packaging/holdfast.service packaging/holdfast-archive.service
               packaging/holdfast-backup.service packaging/holdfast-backup.timer
         DESTINATION lib/systemd/system COMPONENT server)
-install(FILES packaging/holdfast.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
+install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml
+              packaging/monitoring/dashboard.json
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server OPTIONAL)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server
         PATTERN CMakeLists.txt EXCLUDE)

@@ -9,6 +9,7 @@ holdfast_test(kv       kv)
 holdfast_test(resp     ALONE resp)
 holdfast_test(script   script)
 holdfast_test(wire     wire)
+holdfast_test(health   health)
 holdfast_test(replica  replica)
 holdfast_test(frontend frontend)
 holdfast_test(tls      tls)
@@ -68,6 +69,10 @@ set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)
 # Tests of backups in pipes, of exports, and of archives.
 add_test(NAME backup/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup/run $<TARGET_FILE:holdfast>)
 set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
+
+# Tests of the HTTP port and the doctor, also with Prometheus and Chromium.
+add_test(NAME monitoring/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/run $<TARGET_FILE:holdfast>)
+set_tests_properties(monitoring/all PROPERTIES LABELS monitoring TIMEOUT 600)
 
 # Tests with an earlier version, which is built first.
 add_test(NAME upgrade/all

@@ -28,7 +28,8 @@ from tables import for_terminal
 FILES = 16_384  # files that a server may have open; most of them are connections of clients
 
 EPILOG = """parts: compare, follower, five, tls, nodes, values, keys, clients, open, profile
-systems: holdfast-1, -3, -5, -7, tls-3, etcd-1, -3, -5, -7, redis-sync, redis-tls, redis-memory
+systems: holdfast-1, -3, -5, -7, tls-3, etcd-1, -3, -5, -7, redis-sync, redis-tls, redis-memory,
+         scraped-3 (as holdfast-3, with a scrape of each node every second)
 
 All servers run on this machine, on free ports and in temporary folders."""
 

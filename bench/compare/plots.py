@@ -18,7 +18,8 @@ from cases import size_name
 from tables import number
 
 COLOURS = {"holdfast": "#0b6e99", "etcd": "#c2571a", "redis-sync": "#5a8f29",
-           "redis-memory": "#9a9a9a", "tls": "#6fb3d1", "redis-tls": "#a3c77e"}
+           "redis-memory": "#9a9a9a", "tls": "#6fb3d1", "redis-tls": "#a3c77e",
+           "scraped": "#7a5ea8"}
 AXES = {  # for each part, the name of what varies, and a function that reads it from a row
     "nodes": ("nodes", lambda row: int(row.system.split("-")[1])),
     "values": ("bytes of a value", lambda row: row.case.value_bytes),

@@ -69,7 +69,7 @@ def summarize(found):
 
 
 def in_order(names):
-    kinds = ["holdfast", "tls", "etcd", "redis"]
+    kinds = ["holdfast", "scraped", "tls", "etcd", "redis"]
     return sorted(names, key=lambda name: (kinds.index(name.split("-")[0]), name != "redis-sync",
                                            name))
 

@@ -7,6 +7,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.request
 
 TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -110,6 +111,39 @@ class EncryptedHoldfast(Holdfast):
         self.cluster.environment["HOLDFAST_CLUSTER_SECRET"] = os.urandom(16).hex()
         self.benchmark_options = ("--tls", "--cacert", f"{certs}/ca.crt")
         super().start()
+
+
+class ScrapedHoldfast(Holdfast):
+    """A Holdfast whose nodes are all asked for /metrics every second."""
+
+    def __init__(self, name, binary, nodes):
+        super().__init__(name, binary, nodes)
+        self.http = dict(zip(self.cluster.ports, servers.free_ports(nodes)))
+        self.stopped = threading.Event()
+        self.scraper = threading.Thread(target=self.scrape, daemon=True)
+
+    def start(self):
+        for node, port in self.http.items():
+            self.cluster.start(node, f"--http-listen={HOST}:{port}")
+        super().start()
+        self.scraper.start()
+
+    def scrape(self):
+        while not self.stopped.wait(1):
+            for port in self.http.values():
+                with urllib.request.urlopen(f"http://{HOST}:{port}/metrics", timeout=60) as answer:
+                    answer.read()
+
+    def check(self):
+        super().check()
+        if not self.scraper.is_alive():
+            raise SystemExit(f"bench: a scrape of {self.name} has failed")
+
+    def stop(self):
+        self.stopped.set()
+        if self.scraper.is_alive():
+            self.scraper.join()
+        super().stop()
 
 
 class CountedHoldfast(Holdfast):
@@ -253,6 +287,8 @@ def make(name, binary):
         return EncryptedRedis(name, binary)
     if kind == "tls":
         return EncryptedHoldfast(name, binary, int(rest))
+    if kind == "scraped":
+        return ScrapedHoldfast(name, binary, int(rest))
     if kind == "counted":
         return CountedHoldfast(name, binary, int(rest), COUNTER)
     if kind in ("holdfast", "etcd") and rest in ("1", "3", "5", "7"):

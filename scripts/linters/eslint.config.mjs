@@ -4,9 +4,9 @@ import globals from "globals";
 export default [
   js.configs.recommended,
   { rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" } },
-  { ignores: ["lab/**"], languageOptions: { globals: globals.node } },
+  { ignores: ["lab/**", "src/**"], languageOptions: { globals: globals.node } },
   // The scripts of a page share one scope. A comment `global` or `exported` names what they use of each other.
-  { files: ["lab/**/*.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
+  { files: ["lab/**/*.js", "src/**/*.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
   // The tests of the pages send functions to the browser.
   { files: ["tests/pages/*.mjs"], languageOptions: { globals: globals.browser } },
   // ESLint skips a script without a file ending unless a pattern names it.

@@ -17,6 +17,7 @@ void add_server_command(CLI::App& app, int& exit_code);
 void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
 void add_status_command(CLI::App& app, int& exit_code);
+void add_doctor_command(CLI::App& app, int& exit_code);
 void add_member_command(CLI::App& app, int& exit_code);
 void add_member_list(CLI::App& member_command, int& exit_code);  // member list
 void add_transfer_command(CLI::App& app, int& exit_code);

@@ -11,9 +11,13 @@
 #include <string>
 #include <thread>
 
+#include "base/version.hpp"
 #include "cli/commands.hpp"
+#include "cli/version.hpp"
 #include "kv/core/call.hpp"
 #include "node/options.hpp"
+#include "server/monitoring/hangup_watch.hpp"
+#include "server/monitoring/log_format.hpp"
 #include "server/server.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
@@ -51,6 +55,11 @@ void add_node_options(Settings& settings, Options& options) {
   add_address(settings, "peer-listen", "Address to listen on for the other nodes",
               options.peer_listen)
       ->default_str(options.peer_listen.to_string());
+  add_address(settings, "http-listen",
+              "Address to listen on for HTTP: a page about the\n"
+              "cluster, /livez, /readyz and /metrics. Off unless\n"
+              "it is given",
+              options.http_listen);
   add_address(settings, "advertise",
               "Address at which clients reach this node, if it\ndiffers from --listen",
               options.advertise);
@@ -295,6 +304,10 @@ void add_modes(Settings& settings, Options& options) {
                   {"debug", "info", "warn", "error"},
                   [&options](const std::string& level) { options.log_level = level; })
       ->default_str(options.log_level);
+  settings
+      .add_choice("log-format", "json: each line of the log is a JSON object", {"text", "json"},
+                  [&options](const std::string& format) { options.logs_json = format == "json"; })
+      ->default_str("text");
   settings.add_flag("enable-fault-injection",
                     "For tests: allow RAFT CUT and RAFT HEAL, which\n"
                     "simulate a network failure between nodes",
@@ -351,15 +364,15 @@ void keep_openness_of_first_release(Settings& settings, Options& options) {
 
 // The log is written by a thread of its own. If nobody reads it, the oldest waiting lines are lost,
 // and the server goes on.
-void start_logging(const std::string& level) {
+void start_logging(const Options& options) {
   constexpr std::size_t kWaitingLinesMax = 8192;
   spdlog::init_thread_pool(kWaitingLinesMax, 1);
   auto logger = std::make_shared<spdlog::async_logger>(
       "holdfast", std::make_shared<spdlog::sinks::stderr_color_sink_mt>(), spdlog::thread_pool(),
       spdlog::async_overflow_policy::overrun_oldest);
-  logger->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %^%l%$ %v", spdlog::pattern_time_type::utc);
-  logger->set_level(spdlog::level::from_str(level));
+  logger->set_level(spdlog::level::from_str(options.log_level));
   spdlog::set_default_logger(std::move(logger));
+  server::set_log_format(options);
 }
 
 // Writes the waiting lines, and ends the process. If that takes longer than a second, nobody reads
@@ -391,12 +404,14 @@ CLI::Option& add_cluster_option(CLI::App& command, node::Options& options,
 }
 
 ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {
+  options_.build = version_number() + " (" + commit() + ")";
   add_node_options(settings_, options_);
   add_cluster_options(settings_, options_, members_);
   settings_.add_config(
       "TOML file with the settings listed here, named\n"
       "without the dashes. A flag takes precedence over\n"
-      "its variable, and that over the file",
+      "its variable, and that over the file. SIGHUP\n"
+      "reloads those that can change",
       options_.config_file);
   add_security(settings_, options_);
   add_failover_options(settings_, options_);
@@ -425,11 +440,14 @@ void add_server_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<ServerSettings>(*command);
   command->callback([settings, &exit_code] {
     const Options& options = settings->read();
-    start_logging(options.log_level);
+    server::HangupWatch::block_signal();
+    start_logging(options);
     for (const auto& [is_warning, text] : settings->notes()) {
       spdlog::log(is_warning ? spdlog::level::warn : spdlog::level::info, "{}", text);
     }
-    exit_code = static_cast<int>(server::run_server(options));
+    Reload reload = settings->reload();
+    exit_code =
+        static_cast<int>(server::run_server(options, std::bind_front(&Reload::run, &reload)));
     finish_logging_and_exit(exit_code);
   });
 }

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "cli/reload.hpp"
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/settings.hpp"
 #include "node/options.hpp"
@@ -20,6 +21,8 @@ class ServerSettings {
   // REQUIRES: the command line is parsed.
   const node::Options& read();
   const std::vector<Settings::Note>& notes() const { return settings_.notes(); }
+  // REQUIRES: read() has returned, and this object outlives the result.
+  Reload reload() { return {settings_, options_}; }
 
  private:
   node::Options options_;

@@ -17,6 +17,7 @@
 #include "frontend/shared/subscriptions.hpp"
 #include "frontend/shared/tracking.hpp"
 #include "frontend/shared/waiters.hpp"
+#include "health/facts.hpp"
 #include "kv/core/call.hpp"
 #include "replica/replica.hpp"
 
@@ -100,6 +101,7 @@ class Cluster {
   virtual std::optional<Address> client_address(NodeId node) const = 0;
   virtual NodeState state_of(NodeId node) const = 0;
   virtual Link link() const = 0;
+  virtual health::View health_view() = 0;
   // Returns the reply to RAFT TRANSFER. If `target` is zero, any follower may become the leader.
   virtual kv::Reply transfer_leadership(NodeId target) = 0;
   // Drops all messages to and from these peers (RAFT CUT), and returns the reply. An empty list

@@ -61,6 +61,11 @@ void count_request(const Conversation& c, const kv::Command& row, const kv::Repl
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, c.now) : TimeSpent();
   statistics.answered(c.now, row, spent.total, reply);
+  if (is_measured && row.is_write() && timings.committed > Instant()) {
+    const Duration commit = spent.disk + spent.quorum;
+    statistics.times.commits.add(commit);
+    statistics.times.commits_us += static_cast<std::uint64_t>(commit.count());
+  }
   const bool is_exec = row.has(kv::flag::kTransaction);
   if (!is_measured || !(is_exec || is_notable(statistics.tunables, spent.total))) return;
   Reader in(timings.command);

@@ -84,6 +84,8 @@ class Clients final : public frontend::ConnectedClients {
   // REQUIRES: the stream lives until it is closed by either side.
   Client* accept(Instant now, std::string address, ClientStream& stream,
                  const std::optional<std::string>& certificate_name = {});
+  // Clients that are connected already may stay.
+  void set_clients_max(std::size_t clients_max) { clients_max_ = clients_max; }
   // Passes the reply to its client, if that is still connected.
   void complete(Instant now, replica::Completion&& completion);
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished

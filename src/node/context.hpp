@@ -65,6 +65,7 @@ struct Context {
   Peers peers;
   replica::Replica replica;
   PeerReports reports;
+  Payload facts;  // for this node's reports; see Vitals
   frontend::Link link = frontend::Link::kNoCluster;
   std::vector<replica::Outgoing> outbox;  // see send_later()
   Instant submitted_at;                   // see submission_time()

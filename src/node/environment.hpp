@@ -11,6 +11,7 @@
 
 #include "base/address.hpp"
 #include "base/time.hpp"
+#include "health/metrics.hpp"
 #include "raft/effects.hpp"
 #include "replica/output.hpp"
 #include "wire/messages.hpp"
@@ -89,6 +90,8 @@ class Environment {
   virtual std::size_t allocated_bytes() const = 0;
   // Names and values for INFO that only the environment knows: process id, processor time, memory.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
+  // Returns the last measurements of the machine, without waiting for it.
+  virtual health::Host host() const { return {}; }
 
   // For tests: blocks the node for this long (DEBUG SLEEP).
   virtual void sleep(Duration duration) = 0;

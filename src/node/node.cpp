@@ -16,11 +16,18 @@ namespace {
 constexpr Duration kLeaderPatience = std::chrono::milliseconds(1);
 constexpr Duration kFollowerPatience = std::chrono::milliseconds(5);
 
+// Returns the user that a certificate with this common name stands for. A node that joins is a
+// client at first. Nodes are trusted with everything.
+std::optional<std::string> user_of(std::optional<std::string> name, const Options& options) {
+  if (name && certified_node(*name, options.cluster_name)) name = kv::kDefaultUser;
+  return name;
+}
+
 }  // namespace
 
 Node::Node(const Options& options, Start start, Environment& environment)
     : node_(options, start, environment),
-      services_(node_, clients_, delivery_, shutdown_, one_server_, start),
+      services_(node_, clients_, delivery_, shutdown_, one_server_, vitals_, start),
       identity_(node_, shutdown_, start),
       birth_(node_, identity_, start) {
   frontend::Tunables& tunables = shared_.statistics.tunables;
@@ -39,10 +46,7 @@ void Node::start() {
 
 Client* Node::accept(std::string address, ClientStream& stream,
                      std::optional<std::string> certificate_name, Port port) {
-  // A node that joins is a client at first. Nodes are trusted with everything.
-  if (certificate_name && certified_node(*certificate_name, node_.options.cluster_name)) {
-    certificate_name = kv::kDefaultUser;
-  }
+  certificate_name = user_of(std::move(certificate_name), node_.options);
   if (port == Port::kSentinel) {
     return sentinel_->clients().accept(node_.now(), std::move(address), stream, certificate_name);
   }
@@ -56,6 +60,24 @@ Client* Node::accept(std::string address, ClientStream& stream,
               node_.options.max_clients);
   }
   return client;
+}
+
+SlowCommands Node::slow_commands(Visitor visitor) {
+  visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
+  return show_slow_commands(node_.now(), visitor, settings_, for_clients_);
+}
+
+// A limit whose option is unchanged keeps the value that CONFIG SET may have given it.
+void Node::options_changed(const Options& before) {
+  const Options& options = node_.options;
+  frontend::Tunables& tunables = shared_.statistics.tunables;
+  if (options.maxmemory != before.maxmemory) tunables.maxmemory = options.maxmemory;
+  if (options.maxmemory_clients != before.maxmemory_clients) {
+    tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
+  }
+  settings_.idle_time_max = options.idle_time_max;
+  clients_.set_clients_max(options.max_clients);
+  if (sentinel_) sentinel_->clients().set_clients_max(options.max_clients);
 }
 
 void Node::close_clients() {
@@ -115,6 +137,7 @@ void Node::process() {
   node_.replica.turn_took(now, node_.now());
   report(output);
   distribute(std::move(output));
+  vitals_.end_turn(now);
   follow_presence(now);
   one_server_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
@@ -285,6 +308,7 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   presence_.heard(from, now);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
     presence_.receive(from, *report);
+    vitals_.note_clock(from, report->unix_ms);
   } else if (const auto* waiters = std::get_if<wire::Waiters>(&message)) {
     one_server_.waiters.receive(from, *waiters);
   } else if (const auto* question = std::get_if<wire::Question>(&message)) {

@@ -5,6 +5,7 @@
 #include "node/recovery.hpp"
 #include "node/sentinel.hpp"
 #include "node/services.hpp"
+#include "node/slow_commands.hpp"
 
 namespace holdfast::node {
 
@@ -78,6 +79,12 @@ class Node final : public PeerEvents {
   // Closes all connections to clients. To be called once exit() has a value.
   void close_clients();
 
+  // For the HTTP port.
+  health::Sample sample() { return vitals_.sample(clients_); }
+  SlowCommands slow_commands(Visitor visitor);
+  // Settings that can change while the node runs have got new values in its options.
+  void options_changed(const Options& before);
+
   // For tests and for the simulator's checks.
   replica::Replica& replica() { return node_.replica; }
   const replica::Replica& replica() const { return node_.replica; }
@@ -104,13 +111,14 @@ class Node final : public PeerEvents {
   void report_leader();
 
   Context node_;
-  const frontend::Settings settings_ = make_settings(node_.options);
+  frontend::Settings settings_ = make_settings(node_.options);
   frontend::SharedState shared_;
   Audit audit_{node_};
   Clients clients_{node_.options.max_clients, settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   Shutdown shutdown_{node_, clients_};
   OneServer one_server_{node_, shared_, settings_, for_clients_};
+  Vitals vitals_{node_, shutdown_, settings_, for_clients_};
   Services services_;
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_};

@@ -141,9 +141,9 @@ std::optional<std::string> check_security(const Options& options) {
 
 std::optional<std::string> check_hosts(const Options& options) {
   std::vector<Address> addresses{options.listen, options.peer_listen};
-  for (const auto& address :
-       {options.advertise, options.advertise_peer, options.sentinel_listen,
-        options.advertise_sentinel, options.replica_listen, options.advertise_replica}) {
+  for (const auto& address : {options.advertise, options.advertise_peer, options.sentinel_listen,
+                              options.advertise_sentinel, options.replica_listen,
+                              options.advertise_replica, options.http_listen}) {
     if (address) addresses.push_back(*address);
   }
   for (const auto& [id, address] : options.cluster) addresses.push_back(address);

@@ -84,6 +84,9 @@ struct Options {
   replica::Config replica;
 
   std::string log_level = "info";
+  bool logs_json = false;
+  std::optional<Address> http_listen;  // absent: there is no HTTP port
+  std::string build;                   // the program's version and commit
   bool enable_fault_injection = false;
   bool enable_debug_command = false;
 };

@@ -89,6 +89,8 @@ void Presence::send_reports() {
     if (!node_.knows_reports(member.id)) continue;
     wire::Report report = sent_;
     report.hears_receiver = !node_.reports[member.id].is_silent;
+    report.unix_ms = node_.unix_ms();
+    report.facts = node_.facts;
     messages.push_back({member.id, std::move(report)});
   }
   if (!messages.empty()) node_.environment.send(std::move(messages));

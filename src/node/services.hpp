@@ -4,6 +4,7 @@
 #include "node/delivery.hpp"
 #include "node/one_server.hpp"
 #include "node/shutdown.hpp"
+#include "node/vitals.hpp"
 
 namespace holdfast::node {
 
@@ -13,12 +14,13 @@ class Services final : public frontend::LocalReplica,
                        public frontend::Process {
  public:
   Services(Context& node, Clients& clients, Delivery& delivery, Shutdown& shutdown,
-           OneServer& one_server, const Start& start)
+           OneServer& one_server, Vitals& vitals, const Start& start)
       : node_(node),
         clients_(clients),
         delivery_(delivery),
         shutdown_(shutdown),
         one_server_(one_server),
+        vitals_(vitals),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users) {}
 
@@ -37,6 +39,7 @@ class Services final : public frontend::LocalReplica,
   }
   frontend::NodeState state_of(NodeId node) const override;
   frontend::Link link() const override { return node_.link; }
+  health::View health_view() override { return vitals_.view(); }
   kv::Reply transfer_leadership(NodeId target) override;
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
 
@@ -54,6 +57,7 @@ class Services final : public frontend::LocalReplica,
   Delivery& delivery_;
   Shutdown& shutdown_;
   OneServer& one_server_;
+  Vitals& vitals_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the log that the node has found at its start
 };

@@ -23,9 +23,10 @@ constexpr int kIdleChecksMax = 100;
 
 }  // namespace
 
-LogThread::LogThread(storage::Wal wal, Events& events)
+LogThread::LogThread(storage::Wal wal, Events& events, Sensors* sensors)
     : wal_(std::move(wal)),
       events_(events),
+      sensors_(sensors),
       sync_due_(Clock::now() + kIdleSyncPause),
       thread_([this] { run(); }) {}
 
@@ -166,7 +167,11 @@ storage::IoResult<void> LogThread::sync(std::vector<raft::Persist> batches) {
     unsynced_ = batch.ticket;
     if (auto queued = wal_.append(std::move(batch)); !queued) return queued;
   }
-  return wal_.sync();
+  if (sensors_ == nullptr || batches.empty()) return wal_.sync();
+  sensors_->sync_begins();
+  auto synced = wal_.sync();
+  sensors_->sync_ends();
+  return synced;
 }
 
 }  // namespace holdfast::server

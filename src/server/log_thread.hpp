@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "raft/effects.hpp"
+#include "server/monitoring/sensors.hpp"
 #include "storage/log/wal.hpp"
 
 namespace holdfast::server {
@@ -41,8 +42,9 @@ class LogThread {
     virtual void wake_loop() = 0;
   };
 
-  // REQUIRES: the Disk that `wal` uses, and `events`, outlive this object.
-  LogThread(storage::Wal wal, Events& events);
+  // `sensors` may be null. REQUIRES: the Disk that `wal` uses, `events` and `sensors` outlive this
+  // object.
+  LogThread(storage::Wal wal, Events& events, Sensors* sensors = nullptr);
   ~LogThread();
 
   void write(std::vector<raft::Persist> batches);
@@ -73,6 +75,7 @@ class LogThread {
   storage::Wal wal_;
   std::optional<Ticket> unsynced_;  // the last ticket in `wal_`, unless it is durable and reported
   Events& events_;
+  Sensors* const sensors_;
   storage::DiskRoom reported_room_ = storage::DiskRoom::kEnough;  // used by the log's thread
 
   std::mutex mutex_;

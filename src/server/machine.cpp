@@ -54,6 +54,7 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
       signals_(io, SIGTERM, SIGINT),
       options_(options),
       added_at_(parts.recovered.stored.restored.hard_state.votes_from),
+      sensors_(parts.sensors),
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
       peers_(io, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
@@ -67,7 +68,7 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
                      node_.snapshot_done(std::move(result));
                    });
                  }),
-      log_(std::move(parts.recovered.stored.wal), *this) {
+      log_(std::move(parts.recovered.stored.wal), *this, parts.sensors) {
   add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
   for (FurtherPort& further : parts.further_ports) {
     add_port(further.port, std::move(further.acceptor), std::move(further.security));

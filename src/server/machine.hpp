@@ -38,6 +38,7 @@ class Machine final : private node::Environment, private LogThread::Events {
     std::optional<Security> client_security = {};
     std::optional<Security> peer_security = {};
     std::vector<FurtherPort> further_ports = {};  // for clients
+    Sensors* sensors = nullptr;                   // must outlive the machine
   };
 
   // REQUIRES: `io` and `options` outlive this object.
@@ -45,7 +46,7 @@ class Machine final : private node::Environment, private LogThread::Events {
 
   // Runs the node until it ends, and returns why.
   node::Exit run();
-  const node::Node& node() const { return node_; }
+  node::Node& node() { return node_; }
 
  private:
   void add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security);
@@ -76,6 +77,9 @@ class Machine final : private node::Environment, private LogThread::Events {
   }
   std::size_t allocated_bytes() const override;
   std::vector<std::pair<std::string, std::string>> process_info() const override;
+  health::Host host() const override {
+    return sensors_ != nullptr ? sensors_->read() : health::Host();
+  }
   void sleep(Duration duration) override;
   void cut(const std::set<NodeId>& peers) override {
     end_work();  // the other thread reads which peers are cut
@@ -95,6 +99,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   const node::Options& options_;
   const raft::Position added_at_;  // the log position at which this node was added; zero if unknown
   mutable MemoryMeter memory_;
+  const Sensors* sensors_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
   std::list<ClientSockets> clients_;  // one for each port

@@ -16,6 +16,8 @@
 #include "server/heap.hpp"
 #include "server/join.hpp"
 #include "server/machine.hpp"
+#include "server/monitoring/hangup_watch.hpp"
+#include "server/monitoring/http_port.hpp"
 #include "server/net/listener.hpp"
 #include "server/security.hpp"
 #include "server/service_manager.hpp"
@@ -62,8 +64,57 @@ std::expected<std::vector<Machine::FurtherPort>, std::string> open_further_ports
   return ports;
 }
 
+void fit_clients_to_open_files(node::Options& options) {
+  // The sentinel port has as many places again.
+  const std::size_t ports = options.sentinel_listen ? 2 : 1;
+  const std::size_t room = (make_room_for_clients(ports * options.max_clients) + ports - 1) / ports;
+  if (room < options.max_clients) {
+    spdlog::warn(
+        "the limit of open files allows {} clients, not {} (--max-clients); raise it "
+        "with ulimit -n",
+        room, options.max_clients);
+    options.max_clients = room;
+  }
+}
+
+// The parts that stay while the node reads its data, and when it starts again to join its cluster.
+struct Monitoring {
+  explicit Monitoring(const node::Options& options)
+      : sensors(options.data, cgroup_memory_limit()) {}
+
+  Sensors sensors;
+  Mailbox mailbox;
+  HttpPort http{mailbox};
+};
+
+// Returns the exit code if the port can't be opened.
+std::optional<Exit> open_http_port(const node::Options& options, HttpPort& port) {
+  if (!options.http_listen) return std::nullopt;
+  auto security = client_security(options);
+  const auto url = security ? port.open(*options.http_listen, std::move(*security))
+                            : std::unexpected(security.error());
+  if (!url) {
+    spdlog::critical("{}", url.error());
+    return security ? Exit::kFailed : Exit::kUsage;
+  }
+  spdlog::info("the page, the probes and the metrics are at {}", *url);
+  return std::nullopt;
+}
+
+ChangeOptions changer_of(node::Options& options, Mailbox& mailbox) {
+  return [&options, &mailbox](std::function<void(node::Options&)> change) {
+    mailbox.post([&options, change = std::move(change)](node::Node& node) {
+      const node::Options before = options;
+      change(options);
+      if (options.max_clients != before.max_clients) fit_clients_to_open_files(options);
+      node.options_changed(before);
+    });
+  };
+}
+
 // `rejoin` is set if the node must be started again to join its cluster.
-Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
+Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monitoring,
+           Rejoin& rejoin) {
   asio::io_context io(1);
   auto clients = listen_on(io, options.listen, "--listen");
   auto peers = clients ? listen_on(io, options.peer_listen, "--peer-listen") : std::move(clients);
@@ -86,26 +137,25 @@ Exit serve(node::Options& options, node::Recovered recovered, Rejoin& rejoin) {
   if (options.allow_plaintext) {
     spdlog::warn("--allow-plaintext: clients and nodes may connect without TLS and proof");
   }
-  // The sentinel port has as many places again.
-  const std::size_t ports = options.sentinel_listen ? 2 : 1;
-  const std::size_t room = (make_room_for_clients(ports * options.max_clients) + ports - 1) / ports;
-  if (room < options.max_clients) {
-    spdlog::warn(
-        "the limit of open files allows {} clients, not {} (--max-clients); raise it "
-        "with ulimit -n",
-        room, options.max_clients);
-    options.max_clients = room;
-  }
+  fit_clients_to_open_files(options);
   warn_of_memory_limits();
   const auto clients_port = clients->local_endpoint().port();
   const auto peers_port = peers->local_endpoint().port();
+  Sensors& sensors = monitoring.sensors;
+  sensors.measure();  // the data folder may be new
+  if (auto& security = *client_security) {
+    sensors.set_certificate(security->context);
+    security->renewed = std::bind_front(&Sensors::set_certificate, &sensors);
+  }
   Machine machine(io, options,
                   {.clients = std::move(*clients),
                    .peers = std::move(*peers),
                    .recovered = std::move(recovered),
                    .client_security = std::move(*client_security),
                    .peer_security = std::move(*peer_security),
-                   .further_ports = std::move(*further_ports)});
+                   .further_ports = std::move(*further_ports),
+                   .sensors = &sensors});
+  const Mailbox::Opening opening(monitoring.mailbox, io, machine.node());
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
                Address{options.peer_listen.host, peers_port}.to_string());
@@ -135,7 +185,8 @@ std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
   }
 }
 
-Exit recover_and_serve(node::Options& options, bool joins_again, Rejoin& rejoin) {
+Exit recover_and_serve(node::Options& options, bool joins_again, Monitoring& monitoring,
+                       Rejoin& rejoin) {
   storage::PosixDisk disk;
   auto recovered = recover(disk, options, joins_again);
   if (!recovered) {
@@ -148,7 +199,7 @@ Exit recover_and_serve(node::Options& options, bool joins_again, Rejoin& rejoin)
                restored.last_index().value() - restored.base.index.value(),
                restored.base.index.value(), restored.snapshot.last.index.value(),
                restored.hard_state.term.value());
-  return serve(options, std::move(*recovered), rejoin);
+  return serve(options, std::move(*recovered), monitoring, rejoin);
 }
 
 void prepare_memory(const node::Options& options) {
@@ -180,7 +231,7 @@ bool passes_self_test() {
 
 }  // namespace
 
-Exit run_server(node::Options options) {
+Exit run_server(node::Options options, const ReloadSettings& reload) {
   // By default, these signals would end the process. They are sent by programs that rotate logs, by
   // terminals that are closed, and by the system when a file is too large or a connection is
   // closed.
@@ -191,10 +242,13 @@ Exit run_server(node::Options options) {
   prepare_memory(options);
   const EntryWatch entry_watch([](const std::string& line) { spdlog::info("{}", line); });
   options.replica.entry_in_execution = &EntryWatch::entry();
+  Monitoring monitoring(options);
+  if (const auto code = open_http_port(options, monitoring.http)) return *code;
+  const HangupWatch hangups(std::bind_front(reload, changer_of(options, monitoring.mailbox)));
   const std::vector<Address> given = options.join;
   for (bool joins_again = false;; joins_again = true) {
     Rejoin rejoin;
-    const Exit code = recover_and_serve(options, joins_again, rejoin);
+    const Exit code = recover_and_serve(options, joins_again, monitoring, rejoin);
     if (!rejoin) return code;
     options.join = rejoin->members;
     options.join.insert(options.join.end(), given.begin(), given.end());

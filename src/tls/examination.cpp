@@ -157,6 +157,16 @@ bool has_lost_its_chain(const Context& renewed, const Context& earlier) {
          build_chain(renewed, wall_time_now()).links.size() == 1;
 }
 
+std::vector<std::pair<std::string, WallTime>> chain_ends(const Context& context) {
+  const Chain chain = build_chain(context, wall_time_now());
+  std::vector<std::pair<std::string, WallTime>> ends;
+  for (const X509* link : chain.links) {
+    const std::string name = common_name(*link);
+    ends.emplace_back(name.empty() ? "(no common name)" : name, time_of(X509_get0_notAfter(link)));
+  }
+  return ends;
+}
+
 std::string valid_until(const Context& context) {
   return date_of(time_of(X509_get0_notAfter(own_certificate(context))));
 }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tls/context.hpp"
@@ -42,6 +43,10 @@ std::vector<Finding> examine(const Context& context, const Use& use, WallTime no
 // Whether `renewed` has the issuer of `earlier`, but lacks the issuer's certificate, which
 // `earlier` sent along. REQUIRES: both contexts have a certificate.
 bool has_lost_its_chain(const Context& renewed, const Context& earlier);
+
+// The common names and the ends of the context's own certificate and of its authorities, from the
+// own one upwards. REQUIRES: the context has a certificate.
+std::vector<std::pair<std::string, WallTime>> chain_ends(const Context& context);
 
 // The end of the context's own certificate: "2031-05-17 09:30 UTC".
 std::string valid_until(const Context& context);

@@ -230,6 +230,8 @@ void fields(auto& io, Is<Report> auto& m) {
   io.field(m.is_current);
   io.field(m.has_listeners);
   io.field(m.hears_receiver);
+  io.field(m.unix_ms);
+  io.field(m.facts);
 }
 void fields(auto& io, Is<Waiters> auto& m) {
   io.field(m.is_complete);

@@ -137,6 +137,8 @@ struct Report {
   bool is_current = false;      // it knows a leader, and has applied the log from before its start
   bool has_listeners = false;   // its clients wait for messages, elements or invalidations
   bool hears_receiver = true;
+  std::uint64_t unix_ms = 0;  // its wall clock
+  Payload facts = {};         // written by health::encode()
 
   bool operator==(const Report&) const = default;
 };

@@ -67,6 +67,9 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
   std::string list(Instant, const ClientFilter&, std::uint64_t) const override {
     return "id=1 addr=a:1\nid=12 addr=b:2\n";
   }
+  health::View health_view() override {
+    return {NodeId(1), 1, {{.id = NodeId(1), .facts = health::Facts()}}};
+  }
   std::size_t used_memory() const override { return memory; }
   void report_change(const std::string& client, const std::string& command) override {
     reported_changes.push_back(client + ": " + command);

@@ -154,7 +154,9 @@ TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
   FirstNode node;
   Delivery delivery(node.context, node.fake.shared, node.clients);
   OneServer one_server(node.context, node.fake.shared, node.settings, node.fake.services);
-  Services services(node.context, node.clients, delivery, node.shutdown, one_server, node.start);
+  Vitals vitals(node.context, node.shutdown, node.settings, node.fake.services);
+  Services services(node.context, node.clients, delivery, node.shutdown, one_server, vitals,
+                    node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());
   EXPECT_TRUE(services.cut_peers({}).is_error());
   node.options.enable_fault_injection = true;

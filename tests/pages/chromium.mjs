@@ -45,7 +45,7 @@ export class Browser {
     return new Promise((resolve, reject) => this.calls.set(id, {resolve, reject, method}));
   }
 
-  // Opens a file in a new window. `scheme` is "light" or "dark".
+  // Opens a file or a URL in a new window. `scheme` is "light" or "dark".
   async open(file, {width = 1400, height = 900, scheme = "light", hash = ""} = {}) {
     const {targetId} = await this.send("Target.createTarget", {url: "about:blank"});
     const {sessionId} = await this.send("Target.attachToTarget", {targetId, flatten: true});
@@ -58,7 +58,7 @@ export class Browser {
     await page.send("Emulation.setEmulatedMedia",
         {features: [{name: "prefers-color-scheme", value: scheme}]});
     const loaded = page.event("Page.loadEventFired");
-    await page.send("Page.navigate", {url: pathToFileURL(file).href + hash});
+    await page.send("Page.navigate", {url: (file instanceof URL ? file : pathToFileURL(file)).href + hash});
     await loaded;
     await page.settle();
     return page;

@@ -52,7 +52,7 @@ std::vector<PeerMessage> one_of_each() {
       DiskFull{},
       Alive{Term(7), true},
       WallClock{1'700'000'000'000},
-      Report{Index(7), 2, true, false, true},
+      Report{Index(7), 2, true, false, true, 1'700'000'000'000, Payload("facts")},
       Waiters{true, Payload("places")},
       Question{5, Payload("words")},
       Answer{5, Payload("reply")},

@@ -107,6 +107,7 @@ ChildServers::Node ChildServers::make_node(int id) {
   if (has_sentinels_) {
     node.sentinel = reserve(id - 1 + kSentinelPortDistance);
     node.replica = reserve(id - 1 + kReplicaPortDistance);
+    node.http = reserve(id - 1 + kHttpPortDistance);
   }
   return node;
 }
@@ -143,6 +144,7 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
   if (has_sentinels_) {
     args.push_back("--sentinel-listen=" + node.sentinel.to_string());
     args.push_back("--replica-listen=" + node.replica.to_string());
+    args.push_back("--http-listen=" + node.http.to_string());
   }
   args.insert(args.end(), cluster_options.begin(), cluster_options.end());
   args.insert(args.end(), args_.begin(), args_.end());

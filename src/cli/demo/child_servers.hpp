@@ -26,11 +26,13 @@ class ChildServers {
     // Node 1 serves clients on this port, node 2 on the next one, and so on. The ports for peers
     // are kPeerPortDistance higher. Zero: the kernel chooses all ports.
     std::uint16_t first_port = 0;
-    bool has_sentinels = false;  // the nodes get --sentinel-listen and --replica-listen
+    bool has_sentinels =
+        false;  // the nodes get --sentinel-listen, --replica-listen and --http-listen
   };
   static constexpr int kPeerPortDistance = 100;
   static constexpr int kSentinelPortDistance = 200;
   static constexpr int kReplicaPortDistance = 300;
+  static constexpr int kHttpPortDistance = 400;
 
   // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
   // line of every server. `program` is the holdfast binary, by default the one that is running.
@@ -68,6 +70,7 @@ class ChildServers {
   Address client_address(int id) const { return nodes_.at(id).client; }
   Address peer_address(int id) const { return nodes_.at(id).peer; }
   Address sentinel_address(int id) const { return nodes_.at(id).sentinel; }
+  Address http_address(int id) const { return nodes_.at(id).http; }
   std::vector<Address> endpoints() const;
   std::filesystem::path folder() const { return folder_; }
   std::filesystem::path data_folder(int id) const;
@@ -82,6 +85,7 @@ class ChildServers {
     Address peer;
     Address sentinel = {};
     Address replica = {};
+    Address http = {};
     pid_t pid = 0;
     int end_status = 0;
     std::uintmax_t log_bytes_at_start = 0;

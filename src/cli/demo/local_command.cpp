@@ -87,9 +87,10 @@ void add_local_command(CLI::App& app, int& exit_code) {
   as_number(command->add_option("--port", local->port,
                                 "Port of node 1 for clients. The other nodes take the\n"
                                 "next two. The ports between the nodes are 100\n"
-                                "higher, those of the sentinels 200, and those for\n"
-                                "reading from replicas 300. 0: any free ports"),
-            0, 65'536 - kLocalNodes - ChildServers::kReplicaPortDistance)
+                                "higher, those of the sentinels 200, those for\n"
+                                "reading from replicas 300, and those for HTTP 400.\n"
+                                "0: any free ports"),
+            0, 65'536 - kLocalNodes - ChildServers::kHttpPortDistance)
       ->type_name("PORT")
       ->capture_default_str();
   local->settings.add_secret("password", SecretKind::kPassword, "Password that clients must send",

@@ -129,11 +129,12 @@ void Supervisor::print_welcome(bool has_data) const {
       "  export HOLDFAST_ENDPOINTS={}\n"
       "  {} status\n\n"
       "For failover, give a client of Redis Sentinel {}\n\n"
+      "See how it is doing at http://{}/\n\n"
       "Ctrl-C stops the nodes. Their data stays.",
       has_data ? "the data that was in" : "a new, empty store in", servers_.folder().string(),
       nodes, access_.password.empty() ? "" : ", with the password", first.port,
       access_.password.empty() ? "" : " --askpass", first.to_string(), endpoints,
-      program_invocation_name, sentinels));
+      program_invocation_name, sentinels, servers_.http_address(*running_.begin()).to_string()));
 }
 
 void Supervisor::watch() {

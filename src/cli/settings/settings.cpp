@@ -205,6 +205,25 @@ void Settings::read() {
   notes_.push_back({false, "settings are read from " + CLI::detail::join(variables, ", ")});
 }
 
+void Settings::collect_file_again() {
+  notes_.clear();
+  for (Setting& setting : settings_) setting.given.erase(Source::kFile);
+  collect_file(*config_path_);
+}
+
+void Settings::read_again(const std::string& name) {
+  if (const auto [setting, given] = winner(name); setting != nullptr) read_one(*setting, *given);
+}
+
+std::map<std::string, std::string> Settings::texts() const {
+  std::map<std::string, std::string> texts;
+  for (const Setting& setting : settings_) {
+    const auto [source, given] = winner(setting.stands_for);
+    if (source == &setting) texts[setting.name] = given->text;
+  }
+  return texts;
+}
+
 void Settings::read_one(const Setting& setting, const Given& given) {
   Remarks remarks;
   try {

@@ -67,6 +67,13 @@ class Settings {
   // Passes each text to its reader. REQUIRES: collect() was called.
   void read();
 
+  // Reads the configuration file again, but passes nothing to the readers.
+  void collect_file_again();
+  // Passes the text that counts for this setting to its reader, if there is one.
+  void read_again(const std::string& name);
+  // The text that counts for each setting that is given.
+  std::map<std::string, std::string> texts() const;
+
   // Whether this source has the setting, even if another one takes precedence.
   bool is_given(const std::string& name, Source source) const;
   // The source that counts. For a secret, `name` stands for both of its forms.

@@ -38,9 +38,9 @@ Specs subcommands_at(const NodeServices& services, const kv::Command& container)
 
 std::span<const LocalCommand> local_commands() {
   static const std::vector<LocalCommand> kSorted =
-      sorted_with({}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows,
-                       kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows, kSlowlogRows,
-                       kTrackingRows, kTransactionRows});
+      sorted_with({}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
+                       kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows,
+                       kSlowlogRows, kTrackingRows, kTransactionRows});
   return kSorted;
 }
 

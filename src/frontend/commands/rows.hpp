@@ -14,9 +14,9 @@ struct LocalRows {
   const kv::Group& group;  // of the rows that name none
   std::span<const LocalCommand> rows;
 };
-extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows,
-    kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSentinelRows, kServerRows, kSlowlogRows,
-    kTrackingRows, kTransactionRows;
+extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
+    kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSentinelRows, kServerRows,
+    kSlowlogRows, kTrackingRows, kTransactionRows;
 
 Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
 

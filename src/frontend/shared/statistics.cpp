@@ -37,6 +37,7 @@ void Statistics::answered(Instant now, const kv::Command& row, Duration took,
   ++command.calls;
   command.microseconds += us;
   command.times.add(took);
+  (row.is_write() ? times.recent_writes : times.recent_reads).add(took);
   if (reply.is_error()) {
     ++command.failed;
     count_error(reply);

@@ -62,6 +62,15 @@ class PerSecond {
   std::uint64_t previous_count_ = 0;
 };
 
+// Times of the requests of all commands together, for monitoring.
+struct RequestTimes {
+  // Their reader empties these two. Each command that is no write counts as a read.
+  Histogram<8> recent_reads;
+  Histogram<8> recent_writes;
+  Histogram<1> commits;  // from proposing or forwarding a write until it is committed
+  std::uint64_t commits_us = 0;
+};
+
 // The statistics of a node's commands since it started, for INFO, SLOWLOG and LATENCY.
 // CONFIG RESETSTAT resets the counters of INFO. Not thread-safe.
 class Statistics {
@@ -119,6 +128,7 @@ class Statistics {
   Tunables tunables;
   std::size_t clients = 0;   // open connections
   std::size_t monitors = 0;  // connections that sent MONITOR
+  RequestTimes times;
   SlowLog slowlog;
   AclLog acl_log;
 

@@ -139,13 +139,13 @@ ClientSockets::ClientSockets(asio::io_context& io, tcp::acceptor acceptor,
     : poller_(io.get_executor(), *this),
       transport_(io, std::move(acceptor), "a client", std::move(security),
                  [this](Channel channel) { accepted(std::move(channel)); }),
-      sessions_max_(options.max_clients + std::min(kRefusedMax, options.max_clients / 4 + 1)),
-      keepalive_time_(options.keepalive_time),
+      options_(options),
       accept_(std::move(accept)) {}
 
 void ClientSockets::accepted(Channel channel) {
-  if (sessions_.size() >= sessions_max_) return;
-  set_keepalive(channel.socket, keepalive_time_);
+  const std::size_t clients_max = options_.max_clients;
+  if (sessions_.size() >= clients_max + std::min(kRefusedMax, clients_max / 4 + 1)) return;
+  set_keepalive(channel.socket, options_.keepalive_time);
   const std::uint64_t id = ++last_id_;
   const auto session = std::make_shared<ClientSession>(std::move(channel), id, poller_, closed_);
   sessions_.emplace(id, session);

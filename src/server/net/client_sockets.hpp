@@ -76,7 +76,7 @@ class ClientSockets final : private Poller::Events {
 
   // Without `security`, connections are not encrypted. Some more are accepted than the node allows
   // (Options::max_clients), so that their clients get an error reply that says why they are
-  // refused.
+  // refused. REQUIRES: `options` outlive this object.
   ClientSockets(asio::io_context& io, tcp::acceptor acceptor, std::optional<Security> security,
                 const node::Options& options, Accept accept);
 
@@ -91,8 +91,7 @@ class ClientSockets final : private Poller::Events {
 
   Poller poller_;
   Transport transport_;
-  std::size_t sessions_max_;
-  Duration keepalive_time_;
+  const node::Options& options_;
   Accept accept_;
   std::unordered_map<std::uint64_t, std::shared_ptr<ClientSession>> sessions_;
   std::vector<std::uint64_t> closed_;  // sessions that end_turn() removes

@@ -174,9 +174,11 @@ class Transport::Secure {
   const tls::Context& context() const { return watch_ ? watch_->context() : security_.context; }
 
   void watch_certificate() {
+    const auto before = context().shared();
     for (const auto& notice : watch_->check(tls::wall_time_now())) {
       spdlog::log(log_level_of(notice), "TLS with {}: {}", remote_, notice.text);
     }
+    if (security_.renewed && context().shared() != before) security_.renewed(context());
     watch_timer_.expires_after(kFilesCheckInterval);
     watch_timer_.async_wait([this](const ErrorCode& cancelled) {
       if (!cancelled) watch_certificate();

@@ -30,6 +30,8 @@ struct Security {
   tls::Use use = {};                        // of the certificate in `files`
   // Also accepts connections without TLS, while a cluster changes from one to the other.
   bool allows_plaintext = false;
+  // If set, is called on another thread when `files` have made a new context.
+  std::function<void(const tls::Context&)> renewed = {};
 };
 
 // The address of the other side, HOST:PORT.

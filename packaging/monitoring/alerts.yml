@@ -1,0 +1,120 @@
+# Alerts for Prometheus. docs/monitoring.md says what each one means, and what to do.
+#
+# Scrape all nodes of a cluster in one job whose name contains "holdfast", at least every 15 seconds.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastNoMajority
+        expr: max by (job, namespace) (holdfast_raft_has_majority) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost its majority, and answers no reads or writes."
+      - alert: HoldfastNodeDown
+        expr: >
+          max by (job, namespace, peer) (holdfast_peer_up) == 0
+          and max by (job, namespace, peer) (holdfast_peer_connected) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is down."
+      - alert: HoldfastNodeFrozen
+        expr: >
+          max by (job, namespace, peer) (holdfast_peer_up) == 0
+          and max by (job, namespace, peer) (holdfast_peer_connected) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is frozen: it is connected, but silent."
+      - alert: HoldfastNodeCutOff
+        expr: >
+          holdfast_raft_has_majority == 0
+          and on (job, namespace) max by (job, namespace) (holdfast_raft_has_majority) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from the majority, and serves no clients."
+      - alert: HoldfastNodeHangs
+        expr: holdfast_busy_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "The thread of {{ $labels.instance }} has not answered for {{ $value | humanizeDuration }}."
+      - alert: HoldfastScrapeFails
+        expr: up{job=~".*holdfast.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+      - alert: HoldfastNodeBehind
+        expr: holdfast_raft_caught_up == 0 and holdfast_raft_has_majority == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is behind the leader."
+      - alert: HoldfastFrequentElections
+        expr: max by (job, namespace) (increase(holdfast_raft_leader_changes_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.job }} has changed more than five times in 15 minutes."
+      - alert: HoldfastDiskFull
+        expr: holdfast_disk_full == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, and the node refuses writes."
+      - alert: HoldfastDiskLow
+        expr: >
+          (
+            holdfast_disk_free_bytes < holdfast_data_bytes
+            or holdfast_disk_free_bytes < holdfast_disk_size_bytes / 10
+            and holdfast_disk_free_bytes < 2 ^ 30 + 3 * holdfast_data_bytes
+          ) and holdfast_disk_full == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free."
+      - alert: HoldfastDiskSlow
+        expr: >
+          holdfast_log_sync_running_seconds >= 5
+          or rate(holdfast_log_sync_duration_seconds_sum[1m])
+          / rate(holdfast_log_sync_duration_seconds_count[1m]) >= 0.05
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow: a sync takes {{ $value | humanizeDuration }}."
+      - alert: HoldfastMemoryNearLimit
+        expr: >
+          holdfast_memory_used_bytes / (holdfast_memory_max_bytes > 0) >= 0.9
+          or process_resident_memory_bytes / (holdfast_memory_machine_bytes > 0) >= 0.9
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory."
+      - alert: HoldfastRefusals
+        expr: >
+          increase(holdfast_refusals_total{cause=~"memory|disk|no_majority|unknown_outcome|overload|max_clients"}[2m])
+          > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing requests: {{ $labels.cause }}."
+      - alert: HoldfastClockWrong
+        expr: abs(holdfast_clock_offset_seconds) >= 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong by {{ $value | humanizeDuration }}."
+      - alert: HoldfastCertificateEnds
+        expr: (holdfast_certificate_expiry_timestamp_seconds - time()) / 86400 < 28
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The certificate {{ $labels.name }} of {{ $labels.instance }} ends in {{ printf "%.0f" $value }} days.
+      - alert: HoldfastNeedsDoctor
+        expr: >
+          max by (job, namespace, check)
+          (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|settings|builds"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The check {{ $labels.check }} fails for {{ $labels.job }}. Run `holdfast doctor`."

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+
+namespace holdfast::health {
+
+// Decides whether a node has caught up. Under load, a follower always lacks some entries, so the
+// measure is time: how long it has known of the oldest entry that it has not applied.
+//
+// After a start or a reset(), the node must first apply all that is committed at that time.
+class CatchUp {
+ public:
+  // To be called about twice a second while the node follows a leader or is one.
+  void update(Instant now, Index committed, Index applied);
+  // The node can't know how far it is behind, or has no usable data.
+  void reset();
+
+  bool is_caught_up() const { return is_caught_up_; }
+  Duration behind(Instant now) const {
+    return goals_.empty() ? Duration() : now - goals_.front().since;
+  }
+
+ private:
+  struct Goal {
+    Index index;
+    Instant since;
+  };
+
+  std::deque<Goal> goals_;      // not applied yet; the oldest first
+  std::optional<Index> proof_;  // the node has caught up again when it has applied this entry
+  bool is_caught_up_ = false;
+};
+
+}  // namespace holdfast::health

@@ -1,0 +1,419 @@
+#include "health/checks.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <functional>
+#include <utility>
+
+namespace holdfast::health {
+
+namespace {
+
+using enum Problem::Severity;
+
+constexpr std::uint64_t kSlowSyncUs = 50'000;
+constexpr std::uint64_t kHangingSyncMs = 5000;
+constexpr std::int64_t kWrongClockMs = 5000;
+constexpr std::int64_t kCertificateWarningSeconds = 28 * 86'400;
+// The other members may not have told yet that they hear a node that has only just started.
+constexpr std::uint64_t kSettledSeconds = 5;
+
+std::string time_text(std::uint64_t ms) {
+  constexpr std::array<std::pair<double, const char*>, 4> kUnits{
+      {{86'400'000, "days"}, {3'600'000, "hours"}, {60'000, "minutes"}, {1000, "s"}}};
+  for (const auto& [unit_ms, name] : kUnits) {
+    const double count = static_cast<double>(ms) / unit_ms;
+    if (count >= 1.95) return fmt::format("{} {}", std::llround(count), name);
+  }
+  return fmt::format("{} ms", ms);
+}
+
+std::string size_text(std::uint64_t bytes) {
+  constexpr std::array kUnits{"KiB", "MiB", "GiB", "TiB"};
+  double amount = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
+  return fmt::format("{:.{}f} {}", amount, amount < 10 ? 1 : 0, kUnits[unit]);
+}
+
+// Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
+std::string nodes_text(const std::vector<NodeId>& nodes) {
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (i > 0) text += i + 1 == nodes.size() ? " and " : ", ";
+    text += std::to_string(nodes[i].value());
+  }
+  return text;
+}
+
+bool is_near(std::uint64_t amount, std::uint64_t limit) {
+  return limit != 0 && amount >= limit - limit / 10;
+}
+
+// The number of voters that meet the condition, minus the majority. While the voters change, the
+// worse of the two sets counts.
+int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition) {
+  const auto beyond = [&](bool Member::*is_in_set) {
+    int voters = 0;
+    int meeting = 0;
+    for (const Member& member : view.members) {
+      voters += member.*is_in_set ? 1 : 0;
+      meeting += member.*is_in_set && condition(member) ? 1 : 0;
+    }
+    return meeting - (voters / 2 + 1);
+  };
+  return std::min(beyond(&Member::votes), beyond(&Member::voted));
+}
+
+bool has_room(const Member& member) {
+  return member.is_up && !(member.facts && member.facts->disk.is_full);
+}
+
+struct Voters {
+  explicit Voters(const View& view) {
+    for (const Member& member : view.members) {
+      if (member.is_voter()) ++all;
+      if (member.is_voter() && !member.is_up) down.push_back(member.id);
+    }
+  }
+  std::size_t up() const { return all - down.size(); }
+
+  std::size_t all = 0;
+  std::vector<NodeId> down;
+};
+
+std::string behind_text(const RaftFacts& raft) {
+  if (raft.snapshot_total_bytes != 0) {
+    return fmt::format("it has received {} of a snapshot of {}",
+                       size_text(raft.snapshot_received_bytes),
+                       size_text(raft.snapshot_total_bytes));
+  }
+  if (raft.lag_entries == 0) return "it has not caught up with a leader yet";
+  return fmt::format("it has yet to apply {} log entries, the oldest for {}", raft.lag_entries,
+                     time_text(raft.behind_ms));
+}
+
+// Collects the problems of one view.
+class Examination {
+ public:
+  explicit Examination(const View& view) : view_(view) {}
+
+  std::vector<Problem> run() && {
+    majority();
+    for (const Member& member : view_.members) {
+      if (!member.is_up) absence(member);
+      const Facts* facts = member.current();
+      if (facts == nullptr) continue;
+      replication(member.id, facts->raft);
+      links(member.id, facts->raft);
+      disk(member.id, *facts);
+      memory(member.id, facts->memory);
+      clients(member.id, facts->load);
+      clock(member.id, facts->clock_ahead_ms);
+      certificate(member.id, facts->security);
+      ports(member.id, facts->security);
+    }
+    settings();
+    builds();
+    std::ranges::stable_sort(problems_, {}, &Problem::severity);
+    return std::move(problems_);
+  }
+
+ private:
+  void add(std::string_view check, Problem::Severity severity, NodeId node, std::string text,
+           std::string advice) {
+    problems_.push_back({check, severity, node, std::move(text), std::move(advice)});
+  }
+
+  void majority() {
+    const Voters voters(view_);
+    if (view_.cluster == 0) {
+      const std::string missing =
+          voters.down.empty() ? "" : " It waits for " + nodes_text(voters.down) + ".";
+      return add("no_cluster", kCritical, {}, "The cluster has not begun yet." + missing,
+                 "Start all nodes of --cluster with the same list. If they run, their logs say why "
+                 "they don't connect.");
+    }
+    if (serves(view_)) return;
+    if (beyond_majority(view_, &Member::is_up) >= 0) {
+      return add("no_majority", kCritical, {},
+                 "Enough voters are up, but they form no majority with a leader. Reads and writes "
+                 "fail with CLUSTERDOWN.",
+                 "Check the network between the nodes, and read their logs.");
+    }
+    add("no_majority", kCritical, {},
+        fmt::format("The majority is lost: {} of {} voters can be reached. Reads and writes fail "
+                    "with CLUSTERDOWN; no acknowledged write is lost.",
+                    voters.up(), voters.all),
+        fmt::format("Start {}, or repair the network. If they are gone for good, see \"When a "
+                    "majority is gone for good\" in docs/operating.md.",
+                    nodes_text(voters.down)));
+  }
+
+  void absence(const Member& member) {
+    if (view_.cluster == 0) return;
+    const Problem::Severity severity = member.is_voter() ? kCritical : kWarning;
+    const std::string name = fmt::format("Node {} ({})", member.id.value(), member.address);
+    const std::string since =
+        member.silent_ms == 0 ? "" : " It was last heard " + time_text(member.silent_ms) + " ago.";
+    if (member.is_connected) {
+      return add("node_frozen", severity, member.id,
+                 name + " is frozen: its connections are open, but it does not answer." + since,
+                 "Check whether its process is suspended, or its machine or network hangs. If it "
+                 "stays so, kill it and start it again.");
+    }
+    add("node_down", severity, member.id, name + " is down." + since,
+        "Start it; its log says why it stopped. If it runs, check the network. If its machine is "
+        "lost, replace it with `holdfast member replace`.");
+  }
+
+  void replication(NodeId id, const RaftFacts& raft) {
+    if (!raft.snapshot_trouble.empty()) {
+      add("snapshot_failed", kWarning, id,
+          fmt::format("Node {} has trouble with a snapshot: {}.", id.value(),
+                      raft.snapshot_trouble),
+          "Check the free space and the log of the node that needs it. The leader tries again.");
+    }
+    if (!serves(view_)) return;
+    if (!raft.has_majority) {
+      add("cut_off", kCritical, id,
+          fmt::format("Node {} runs, but is cut off from the majority, so it serves no clients.",
+                      id.value()),
+          "Check the network between it and the others, and its log.");
+    } else if (!raft.is_caught_up) {
+      add("behind", kWarning, id,
+          fmt::format("Node {} is behind: {}. Its clients wait.", id.value(), behind_text(raft)),
+          "Stop no other node until `holdfast wait` returns. If it does not catch up, check its "
+          "disk, processor and network.");
+    }
+  }
+
+  void links(NodeId id, const RaftFacts& raft) {
+    const auto is_in_majority = [](const Facts* facts) {
+      return facts != nullptr && facts->raft.has_majority &&
+             facts->uptime_seconds >= kSettledSeconds;
+    };
+    if (!is_in_majority(view_.find(id)->current())) return;
+    for (const NodeId other : raft.unheard) {
+      const Member* member = view_.find(other);
+      if (member == nullptr || !is_in_majority(member->current())) continue;
+      add("broken_link", kWarning, id,
+          fmt::format("Node {} does not hear node {}, although both run.", id.value(),
+                      other.value()),
+          "Check the network and the firewall between the two. Without this link, the next "
+          "election may fail.");
+    }
+  }
+
+  void disk(NodeId id, const Facts& facts) {
+    const DiskFacts& space = facts.disk;
+    // A tenth of a large disk is plenty for little data. The next snapshot must fit in any case.
+    const bool is_low = space.free_bytes < facts.load.data_bytes ||
+                        (space.free_bytes < space.size_bytes / 10 &&
+                         space.free_bytes < (1 << 30) + 3 * facts.load.data_bytes);
+    if (space.is_full) {
+      add("disk_full", kCritical, id,
+          fmt::format("The disk of node {} is full. The node refuses writes with MISCONF.",
+                      id.value()),
+          "Free space, enlarge the disk, or delete keys. The node continues without a restart.");
+    } else if (space.size_bytes != 0 && is_low) {
+      add("disk_low", kWarning, id,
+          fmt::format("The disk of node {} is nearly full: {} of {} are free.", id.value(),
+                      size_text(space.free_bytes), size_text(space.size_bytes)),
+          "Free space or enlarge the disk, before the node has to refuse writes.");
+    }
+    if (space.sync_us < kSlowSyncUs && space.syncing_ms < kHangingSyncMs) return;
+    add("disk_slow", kWarning, id,
+        fmt::format("The disk of node {} is slow: {}.", id.value(),
+                    space.syncing_ms >= kHangingSyncMs
+                        ? "a sync has been running for " + time_text(space.syncing_ms)
+                        : "a sync takes " + time_text(space.sync_us / 1000)),
+        "Look for other programs that use the disk, and for a limit of the volume. Each write "
+        "waits for the disks of a majority.");
+  }
+
+  void memory(NodeId id, const MemoryFacts& used) {
+    if (is_near(used.used_bytes, used.max_bytes)) {
+      const bool is_full = used.used_bytes >= used.max_bytes;
+      add("memory", is_full ? kCritical : kWarning, id,
+          fmt::format("Node {} uses {} of memory, and its maxmemory is {}. {}", id.value(),
+                      size_text(used.used_bytes), size_text(used.max_bytes),
+                      is_full ? "It refuses writes with OOM." : "It will soon refuse writes."),
+          "Delete keys, or raise maxmemory on all nodes.");
+    }
+    if (is_near(used.resident_bytes, used.machine_bytes)) {
+      add("memory", kWarning, id,
+          fmt::format("Node {} takes {} of the {} of memory that its machine or container has.",
+                      id.value(), size_text(used.resident_bytes), size_text(used.machine_bytes)),
+          "Delete keys or add memory, before the kernel kills the node. Set maxmemory to two "
+          "thirds of the memory.");
+    }
+  }
+
+  void clients(NodeId id, const LoadFacts& load) {
+    if (!is_near(load.clients, load.clients_max)) return;
+    add("clients", kWarning, id,
+        fmt::format("Node {} has {} clients, and accepts at most {}.", id.value(), load.clients,
+                    load.clients_max),
+        "Look for leaked connections with CLIENT LIST, or raise max-clients.");
+  }
+
+  void clock(NodeId id, std::int64_t ahead_ms) {
+    if (ahead_ms > -kWrongClockMs && ahead_ms < kWrongClockMs) return;
+    add("clock", kWarning, id,
+        fmt::format("The clock of node {} is {} {} those of the other members.", id.value(),
+                    time_text(magnitude(ahead_ms)), ahead_ms > 0 ? "ahead of" : "behind"),
+        "Check NTP on all nodes. If a majority of the clocks is wrong, keys expire at wrong "
+        "times.");
+  }
+
+  void certificate(NodeId id, const SecurityFacts& security) {
+    const std::int64_t left = security.certificate_left_seconds;
+    if (security.certificate.empty() || left > kCertificateWarningSeconds) return;
+    const std::string time = time_text(magnitude(left) * 1000);
+    add("certificate", left > 0 ? kWarning : kCritical, id,
+        fmt::format("The certificate '{}' of node {} {}.", security.certificate, id.value(),
+                    left > 0 ? "ends in " + time : "ended " + time + " ago: new connections fail"),
+        "Renew it, and replace its files. The node reads them without a restart.");
+  }
+
+  void ports(NodeId id, const SecurityFacts& security) {
+    const auto open = [&](const char* text, const char* advice) {
+      add("open_port", kWarning, id, fmt::format("Node {} {}.", id.value(), text), advice);
+    };
+    if (security.is_open_to_clients) {
+      open("has an open port: whoever reaches it can read and change all data",
+           "Set --password-file, or let --listen name a loopback address.");
+    }
+    if (security.is_open_to_nodes) {
+      open("has an open port for nodes: whoever reaches it can pose as a member",
+           "Give all nodes the same --cluster-secret-file.");
+    }
+    if (security.allows_plaintext) {
+      open("also accepts connections without TLS and proof",
+           "Remove --allow-plaintext when all nodes and clients have changed to TLS.");
+    }
+  }
+
+  // Returns "A on node 1; B on nodes 2 and 3", or nothing if all nodes that have a value agree.
+  std::string differences(const std::function<std::string(const Facts&)>& value_of) const {
+    std::map<std::string, std::vector<NodeId>> nodes;
+    for (const Member& member : view_.members) {
+      if (member.current() != nullptr) nodes[value_of(*member.facts)].push_back(member.id);
+    }
+    nodes.erase("");
+    std::string text;
+    for (const auto& [value, ids] : nodes) {
+      text += (text.empty() ? "" : "; ") + value + " on " + nodes_text(ids);
+    }
+    return nodes.size() > 1 ? text : "";
+  }
+
+  const Facts* any_facts() const {
+    const auto member = std::ranges::find_if(view_.members, &Member::current);
+    return member == view_.members.end() ? nullptr : member->current();
+  }
+
+  void settings() {
+    if (any_facts() == nullptr) return;
+    for (const auto& setting : any_facts()->settings) {
+      const std::string values = differences([&](const Facts& facts) {
+        const auto found = facts.settings.find(setting.first);
+        return found == facts.settings.end() ? std::string() : found->second;
+      });
+      if (values.empty()) continue;
+      add("settings", kWarning, {},
+          fmt::format("The setting {} differs: {}.", setting.first, values),
+          "Give all nodes the same value, or the cluster behaves differently after a failover.");
+    }
+  }
+
+  void builds() {
+    const char* advice = "Finish the upgrade: restart the remaining nodes with the new version.";
+    const Facts* facts = any_facts();
+    if (const std::string values = differences(&Facts::build); !values.empty()) {
+      add("builds", kWarning, {}, "The nodes run different builds: " + values + ".", advice);
+    } else if (facts != nullptr && facts->raft.rules < facts->raft.rules_known && serves(view_) &&
+               facts->raft.is_caught_up) {
+      add("builds", kWarning, {},
+          fmt::format("The cluster works by rules {}, not {}: a member is down or runs an earlier "
+                      "build. Until all are upgraded and up, new commands are refused.",
+                      facts->raft.rules, facts->raft.rules_known),
+          advice);
+    }
+  }
+
+  static std::uint64_t magnitude(std::int64_t number) {
+    const auto bits = static_cast<std::uint64_t>(number);
+    return number < 0 ? 0 - bits : bits;
+  }
+
+  const View& view_;
+  std::vector<Problem> problems_;
+};
+
+}  // namespace
+
+std::vector<Problem> examine(const View& view) {
+  return Examination(view).run();
+}
+
+bool serves(const View& view) {
+  return std::ranges::any_of(view.members, [](const Member& member) {
+    return member.current() != nullptr && member.facts->raft.has_majority;
+  });
+}
+
+int spare_voters(const View& view) {
+  const auto is_fit = [](const Member& member) {
+    return has_room(member) &&
+           (!member.facts || (member.facts->raft.has_majority && member.facts->raft.is_caught_up));
+  };
+  return serves(view) ? std::max(beyond_majority(view, is_fit), 0) : 0;
+}
+
+std::string survival(const View& view) {
+  if (view.cluster == 0) return "The cluster has not begun yet, and serves no clients.";
+  const Voters voters(view);
+  if (!serves(view)) {
+    if (!view.observer) return "The cluster has no majority, and answers no reads or writes.";
+    return fmt::format("Node {} has no majority, and answers no reads or writes.",
+                       view.observer.value());
+  }
+  if (beyond_majority(view, has_room) < 0 && beyond_majority(view, &Member::is_up) >= 0) {
+    return "Too few voters have room on their disks: the cluster accepts only reads and deletes.";
+  }
+  if (voters.all == 1) return "The cluster has a single voter, and can't survive its loss.";
+  const int spare = spare_voters(view);
+  const bool is_whole = spare == static_cast<int>(voters.all - 1) / 2 && voters.down.empty();
+  const std::string up = voters.down.empty()
+                             ? fmt::format("All {} voters are up", voters.all)
+                             : fmt::format("{} of {} voters are up", voters.up(), voters.all);
+  if (spare == 0) {
+    return fmt::format("{}: the cluster works, but can't survive the loss of {} node{}.", up,
+                       voters.down.empty() ? "a" : "another",
+                       voters.down.empty() && !is_whole ? " right now" : "");
+  }
+  return fmt::format("{}: the cluster survives the loss of {} {}node{}.", up,
+                     spare == 1 ? "one" : std::to_string(spare), is_whole ? "" : "more ",
+                     spare == 1 ? "" : "s");
+}
+
+std::vector<Condition> readiness(const View& view) {
+  const Facts& own = view.own();
+  const char* no_majority = view.cluster == 0 ? "this node belongs to no cluster yet"
+                                              : "this node can't reach a majority with a leader";
+  return {{"running", own.is_stopping ? "this node is stopping" : ""},
+          {"majority", own.raft.has_majority ? "" : no_majority},
+          {"caught_up", own.raft.is_caught_up ? "" : behind_text(own.raft)},
+          {"disk", own.disk.is_full ? "the disk is full" : ""}};
+}
+
+bool is_ready(const std::vector<Condition>& conditions) {
+  return std::ranges::all_of(conditions, [](const Condition& one) { return one.failure.empty(); });
+}
+
+}  // namespace holdfast::health

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "health/facts.hpp"
+
+// The checks behind /readyz, the page, RAFT HEALTH and `holdfast doctor`. The alerts in
+// packaging/monitoring have the same limits.
+namespace holdfast::health {
+
+// A node is caught up unless an entry has waited this long to be applied.
+inline constexpr std::uint64_t kBehindMsMax = 5000;
+
+// Programs rely on these names. docs/monitoring.md explains each.
+inline constexpr auto kCheckNames = std::to_array<std::string_view>(
+    {"no_cluster", "no_majority", "cut_off", "node_down", "node_frozen", "broken_link", "behind",
+     "snapshot_failed", "disk_full", "disk_low", "disk_slow", "memory", "clients", "clock",
+     "certificate", "open_port", "settings", "builds"});
+
+struct Problem {
+  // Critical: clients are affected, or a voter is missing.
+  enum class Severity : std::uint8_t { kCritical, kWarning };
+
+  std::string_view check;
+  Severity severity = Severity::kWarning;
+  NodeId node;         // zero if it is about the whole cluster
+  std::string text;    // what is wrong, in whole sentences
+  std::string advice;  // what to do
+
+  std::string_view severity_name() const {
+    return severity == Severity::kCritical ? "critical" : "warning";
+  }
+};
+
+// Returns the problems, the critical ones first.
+std::vector<Problem> examine(const View& view);
+
+// Whether any member that is up can answer clients.
+bool serves(const View& view);
+// How many further voters may fail without an outage. One that is behind or has a full disk has
+// failed already.
+int spare_voters(const View& view);
+// Says in one sentence what the cluster can still survive.
+std::string survival(const View& view);
+
+// One condition that a node must meet before a load balancer sends it clients.
+struct Condition {
+  std::string_view name;
+  std::string failure;  // empty if the condition is met
+};
+// REQUIRES: the view has an observer, whose readiness this is.
+std::vector<Condition> readiness(const View& view);
+bool is_ready(const std::vector<Condition>& conditions);
+
+}  // namespace holdfast::health

@@ -1,0 +1,138 @@
+#include "health/facts.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/codec.hpp"
+
+namespace holdfast::health {
+
+namespace {
+
+struct FieldWriter {
+  void operator()(const char*, std::uint64_t number) const { out.put(number); }
+  void operator()(const char*, std::int64_t number) const { out.put_i64(number); }
+  void operator()(const char*, bool is_set) const { out.put(static_cast<std::uint8_t>(is_set)); }
+  void operator()(const char*, const std::string& text) const { out.put_bytes(text); }
+  void operator()(const char*, const std::vector<NodeId>& nodes) const {
+    out.put(static_cast<std::uint32_t>(nodes.size()));
+    for (const NodeId node : nodes) out.put(node);
+  }
+  void operator()(const char*, const Settings& settings) const {
+    out.put(static_cast<std::uint32_t>(settings.size()));
+    for (const auto& [name, value] : settings) {
+      out.put_bytes(name);
+      out.put_bytes(value);
+    }
+  }
+
+  Writer& out;
+};
+
+struct FieldReader {
+  void operator()(const char*, std::uint64_t& number) const { number = in.u64(); }
+  void operator()(const char*, std::int64_t& number) const { number = in.i64(); }
+  void operator()(const char*, bool& is_set) const { is_set = in.u8() != 0; }
+  void operator()(const char*, std::string& text) const { text = in.bytes(); }
+  void operator()(const char*, std::vector<NodeId>& nodes) const {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+      nodes.push_back(in.id<NodeId>());
+    }
+  }
+  void operator()(const char*, Settings& settings) const {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+      const std::string name(in.bytes());
+      settings[name] = in.bytes();
+    }
+  }
+
+  Reader& in;
+};
+
+// Whether `one` is a better witness of a member than `other`.
+bool knows_more(const Member& one, const Member& other) {
+  const auto rank = [](const Member& member) {
+    return std::tuple(member.is_up, member.facts.has_value(), member.is_connected,
+                      -static_cast<std::int64_t>(member.silent_ms));
+  };
+  return rank(one) > rank(other);
+}
+
+}  // namespace
+
+const Member* View::find(NodeId id) const {
+  const auto member = std::ranges::find(members, id, &Member::id);
+  return member == members.end() ? nullptr : &*member;
+}
+
+std::string encode(const Facts& facts) {
+  std::string bytes;
+  Writer out(bytes);
+  for_each_field(facts, FieldWriter{out});
+  return bytes;
+}
+
+std::optional<Facts> decode_facts(std::string_view bytes) {
+  Reader in(bytes);
+  Facts facts;
+  for_each_field(facts, FieldReader{in});
+  return in.ok() ? std::optional(std::move(facts)) : std::nullopt;
+}
+
+std::string encode(const View& view) {
+  std::string bytes;
+  Writer out(bytes);
+  out.put(view.observer);
+  out.put(view.cluster);
+  out.put(static_cast<std::uint32_t>(view.members.size()));
+  for (const Member& member : view.members) {
+    out.put(member.id);
+    out.put_bytes(member.address);
+    for (const bool is_set : {member.votes, member.voted, member.is_connected, member.is_up}) {
+      out.put(static_cast<std::uint8_t>(is_set));
+    }
+    out.put(member.silent_ms);
+    out.put_bytes(member.facts ? encode(*member.facts) : "");
+  }
+  return bytes;
+}
+
+std::optional<View> decode_view(std::string_view bytes) {
+  Reader in(bytes);
+  View view{.observer = in.id<NodeId>(), .cluster = in.u64()};
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    Member member{.id = in.id<NodeId>(), .address = std::string(in.bytes())};
+    for (bool* is_set : {&member.votes, &member.voted, &member.is_connected, &member.is_up}) {
+      *is_set = in.u8() != 0;
+    }
+    member.silent_ms = in.u64();
+    member.facts = decode_facts(in.bytes());
+    view.members.push_back(std::move(member));
+  }
+  const Member* observer = view.find(view.observer);
+  if (!in.ok() || !view.observer || observer == nullptr || !observer->facts) return std::nullopt;
+  return view;
+}
+
+View merge(const std::vector<View>& views) {
+  View merged = *std::ranges::max_element(views, {}, [](const View& view) {
+    return std::pair(view.cluster != 0, view.own().raft.commit_index);
+  });
+  merged.observer = NodeId();
+  for (Member& member : merged.members) {
+    Member best = member;
+    for (const View& view : views) {
+      const Member* seen = view.find(member.id);
+      if (seen == nullptr || (view.cluster != merged.cluster && view.cluster != 0)) continue;
+      if (view.observer == member.id || knows_more(*seen, best)) best = *seen;
+      if (view.observer == member.id) break;
+    }
+    best.votes = member.votes;
+    best.voted = member.voted;
+    member = std::move(best);
+  }
+  return merged;
+}
+
+}  // namespace holdfast::health

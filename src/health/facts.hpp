@@ -1,0 +1,169 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+
+namespace holdfast::health {
+
+struct RaftFacts {
+  std::string role = {};
+  std::uint64_t term = 0;
+  std::uint64_t commit_index = 0;
+  std::uint64_t applied_index = 0;
+  std::uint64_t lag_entries = 0;  // are committed, but not applied by this node
+  std::uint64_t behind_ms = 0;    // how long the node has known of the oldest such entry
+  bool has_majority = false;      // stays true during a short election
+  bool is_caught_up = false;
+  std::vector<NodeId> unheard = {};  // the members that are down, as this node sees them
+  std::uint64_t snapshot_received_bytes = 0;
+  std::uint64_t snapshot_total_bytes = 0;  // zero unless a snapshot is being received
+  std::string snapshot_trouble = {};
+  std::uint64_t rules = 0;
+  std::uint64_t rules_known = 0;
+};
+
+struct DiskFacts {
+  std::uint64_t size_bytes = 0;  // of the file system; zero if it is not known
+  std::uint64_t free_bytes = 0;
+  bool is_full = false;          // the node refuses writes
+  std::uint64_t sync_us = 0;     // the median of the log's recent syncs; zero if there were none
+  std::uint64_t syncing_ms = 0;  // how long the running sync has taken so far
+};
+
+// A limit of zero means that there is none, or that it is not known.
+struct MemoryFacts {
+  std::uint64_t used_bytes = 0;
+  std::uint64_t max_bytes = 0;  // --maxmemory
+  std::uint64_t resident_bytes = 0;
+  std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
+};
+
+// The rates and times are those of about the last second. Each command that is no write is a read.
+struct LoadFacts {
+  std::uint64_t keys = 0;
+  std::uint64_t data_bytes = 0;
+  std::uint64_t clients = 0;
+  std::uint64_t clients_max = 0;
+  std::uint64_t reads_per_second = 0;
+  std::uint64_t writes_per_second = 0;
+  std::uint64_t read_p99_us = 0;
+  std::uint64_t write_p99_us = 0;
+};
+
+struct SecurityFacts {
+  // The common name of the certificate that ends first, among the node's own and its authorities.
+  std::string certificate = {};  // empty: the node has none
+  std::int64_t certificate_left_seconds = 0;
+  bool is_open_to_clients = false;  // other machines need no password or certificate
+  bool is_open_to_nodes = false;    // other machines can pose as nodes
+  bool allows_plaintext = false;
+};
+
+using Settings = std::map<std::string, std::string>;
+
+// The state of one node, as it tells the other members and `holdfast doctor`.
+struct Facts {
+  std::string build = {};  // version and commit
+  Settings settings = {};  // those that should be the same on all nodes
+  std::uint64_t uptime_seconds = 0;
+  bool is_stopping = false;
+  std::int64_t clock_ahead_ms = 0;  // of the median of the members' wall clocks
+  RaftFacts raft = {};
+  DiskFacts disk = {};
+  MemoryFacts memory = {};
+  LoadFacts load = {};
+  SecurityFacts security = {};
+};
+
+// Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
+// encoding, which other versions read, so a new field must come last.
+template <class AnyFacts, class Visit>
+void for_each_field(AnyFacts& facts, const Visit& visit) {
+  visit("build", facts.build);
+  visit("settings", facts.settings);
+  visit("uptime_seconds", facts.uptime_seconds);
+  visit("stopping", facts.is_stopping);
+  visit("clock_ahead_ms", facts.clock_ahead_ms);
+  visit("role", facts.raft.role);
+  visit("term", facts.raft.term);
+  visit("commit_index", facts.raft.commit_index);
+  visit("applied_index", facts.raft.applied_index);
+  visit("lag_entries", facts.raft.lag_entries);
+  visit("behind_ms", facts.raft.behind_ms);
+  visit("has_majority", facts.raft.has_majority);
+  visit("caught_up", facts.raft.is_caught_up);
+  visit("unheard", facts.raft.unheard);
+  visit("snapshot_received_bytes", facts.raft.snapshot_received_bytes);
+  visit("snapshot_total_bytes", facts.raft.snapshot_total_bytes);
+  visit("snapshot_trouble", facts.raft.snapshot_trouble);
+  visit("rules", facts.raft.rules);
+  visit("rules_known", facts.raft.rules_known);
+  visit("disk_size_bytes", facts.disk.size_bytes);
+  visit("disk_free_bytes", facts.disk.free_bytes);
+  visit("disk_full", facts.disk.is_full);
+  visit("sync_us", facts.disk.sync_us);
+  visit("syncing_ms", facts.disk.syncing_ms);
+  visit("memory_used_bytes", facts.memory.used_bytes);
+  visit("memory_max_bytes", facts.memory.max_bytes);
+  visit("memory_resident_bytes", facts.memory.resident_bytes);
+  visit("memory_machine_bytes", facts.memory.machine_bytes);
+  visit("keys", facts.load.keys);
+  visit("data_bytes", facts.load.data_bytes);
+  visit("clients", facts.load.clients);
+  visit("clients_max", facts.load.clients_max);
+  visit("reads_per_second", facts.load.reads_per_second);
+  visit("writes_per_second", facts.load.writes_per_second);
+  visit("read_p99_us", facts.load.read_p99_us);
+  visit("write_p99_us", facts.load.write_p99_us);
+  visit("certificate", facts.security.certificate);
+  visit("certificate_left_seconds", facts.security.certificate_left_seconds);
+  visit("open_to_clients", facts.security.is_open_to_clients);
+  visit("open_to_nodes", facts.security.is_open_to_nodes);
+  visit("allows_plaintext", facts.security.allows_plaintext);
+}
+
+struct Member {
+  NodeId id;
+  std::string address = {};  // for clients; that for peers if the node has never connected
+  bool votes = true;         // see raft::Member
+  bool voted = true;
+  bool is_connected = false;
+  bool is_up = false;
+  std::uint64_t silent_ms = 0;  // since it was last heard; zero if it never was
+  // The last that it has told. A node of an earlier version tells nothing.
+  std::optional<Facts> facts = {};
+
+  bool is_voter() const { return votes || voted; }
+  // Null unless the member is up and has told its facts.
+  const Facts* current() const { return is_up && facts ? &*facts : nullptr; }
+};
+
+// The cluster, as one node sees it.
+struct View {
+  NodeId observer;            // is among the members, with its facts; zero after merge()
+  std::uint64_t cluster = 0;  // zero: the observer belongs to none yet
+  std::vector<Member> members = {};
+
+  const Member* find(NodeId id) const;
+  // REQUIRES: `observer` is not zero.
+  const Facts& own() const { return *find(observer)->facts; }
+};
+
+// The decoders return nullopt if the bytes are malformed. They skip fields of later versions.
+std::string encode(const Facts& facts);
+std::optional<Facts> decode_facts(std::string_view bytes);
+std::string encode(const View& view);
+std::optional<View> decode_view(std::string_view bytes);
+
+// Combines the views of several nodes. The members are those that the node with the most committed
+// entries knows. Each is described by itself, or else by the node that has heard it last. Views of
+// other clusters are left out. REQUIRES: there is a view, and each has an observer.
+View merge(const std::vector<View>& views);
+
+}  // namespace holdfast::health

@@ -1,0 +1,229 @@
+#include "health/metrics.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+
+#include "health/checks.hpp"
+#include "health/text.hpp"
+
+namespace holdfast::health {
+
+namespace {
+
+// A value of a metric, from a number of any type.
+struct Number {
+  template <class T>
+  Number(T number) : value(static_cast<double>(number)) {}
+  double value;
+};
+
+double seconds_of_us(Number us) {
+  return us.value / 1e6;
+}
+
+double seconds_of_ms(Number ms) {
+  return ms.value / 1e3;
+}
+
+std::string label(std::string_view name, std::string_view value) {
+  std::string text = std::string(name) + "=\"";
+  for (const char c : as_text(value)) {
+    if (c == '"' || c == '\\') text += '\\';
+    text += c;
+  }
+  return text + '"';
+}
+
+// Writes Prometheus's text format. A name gets the prefix "holdfast_", unless it is one of the
+// standard names that begin with "process_". A name that ends with "_total" is that of a counter.
+class Exposition {
+ public:
+  void begin(std::string_view name, std::string_view help, std::string_view type = "gauge") {
+    name_ = (name.starts_with("process_") ? "" : "holdfast_") + std::string(name);
+    text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name_, help,
+                         name.ends_with("_total") ? "counter" : type);
+  }
+  void add(const std::string& labels, Number number, std::string_view suffix = "") {
+    const char* open = labels.empty() ? "" : "{";
+    const char* close = labels.empty() ? "" : "}";
+    text_ += fmt::format("{}{}{}{}{} {}\n", name_, suffix, open, labels, close, number.value);
+  }
+  void add_buckets(const std::string& labels, const Buckets& buckets) {
+    const std::string before = labels.empty() ? "" : labels + ",";
+    for (std::size_t i = 0; i < Buckets::kCount; ++i) {
+      add(fmt::format("{}le=\"{}\"", before, seconds_of_us(Buckets::bound(i).count())),
+          buckets.below[i], "_bucket");
+    }
+    add(before + "le=\"+Inf\"", buckets.count, "_bucket");
+    add(labels, seconds_of_us(buckets.sum_us), "_sum");
+    add(labels, buckets.count, "_count");
+  }
+  void one(std::string_view name, std::string_view help, Number number) {
+    begin(name, help);
+    add("", number);
+  }
+  std::string take() { return std::move(text_); }
+
+ private:
+  std::string name_;
+  std::string text_;
+};
+
+void write_state(Exposition& out, const Sample& sample) {
+  const View& view = sample.view;
+  const Facts& own = view.own();
+  out.begin("info", "The id of this node, that of its cluster, and its build.");
+  out.add(fmt::format("node_id=\"{}\",cluster_id=\"{:016x}\",{}", view.observer.value(),
+                      view.cluster, label("build", own.build)),
+          1);
+  out.one("spare_voters", "How many further voters may fail without an outage.",
+          spare_voters(view));
+  out.begin("problems", "Problems that this node sees in the cluster, as holdfast doctor does.");
+  const std::vector<Problem> problems = examine(view);
+  for (const std::string_view check : kCheckNames) {
+    out.add(label("check", check), std::ranges::count(problems, check, &Problem::check));
+  }
+  out.one("clock_offset_seconds", "This node's wall clock minus the median of the members' clocks.",
+          seconds_of_ms(own.clock_ahead_ms));
+  out.begin("certificate_expiry_timestamp_seconds",
+            "When this node's certificate (depth 0) and those of its authorities end.");
+  for (std::size_t depth = 0; const CertificateEnd& end : sample.host.certificates) {
+    out.add(fmt::format("depth=\"{}\",{}", depth++, label("name", end.name)), end.unix_seconds);
+  }
+}
+
+void write_raft(Exposition& out, const Sample& sample) {
+  const RaftFacts& raft = sample.view.own().raft;
+  const LogSample& log = sample.log;
+  out.one("raft_is_leader", "1 if this node is the leader.", log.leader == sample.view.observer);
+  out.one("raft_leader_id", "The id of the leader, or 0 if none is known.", log.leader.value());
+  out.one("raft_has_majority", "1 if this node reaches a majority with a leader.",
+          raft.has_majority);
+  out.one("raft_caught_up", "1 if this node has applied the log, but for the last seconds.",
+          raft.is_caught_up);
+  out.one("raft_behind_seconds", "How long the oldest committed entry has waited to be applied.",
+          seconds_of_ms(raft.behind_ms));
+  out.one("raft_term", "The current term.", raft.term);
+  out.one("raft_last_index", "The last entry of this node's log.", log.last_index);
+  out.one("raft_commit_index", "The last entry that is known to be committed.", raft.commit_index);
+  out.one("raft_applied_index", "The last entry that this node has applied.", raft.applied_index);
+  out.one("raft_rules", "The version of the rules by which entries are executed.", raft.rules);
+  out.one("raft_voters", "The number of voters.",
+          std::ranges::count_if(sample.view.members, &Member::is_voter));
+  out.one("raft_elections_total", "New terms that this node has seen.", sample.events.elections);
+  out.one("raft_leader_changes_total", "How often another node has become the leader.",
+          sample.events.leader_changes);
+  out.begin("raft_commit_duration_seconds",
+            "Time from proposing or forwarding a client's write until it is committed.",
+            "histogram");
+  out.add_buckets("", sample.traffic.commits);
+}
+
+void write_peers(Exposition& out, const View& view) {
+  const auto each = [&](std::string_view name, std::string_view help,
+                        const std::function<std::optional<Number>(const Member&)>& value_of) {
+    out.begin(name, help);
+    for (const Member& member : view.members) {
+      const auto value = member.id == view.observer ? std::nullopt : value_of(member);
+      if (value) out.add(label("peer", std::to_string(member.id.value())), *value);
+    }
+  };
+  each("peer_up", "1 if this node has heard the other member recently.",
+       [](const Member& member) { return Number(member.is_up); });
+  each("peer_connected", "1 if this node has a connection to the other member.",
+       [](const Member& member) { return Number(member.is_connected); });
+  each("peer_lag_entries", "Committed entries that the other member has not applied.",
+       [&](const Member& member) -> std::optional<Number> {
+         if (!member.facts) return std::nullopt;
+         const RaftFacts& raft = member.facts->raft;
+         if (member.is_up) return Number(raft.lag_entries);
+         return Number(std::max(view.own().raft.commit_index, raft.applied_index) -
+                       raft.applied_index);
+       });
+}
+
+void write_storage(Exposition& out, const Sample& sample) {
+  const Facts& own = sample.view.own();
+  if (own.disk.size_bytes != 0) {
+    out.one("disk_size_bytes", "The size of the data folder's file system.", own.disk.size_bytes);
+    out.one("disk_free_bytes", "The free space of that file system.", own.disk.free_bytes);
+  }
+  out.one("disk_full", "1 if this node refuses writes for lack of space.", own.disk.is_full);
+  out.one("log_bytes", "The size of the entries in the log.", sample.log.bytes);
+  out.begin("log_sync_duration_seconds", "Time to write and sync a group of log entries.",
+            "histogram");
+  out.add_buckets("", sample.host.syncs);
+  out.one("log_sync_running_seconds", "How long the running sync has taken so far.",
+          seconds_of_ms(own.disk.syncing_ms));
+  out.one("snapshots_total", "Snapshots that this node has made or received.",
+          sample.events.snapshots);
+  out.one("snapshot_index", "The last entry in the newest snapshot.", sample.log.snapshot_index);
+  out.one("snapshot_in_progress", "1 while this node makes a snapshot.",
+          sample.log.is_making_snapshot);
+  out.one("snapshots_sending", "Snapshots that this node is sending.",
+          sample.log.snapshots_sending);
+  out.one("snapshot_remaining_bytes", "The rest of the snapshot that this node is receiving.",
+          own.raft.snapshot_total_bytes -
+              std::min(own.raft.snapshot_received_bytes, own.raft.snapshot_total_bytes));
+  out.one("snapshot_failed", "1 if the last transfer of a snapshot has failed.",
+          !own.raft.snapshot_trouble.empty());
+}
+
+void write_memory(Exposition& out, const Sample& sample) {
+  const Facts& own = sample.view.own();
+  out.one("keys", "Keys in all databases.", own.load.keys);
+  out.one("data_bytes", "The size of the data in a snapshot, before compression.",
+          own.load.data_bytes);
+  out.one("memory_used_bytes", "Allocated memory, which maxmemory limits.", own.memory.used_bytes);
+  out.one("memory_max_bytes", "The setting maxmemory; 0 means no limit.", own.memory.max_bytes);
+  out.one("memory_machine_bytes", "The memory of the machine, or the limit of the control group.",
+          own.memory.machine_bytes);
+  out.one("process_resident_memory_bytes", "Resident memory.", own.memory.resident_bytes);
+  out.one("process_cpu_seconds_total", "Processor time of all threads.",
+          seconds_of_us(sample.host.processor_us));
+  out.one("process_start_time_seconds", "When the process started, in Unix time.",
+          sample.host.started_unix_seconds);
+}
+
+void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& load) {
+  out.one("clients", "Connected clients.", load.clients);
+  out.one("clients_max", "The setting max-clients.", load.clients_max);
+  out.one("clients_blocked", "Clients that wait in BLPOP and the like.", traffic.blocked_clients);
+  out.one("connections_total", "Connections of clients.", traffic.connections);
+  out.one("pending_writes", "Writes that wait for their reply.", traffic.pending_writes);
+  out.one("pending_reads", "Reads that wait for their reply.", traffic.pending_reads);
+  out.one("received_bytes_total", "Bytes from clients.", traffic.received_bytes);
+  out.one("sent_bytes_total", "Bytes to clients.", traffic.sent_bytes);
+  out.one("keyspace_hits_total", "Keys that GET, GETEX and MGET have found.", traffic.hits);
+  out.one("keyspace_misses_total", "Keys that they have not found.", traffic.misses);
+  out.one("expired_keys_total", "Expired keys. All nodes count the same.", traffic.keys_expired);
+  out.one("error_replies_total", "Error replies of all kinds.", traffic.errors);
+  out.begin("refusals_total", "Requests and connections that this node has refused.");
+  for (const auto& [cause, count] : traffic.refusals) out.add(label("cause", cause), count);
+  out.begin("command_duration_seconds", "Time from a request until its reply is ready.",
+            "histogram");
+  for (const auto& [name, times] : traffic.commands) out.add_buckets(label("command", name), times);
+}
+
+}  // namespace
+
+std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
+  Exposition out;
+  out.one("ready", "1 if /readyz answers 200.", is_ready);
+  out.one("starting", "1 while this node reads its data or asks to join.", sample == nullptr);
+  out.one("busy_seconds", "How long the node's thread has not answered. Other values are as old.",
+          seconds_of_us(busy.count()));
+  if (sample == nullptr) return out.take();
+  write_state(out, *sample);
+  write_raft(out, *sample);
+  write_peers(out, sample->view);
+  write_storage(out, *sample);
+  write_memory(out, *sample);
+  write_traffic(out, sample->traffic, sample->view.own().load);
+  return out.take();
+}
+
+}  // namespace holdfast::health

@@ -1,0 +1,98 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/histogram.hpp"
+#include "base/time.hpp"
+#include "health/facts.hpp"
+
+namespace holdfast::health {
+
+// A histogram as Prometheus wants it. Its bounds double from 64 microseconds to 17 seconds.
+struct Buckets {
+  static constexpr std::size_t kCount = 19;
+  static constexpr Duration bound(std::size_t bucket) { return Duration(64 << bucket); }
+
+  template <std::size_t kPart>
+  static Buckets of(const Histogram<kPart>& times, std::uint64_t sum_us) {
+    Buckets buckets{.count = times.count(), .sum_us = sum_us};
+    for (std::size_t i = 0; i < kCount; ++i) {
+      const bool has_all = times.most() < bound(i);
+      buckets.below[i] = has_all ? times.count() : times.count_below(bound(i));
+    }
+    return buckets;
+  }
+
+  std::array<std::uint64_t, kCount> below = {};
+  std::uint64_t count = 0;
+  std::uint64_t sum_us = 0;
+};
+
+struct CertificateEnd {
+  std::string name;  // the common name
+  std::int64_t unix_seconds = 0;
+};
+
+// The facts that only the machine of a node knows. Zero means unknown.
+struct Host {
+  DiskFacts disk = {};  // without `is_full`
+  Buckets syncs = {};
+  std::uint64_t resident_bytes = 0;
+  std::uint64_t memory_bytes = 0;  // see MemoryFacts::machine_bytes
+  std::uint64_t processor_us = 0;
+  std::uint64_t started_unix_seconds = 0;
+  std::vector<CertificateEnd> certificates = {};  // the node's own, then its authorities
+};
+
+// The events that a node has seen since its start.
+struct Events {
+  std::uint64_t elections = 0;
+  std::uint64_t leader_changes = 0;
+  std::uint64_t snapshots = 0;  // made or received
+};
+
+struct Traffic {
+  std::vector<std::pair<std::string_view, Buckets>> commands = {};  // by names that never go away
+  Buckets commits = {};
+  std::vector<std::pair<std::string_view, std::uint64_t>> refusals = {};  // by cause
+  std::uint64_t errors = 0;
+  std::uint64_t connections = 0;
+  std::uint64_t received_bytes = 0;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+  std::uint64_t keys_expired = 0;
+  std::uint64_t blocked_clients = 0;
+  std::uint64_t pending_writes = 0;
+  std::uint64_t pending_reads = 0;
+};
+
+struct LogSample {
+  NodeId leader;
+  std::uint64_t last_index = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t snapshot_index = 0;
+  bool is_making_snapshot = false;
+  std::uint64_t snapshots_sending = 0;
+};
+
+// A node's thread copies this for the HTTP port. Its size does not depend on the amount of data.
+struct Sample {
+  View view;
+  Host host = {};
+  LogSample log = {};
+  Events events = {};
+  Traffic traffic = {};
+  Duration work_patience = {};  // see replica::Replica::work_patience()
+};
+
+// Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`
+// is how long the node's thread has not answered, in which case the sample is an earlier one.
+std::string metrics_text(const Sample* sample, bool is_ready, Duration busy);
+
+}  // namespace holdfast::health

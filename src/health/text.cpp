@@ -1,0 +1,41 @@
+#include "health/text.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+
+namespace holdfast::health {
+
+namespace {
+
+// Returns the length of the printable character at the start, or zero if there is none (RFC 3629).
+std::size_t printable_length(std::string_view bytes) {
+  const auto first = static_cast<unsigned char>(bytes[0]);
+  if (first < 0x80) return first >= ' ' && first != 0x7f ? 1 : 0;
+  const std::size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+  if (first < 0xc0 || first > 0xf4 || bytes.size() < length) return 0;
+  std::uint32_t code = first & (0x7fU >> length);
+  for (const char next : bytes.substr(1, length - 1)) {
+    if ((next & 0xc0) != 0x80) return 0;
+    code = code << 6 | (static_cast<unsigned char>(next) & 0x3fU);
+  }
+  // The codes from 0x80 to 0x9f are control characters, too.
+  const std::uint32_t lowest = length == 2 ? 0xa0 : length == 3 ? 0x800 : 0x10000;
+  const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
+  return code >= lowest && code <= 0x10ffff && !is_surrogate ? length : 0;
+}
+
+}  // namespace
+
+std::string as_text(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t length = printable_length(bytes);
+    if (length == 0) text += fmt::format("\\x{:02x}", static_cast<unsigned char>(bytes[0]));
+    text += bytes.substr(0, length);
+    bytes.remove_prefix(length == 0 ? 1 : length);
+  }
+  return text;
+}
+
+}  // namespace holdfast::health

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "frontend/shared/slowlog.hpp"
+#include "health/checks.hpp"
+
+// The JSON texts of the HTTP port, of `holdfast doctor` and of the log. Each is one line.
+namespace holdfast::server {
+
+std::string status_json(const health::View& view, const std::vector<health::Problem>& problems);
+std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries);
+std::string log_line_json(std::string_view time, std::string_view level, NodeId node,
+                          std::string_view message);
+
+}  // namespace holdfast::server

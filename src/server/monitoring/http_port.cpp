@@ -1,0 +1,168 @@
+#include "server/monitoring/http_port.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/node.hpp"
+#include "server/monitoring/documents.hpp"
+#include "server/net/listener.hpp"
+
+namespace holdfast::server {
+
+extern const std::string_view kStatusPage;
+
+namespace {
+
+constexpr std::string_view kJsonType = "application/json";
+constexpr std::string_view kPagePolicy =
+    "Content-Security-Policy: default-src 'none'; script-src 'unsafe-inline'; style-src "
+    "'unsafe-inline'; connect-src 'self'; img-src data:; form-action 'none'; base-uri 'none'\r\n";
+constexpr int kSlowlogRequestsMax = 16;
+// All nodes execute a long command at the same time, so a shorter one must not make them unready.
+constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
+
+constexpr const char* kStarting = "this node is reading its data, or joining its cluster";
+
+std::string busy_text(Duration time) {
+  return fmt::format("the node's thread has not answered for {} s", time / std::chrono::seconds(1));
+}
+
+// A foreign web page can point its own host name at 127.0.0.1, and would then be a local client. So
+// only a request for an IP address or for localhost may do without a password.
+bool is_direct(const std::string& host_header) {
+  const auto address = Address::parse(host_header);
+  const std::string host = address ? address->host : host_header;
+  ErrorCode error;
+  asio::ip::make_address(host, error);
+  return !error || host == "localhost";
+}
+
+HttpResponse slowlog_response(const node::SlowCommands& commands) {
+  using enum node::SlowCommands::Verdict;
+  switch (commands.verdict) {
+    case kAllowed:
+      return {200, slowlog_json(commands.entries), kJsonType};
+    case kNeedsLogin:
+      return {.status = 401,
+              .body = "log in as a user who may run SLOWLOG GET\n",
+              .headers = "WWW-Authenticate: Basic realm=\"Holdfast\", charset=\"UTF-8\"\r\n"};
+    case kForbidden:
+      break;
+  }
+  return {403, "this user may not run SLOWLOG GET\n"};
+}
+
+}  // namespace
+
+HttpPort::~HttpPort() {
+  io_.stop();
+  if (thread_.joinable()) thread_.join();
+}
+
+std::expected<std::string, std::string> HttpPort::open(const Address& address,
+                                                       std::optional<Security> security) {
+  auto acceptor = listen_on(io_, address, "--http-listen");
+  if (!acceptor) return std::unexpected(acceptor.error());
+  const std::string url =
+      fmt::format("{}://{}/", security ? "https" : "http",
+                  Address{address.host, acceptor->local_endpoint().port()}.to_string());
+  if (security) {
+    // A client without TLS is told in HTTP what is wrong.
+    needs_tls_ = !std::exchange(security->allows_plaintext, true);
+    // Probes can't show a certificate, so the handshake demands none.
+    if (security->demand == tls::Demand::kRequired) {
+      needs_certificate_ = needs_tls_;
+      security->demand = tls::Demand::kOptional;
+      auto context = tls::Context::from_files(*security->files, security->demand);
+      if (!context) return std::unexpected(context.error());
+      security->context = std::move(*context);
+    }
+  }
+  server_.emplace(io_, std::move(*acceptor), std::move(security),
+                  std::bind_front(&HttpPort::route, this));
+  thread_ = std::thread([this] { io_.run(); });
+  return url;
+}
+
+void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
+  const auto with_new_sample = [&](HttpResponse (HttpPort::*make)() const) {
+    sampler_.refresh([this, make, respond] { respond((this->*make)()); });
+  };
+  if (needs_tls_ && !request.is_encrypted) return respond({400, "this port speaks HTTPS only\n"});
+  if (request.path == "/livez") return respond(livez());
+  if (request.path == "/readyz") return with_new_sample(&HttpPort::readyz);
+  if (request.path == "/metrics") return with_new_sample(&HttpPort::metrics);
+  if (request.path == "/status") return with_new_sample(&HttpPort::status);
+  if (request.path == "/slowlog") return slowlog(request, std::move(respond));
+  if (request.path == "/") {
+    return respond({200, std::string(kStatusPage), "text/html; charset=utf-8", kPagePolicy});
+  }
+  respond({404, "this port has /, /livez, /readyz, /metrics, /status and /slowlog\n"});
+}
+
+// A restart helps only a node that hangs. One that reads its data, applies its log or has no
+// majority is alive.
+HttpResponse HttpPort::livez() const {
+  const health::Sample* sample = sampler_.newest();
+  const Duration busy = sampler_.busy_for();
+  if (sample != nullptr && busy > sample->work_patience) return {503, busy_text(busy) + "\n"};
+  return {200, "ok\n"};
+}
+
+std::vector<health::Condition> HttpPort::readiness() const {
+  const health::Sample* sample = sampler_.newest();
+  const Duration busy = sampler_.busy_for();
+  if (sample == nullptr) return {{"running", kStarting}};
+  if (busy > kReadyBusyMax) return {{"running", busy_text(busy)}};
+  return health::readiness(sample->view);
+}
+
+HttpResponse HttpPort::readyz() const {
+  const std::vector<health::Condition> conditions = readiness();
+  std::string body;
+  for (const auto& [name, failure] : conditions) {
+    body += failure.empty() ? fmt::format("[+]{} ok\n", name)
+                            : fmt::format("[-]{} failed: {}\n", name, failure);
+  }
+  if (health::is_ready(conditions)) return {200, body + "ready\n"};
+  return {503, body + "not ready\n"};
+}
+
+HttpResponse HttpPort::metrics() const {
+  return {
+      200,
+      health::metrics_text(sampler_.newest(), health::is_ready(readiness()), sampler_.busy_for()),
+      "text/plain; version=0.0.4; charset=utf-8"};
+}
+
+HttpResponse HttpPort::status() const {
+  const health::Sample* sample = sampler_.newest();
+  const Duration busy = sampler_.busy_for();
+  if (sample == nullptr) return {503, std::string(kStarting) + "\n"};
+  if (busy >= std::chrono::seconds(2)) return {503, busy_text(busy) + "\n"};
+  return {200, status_json(sample->view, health::examine(sample->view)), kJsonType};
+}
+
+void HttpPort::slowlog(const HttpRequest& request, HttpServer::Respond respond) {
+  if (needs_certificate_ && !request.certificate_name) {
+    return respond({403, "this node demands a client certificate (--tls-auth-clients)\n"});
+  }
+  if (sampler_.newest() == nullptr) return respond({503, std::string(kStarting) + "\n"});
+  if (slowlog_requests_ >= kSlowlogRequestsMax) return respond({503, "too many requests wait\n"});
+  ++slowlog_requests_;
+  const node::Visitor visitor{.address = request.address,
+                              .credentials = basic_credentials(request.authorization),
+                              .certificate_name = request.certificate_name,
+                              .needs_password = !request.is_encrypted && !is_direct(request.host)};
+  mailbox_.post([this, visitor, respond = std::move(respond)](node::Node& node) {
+    node::SlowCommands commands = node.slow_commands(visitor);
+    const auto timer = std::make_shared<asio::steady_timer>(io_, commands.delay);
+    timer->async_wait([this, timer, respond, commands = std::move(commands)](const ErrorCode&) {
+      --slowlog_requests_;
+      respond(slowlog_response(commands));
+    });
+  });
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,58 @@
+#include "server/monitoring/log_format.hpp"
+
+#include <spdlog/formatter.h>
+#include <spdlog/spdlog.h>
+
+#include <array>
+#include <ctime>
+
+#include "health/text.hpp"
+#include "server/monitoring/documents.hpp"
+
+namespace holdfast::server {
+
+namespace {
+
+std::string utc_text(std::chrono::system_clock::time_point time) {
+  const auto ms = time.time_since_epoch() / std::chrono::milliseconds(1);
+  const std::time_t seconds = ms / 1000;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 40> text{};
+  std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
+  return fmt::format("{}.{:03}Z", text.data(), ms % 1000);
+}
+
+class LineFormat final : public spdlog::formatter {
+ public:
+  LineFormat(NodeId node, bool is_json) : node_(node), is_json_(is_json) {}
+
+  void format(const spdlog::details::log_msg& entry, spdlog::memory_buf_t& out) override {
+    const std::string time = utc_text(entry.time);
+    const auto name = spdlog::level::to_string_view(entry.level);
+    const std::string_view level(name.data(), name.size());
+    const std::string_view message(entry.payload.data(), entry.payload.size());
+    const std::string line = is_json_ ? log_line_json(time, level, node_, message)
+                                      : fmt::format("{} {} node={} {}\n", time, level,
+                                                    node_.value(), health::as_text(message));
+    out.append(line.data(), line.data() + line.size());
+    if (is_json_) return;
+    entry.color_range_start = time.size() + 1;
+    entry.color_range_end = entry.color_range_start + level.size();
+  }
+  std::unique_ptr<formatter> clone() const override {
+    return std::make_unique<LineFormat>(node_, is_json_);
+  }
+
+ private:
+  NodeId node_;
+  bool is_json_;
+};
+
+}  // namespace
+
+void set_log_format(const node::Options& options) {
+  spdlog::set_formatter(std::make_unique<LineFormat>(options.id, options.logs_json));
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "node/options.hpp"
+
+namespace holdfast::server {
+
+// Makes spdlog's default logger follow --log-format, and name the node in each line. May be called
+// again while other threads log.
+void set_log_format(const node::Options& options);
+
+}  // namespace holdfast::server

@@ -1,0 +1,87 @@
+/* global element, fill, withCode, count, size, time, Chart, memberCard, SlowCommands */
+/* exported ask */
+"use strict";
+
+const kPauseMs = 1000;
+const kTimeoutMs = 4000;
+const kMarks = {ok: "✓", degraded: "!", down: "✕", lost: "?", unknown: "…"};
+
+const byId = (id) => document.getElementById(id);
+const compact = new Intl.NumberFormat("en-US", {notation: "compact", maximumSignificantDigits: 3});
+const throughput = new Chart(byId("throughput"), (number) => compact.format(number), 10);
+const latency = new Chart(byId("latency"), time, 1000);
+const slow = new SlowCommands();
+let last = null;  // the last status, and when it came
+
+// The code is zero if there is no answer. Without credentials of its own, the browser shows no
+// dialog for a 401.
+async function ask(path, headers = {}) {
+  try {
+    const url = new URL(path, location.origin + location.pathname);
+    const response = await fetch(url, {headers, credentials: "omit", signal: AbortSignal.timeout(kTimeoutMs)});
+    return {code: response.status, text: (await response.text()).trim()};
+  } catch {
+    return {code: 0, text: ""};
+  }
+}
+
+function showVerdict(state, summary, detail) {
+  document.body.dataset.state = state;
+  document.title = `${kMarks[state]} Holdfast`;
+  fill(byId("mark"), kMarks[state]);
+  fill(byId("summary"), summary);
+  fill(byId("detail"), ...withCode(detail));
+  const colour = getComputedStyle(byId("mark")).backgroundColor;
+  const icon = "data:image/svg+xml," + encodeURIComponent(
+      `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle cx="1" cy="1" r="1" fill="${colour}"/></svg>`);
+  if (byId("icon").href !== icon) byId("icon").href = icon;
+}
+
+function problemItem(problem) {
+  const item = element("li", "", element("span", `tag ${problem.severity}`, problem.severity),
+      element("div", "", element("p", "", problem.text), element("p", "muted", ...withCode(problem.advice))));
+  item.dataset.check = problem.check;
+  return item;
+}
+
+function show(status) {
+  const own = status.members.find((member) => member.id === status.seen_by).facts;
+  const problems = status.problems.length;
+  showVerdict(status.state, status.summary,
+      problems ? `${problems} ${problems === 1 ? "problem needs" : "problems need"} attention.` : "No problem was found.");
+  fill(byId("observer"), `as node ${status.seen_by} sees it · ${own.build} · term ${own.term} · ` +
+      `${count(own.keys)} keys, ${size(own.data_bytes)}`);
+  fill(byId("slow-node"), `of node ${status.seen_by}`);
+  fill(byId("problems"), ...status.problems.map(problemItem));
+  fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));
+  const all = (name) => status.members.map((member) => member.facts?.[name] ?? 0);
+  const sum = (name) => all(name).reduce((a, b) => a + b);
+  throughput.add(sum("reads_per_second"), sum("writes_per_second"));
+  latency.add(Math.max(...all("read_p99_us")) || null, Math.max(...all("write_p99_us")) || null);
+}
+
+// Old values must not look as if all were well.
+function showSilence(reason) {
+  const name = last ? `Node ${last.status.seen_by}` : "The node";
+  const age = last ? `The values below are ${time(Math.max(Date.now() - last.at, 1000) * 1000)} old. ` : "";
+  showVerdict(last ? "lost" : "unknown", reason ? `${name} can't tell its state: ${reason}.` : `${name} does not answer.`,
+      `${age}Open the page of another member, or run \`holdfast doctor\`.`);
+  fill(byId("problems"));
+}
+
+async function update() {
+  try {
+    const {code, text} = await ask("status");
+    if (code !== 200) return showSilence(code === 503 ? text.slice(0, 200) : "");
+    last = {status: JSON.parse(text), at: Date.now()};
+    show(last.status);
+    slow.update();
+  } catch (error) {
+    showSilence("its answer can't be read");
+    throw error;
+  } finally {
+    setTimeout(update, kPauseMs);
+  }
+}
+
+update();

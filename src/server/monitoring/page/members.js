@@ -1,0 +1,77 @@
+/* global element, count, size, time */
+/* exported memberCard */
+"use strict";
+
+function bar(share) {
+  const used = element("div");
+  used.style.width = `${Math.round(Math.min(share, 1) * 100)}%`;
+  return element("div", "bar", used);
+}
+
+function lagText(facts) {
+  if (facts.snapshot_total_bytes) {
+    return `snapshot, ${size(facts.snapshot_received_bytes)} of ${size(facts.snapshot_total_bytes)}`;
+  }
+  if (!facts.has_majority) return "unknown";
+  if (!facts.lag_entries) return facts.caught_up ? "none" : "catching up";
+  const entries = `${count(facts.lag_entries)} ${facts.lag_entries === 1 ? "entry" : "entries"}`;
+  return facts.behind_ms < 1000 ? entries : `${entries}, ${time(facts.behind_ms * 1000)}`;
+}
+
+function diskParts(facts) {
+  if (!facts.disk_size_bytes) return [facts.disk_full ? "full" : "size unknown"];
+  const free = `${size(facts.disk_free_bytes)} free of ${size(facts.disk_size_bytes)}`;
+  return [facts.disk_full ? `full, ${free}` : free, bar(1 - facts.disk_free_bytes / facts.disk_size_bytes)];
+}
+
+function memoryParts(facts) {
+  const [used, limit] = facts.memory_max_bytes ? [facts.memory_used_bytes, facts.memory_max_bytes]
+    : [facts.memory_resident_bytes, facts.memory_machine_bytes];
+  return limit ? [`${size(used)} of ${size(limit)}`, bar(used / limit)] : [size(used)];
+}
+
+function syncText(facts) {
+  if (facts.syncing_ms >= 1000) return `running for ${time(facts.syncing_ms * 1000)}`;
+  return facts.sync_us ? time(facts.sync_us) : "idle";
+}
+
+// `severity` tells the worst problem of the member among some checks.
+function factList(facts, severity) {
+  const row = (name, checks, ...parts) => [element("dt", "", name), element("dd", severity(checks), ...parts)];
+  const left = facts.certificate_left_seconds;
+  const ahead = facts.clock_ahead_ms;
+  return element("dl", "",
+      ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts)),
+      ...row("Disk", ["disk_full", "disk_low"], ...diskParts(facts)),
+      ...row("Memory", ["memory"], ...memoryParts(facts)),
+      ...row("Sync", ["disk_slow"], syncText(facts)),
+      ...row("Clients", ["clients"], count(facts.clients)),
+      ...row("Running for", [], facts.uptime_seconds ? time(facts.uptime_seconds * 1e6) : "0 s"),
+      ...facts.certificate ? row("Certificate", ["certificate"], left > 0 ? `${time(left * 1e6)} left` : "ended") : [],
+      ...severity(["clock"]) ? row("Clock", ["clock"], `${time(Math.abs(ahead) * 1000)} ${ahead > 0 ? "ahead" : "behind"}`) : []);
+}
+
+function roleTag(member) {
+  if (!member.up) return element("span", "tag critical", member.connected ? "frozen" : "down");
+  const facts = member.facts;
+  if (facts?.stopping) return element("span", "tag warning", "stopping");
+  if (facts && !facts.has_majority) return element("span", "tag critical", "no majority");
+  const role = facts?.role ?? "up";
+  return element("span", role === "leader" ? "tag leader" : "tag", role);
+}
+
+function silenceText(member) {
+  if (member.up) return "No report yet";
+  return member.silent_ms ? `Last heard ${time(member.silent_ms * 1000)} ago` : "Not heard yet";
+}
+
+function memberCard(member, status) {
+  const own = status.problems.filter((problem) => problem.node === member.id);
+  const severity = (checks) => own.find((problem) => checks.includes(problem.check))?.severity ?? "";
+  const card = element("li", `member ${own[0]?.severity ?? ""} ${member.up ? "" : "absent"}`,
+      element("h3", "", `Node ${member.id}`, roleTag(member), member.voter ? "" : element("span", "tag", "learner")),
+      element("p", "address", member.address, member.id === status.seen_by ? " · this node" : ""),
+      member.facts ? factList(member.facts, severity) : element("p", "silence", silenceText(member)));
+  card.id = `node-${member.id}`;
+  return card;
+}

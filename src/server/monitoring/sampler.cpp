@@ -1,0 +1,70 @@
+#include "server/monitoring/sampler.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/node.hpp"
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr Duration kSamplePause = std::chrono::milliseconds(25);
+// Without requests, a sample is still taken this often, so that a node that hangs is noticed.
+constexpr Duration kIdleSamplePause = std::chrono::seconds(5);
+// Kubernetes gives a probe one second by default.
+constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);
+
+}  // namespace
+
+Sampler::Sampler(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox), timer_(io) {
+  asio::post(io_, [this] { step(); });
+}
+
+void Sampler::refresh(std::function<void()> then) {
+  if (mailbox_.open_since() == Instant::max() || busy_for() >= kSampleWaitMax) return then();
+  waiters_.push_back({now(), std::move(then)});
+  step();
+}
+
+const health::Sample* Sampler::newest() const {
+  return sample_ && sampled_at_ >= mailbox_.open_since() ? &*sample_ : nullptr;
+}
+
+Duration Sampler::busy_for() const {
+  const Instant since = std::max(asked_at_, mailbox_.open_since());
+  const Instant time = now();
+  return is_asking_ && time > since ? time - since : Duration();
+}
+
+void Sampler::step() {
+  while (!waiters_.empty() && (waiters_.front().since <= sampled_at_ ||
+                               waiters_.front().since + kSampleWaitMax <= now())) {
+    waiters_.front().then();
+    waiters_.pop_front();
+  }
+  const Instant ask_at = asked_at_ + (waiters_.empty() ? kIdleSamplePause : kSamplePause);
+  if (!is_asking_ && now() >= ask_at) ask();
+  Instant next = is_asking_ ? now() + kIdleSamplePause : ask_at;
+  if (!waiters_.empty()) next = std::min(next, waiters_.front().since + kSampleWaitMax);
+  timer_.expires_at(to_steady(next));
+  timer_.async_wait([this](const ErrorCode& cancelled) {
+    if (!cancelled) step();
+  });
+}
+
+void Sampler::ask() {
+  is_asking_ = true;
+  asked_at_ = now();
+  mailbox_.post([this](node::Node& node) {
+    const Instant time = now();
+    asio::post(io_, [this, time, sample = node.sample()]() mutable {
+      is_asking_ = false;
+      sample_ = std::move(sample);
+      sampled_at_ = time;
+      step();
+    });
+  });
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+
+#include "health/metrics.hpp"
+#include "server/monitoring/mailbox.hpp"
+
+namespace holdfast::server {
+
+// Gets samples from the node's thread, and notices when that thread does not answer. However many
+// requests arrive, it asks for one sample at a time, and for at most forty in a second.
+//
+// All functions must be called in the event loop `io`.
+class Sampler {
+ public:
+  // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
+  Sampler(asio::io_context& io, Mailbox& mailbox);
+
+  // Calls `then` when newest() was taken after this call. If the node starts or is busy, calls it
+  // without that, after half a second at most.
+  void refresh(std::function<void()> then);
+  // Null while the node starts.
+  const health::Sample* newest() const;
+  // How long the node's thread has not answered. Zero while the node starts, however long that is.
+  Duration busy_for() const;
+
+ private:
+  struct Waiter {
+    Instant since;
+    std::function<void()> then;
+  };
+
+  void step();
+  void ask();
+
+  asio::io_context& io_;
+  Mailbox& mailbox_;
+  asio::steady_timer timer_;
+  std::deque<Waiter> waiters_;  // the oldest first
+  bool is_asking_ = false;
+  Instant asked_at_;
+  std::optional<health::Sample> sample_;
+  Instant sampled_at_;
+};
+
+}  // namespace holdfast::server

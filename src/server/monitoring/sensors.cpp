@@ -1,0 +1,108 @@
+#include "server/monitoring/sensors.hpp"
+
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <ctime>
+#include <fstream>
+#include <utility>
+
+#include "server/net/asio.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "tls/examination.hpp"
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr std::size_t kRecentSyncsMax = 63;
+constexpr std::size_t kRecentSyncsMin = 3;
+constexpr Duration kRecentSyncsTime = std::chrono::minutes(1);
+
+std::uint64_t bytes_of_pages(long pages) {
+  return static_cast<std::uint64_t>(std::max(pages, 0L) * ::sysconf(_SC_PAGESIZE));
+}
+
+}  // namespace
+
+void SyncTimes::end(Instant now) {
+  const Duration took = now - std::exchange(running_since_, std::nullopt).value_or(now);
+  if (recent_.size() == kRecentSyncsMax) recent_.pop_front();
+  recent_.push_back({now, took});
+  all_.add(took);
+  sum_us_ += static_cast<std::uint64_t>(took.count());
+}
+
+void SyncTimes::describe(Instant now, health::Host& host) const {
+  host.syncs = health::Buckets::of(all_, sum_us_);
+  const Duration running = now - running_since_.value_or(now);
+  host.disk.syncing_ms = static_cast<std::uint64_t>(running / std::chrono::milliseconds(1));
+  std::vector<Duration> times;
+  for (const Sync& sync : recent_) {
+    if (now - sync.ended <= kRecentSyncsTime) times.push_back(sync.took);
+  }
+  if (times.size() < kRecentSyncsMin) return;
+  std::ranges::sort(times);
+  host.disk.sync_us = static_cast<std::uint64_t>(times[(times.size() - 1) / 2].count());
+}
+
+Sensors::Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit)
+    : data_folder_(std::move(data_folder)) {
+  host_.memory_bytes =
+      std::min(bytes_of_pages(::sysconf(_SC_PHYS_PAGES)), memory_limit.value_or(UINT64_MAX));
+  host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
+  thread_ = std::jthread([this](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      measure();
+      std::unique_lock lock(mutex_);
+      stopped_.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; });
+    }
+  });
+}
+
+health::Host Sensors::read() const {
+  const std::lock_guard lock(mutex_);
+  health::Host host = host_;
+  syncs_.describe(now(), host);
+  return host;
+}
+
+void Sensors::measure() {
+  struct statvfs status {};
+  const bool has_status = ::statvfs(data_folder_.c_str(), &status) == 0;
+  const storage::Disk::Space space =
+      has_status ? storage::space_of(status) : storage::Disk::Space();
+  const bool is_known = space.size != UINT64_MAX;
+  long pages = 0;
+  long resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> pages >> resident_pages;
+  static_assert(CLOCKS_PER_SEC == 1'000'000);
+  const auto processor_us = static_cast<std::uint64_t>(std::clock());
+  const std::lock_guard lock(mutex_);
+  host_.disk.size_bytes = is_known ? space.size : 0;
+  host_.disk.free_bytes = is_known ? space.free : 0;
+  host_.resident_bytes = bytes_of_pages(resident_pages);
+  host_.processor_us = std::max(host_.processor_us, processor_us);
+}
+
+void Sensors::sync_begins() {
+  const std::lock_guard lock(mutex_);
+  syncs_.begin(now());
+}
+
+void Sensors::sync_ends() {
+  const std::lock_guard lock(mutex_);
+  syncs_.end(now());
+}
+
+void Sensors::set_certificate(const tls::Context& context) {
+  std::vector<health::CertificateEnd> ends;
+  for (auto& [name, end] : tls::chain_ends(context)) {
+    ends.push_back({std::move(name), end.time_since_epoch().count()});
+  }
+  const std::lock_guard lock(mutex_);
+  host_.certificates = std::move(ends);
+}
+
+}  // namespace holdfast::server

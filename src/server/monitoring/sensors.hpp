@@ -1,0 +1,61 @@
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "health/metrics.hpp"
+#include "tls/context.hpp"
+
+namespace holdfast::server {
+
+// Measures the syncs of the log.
+class SyncTimes {
+ public:
+  void begin(Instant now) { running_since_ = now; }
+  void end(Instant now);
+  // Sets the fields that are about syncs. The median is that of the last 63 syncs, but only of
+  // those in the last minute, and of at least three. So a single long sync does not make a disk
+  // slow.
+  void describe(Instant now, health::Host& host) const;
+
+ private:
+  struct Sync {
+    Instant ended;
+    Duration took;
+  };
+
+  std::optional<Instant> running_since_;
+  std::deque<Sync> recent_;
+  Histogram<1> all_;
+  std::uint64_t sum_us_ = 0;
+};
+
+// Collects what the node must know about its machine. A thread of its own asks the operating system
+// once a second, because a file system may take long to answer. All functions are thread-safe.
+class Sensors {
+ public:
+  // `memory_limit` is that of the control group.
+  Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit);
+
+  health::Host read() const;
+  // Asks the operating system now.
+  void measure();
+  void sync_begins();
+  void sync_ends();
+  // New connections use the certificate of this context.
+  void set_certificate(const tls::Context& context);
+
+ private:
+  const std::string data_folder_;
+  mutable std::mutex mutex_;
+  std::condition_variable_any stopped_;
+  health::Host host_;
+  SyncTimes syncs_;
+  std::jthread thread_;
+};
+
+}  // namespace holdfast::server

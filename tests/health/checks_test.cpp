@@ -1,0 +1,199 @@
+#include "health/checks.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <set>
+
+#include "health/metrics.hpp"
+#include "health/text.hpp"
+
+namespace holdfast::health {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr std::uint64_t kGiB = 1 << 30;
+
+View well_cluster(std::uint64_t nodes, std::uint64_t observer = 1) {
+  Facts facts{.build = "0.3.0", .settings = {{"databases", "16"}}, .uptime_seconds = 100};
+  facts.raft.has_majority = facts.raft.is_caught_up = true;
+  facts.disk = {.size_bytes = 1000 * kGiB, .free_bytes = 50 * kGiB, .sync_us = 49'000};
+  View view{.observer = NodeId(observer), .cluster = 7};
+  for (std::uint64_t id = 1; id <= nodes; ++id) {
+    view.members.push_back({.id = NodeId(id), .is_connected = true, .is_up = true, .facts = facts});
+  }
+  return view;
+}
+
+void take_down(Member& member) {
+  member.is_up = member.is_connected = false;
+}
+
+std::vector<std::string> found_in(const View& view) {
+  std::vector<std::string> found;
+  for (const Problem& problem : examine(view)) {
+    found.push_back(std::string(problem.check) + " " + std::to_string(problem.node.value()));
+  }
+  return found;
+}
+
+struct Fault {
+  std::string_view check;
+  std::function<void(Member&, Facts&)> make;
+  std::string words;
+};
+
+std::vector<Fault> faults_of_one_node() {
+  return {
+      {"node_down", [](Member& m, Facts&) { take_down(m); }, "is down"},
+      {"node_frozen", [](Member& m, Facts&) { m.is_up = false, m.silent_ms = 9000; }, "9 s ago"},
+      {"cut_off", [](Member&, Facts& f) { f.raft.has_majority = false; }, "cut off"},
+      {"broken_link", [](Member&, Facts& f) { f.raft.unheard = {NodeId(2)}; }, "not hear node 2"},
+      {"behind", [](Member&, Facts& f) { f.raft.is_caught_up = false, f.raft.lag_entries = 12; },
+       "12 log entries"},
+      {"snapshot_failed", [](Member&, Facts& f) { f.raft.snapshot_trouble = "no space"; }, "space"},
+      {"disk_full", [](Member&, Facts& f) { f.disk.is_full = true; }, "is full"},
+      {"disk_low", [](Member&, Facts& f) { f.disk.free_bytes = kGiB / 2; }, "512 MiB of 1000 GiB"},
+      {"disk_low", [](Member&, Facts& f) { f.load.data_bytes = 20 * kGiB; }, "nearly full"},
+      {"disk_slow", [](Member&, Facts& f) { f.disk.sync_us = 80'000; }, "takes 80 ms"},
+      {"disk_slow", [](Member&, Facts& f) { f.disk.syncing_ms = 6000; }, "running for 6 s"},
+      {"memory",
+       [](Member&, Facts& f) {
+         f.memory = {90, 100};
+       },
+       "soon refuse"},
+      {"memory",
+       [](Member&, Facts& f) {
+         f.memory = {100, 100};
+       },
+       "OOM"},
+      {"memory",
+       [](Member&, Facts& f) {
+         f.memory = {0, 0, 95, 100};
+       },
+       "container"},
+      {"clients", [](Member&, Facts& f) { f.load.clients = f.load.clients_max = 10; }, "most 10"},
+      {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = -600'000; }, "10 minutes behind"},
+      {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = INT64_MIN; }, "days behind"},
+      {"certificate",
+       [](Member&, Facts& f) {
+         f.security = {"a", 7 * 86'400 - 9};
+       },
+       "in 7 days"},
+      {"certificate",
+       [](Member&, Facts& f) {
+         f.security = {"a", -7200};
+       },
+       "ended 2 hours ago"},
+      {"open_port", [](Member&, Facts& f) { f.security.is_open_to_clients = true; }, "all data"},
+      {"open_port", [](Member&, Facts& f) { f.security.is_open_to_nodes = true; }, "pose as"},
+      {"open_port", [](Member&, Facts& f) { f.security.allows_plaintext = true; }, "without TLS"},
+      {"settings", [](Member&, Facts& f) { f.settings["databases"] = "4"; },
+       "16 on nodes 1 and 2; 4 on node 3"},
+      {"builds", [](Member&, Facts& f) { f.build = "0.4.0"; }, "0.4.0 on node 3"},
+  };
+}
+
+TEST(Checks, OneFault_IsTheOnlyProblemAlsoAfterEncoding) {
+  ASSERT_THAT(found_in(well_cluster(3)), IsEmpty());
+  std::set<std::string_view> checks{"no_cluster", "no_majority"};
+  for (const Fault& fault : faults_of_one_node()) {
+    View view = well_cluster(3);
+    fault.make(view.members[2], *view.members[2].facts);
+    const std::vector<Problem> problems = examine(decode_view(encode(view)).value());
+    ASSERT_EQ(problems.size(), 1U) << fault.words;
+    EXPECT_EQ(problems[0].check, fault.check);
+    EXPECT_THAT(problems[0].text, HasSubstr(fault.words));
+    checks.insert(fault.check);
+  }
+  EXPECT_EQ(checks, std::set(kCheckNames.begin(), kCheckNames.end()));
+}
+
+TEST(Checks, MajorityLost_ComesFirstAndOldFactsAreIgnored) {
+  View view = well_cluster(3);
+  view.members[0].facts->raft = {};
+  view.members[1].facts->disk.is_full = true;
+  take_down(view.members[1]);
+  take_down(view.members[2]);
+  EXPECT_THAT(found_in(view), ElementsAre("no_majority 0", "node_down 2", "node_down 3"));
+  EXPECT_THAT(examine(view)[0].advice, HasSubstr("Start nodes 2 and 3"));
+  EXPECT_FALSE(is_ready(readiness(view)));
+}
+
+TEST(Checks, MembersWithoutFacts_CountAsUpAndTheUpgradeIsNamed) {
+  View view = well_cluster(3);
+  view.members[0].facts->raft.rules_known = 5;
+  view.members[1].facts = view.members[2].facts = std::nullopt;
+  EXPECT_THAT(found_in(view), ElementsAre("builds 0"));
+  EXPECT_EQ(spare_voters(view), 1);
+}
+
+TEST(Survival, VotersFailOneByOne_SentenceCountsDown) {
+  View view = well_cluster(5);
+  EXPECT_EQ(survival(view), "All 5 voters are up: the cluster survives the loss of 2 nodes.");
+  view.members[4].facts->raft.is_caught_up = false;
+  EXPECT_EQ(survival(view), "All 5 voters are up: the cluster survives the loss of one more node.");
+  take_down(view.members[3]);
+  EXPECT_THAT(survival(view), HasSubstr("4 of 5 voters are up: the cluster works, but can't"));
+  view.members[0].facts->disk.is_full = view.members[1].facts->disk.is_full = true;
+  EXPECT_THAT(survival(view), HasSubstr("only reads and deletes"));
+}
+
+TEST(Survival, LearnersAndAChangeOfVoters_OnlyTheWorseSetCounts) {
+  View view = well_cluster(4);
+  view.members[3].votes = view.members[3].voted = false;
+  take_down(view.members[3]);
+  EXPECT_EQ(spare_voters(view), 1);
+  EXPECT_EQ(examine(view).at(0).severity, Problem::Severity::kWarning);
+  view.members[3].voted = true;
+  EXPECT_EQ(spare_voters(view), 0);
+}
+
+TEST(Merge, NodeThatOnlyTheDoctorReaches_IsCutOffAndNotDown) {
+  View majority = well_cluster(3, 1);
+  majority.members[0].facts->raft.commit_index = 9;
+  take_down(majority.members[2]);
+  View minority = well_cluster(3, 3);
+  take_down(minority.members[0]);
+  take_down(minority.members[1]);
+  minority.members[2].facts->raft.has_majority = false;
+  EXPECT_THAT(found_in(merge({minority, majority})), ElementsAre("cut_off 3"));
+  minority.cluster = 8;
+  EXPECT_THAT(found_in(merge({minority, majority})), ElementsAre("node_down 3"));
+}
+
+TEST(Encoding, ShortenedOrExtended_IsRefusedOrRead) {
+  const std::string bytes = encode(well_cluster(1));
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_FALSE(decode_view(bytes.substr(0, size)).has_value()) << size;
+  }
+  EXPECT_EQ(decode_facts(encode(Facts{.build = "later"}) + "new fields").value().build, "later");
+}
+
+TEST(Text, BytesOfUsers_BecomePrintableUtf8) {
+  EXPECT_EQ(as_text("größe 🔑 <b>"), "größe 🔑 <b>");
+  EXPECT_EQ(as_text("a\n\x1b\xc2\x9b"), R"(a\x0a\x1b\xc2\x9b)");
+  EXPECT_EQ(as_text("\xc0\xaf\xed\xa0\x80\xe2\x82"), R"(\xc0\xaf\xed\xa0\x80\xe2\x82)");
+}
+
+TEST(Metrics, TimesAndAnOddName_AreCumulativeAndEscaped) {
+  Histogram<16> times;
+  for (const int us : {63, 64, 100'000'000}) times.add(Duration(us));
+  Sample sample{.view = well_cluster(1)};
+  sample.host.syncs = Buckets::of(times, 0);
+  sample.host.certificates = {{"a\"\n", 1'800'000'000}};
+  const std::string text = metrics_text(&sample, true, {});
+  for (const char* line : {R"(sync_duration_seconds_bucket{le="6.4e-05"} 1)",
+                           R"(sync_duration_seconds_bucket{le="16.777216"} 2)",
+                           R"(sync_duration_seconds_bucket{le="+Inf"} 3)",
+                           R"({depth="0",name="a\"\\x0a"} 1800000000)"}) {
+    EXPECT_THAT(text, HasSubstr(line + std::string("\n")));
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::health

@@ -1,0 +1,192 @@
+# For `promtool test rules`. Each alert stays quiet in a harmless situation, and fires later.
+rule_files: [../../packaging/monitoring/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: NoMajority_QuietWhileOneNodeStillHasIt_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="a"}', values: 0x20}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="b"}', values: 1x9 0x10}
+    alert_rule_test:
+      - {alertname: HoldfastNoMajority, eval_time: 9m}
+      - alertname: HoldfastNoMajority
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations: {summary: "holdfast has lost its majority, and answers no reads or writes."}
+  - name: NodeDown_QuietWhileOneNodeStillHearsIt_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_peer_up{job="holdfast", instance="a", peer="3"}', values: 0x20}
+      - {series: 'holdfast_peer_up{job="holdfast", instance="b", peer="3"}', values: 1x9 0x10}
+      - {series: 'holdfast_peer_connected{job="holdfast", instance="a", peer="3"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: HoldfastNodeDown, eval_time: 9m}
+      - alertname: HoldfastNodeDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, peer: "3"}
+            exp_annotations: {summary: "Node 3 of holdfast is down."}
+  - name: NodeFrozen_QuietWhileItIsNotConnected_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_peer_up{job="holdfast", instance="a", peer="3"}', values: 0x20}
+      - {series: 'holdfast_peer_connected{job="holdfast", instance="a", peer="3"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastNodeFrozen, eval_time: 9m}
+      - alertname: HoldfastNodeFrozen
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, peer: "3"}
+            exp_annotations: {summary: "Node 3 of holdfast is frozen: it is connected, but silent."}
+  - name: NodeCutOff_QuietWhileNoNodeHasAMajority_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="a"}', values: 0x20}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="b"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastNodeCutOff, eval_time: 9m}
+      - alertname: HoldfastNodeCutOff
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a is cut off from the majority, and serves no clients."}
+  - name: NodeHangs_QuietWhileACommandTakesSeconds_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_busy_seconds{job="holdfast", instance="a"}', values: 5x9 40x10}
+    alert_rule_test:
+      - {alertname: HoldfastNodeHangs, eval_time: 9m}
+      - alertname: HoldfastNodeHangs
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The thread of a has not answered for 40s."}
+  - name: ScrapeFails_QuietWhileOneScrapeFails_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast", instance="a"}', values: 1x8 0 1 0x10}
+    alert_rule_test:
+      - {alertname: HoldfastScrapeFails, eval_time: 9m}
+      - alertname: HoldfastScrapeFails
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a does not answer Prometheus."}
+  - name: NodeBehind_QuietWhileItHasNoMajority_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_raft_caught_up{job="holdfast", instance="a"}', values: 0x20}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="a"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastNodeBehind, eval_time: 9m}
+      - alertname: HoldfastNodeBehind
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a is behind the leader."}
+  - name: FrequentElections_QuietWhileNodesRestartOnce_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_raft_leader_changes_total{job="holdfast", instance="a"}', values: 0 1 2 3x6 4+1x10}
+    alert_rule_test:
+      - {alertname: HoldfastFrequentElections, eval_time: 9m}
+      - alertname: HoldfastFrequentElections
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations: {summary: "The leader of holdfast has changed more than five times in 15 minutes."}
+  - name: DiskFull_QuietWhileItHasRoom_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_disk_full{job="holdfast", instance="a"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastDiskFull, eval_time: 9m}
+      - alertname: HoldfastDiskFull
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The disk of a is full, and the node refuses writes."}
+  - name: DiskLow_QuietWhileALargeDiskHasPlenty_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_disk_free_bytes{job="holdfast", instance="a"}', values: 50000000000x9 536870912x10}
+      - {series: 'holdfast_disk_size_bytes{job="holdfast", instance="a"}', values: 1000000000000x20}
+      - {series: 'holdfast_data_bytes{job="holdfast", instance="a"}', values: 1000x20}
+      - {series: 'holdfast_disk_full{job="holdfast", instance="a"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: HoldfastDiskLow, eval_time: 9m}
+      - alertname: HoldfastDiskLow
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The disk of a has only 512MiB free."}
+  - name: DiskSlow_QuietWhileSyncsTakeAMillisecond_ThenFires
+    interval: 15s
+    input_series:
+      - {series: 'holdfast_log_sync_duration_seconds_count{job="holdfast", instance="a"}', values: 0+100x80}
+      - {series: 'holdfast_log_sync_duration_seconds_sum{job="holdfast", instance="a"}', values: 0+0.1x39 4+25x40}
+    alert_rule_test:
+      - {alertname: HoldfastDiskSlow, eval_time: 9m}
+      - alertname: HoldfastDiskSlow
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The disk of a is slow: a sync takes 250ms."}
+  - name: MemoryNearLimit_QuietWhileThereIsNoLimit_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_memory_used_bytes{job="holdfast", instance="a"}', values: 95x20}
+      - {series: 'holdfast_memory_max_bytes{job="holdfast", instance="a"}', values: 0x9 100x10}
+    alert_rule_test:
+      - {alertname: HoldfastMemoryNearLimit, eval_time: 9m}
+      - alertname: HoldfastMemoryNearLimit
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a uses 95% of its memory."}
+  - name: Refusals_QuietWhileABurstHasEnded_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_refusals_total{job="holdfast", instance="a", cause="memory"}', values: 0 50x8 51+1x10}
+      - {series: 'holdfast_refusals_total{job="holdfast", instance="a", cause="login"}', values: 0+9x20}
+    alert_rule_test:
+      - {alertname: HoldfastRefusals, eval_time: 9m}
+      - alertname: HoldfastRefusals
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a", cause: "memory"}
+            exp_annotations: {summary: "a keeps refusing requests: memory."}
+  - name: ClockWrong_QuietWhileItDiffersByASecond_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_clock_offset_seconds{job="holdfast", instance="a"}', values: 1x9 -90x10}
+    alert_rule_test:
+      - {alertname: HoldfastClockWrong, eval_time: 9m}
+      - alertname: HoldfastClockWrong
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The clock of a is wrong by 1m 30s."}
+  - name: CertificateEnds_QuietWhileAYearIsLeft_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_certificate_expiry_timestamp_seconds{job="holdfast", instance="a", name="node-1"}', values: 31536000x9 605520x10}
+    alert_rule_test:
+      - {alertname: HoldfastCertificateEnds, eval_time: 9m}
+      - alertname: HoldfastCertificateEnds
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a", name: "node-1"}
+            exp_annotations: {summary: "The certificate node-1 of a ends in 7 days."}
+  - name: NeedsDoctor_QuietWhileAnUpgradeTakesMinutes_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_problems{job="holdfast", instance="a", check="builds"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: HoldfastNeedsDoctor, eval_time: 9m}
+      - alertname: HoldfastNeedsDoctor
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, check: "builds"}
+            exp_annotations: {summary: "The check builds fails for holdfast. Run `holdfast doctor`."}
