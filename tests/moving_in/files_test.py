@@ -77,7 +77,8 @@ class OfAServer(Files):
 
     def test_AppendOnlyFiles_GiveWhatTheServerLoadsFromThem(self):
         for preamble in ("yes", "no"):
-            with self.subTest(preamble), Redis(program, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble) as source:
+            options = ["--appendonly", "yes", "--aof-use-rdb-preamble", preamble]
+            with self.subTest(preamble), Redis(program, *options) as source:
                 source.client.do("CONFIG SET aof-timestamp-enabled yes")
                 fill(source)
                 source.client.must(["BGREWRITEAOF"])
@@ -118,8 +119,9 @@ class Expiries(Files):
         wait_until("the key with a time to live expires", lambda: self.node.do("EXISTS brief") == 0)
 
     def test_ToolThatWasKilled_EndReleasesTheDeadlines(self):
-        os.mkfifo(f"{self.folder}/pipe")
-        with Tool(cluster, "import", f"{self.folder}/pipe") as tool, open(f"{self.folder}/pipe", "wb", buffering=0) as pipe:
+        path = f"{self.folder}/pipe"
+        os.mkfifo(path)
+        with Tool(cluster, "import", path) as tool, open(path, "wb", buffering=0) as pipe:
             pipe.write(encoded(f"SET a 1 PXAT {LATER}"))
             wait_until("the key", lambda: self.node.do("PEXPIRETIME a") > LATER)
             self.node.must(["SET others 1 PX 1"])
@@ -157,7 +159,8 @@ class Formats(Files):
         entry_id = struct.pack(">QQ", 1, 1)
         group = string(b"g") + b"\1\1\1" + b"\1" + entry_id + bytes(8) + b"\3" + b"\0" + b"\1" + entry_id
         self.load(snapshot(b"\x1b" + string(b"s") + b"\0" + b"\0\1\1\0\0\0\0\1" + b"\1" + group + bytes(5)) + encoded(
-            "XADD s MAXLEN = 5 LIMIT 10 2-1 a 1", "XNACK s g FAIL IDS 1 2-1 RETRYCOUNT 7 FORCE", "XNACK s g SILENT IDS 1 1-1"))
+            "XADD s MAXLEN = 5 LIMIT 10 2-1 a 1", "XNACK s g FAIL IDS 1 2-1 RETRYCOUNT 7 FORCE",
+            "XNACK s g SILENT IDS 1 1-1"))
         pending = self.node.do("XPENDING s g IDLE 1000000 - + 10")
         self.assertEqual([(entry[0], entry[3]) for entry in pending], [(b"1-1", 2), (b"2-1", 7)])
 
@@ -197,12 +200,14 @@ class Formats(Files):
         self.assertEqual(self.node.do_all(["GET s", "LRANGE l 0 -1"]), [longest, [b"a", longest, b"b"]])
 
     def test_ErrorInATransaction_NamesItsCommand(self):
-        output = self.load(b"# don't\nSET a x\nMULTI\nSELECT 1\nSET b 1\nSELECT 0\nINCR a\nSELECT 1\nEXEC\nINCR b\n", code=1)
+        typed = b"# don't\nSET a x\nMULTI\nSELECT 1\nSET b 1\nSELECT 0\nINCR a\nSELECT 1\nEXEC\nINCR b\n"
+        output = self.load(typed, code=1)
         self.assertRegex(output, r"command 6 at offset 48: ERR value is not an integer")
         self.assertEqual(self.node.do_all(["SELECT 1", "GET b"])[1], b"2")
 
     def test_FolderWithAMissingOrCutFile_ImportsNothing(self):
-        files = {"a.manifest": b'file old seq 1 type h\nfile "the base" seq 2 type b\nfile more seq 2 type i startoffset 0\n',
+        files = {"a.manifest": b'file old seq 1 type h\nfile "the base" seq 2 type b\n'
+                               b'file more seq 2 type i startoffset 0\n',
                  "the base": encoded("SELECT 1", "SET a 1")[:-1], "more": encoded("SET b 2")}
         for cause, (name, content) in zip(("No such file", "No such file", "later files build on it"), files.items()):
             with open(f"{self.folder}/{name}", "wb") as file:

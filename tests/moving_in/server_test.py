@@ -150,11 +150,12 @@ class Following(OneNode):
                             "-subj", "/CN=source", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
                             "-out", certificate], check=True, capture_output=True)
             source.client.must(["SET a 1", "ACL SETUSER mover on >p@ss ~* +@all"])
-            if source.client.do(["CONFIG", "SET", "tls-cert-file", certificate, "tls-key-file", key, "tls-auth-clients", "no",
-                                 "tls-port", port]) != b"+OK":
+            if source.client.do(["CONFIG", "SET", "tls-cert-file", certificate, "tls-key-file", key,
+                                 "tls-auth-clients", "no", "tls-port", port]) != b"+OK":
                 self.skipTest("this server can't turn TLS on")
             options = ["--follow", "--switch-over", "--source-tls-ca-cert-file", certificate]
-            self.assertIn("WRONGPASS", Tool(cluster, "import", f"rediss://mover:no@127.0.0.1:{port}", *options).finish(1))
+            refused = Tool(cluster, "import", f"rediss://mover:no@127.0.0.1:{port}", *options).finish(1)
+            self.assertIn("WRONGPASS", refused)
             output = Tool(cluster, "import", f"rediss://mover:p%40ss@127.0.0.1:{port}", *options).finish()
             self.assertNotIn("p@ss", output)
             self.assertEqual(self.node.do("INCR a"), 2)
@@ -180,8 +181,8 @@ class Comparing(OneNode):
         common = ["RPUSH list a b", "SADD set a b", "ZADD zset 1 a", "HSET hash a 1", "XADD stream 1-1 a 1",
                   "XADD pending 1-1 a 1", "XGROUP CREATE pending g 0", "MSET text a expiry a type a same a missing a"]
         changes = ["LSET list 0 b", "SMOVE set extra a", "ZINCRBY zset 1 a", "HSET hash a 2", "XDEL stream 1-1",
-                   "XREADGROUP GROUP g c STREAMS pending >", "APPEND text b", "EXPIRE expiry 100000", "DEL type missing",
-                   "SADD type a", "SELECT 4", "SET elsewhere 1"]
+                   "XREADGROUP GROUP g c STREAMS pending >", "APPEND text b", "EXPIRE expiry 100000",
+                   "DEL type missing", "SADD type a", "SELECT 4", "SET elsewhere 1"]
         with Redis(program) as source:
             source.client.must(common)
             self.node.must(common)

@@ -1,4 +1,4 @@
-"""Redis servers and clients for the tests of `holdfast import`, and a comparison that does not use `holdfast compare`."""
+"""Redis servers and clients for the tests of `holdfast import`, and a comparison of their own."""
 
 import os
 import shutil
@@ -141,8 +141,10 @@ def stream_contents(client: Client, key: bytes) -> Any:
     groups = []
     for group in map(named, client.do(["XINFO", "GROUPS", key])):
         pending = client.do(["XPENDING", key, group[b"name"], "-", "+", 10**6])
-        groups.append((group[b"name"], group[b"last-delivered-id"], [(entry[0], entry[1], entry[3]) for entry in pending]))
-    return client.do(["XRANGE", key, "-", "+"]), named(client.do(["XINFO", "STREAM", key]))[b"last-generated-id"], groups
+        deliveries = [(entry[0], entry[1], entry[3]) for entry in pending]
+        groups.append((group[b"name"], group[b"last-delivered-id"], deliveries))
+    last_id = named(client.do(["XINFO", "STREAM", key]))[b"last-generated-id"]
+    return client.do(["XRANGE", key, "-", "+"]), last_id, groups
 
 
 def value_of(client: Client, key: bytes, with_fields: bool) -> Any:

@@ -21,8 +21,10 @@ RPUSH list a 1 -5 300000 b | LMOVE list other LEFT RIGHT | BRPOPLPUSH list other
 SADD integers 1 2 70000 5000000000 | SADD words a b c d e | SPOP words 2 | SUNIONSTORE both words integers
 ZADD scores 1.5 a -inf b inf c 1e-300 d | ZUNIONSTORE tiny 1 scores WEIGHTS 1e-20 | BZPOPMIN scores 0
 ZUNIONSTORE counts 2 scores words AGGREGATE COUNT
-HSET hash a 1 b 2 c 3 d 4 | HINCRBYFLOAT hash a 1.5 | HEXPIRE hash 100000 NX FIELDS 1 a | HEXPIRE hash 200000 FIELDS 1 a GT
-HSETEX hash FNX EX 100000 FIELDS 1 z 1 | HGETEX hash EX 100000 FIELDS 1 b | HINCRBYFLOAT hash b 1 | HGETDEL hash FIELDS 1 c
+HSET hash a 1 b 2 c 3 d 4 | HINCRBYFLOAT hash a 1.5 | HEXPIRE hash 100000 NX FIELDS 1 a
+HEXPIRE hash 200000 FIELDS 1 a GT
+HSETEX hash FNX EX 100000 FIELDS 1 z 1 | HGETEX hash EX 100000 FIELDS 1 b | HINCRBYFLOAT hash b 1
+HGETDEL hash FIELDS 1 c
 XADD s 1-1 a 1 | XADD s 2-1 a 2 b 3 | XADD s 3-1 a 1 | XADD s MAXLEN ~ 100 LIMIT 10 4-1 a 1 | XADD s 5-1 a 1
 XGROUP CREATE s g 0 | XREADGROUP GROUP g c COUNT 4 STREAMS s > | XREADGROUP GROUP g d NOACK STREAMS s > | XACK s g 1-1
 XCLAIM s g e 0 2-1 | XNACK s g SILENT IDS 1 3-1 | XNACK s g FATAL IDS 1 4-1 | XTRIM s MINID ~ 1 LIMIT 1000 | XDEL s 5-1
@@ -44,7 +46,7 @@ def large_values(size: int) -> list[Any]:
         ["HSET", "large-hash", *(word for member in members for word in (member, member))],
         ["XADD", "boundary", "1-1", "f", "x" * 16378],
     ]
-    commands += [["XADD", "large-stream", f"{i + 1}-0", "f", member * 2] for i, member in enumerate(members[:size // 2])]
+    commands += [["XADD", "large-stream", f"{i + 1}-0", "f", members[i] * 2] for i in range(size // 2)]
     return commands + ["XGROUP CREATE large-stream g 0", "XREADGROUP GROUP g c STREAMS large-stream >"]
 
 

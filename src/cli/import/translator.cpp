@@ -68,7 +68,7 @@ void Translator::add(const Place& place, Args args) {
   send_keys();
   const frontend::ClientCall call = frontend::resolve(args);
   if (call.row == nullptr && call.first == nullptr) return add_unknown(place, args);
-  if (!call.is_valid() || call.once) return next_.add(place, args);
+  if (call.row == nullptr || !call.is_valid() || call.once) return next_.add(place, args);
   const std::string_view name = call.row->name;
   if (name == "xadd" || name == "xtrim") return add_trimming(place, args);
   if (name == "hpexpireat" || name == "hsetex") return add_field_expiry(place, call);
