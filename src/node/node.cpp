@@ -216,10 +216,10 @@ void Node::distribute(replica::Output output) {
 }
 
 Instant Node::next_deadline() const {
-  if (node_.has_work || clients_.has_work() || one_server_.subscribers.has_work()) return Instant();
+  if (node_.has_work || clients_.has_work()) return Instant();
   return std::min({node_.replica.next_deadline(), birth_.next_deadline(), clients_.next_deadline(),
                    delivery_.next_deadline(), shutdown_.next_deadline(), presence_.next_deadline(),
-                   one_server_.waiters.next_deadline(),
+                   one_server_.waiters.next_deadline(), one_server_.subscribers.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 

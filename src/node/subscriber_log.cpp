@@ -11,6 +11,10 @@ namespace {
 
 constexpr std::uint64_t kSubscriberLogClient = UINT64_MAX;  // no connection has this number
 constexpr std::size_t kCountsBytesMax = 256 << 10;          // in one write, besides its last name
+// Some clients use a channel for each request. So after a burst of writes, changes are gathered,
+// and most of them cancel each other.
+constexpr int kBurstWrites = 32;
+constexpr Duration kLastingPace = std::chrono::milliseconds(10);
 constexpr Duration kRepairPause = std::chrono::seconds(1);
 
 }  // namespace
@@ -22,13 +26,30 @@ bool SubscriberLog::may_write() const {
 
 void SubscriberLog::submit_changes() {
   if (!own_.has_changes()) return;
-  const auto changes = own_.take_changes();
-  if (may_write()) submit_counts(changes);
+  auto changes = own_.take_changes();
+  if (!may_write()) return;
+  if (under_way_ == 0) {
+    const kv::Subscribers& logged = node_.replica.machine().subscribers();
+    std::erase_if(changes, [&](const auto& change) {
+      const auto& [kind, name] = change;
+      const auto at_self = logged.count(kind, name) - logged.count(kind, name, node_.options.id);
+      return at_self == own_.count(kind, name);
+    });
+  }
+  submit_counts(changes);
+}
+
+Instant SubscriberLog::next_deadline() const {
+  if (!own_.has_changes() || under_way_ >= std::size_t{kBurstWrites}) return Instant::max();
+  return paced_until_ - std::min(paced_until_ - Instant(), kBurstWrites * kLastingPace);
 }
 
 bool SubscriberLog::end_turn(Instant now) {
   const std::uint64_t before = last_request_;
-  if (has_work()) submit_changes();
+  if (now >= next_deadline()) {
+    submit_changes();
+    paced_until_ = std::max(paced_until_, now) + kLastingPace;
+  }
   if (under_way_ == 0 && now >= next_repair_ && may_write() && node_.replica.is_current()) {
     repair(now);
   }
@@ -39,7 +60,8 @@ void SubscriberLog::repair(Instant now) {
   const kv::Subscribers& logged = node_.replica.machine().subscribers();
   const NodeId self = node_.options.id;
   const auto digest = logged.digests().find(self);
-  if (own_.digest() != (digest == logged.digests().end() ? 0 : digest->second)) {
+  if (!own_.has_changes() &&
+      own_.digest() != (digest == logged.digests().end() ? 0 : digest->second)) {
     frontend::Subscriptions::Changes names;
     for (const auto kind : kv::Subscribers::kKinds) {
       for (const std::string_view name : logged.names_at(self, kind)) names.emplace(kind, name);

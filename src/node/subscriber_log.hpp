@@ -23,13 +23,10 @@ class SubscriberLog {
   void submit_changes();
   // Returns true if it has submitted a write.
   bool end_turn(Instant now);
-  bool has_work() const { return own_.has_changes() && under_way_ < kUnderWayMax; }
+  Instant next_deadline() const;
   void completed(std::span<const replica::Completion> completions);
 
  private:
-  // While so many writes are under way, changes are gathered. Many of them cancel each other then.
-  static constexpr std::size_t kUnderWayMax = 8;
-
   bool may_write() const;
   void repair(Instant now);
   void submit_counts(const frontend::Subscriptions::Changes& names);
@@ -40,6 +37,7 @@ class SubscriberLog {
   std::size_t under_way_ = 0;
   std::uint64_t last_request_ = 0;
   Instant next_repair_;
+  Instant paced_until_;  // when the writes so far would have been made at the lasting pace
 };
 
 }  // namespace holdfast::node
