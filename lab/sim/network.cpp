@@ -95,7 +95,7 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::DiskFull>(message)) return "DiskFull";
   if (std::holds_alternative<wire::WallClock>(message)) return "WallClock";
   if (std::holds_alternative<wire::Alive>(message)) return "Alive";
-  if (std::holds_alternative<wire::Report>(message)) return "Report";
+  if (std::holds_alternative<wire::Report>(message)) return "HeartbeatReport";
   if (std::holds_alternative<wire::Waiters>(message)) return "Waiters";
   if (std::holds_alternative<wire::Question>(message)) return "Question";
   if (std::holds_alternative<wire::Answer>(message)) return "Answer";

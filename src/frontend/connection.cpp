@@ -90,7 +90,8 @@ Instant Connection::idle_until() const {
 }
 
 // A pending request may still succeed, so it keeps its connection. Operators need theirs, and a
-// client that accepts old data has chosen this node on purpose.
+// client that accepts old data has chosen this node on purpose. A client that pipelines may have
+// further requests on their way, whose outcome it would not learn.
 bool Connection::should_leave(Instant now, bool has_failed) const {
   constexpr Duration kIdleTime = std::chrono::seconds(2);
   const ClientState& client = c_.client;
@@ -100,7 +101,7 @@ bool Connection::should_leave(Instant now, bool has_failed) const {
   if (client.is_operator || client.is_monitor || client.is_kept) return false;
   const bool is_idle = c_.out.replies.empty() && c_.hold == Hold::kNone &&
                        now - client.last_received_at >= kIdleTime;
-  return has_failed || (is_idle && client.max_stale == Duration());
+  return (has_failed && !c_.has_pipelined) || (is_idle && client.max_stale == Duration());
 }
 
 void Connection::receive(Instant now, std::string_view bytes) {

@@ -38,6 +38,7 @@ std::uint64_t Conversation::expect(Path path, ReplyQueue::Form form, const kv::C
   std::size_t bytes = kOverhead;
   for (const std::string_view word : words) bytes += word.size() + sizeof(word);
   note_command(row);
+  has_pipelined |= out.replies.waiting(path) > 0;
   return out.replies.expect(path, form, bytes, row);
 }
 

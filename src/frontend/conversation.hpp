@@ -86,6 +86,7 @@ struct Conversation {
   std::uint64_t work_in_log = 0;  // see hold_for_log()
   std::size_t pending_watches = 0;
   bool is_blocked = false;            // see BlockedCommand
+  bool has_pipelined = false;         // several requests were pending at once
   bool changes_context = false;       // a pending request may select a database or subscribe
   bool is_caching_announced = false;  // the last command was CLIENT CACHING
 };

@@ -62,7 +62,8 @@ class AnyNode(unittest.TestCase):
                   'const counts = await Promise.all(cluster.nodes().map((node) => node.pubsub("NUMSUB", "sum")));'
                   'console.log(counts.reduce((sum, [, count]) => sum + count, 0)); process.exit(0);')
         wait_until("the sum", lambda: subprocess.run(
-            ["node", "--input-type=module", "-e", script], cwd=HERE, timeout=120, stdout=subprocess.PIPE).stdout == b"3\n")
+            ["node", "--input-type=module", "-e", script], cwd=HERE, timeout=120,
+            stdout=subprocess.PIPE).stdout == b"3\n")
 
     def test_named_clients_are_listed_and_killed_from_another_node(self):
         self.assertEqual(call(self.ports[0], "ACL", "SETUSER", "ann", "on", ">secret", "+@all"), "OK")

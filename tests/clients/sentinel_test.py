@@ -71,7 +71,7 @@ class Failover(unittest.TestCase):
             while words[2] != str(self.servers.ports[leader]):
                 words = listeners[node].read_response()[2].split()
             self.assertEqual((words[0], words[4] in survivors), ("mymaster", True))
-        replicas = [fields(entry) for entry in call(self.servers.sentinels[follower], "SENTINEL", "REPLICAS", "mymaster")]
+        replicas = map(fields, call(self.servers.sentinels[follower], "SENTINEL", "REPLICAS", "mymaster"))
         self.assertIn((str(self.servers.ports[leader]), "s_down,slave,disconnected"),
                       [(replica["port"], replica["flags"]) for replica in replicas])
         slots = call(self.servers.ports[follower], "CLUSTER", "SLOTS")
@@ -97,19 +97,21 @@ class Failover(unittest.TestCase):
         self.assertTrue(ask(port, "PING").startswith(b"-MASTERDOWN"))
         self.assertIn(b"role:slave", ask(port, "INFO", "replication"))
         self.assertNotIn(b"master", ask(port, "CLUSTER", "NODES"))
-        self.assertEqual(ask(self.servers.sentinels[leader], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"), b"*-1\r\n")
-        self.assertEqual(ask(self.servers.sentinels[leader], "SENTINEL", "MASTERS"), b"*0\r\n")
+        sentinel = self.servers.sentinels[leader]
+        self.assertEqual(ask(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"), b"*-1\r\n")
+        self.assertEqual(ask(sentinel, "SENTINEL", "MASTERS"), b"*0\r\n")
         self.expect_to_go_on(writers, follower)
 
         self.assertEqual(ask(port, "RAFT", "HEAL"), b"+OK\r\n")
         wait_until("the node to serve again", lambda: ask(port, "PING") == b"+PONG\r\n")
-        self.assertIn(master_port(self.servers.sentinels[leader]), self.servers.ports.values())
+        wait_until("a master", lambda: master_port(sentinel) in self.servers.ports.values())
 
 
 class Port(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.servers = cls.enterClassContext(SentinelCluster(cluster.binary, ["--sentinel-name=shop"], replica_ports=True))
+        cls.servers = SentinelCluster(cluster.binary, ["--sentinel-name=shop"], replica_ports=True)
+        cls.enterClassContext(cls.servers)
         cls.enterClassContext(cls.servers.steady())
         cls.addresses = [(HOST, port) for port in cls.servers.sentinels.values()]
 
@@ -136,8 +138,8 @@ class Port(unittest.TestCase):
                   f'const client = new Redis({{ sentinels: [{{ host: "{HOST}", port: {self.addresses[0][1]} }}],'
                   '  name: "shop", role: "slave" });'
                   'console.log(await client.get("price")); process.exit(0);')
-        self.assertEqual(subprocess.run(["node", "--input-type=module", "-e", script], cwd=HERE, check=True, timeout=120,
-                                        stdout=subprocess.PIPE).stdout, b"7\n")
+        self.assertEqual(subprocess.check_output(["node", "--input-type=module", "-e", script], cwd=HERE, timeout=120),
+                         b"7\n")
         self.assertEqual({call(port, "ROLE")[0] for port in self.servers.ports.values()}, {"master"})
 
     def test_failover_asked_of_a_follower_moves_the_leadership(self):

@@ -35,7 +35,7 @@ TEST_F(Startup, NumbersOutOfRange_AreRefused) {
   expect_exit(run_server(data + " --id=99999999999999999999"), 2, "--id");
   expect_exit(run_server(data + " --max-clients=-1"), 2, "--max-clients");
   expect_exit(run_server(data + " --max-pending-bytes=-1"), 2, "--max-pending-bytes");
-  expect_exit(run("log --from=-1 " + data), 2, "--from");
+  expect_exit(run("log --from=-1 " + path("d")), 2, "--from");
 }
 
 TEST_F(Startup, DemoWithoutATemporaryFolder_SaysSo) {
@@ -140,7 +140,8 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
   const std::string secret = path("secret");
   std::string settings = "\nid = 3\ndata = '" + path("d") + "'\nlisten = '" + taken + "'\n" +
                          "password-file = '" + secret + "'\njoin-password-file = '" + secret +
-                         "'\ncluster-secret-file = '" + secret + "'\n";
+                         "'\ncluster-secret-file = '" + secret + "'\nsentinel-password-file = '" +
+                         secret + "'\n";
   for (const char* line : {"peer-listen = '127.0.0.1:0'",
                            "advertise = 'example.org:7000'",
                            "advertise-peer = '127.0.0.1:1'",
@@ -171,6 +172,14 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
                            "log-memory = '1mb'",
                            "disk-reserve = '1mb'",
                            "databases = 3",
+                           "sentinel-listen = '127.0.0.1:0'",
+                           "sentinel-name = 'shop'",
+                           "sentinel-password = 'other'",
+                           "advertise-sentinel = 'example.org:7001'",
+                           "replica-listen = '127.0.0.1:0'",
+                           "advertise-replica = 'example.org:7002'",
+                           "redis-mode = 'standalone'",
+                           "announce-moves = true",
                            "snapshot-log-bytes = '8mb'",
                            "snapshot-rate = '1mb'",
                            "log-level = 'debug'",

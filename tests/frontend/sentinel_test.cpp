@@ -138,6 +138,21 @@ TEST(StandaloneMode, InfoHelloAndCluster_AnswerAsASingleRedis) {
             "-ERR This instance has cluster support disabled\r\n");
 }
 
+TEST(NodeThatIsCutOff, FailedRequest_EndsTheConnectionUnlessItHasPipelined) {
+  Client single;
+  single.send("GET a\r\n");
+  EXPECT_FALSE(single.connection->should_leave(Instant(std::chrono::hours(1)), false));
+  single.complete(kv::Reply::error("CLUSTERDOWN no leader"));
+  EXPECT_TRUE(single.connection->should_leave(Instant(), true));
+
+  Client pipelining;
+  pipelining.send("GET a\r\nGET b\r\n");
+  pipelining.complete(kv::Reply::error("CLUSTERDOWN no leader"));
+  pipelining.complete(kv::Reply::error("CLUSTERDOWN no leader"));
+  EXPECT_FALSE(pipelining.connection->should_leave(Instant(), true));
+  EXPECT_TRUE(pipelining.connection->should_leave(Instant(std::chrono::hours(1)), false));
+}
+
 TEST(NodeThatIsDown, ClusterCommands_TreatItAsRedisDoes) {
   Client client;
   client.node.states[NodeId(3)] = {};
