@@ -157,12 +157,13 @@ function(holdfast_page module page name)
   target_sources(holdfast_${module} PRIVATE ${output})
 endfunction()
 
-# holdfast_test(FOLDER [ALONE] modules…)
+# holdfast_test(FOLDER [ALONE] [OPTIMIZED] modules…)
 #
 # Defines the program test_FOLDER with the files in and below tests/FOLDER, and registers its tests
-# with CTest. ALONE compiles each file by itself.
+# with CTest. ALONE compiles each file by itself. OPTIMIZED is for tests that compute much in their
+# own code.
 function(holdfast_test name)
-  cmake_parse_arguments(ARG "ALONE" "" "" ${ARGN})
+  cmake_parse_arguments(ARG "ALONE;OPTIMIZED" "" "" ${ARGN})
   set(modules ${ARG_UNPARSED_ARGUMENTS})
   list(TRANSFORM modules PREPEND holdfast::)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp)
@@ -182,11 +183,11 @@ function(holdfast_test name)
   if(HOLDFAST_SANITIZE MATCHES undefined)
     target_compile_options(test_${name} PRIVATE -fno-sanitize=null,alignment,object-size,vptr)
   endif()
-  # The tests' own code takes much longer to optimize than to run.
-  target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
+  # The own code of most tests takes much longer to optimize than to run.
+  target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O$<BOOL:${ARG_OPTIMIZED}>>)
   target_link_libraries(test_${name} PRIVATE ${modules} holdfast_flags
     GTest::gtest GTest::gmock GTest::gtest_main)
-  if(TARGET test_base AND NOT name STREQUAL base)
+  if(TARGET test_base AND NOT name STREQUAL base AND NOT ARG_OPTIMIZED)
     target_precompile_headers(test_${name} REUSE_FROM test_base)
   else()
     target_precompile_headers(test_${name} PRIVATE <gtest/gtest.h> <algorithm> <deque> <functional>

@@ -2,7 +2,7 @@ find_package(GTest REQUIRED)
 include(GoogleTest)
 
 holdfast_test(base     base)
-holdfast_test(raft     raft)
+holdfast_test(raft     OPTIMIZED raft)
 holdfast_test(storage  ALONE storage sim)
 holdfast_test(collection ALONE collection)
 holdfast_test(kv       kv)
@@ -103,7 +103,7 @@ set_tests_properties(${suites} PROPERTIES COST 1)
 
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
-  holdfast_test(planted sim explore scenarios)
+  holdfast_test(planted OPTIMIZED sim explore scenarios)
   target_sources(test_planted PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
                                       raft/script_messages.cpp kv/snapshots.cpp)
 endif()
