@@ -64,7 +64,7 @@ class Failures(unittest.TestCase):
             wait_until("only warnings", lambda: cluster.doctor().returncode == 3)
             wait_until("the setting", lambda: "The setting maxmemory differs: 0 on node 1; 4294967296 on node 2."
                        in cluster.doctor().stdout)
-            wait_until("the same in RAFT HEALTH", lambda: b"maxmemory differs" in ask(cluster.ports[1], "RAFT", "HEALTH"))
+            wait_until("RAFT HEALTH", lambda: b"maxmemory differs" in ask(cluster.ports[1], "RAFT", "HEALTH"))
 
     def test_NoNodeAnswers_DoctorFailsAndSaysWhy(self):
         cluster = Watched(1)

@@ -50,7 +50,7 @@ function show(status) {
   showVerdict(status.state, status.summary,
       problems ? `${problems} ${problems === 1 ? "problem needs" : "problems need"} attention.` : "No problem was found.");
   fill(byId("observer"), `as node ${status.seen_by} sees it · ${own.build} · term ${own.term} · ` +
-      `${count(own.keys)} keys, ${size(own.data_bytes)}`);
+      `${count(own.keys)} ${own.keys === 1 ? "key" : "keys"}, ${size(own.data_bytes)}`);
   fill(byId("slow-node"), `of node ${status.seen_by}`);
   fill(byId("problems"), ...status.problems.map(problemItem));
   fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));

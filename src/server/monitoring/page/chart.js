@@ -65,7 +65,7 @@ class Chart {
     }
     this.svg.replaceChildren(...shapes);
     fill(this.legend, ...kSeries.map((name) => element("span", name, element("i"),
-        element("b", "", shown[name] === null ? "–" : this.format(shown[name])), ` ${name}`)),
+        element("b", "", shown[name] === null ? "no" : this.format(shown[name])), ` ${name}`)),
         element("span", "muted", shown === newest ? "" : new Date(shown.at).toLocaleTimeString()));
   }
 
