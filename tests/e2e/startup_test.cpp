@@ -172,6 +172,8 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
                            "log-memory = '1mb'",
                            "disk-reserve = '1mb'",
                            "databases = 3",
+                           "http-listen = '127.0.0.1:0'",
+                           "log-format = 'text'",
                            "sentinel-listen = '127.0.0.1:0'",
                            "sentinel-name = 'shop'",
                            "sentinel-password = 'other'",
