@@ -187,8 +187,13 @@ function(holdfast_test name)
   target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O$<BOOL:${ARG_OPTIMIZED}>>)
   target_link_libraries(test_${name} PRIVATE ${modules} holdfast_flags
     GTest::gtest GTest::gmock GTest::gtest_main)
-  if(TARGET test_base AND NOT name STREQUAL base AND NOT ARG_OPTIMIZED)
-    target_precompile_headers(test_${name} REUSE_FROM test_base)
+  # A precompiled header only fits the optimization with which it was made.
+  set(owner base)
+  if(ARG_OPTIMIZED)
+    set(owner raft)
+  endif()
+  if(TARGET test_${owner} AND NOT name STREQUAL owner)
+    target_precompile_headers(test_${name} REUSE_FROM test_${owner})
   else()
     target_precompile_headers(test_${name} PRIVATE <gtest/gtest.h> <algorithm> <deque> <functional>
       <map> <optional> <set> <string> <variant> <vector>)
