@@ -64,7 +64,7 @@ std::expected<std::string, std::string> HttpPort::open(const Address& address,
                                                        std::optional<Security> security) {
   auto acceptor = listen_on(io_, address, "--http-listen");
   if (!acceptor) return std::unexpected(acceptor.error());
-  const std::string url =
+  std::string url =
       fmt::format("{}://{}/", security ? "https" : "http",
                   Address{address.host, acceptor->local_endpoint().port()}.to_string());
   if (security) {
