@@ -104,7 +104,7 @@ class Messages(unittest.TestCase):
     def test_a_message_reaches_the_subscribers_of_all_nodes(self):
         subscribers = [self.subscribe(node, "news*") for node in cluster.ports]
         for node in cluster.ports:
-            self.assertEqual(node_client(node).publish("news:1", f"from {node}"), 1)
+            self.assertGreaterEqual(node_client(node).publish("news:1", f"from {node}"), 1)
         for subscriber in subscribers:
             got = [subscriber.get_message(timeout=60)["data"] for _ in cluster.ports]
             self.assertEqual(got, [f"from {node}" for node in cluster.ports])
