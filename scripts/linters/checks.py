@@ -48,13 +48,12 @@ class TidyCheck(Check):
 def tidy_checks(files: list[Path], scratch: Path) -> Iterator[Check]:
     subprocess.run(["cmake", "--preset", "release", "-B", BUILD, "-Wno-dev"], stdout=subprocess.DEVNULL, check=True)
     for number, unit in enumerate(units.join(files, units.read_compilations(BUILD))):
-        # The static analyzer follows paths through included sources only if the unit has such a name.
-        source = scratch / f"UnifiedSource{number}.cpp"
+        source = scratch / f"unit{number}.cpp"
         source.write_text(unit.text())
         ours = "|".join(re.escape(file.name) for file in unit.files)
         command: list[str | Path] = ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy",
                                      f"--header-filter=/({ours})$", source, "--", "-w", *unit.compilation.flags]
-        name = unit.files[0] if len(unit.files) == 1 else f"{unit.files[0].parent}, {len(unit.files)} files"
+        name = unit.files[0] if len(unit.files) == 1 else f"{units.module_of(unit.files[0])}, {len(unit.files)} files"
         yield TidyCheck(f"clang-tidy {name}", command, unit.files)
 
 

@@ -53,14 +53,20 @@ def compilation_of(file: Path, compilations: dict[Path, Compilation]) -> Compila
     return Compilation(max((how.flags for how in near), key=len), [], alone=True)
 
 
+def module_of(file: Path) -> Path:
+    """Returns the folder that is built as one library or program, such as src/kv."""
+    return Path(*file.parent.parts[:2])
+
+
 def join(files: list[Path], compilations: dict[Path, Compilation]) -> list[Unit]:
-    """Makes one unit of a folder's files, except for sources that the build compiles alone."""
+    """Makes one unit of a module's files, except for sources that the build compiles alone."""
     units: dict[Path, Unit] = {}
     for file in sorted(files, key=lambda file: file.suffix != ".cpp"):
         how = compilation_of(file, compilations)
         if file.suffix == ".cpp":
-            key = file if how.alone else file.parent
+            key = file if how.alone else module_of(file)
         else:
-            key = next((key for key, unit in units.items() if unit.files[0].parent == file.parent), file.parent)
+            near = (key for key, unit in units.items() if module_of(unit.files[0]) == module_of(file))
+            key = next(near, module_of(file))
         units.setdefault(key, Unit(how)).files.append(file)
     return list(units.values())
