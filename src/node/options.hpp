@@ -32,7 +32,7 @@ struct Options {
   // The address at which peers reach this node. If absent, this node's address in `cluster` is
   // used, or `peer_listen` if that has no usable one.
   std::optional<Address> advertise_peer;
-  // Where this node speaks the protocol of Redis Sentinel, and the name that the cluster has there.
+  // These settings describe the port at which this node answers as a Redis Sentinel.
   std::optional<Address> sentinel_listen;
   std::optional<Address> advertise_sentinel;
   std::string sentinel_name = "mymaster";

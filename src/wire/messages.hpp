@@ -49,8 +49,8 @@ struct Hello {
   // version, which does not send them.
   Term added_term;
   Term membership_term;
-  // Where `from` answers as a sentinel, and where it tells clients that it is a replica, HOST:PORT.
-  // Empty if it does not.
+  // These are the addresses of the sentinel port and the replica port of `from`, as HOST:PORT.
+  // An address is empty if the node has no such port.
   std::string sentinel_address = {};
   std::string replica_address = {};
 

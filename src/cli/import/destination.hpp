@@ -27,7 +27,7 @@ struct CutOff : Failure {
   using Failure::Failure;
 };
 
-// Where something stands in the input.
+// A position in the input.
 struct Place {
   std::string_view file = {};  // empty if there is only one
   std::uint64_t number = 0;    // of the command, from one; zero in a snapshot
