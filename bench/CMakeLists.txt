@@ -15,10 +15,18 @@ if(nghttp2_FOUND)
   add_executable(bench_load load/main.cpp load/load.cpp load/client.cpp load/resp_dialogue.cpp
                             load/etcd_dialogue.cpp)
   target_include_directories(bench_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  target_link_libraries(bench_load PRIVATE holdfast::server holdfast::resp holdfast_flags
+  # It takes only a header from the server, so it can be built without the server.
+  target_link_libraries(bench_load PRIVATE holdfast::resp holdfast_flags Boost::boost Threads::Threads
                                            fmt::fmt CLI11::CLI11 PkgConfig::nghttp2)
   set_target_properties(bench_load PROPERTIES UNITY_BUILD ON)
 endif()
+
+# The floor and the delaying relay of scripts/bench. Their test is tests/bench/run_test.py.
+foreach(name floor relay)
+  add_executable(bench_${name} floor/${name}.cpp)
+  target_include_directories(bench_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  target_link_libraries(bench_${name} PRIVATE holdfast_flags Threads::Threads)
+endforeach()
 
 # A library with which scripts/bench counts allocations and copies. Sanitizers replace the same
 # functions, so it can't be used together with them.

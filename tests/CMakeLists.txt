@@ -34,6 +34,9 @@ if(TARGET bench_load)
   add_test(NAME bench/load COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/load_test.py
     $<TARGET_FILE:holdfast> $<TARGET_FILE:bench_load>)
   set_tests_properties(bench/load PROPERTIES LABELS bench TIMEOUT 120)
+  add_test(NAME bench/run COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/run_test.py
+    $<TARGET_FILE:holdfast> $<TARGET_FILE_DIR:bench_load>)
+  set_tests_properties(bench/run PROPERTIES LABELS bench TIMEOUT 600)
 endif()
 if(TARGET bench_counts)
   add_test(NAME bench/counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/counts_test.py

@@ -10,7 +10,7 @@ DATA_BYTES_MAX = 64 << 20  # size of all values together: with larger values the
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    kind: str  # SET, GET or 90:10 (GET:SET)
+    kind: str  # SET, GET, 90:10 (GET:SET) or BullMQ
     clients: int = 50
     pipeline: int = 1
     value_bytes: int = 100
@@ -18,6 +18,8 @@ class Case:
     keys_wanted: int = KEYS
     # If not 0: an open loop, at this share of the maximum, which is the rate of a closed loop.
     share: float = 0
+    lease: bool = False  # --read-mode lease
+    delay_ms: int = 0  # between the nodes, in each direction
 
     @property
     def keys(self):
@@ -31,11 +33,13 @@ class Case:
 
     @property
     def read_percent(self):
-        return {"SET": 0, "GET": 100, "90:10": 90}[self.kind]
+        return {"SET": 0, "GET": 100, "90:10": 90, "BullMQ": 0}[self.kind]
 
     @property
     def name(self):
         words = [self.kind, f"{self.clients:,} client" + "s" * (self.clients != 1)]
+        if self.kind == "BullMQ":
+            words = [f"BullMQ jobs, {self.clients} at a time"]
         if self.pipeline != 1:
             words.append(f"pipeline {self.pipeline}")
         if self.value_bytes != 100:
@@ -44,6 +48,10 @@ class Case:
             words.append(f"{self.keys_wanted:,} keys")
         if self.at != "leader":
             words.append(f"at a {self.at}")
+        if self.lease:
+            words.append("by lease")
+        if self.delay_ms:
+            words.append(f"delay of {self.delay_ms} ms")
         if self.share:
             words.append(f"offered {self.share:g} of the maximum")
         return ", ".join(words)
@@ -55,6 +63,10 @@ class Part:
     systems: tuple
     cases: tuple
     rounds: int
+    only: dict = dataclasses.field(default_factory=dict)  # the cases of systems that skip others
+
+    def systems_of(self, case):
+        return [name for name in self.systems if case in self.only.get(name, self.cases)]
 
 
 def size_name(size):
@@ -64,12 +76,23 @@ def size_name(size):
     return f"{size:,} B"
 
 
-FOUR = ("holdfast-3", "etcd-3", "redis-sync", "redis-memory")
+# The least ratio of Holdfast's rate to that of one Valkey that syncs each write.
+GOALS = {
+    Case("SET", 1): 0.8,
+    Case("SET"): 1,
+    Case("SET", pipeline=16): 1,
+    Case("SET", 500): 1.1,
+    Case("SET", value_bytes=16 << 10): 0.7,
+    Case("GET", 1): 0.5,
+    Case("GET", 1, lease=True): 0.95,
+    Case("GET"): 1,
+    Case("GET", pipeline=16): 1,
+    Case("90:10"): 1,
+}
+USUAL = ("compare", "delay", "bullmq", "threads")  # the parts of a run that names none
 CORE = (Case("SET", 1), Case("SET"), Case("SET", pipeline=16),
-        Case("GET"), Case("GET", pipeline=16), Case("90:10"))
-MORE = (Case("GET", 1), Case("SET", 200), Case("GET", 200),
-        Case("SET", value_bytes=1 << 10), Case("SET", value_bytes=16 << 10),
-        Case("GET", value_bytes=16 << 10))
+        Case("GET"), Case("GET", pipeline=16))
+DELAYED = tuple(dataclasses.replace(case, delay_ms=1) for case in CORE[:4])
 FOLLOWER = (Case("SET", at="follower"), Case("GET", at="follower"))
 BOTH = (Case("SET"), Case("GET"))
 TLS = BOTH + (Case("SET", pipeline=16), Case("GET", pipeline=16))
@@ -77,7 +100,7 @@ TLS = BOTH + (Case("SET", pipeline=16), Case("GET", pipeline=16))
 
 # This part measures no rates, since profiling slows the servers down.
 PROFILE = Part("profile", ("holdfast-3", "counted-3"),
-               CORE[:5] + (Case("SET", value_bytes=16 << 10),), 1)
+               CORE + (Case("SET", value_bytes=16 << 10),), 1)
 
 
 def grid():
@@ -99,23 +122,45 @@ def open_loop(shares):
     return tuple(Case("SET", pipeline=16, share=share) for share in shares)
 
 
-def parts(size):
-    """Returns the parts of a run whose size is `quick`, `default` or `full`."""
+def for_waitaof(cases):
+    """A replica reports a sync only when the next WAITAOF asks it, or once a second. With one
+    client, a measurement would only show that timer."""
+    return [case for case in cases if case.kind == "SET" and case.clients > 1]
+
+
+def compare(cases, peer, rounds, more=()):
+    """Measures Holdfast, its peer and the floor in all cases, and the others where they matter."""
+    writing = [case for case in cases if case.read_percent < 100]
+    only = {f"{peer}-waitaof": for_waitaof(cases), "floor-thread": writing}
+    if not more:
+        only["etcd-3"] = (Case("SET", 1), *BOTH)
+    systems = ("holdfast-3", f"{peer}-sync", f"{peer}-waitaof", "floor", "floor-thread", "etcd-3")
+    return Part("compare", systems + more, cases, rounds, only)
+
+
+def parts(size, peer="redis"):
+    """Returns the parts of a run whose size is `quick`, `default` or `full`. The peer is `valkey`
+    or `redis`."""
     shares = (0.1, 0.25, 0.5, 0.75, 0.9, 1, 1.25, 1.5, 2)
-    two = ("holdfast-3", "redis-sync")
+    two = ("holdfast-3", f"{peer}-sync")
+    rounds, few = {"quick": (1, 1), "default": (3, 2), "full": (5, 3)}[size]
+    usual = [
+        compare(tuple(GOALS), peer, rounds) if size != "full" else
+        compare(tuple(dict.fromkeys((*GOALS, *grid()))), peer, rounds,
+                (f"{peer}-memory", "holdfast-5", "etcd-5")),
+        Part("delay", ("holdfast-3", f"{peer}-waitaof"), DELAYED, rounds,
+             {f"{peer}-waitaof": for_waitaof(DELAYED)}),
+        Part("bullmq", two, (Case("BullMQ"),), rounds),
+        Part("threads", ("io-0", "io-2"), BOTH, rounds),
+    ]
     if size == "quick":
-        return [
-            Part("compare", FOUR, CORE, 1),
+        return usual + [
             Part("tls", ("holdfast-3", "tls-3", "redis-sync", "redis-tls"), TLS, 1),
             Part("nodes", ("holdfast-1", "holdfast-3", "holdfast-5"), BOTH, 1),
             Part("open", ("holdfast-3",), open_loop((0.5, 1, 2)), 1),
             PROFILE,
         ]
-    full = size == "full"
-    rounds, few = (5, 3) if full else (3, 2)
-    six = FOUR + ("holdfast-5", "etcd-5")
-    return [
-        Part("compare", six if full else FOUR, grid() if full else CORE + MORE, rounds),
+    return usual + [
         Part("follower", ("holdfast-3", "etcd-3"), FOLLOWER, rounds),
         Part("five", ("holdfast-5", "etcd-5"), BOTH, rounds),
         Part("tls", ("holdfast-3", "tls-3", "redis-sync", "redis-tls"), TLS, rounds),
@@ -124,6 +169,6 @@ def parts(size):
              few),
         Part("keys", two, varied(keys_wanted=(10_000, 100_000, 1_000_000, 10_000_000)), few),
         Part("clients", two, varied(clients=(1, 10, 100, 1_000, 10_000)), few),
-        Part("open", ("holdfast-3", "redis-sync", "etcd-3"), open_loop(shares), 1),
+        Part("open", (*two, "etcd-3"), open_loop(shares), 1),
         PROFILE,
     ]

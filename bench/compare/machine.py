@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import time
 
+from programs import printed_by
 from systems import TREE
 
 SYNCS = 200
@@ -20,6 +21,12 @@ def first_line(command):
     except FileNotFoundError:
         return "not installed"
     return (done.stdout or done.stderr).strip().split("\n")[0]
+
+
+def version_of(binary):
+    """Returns the version with the commit that the binary names, which need not be the tree's."""
+    lines = printed_by(binary, "--version").split("\n")
+    return " at ".join([lines[0], *(line.split()[1] for line in lines if line.startswith("commit: "))])
 
 
 def processor():
@@ -55,7 +62,7 @@ def sync_ms(folder):
     return statistics.median(times) * 1e3
 
 
-def describe(binary, folder):
+def describe(binary, folder, peers):
     with open("/etc/os-release") as file:
         name = re.search(r'^PRETTY_NAME="?([^"\n]*)', file.read(), re.M)[1]
     return {
@@ -67,9 +74,8 @@ def describe(binary, folder):
         "file_system": file_system(folder),
         "sync_ms": round(sync_ms(folder), 3),
         "versions": {
-            "holdfast": first_line([binary, "--version"]) + " at "
-            + first_line(["git", "describe", "--always", "--dirty", "--abbrev=10"]),
+            "holdfast": version_of(binary),
             "etcd": first_line(["etcd", "--version"]).split(":")[-1].strip(),
-            "redis": re.sub(r".* v=(\S+) .*", r"\1", first_line(["redis-server", "--version"])),
+            **{kind: peer.version for kind, peer in peers.items()},
         },
     }

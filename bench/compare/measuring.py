@@ -9,18 +9,21 @@ import time
 import machine
 import systems
 from load import Failed
-from processor import Watch
+from processor import Watch, times_of
 from profiling import profile
 
 # If other programs took a larger share of the processors, the measurement is repeated. The one with
 # the smallest share is kept, whatever its result.
 OTHERS_MAX = 0.2
+# A measurement begins when all servers together take less than this share of one processor, since
+# the last one may still write a snapshot. It waits for so many steps at most.
+SETTLED_SHARE, SETTLE_STEP_SECONDS, SETTLE_STEPS = 0.2, 0.05, 40
 
 
 class Measuring:
-    def __init__(self, loads, binary, parts, folder, tries):
+    def __init__(self, loads, programs, parts, folder, tries):
         self.loads = loads
-        self.binary = binary
+        self.programs = programs
         self.parts = parts
         self.folder = folder  # for flame graphs
         self.tries = tries
@@ -29,7 +32,7 @@ class Measuring:
         self.frames = {}  # the stacks that were sampled, by case
         self.failures = []
         self.begin = time.monotonic()
-        self.steps = sum(len(part.cases) * len(part.systems) * part.rounds for part in parts)
+        self.steps = sum(steps_of(part, part.cases) for part in parts)
         self.step = 0
 
     def run(self):
@@ -41,25 +44,30 @@ class Measuring:
             self.failures.append(f"interrupted after {self.step} of {self.steps} measurements")
 
     def measure_part(self, part):
-        with contextlib.ExitStack() as stack:
-            running = [stack.enter_context(systems.make(name, self.binary))
-                       for name in part.systems]
-            for group in grouped(part.cases):
-                self.measure_group(part, group, running)
+        for cases in grouped(part.cases, lambda case: (case.lease, case.delay_ms)):
+            with contextlib.ExitStack() as stack:
+                running = [stack.enter_context(systems.make(name, self.programs, cases[0]))
+                           for name in used(part, cases)]
+                self.loads.needs_tls = any(system.benchmark_options for system in running)
+                for group in grouped(cases):
+                    self.measure_group(part, group, running)
 
     def measure_group(self, part, cases, running):
         try:
-            self.fill(cases[0], running)
+            self.fill(cases[0], [system for system in running if system.name in used(part, cases)])
         except Failed as failure:
             self.fail(f"{part.name}, {cases[0].keys:,} keys: {failure}")
-            self.step += part.rounds * len(cases) * len(running)
+            self.step += steps_of(part, cases)
             return
         for number in range(part.rounds):
             for case in cases:
                 # The order is random, since a system may slow down the next one, for example by
                 # data that the disk still has to write.
-                for system in random.sample(running, len(running)):
+                wanted = [system for system in running if system.name in part.systems_of(case)]
+                for system in random.sample(wanted, len(wanted)):
                     self.step += 1
+                    settle(running)
+                    system.follow_leader()
                     if system.port(case.at) is not None:
                         self.try_to(self.profile if part.name == "profile" else self.measure,
                                     part, number, case, system)
@@ -106,9 +114,13 @@ class Measuring:
         elections = system.elections()
         watch = Watch(system)
         found = self.loads.measure(system, case)
-        cpu, others = watch.stop()
+        seconds, whole = watch.stop()
         system.check()
-        return found | {"cpu_per_million": cpu / found["operations"] * 1e6, "others": others,
+        # These are microseconds for each operation.
+        spent = {name: round(time / found["operations"] * 1e6, 3) for name, time in seconds.items()}
+        cpu = sum(time for name, time in spent.items() if name.startswith(("leader", "followers")))
+        return found | {"cpu_per_million": round(cpu, 3), "others": round(seconds["rest"] / whole, 3),
+                        "spent": spent | {"idle_share": round(seconds["idle"] / whole, 3)},
                         "memory_bytes": system.memory_bytes(),
                         "elections": system.elections() - elections}
 
@@ -118,9 +130,27 @@ class Measuring:
               flush=True)
 
 
-def grouped(cases):
-    """Groups the cases that use the same data. The groups are in the order of their first case."""
+def used(part, cases):
+    return [name for name in part.systems if any(name in part.systems_of(case) for case in cases)]
+
+
+def steps_of(part, cases):
+    return part.rounds * sum(len(part.systems_of(case)) for case in cases)
+
+
+def settle(running):
+    pids = [pid for system in running for pid in system.pids()]
+    for _ in range(SETTLE_STEPS):
+        before = times_of(pids)[0]
+        time.sleep(SETTLE_STEP_SECONDS)
+        if times_of(pids)[0] - before < SETTLED_SHARE * SETTLE_STEP_SECONDS:
+            return
+
+
+def grouped(cases, key=lambda case: (case.keys, case.value_bytes)):
+    """Groups the cases, by default those that use the same data. The groups are in the order of
+    their first case."""
     groups = {}
     for case in cases:
-        groups.setdefault((case.keys, case.value_bytes), []).append(case)
+        groups.setdefault(key(case), []).append(case)
     return list(groups.values())

@@ -1,21 +1,48 @@
-"""Writes the page with the results of a run, its plots, and the numbers as JSON."""
+"""Writes the page with the results of a run, any plots, and the numbers as JSON."""
 
+import dataclasses
 import json
 import os
+import re
 import statistics
 import string
 
+import goals
+from cases import GOALS
 from summary import COMPARED, summarize, summarize_profiles
-from tables import latencies, line_of, markdown, number, open_loop, overview
+from tables import line_of, markdown, number, open_loop, overview
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCALED = ("nodes", "values", "keys", "clients")  # the parts that vary one size
 OPEN_SHARES = (0.5, 0.75, 1, 2)  # the table of the open loop has these; its plot has all
 
-RATES = """![Operations per second](benchmarks/rates.svg)
+GOALS_TEXT = """## Goals
+
+The *floor* (`bench/floor`) is three processes that make only the system calls which a cluster can't avoid, and send
+fixed replies. Its ratio estimates the most that three nodes can reach on this machine; a goal above it is
+*out of reach*. *Idle* is the unused share of the processors under Holdfast: if it is high, the row waits for syncs and
+wake-ups. `90:10` is 90 % `GET`, and *by lease* is `--read-mode lease`.
 
 """
-OPEN = """### Open loop
+RATES = """## Rates
+
+A *delay* is added by a relay to each direction between the nodes, and not for clients. A BullMQ job is added,
+taken and completed by one Node.js process. Each client of etcd has its own connection. `WAITAOF` can stall for up to
+a second when all clients wait at once, which lowers its rates; with one client, it often does.
+
+"""
+TIMES = """## Processor time for each operation
+
+Real nodes have a machine each, so the leader's time bounds their rate. The last four columns complete Holdfast's
+account; *rest* is the kernel's own threads and other programs.
+
+"""
+THREADS = """## I/O threads
+
+This is the time of the leader's node thread for each operation. It bounds the rate on a machine with many cores.
+
+"""
+OPEN = """## Open loop
 
 50 clients set keys at a fixed rate, up to twice what the system reached in a closed loop. Latency
 counts from when a request was *due*, so above the maximum it grows for as long as the run lasts.
@@ -23,7 +50,7 @@ counts from when a request was *due*, so above the maximum it grows for as long 
 ![Served rate and latency, by offered rate](benchmarks/open.svg)
 
 """
-SCALING = """### Processor time and size
+SCALING = """## Processor time and size
 
 The plot has the user and system time of all servers for a million operations. It includes accepting
 connections, which matters if thousands of clients send only a few requests each.
@@ -31,7 +58,7 @@ connections, which matters if thousands of clients send only a few requests each
 ![Processor time by nodes, values, keys and clients](benchmarks/scaling.svg)
 
 """
-PROFILE = """### Where the time goes
+PROFILE = """## Where the time goes
 
 The median cost of an operation, summed over three nodes. Entries and bytes per sync are those of
 one node, with the zeros that the log writes ahead. `perf` counts system calls, context switches and
@@ -41,15 +68,14 @@ copies. In the flame graphs, the kernel is blue.
 """
 
 
-def elections(rows):
-    count = sum(row.elections for row in rows)
-    runs = len(rows)
-    return f"There were {count:g} in all {runs} rows." if count else "There was none."
-
-
 def failures(result):
     lines = "".join(f"- {failure}\n" for failure in result["failures"])
     return f"**These measurements failed** and are missing below:\n\n{lines}\n" if lines else ""
+
+
+def skipped(result):
+    reasons = result.get("skipped")
+    return f"Not measured: {'; '.join(reasons)}.\n\n" if reasons else ""
 
 
 def profiles(found):
@@ -72,17 +98,33 @@ def others(rows):
     if not rows:
         return "an unknown share of the processors"
     shares = sorted(row.others for row in rows)
-    return (f"at most {statistics.median(shares):.0%} of the processors in half of the rows, and "
-            f"{shares[-1]:.0%} in one")
+    return f"{statistics.median(shares):.0%} of the processors in the median, and {shares[-1]:.0%} at most"
+
+
+def rounds(rows):
+    counts = sorted({len(row.rounds) for row in rows}) or [0]
+    return " or ".join(map(str, counts)) + (" round" if counts == [1] else " rounds")
+
+
+def titled(text, table):
+    return f"{text}{table}\n\n" if table else ""
 
 
 def section(rows, text, table, *parts):
     wanted = [row for row in rows if row.part in parts]
-    return text + table(wanted) + "\n" if wanted else ""
+    return titled(text, wanted and table(wanted))
 
 
-def compared(rows):
-    return section(rows, RATES, overview, *COMPARED) + "\n" + section(rows, "", latencies, *COMPARED)
+def peer_of(result):
+    """Returns the kind of the server that Holdfast was compared with."""
+    return "valkey" if any(row["system"].startswith("valkey") for row in result["found"]) else "redis"
+
+
+def compared(rows, peer):
+    """The table leaves out the floor and the ratios that the table of the goals has."""
+    has_goal = lambda row: (row.part, row.system) == ("compare", f"{peer}-sync") and row.case in GOALS
+    return section([dataclasses.replace(row, ratio=None) if has_goal(row) else row
+                    for row in rows if row.system not in goals.FLOORS], RATES, overview, *COMPARED)
 
 
 def scaling(rows):
@@ -93,28 +135,40 @@ def scaling(rows):
 
 def text_of(result, note=""):
     rows = summarize(result["found"])
-    machine = result["machine"]
+    machine, peer = result["machine"], peer_of(result)
     with open(os.path.join(HERE, "page.template")) as file:
         template = string.Template(file.read())
     return template.substitute(
         machine["versions"], command=result["command"], date=machine["date"],
         processor=machine["processor"], cores=machine["cores"], system=machine["system"],
         memory=round(machine["memory_bytes"] / 1e9), file_system=machine["file_system"],
-        sync_ms=machine["sync_ms"], elections=elections(rows),
-        failures=failures(result),
-        others=others(rows), note=note and f" {note}", compare=compared(rows),
+        sync_ms=machine["sync_ms"], failures=failures(result), skipped=skipped(result),
+        kind=peer, peer=f"{peer.capitalize()} {machine['versions'].get(peer, 'not installed')}",
+        rounds=rounds(rows), others=others(rows), note=note and f" {note}",
+        goals=titled(GOALS_TEXT, goals.goals(rows, peer)), compare=compared(rows, peer),
+        times=titled(TIMES, goals.processor_times(rows, peer)),
+        threads=titled(THREADS, goals.node_thread(rows)),
         open=section([row for row in rows if row.case.share in OPEN_SHARES], OPEN, open_loop, "open"),
         scaling=scaling(rows),
         profiles=profiles(result["profiles"]))
 
 
-def write(result, page, folder, draw, note):
-    """Writes the page, and its plots (made by `draw`) and results.json to the folder."""
+def write(result, page, folder, note):
+    """Writes the page, and its plots and results.json to the folder. Removes the pictures that
+    only an earlier page had."""
     with open(os.path.join(folder, "results.json"), "w") as file:
         file.write(as_json(result))
-    draw(summarize(result["found"]), folder)
+    rows = summarize(result["found"])
+    if any(row.part in ("open", *SCALED) for row in rows):
+        from plots import draw  # not at the top: it takes a while, and most runs do without
+
+        draw(rows, folder)
+    text = text_of(result, note)
     with open(page, "w") as file:
-        file.write(text_of(result, note))
+        file.write(text)
+    for name in os.listdir(folder):
+        if re.fullmatch(r"(rates|open|scaling|flame-.*)\.svg", name) and name not in text:
+            os.remove(os.path.join(folder, name))
 
 
 def as_json(result):

@@ -15,7 +15,6 @@ import matplotlib.pyplot as plt
 from matplotlib.ticker import LogLocator, NullLocator
 
 from cases import size_name
-from tables import number
 
 COLOURS = {"holdfast": "#0b6e99", "etcd": "#c2571a", "redis-sync": "#5a8f29",
            "redis-memory": "#9a9a9a", "tls": "#6fb3d1", "redis-tls": "#a3c77e",
@@ -29,7 +28,7 @@ AXES = {  # for each part, the name of what varies, and a function that reads it
 
 
 def colour(system):
-    return COLOURS.get(system) or COLOURS[system.split("-")[0]]
+    return COLOURS.get(system.replace("valkey", "redis")) or COLOURS.get(system.split("-")[0], "black")
 
 
 def short(value, _=None):
@@ -59,32 +58,6 @@ def save(figure, folder, name, top=1):
     figure.savefig(os.path.join(folder, name), metadata={"Date": None})
     plt.close(figure)
     return name
-
-
-def plot_rates(rows, folder):
-    """Operations per second of each case and system."""
-    names = list(dict.fromkeys(row.name for row in rows))
-    systems = list(dict.fromkeys(row.system for row in rows))
-    figure, axes = plt.subplots(figsize=(8, 1 + 0.22 * len(rows)))
-    height = 0.8 / len(systems)
-    for row in rows:
-        place = systems.index(row.system)
-        y = names.index(row.name) + height * (place - (len(systems) - 1) / 2)
-        rate = row.rate
-        axes.barh(y, rate.median, height, color=colour(row.system),
-                  xerr=[[rate.median - rate.least], [rate.most - rate.median]],
-                  error_kw={"lw": 0.8, "alpha": 0.6})
-        axes.annotate(number(rate.median), (rate.most, y), (4, 0), textcoords="offset points",
-                      va="center", fontsize=7)
-    axes.set(xscale="log", xlabel="operations a second", yticks=range(len(names)))
-    axes.set_yticklabels(names)
-    plain(axes.xaxis)
-    axes.margins(y=0.01)
-    axes.invert_yaxis()
-    axes.grid(False, axis="y")
-    handles = [plt.Rectangle((0, 0), 1, 1, color=colour(system)) for system in systems]
-    axes.legend(handles, systems, ncol=len(systems), loc="lower center", bbox_to_anchor=(0.5, 1))
-    return save(figure, folder, "rates.svg")
 
 
 def plot_open(rows, folder):
@@ -119,7 +92,7 @@ def plot_costs(rows, part, axes):
     label, size_of = AXES[part]
     drawn = {}
     for kind, style in (("SET", "o-"), ("GET", "s--")):
-        for system in ("holdfast", "redis-sync"):
+        for system in ("holdfast", "valkey-sync", "redis-sync"):
             line = sorted((size_of(row), row.cpu.median) for row in rows
                           if row.case.kind == kind and row.system.startswith(system))
             if line:
@@ -154,8 +127,7 @@ def plot_scaling(rows, folder):
 def draw(rows, folder):
     """Draws all plots for which there are rows, and returns the names of the files."""
     drawn = []
-    for plot, parts in ((plot_rates, ("compare",)), (plot_open, ("open",)),
-                        (plot_scaling, tuple(AXES))):
+    for plot, parts in ((plot_open, ("open",)), (plot_scaling, tuple(AXES))):
         wanted = [row for row in rows if row.part in parts]
         if wanted:
             drawn.append(plot(wanted, folder))

@@ -28,6 +28,7 @@ def together(results):
     return {"command": "` and `".join(distinct(result["command"] for result in results)),
             "machine": machine_of([result["machine"] for result in results]),
             "failures": distinct(text for result in results for text in result["failures"]),
+            "skipped": distinct(text for result in results for text in result.get("skipped", ())),
             "profiles": profiles[-1] if profiles else [],
             "found": [row for rows in parts.values() for row in rows]}
 
@@ -42,11 +43,12 @@ def by_part(found):
 def machine_of(machines):
     """Describes the last run's machine, with the dates and versions of all runs."""
     last = machines[-1]
+    versions = [machine["versions"] for machine in machines]
     all_of = lambda values: ", ".join(distinct(map(str, values)))
     return last | {"date": all_of(machine["date"] for machine in machines),
                    "sync_ms": all_of(machine["sync_ms"] for machine in machines),
-                   "versions": {name: all_of(machine["versions"][name] for machine in machines)
-                                for name in last["versions"]}}
+                   "versions": {name: all_of(each[name] for each in versions if name in each)
+                                for name in distinct(name for each in versions for name in each)}}
 
 
 def distinct(values):

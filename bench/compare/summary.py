@@ -7,7 +7,8 @@ import statistics
 from cases import Case
 
 OURS = "holdfast-3"
-COMPARED = ("compare", "follower", "five", "tls")  # the parts that compare systems with each other
+# These parts compare systems with each other.
+COMPARED = ("compare", "delay", "bullmq", "follower", "five", "tls")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,6 +40,8 @@ class Row:
     others: float  # the largest share of the processors that other programs took
     ratio: Spread | None  # Holdfast's rate divided by this one, in the same round
     extra: dict  # an open loop's p999, offered_rate and most_rate
+    spent: dict  # microseconds of the processors for each operation, by who took them
+    rounds: dict  # the measurements, by the number of their round
 
     @property
     def name(self):
@@ -53,10 +56,14 @@ def ours_of(system):
 
 def ratio_of(measured, system):
     ours = ours_of(system)
-    rounds = [measured[ours][number]["rate"] / row["rate"]
-              for number, row in measured[system].items()
-              if system != ours and number in measured.get(ours, {})]
-    return Spread.of(rounds) if rounds else None
+    return ratio_between(measured.get(ours, {}), measured[system]) if system != ours else None
+
+
+def ratio_between(rounds, others, value_of=lambda measurement: measurement["rate"]):
+    """Divides within each round. Returns None if the measurements have no round in common."""
+    ratios = [value_of(measurement) / value_of(others[number])
+              for number, measurement in rounds.items() if number in others]
+    return Spread.of(ratios) if ratios else None
 
 
 def summarize(found):
@@ -69,9 +76,10 @@ def summarize(found):
 
 
 def in_order(names):
-    kinds = ["holdfast", "scraped", "tls", "etcd", "redis"]
-    return sorted(names, key=lambda name: (kinds.index(name.split("-")[0]), name != "redis-sync",
-                                           name))
+    kinds = ["holdfast", "other", "io", "counted", "scraped", "tls", "valkey", "redis", "etcd",
+             "floor"]
+    return sorted(names, key=lambda name: (kinds.index(name.split("-")[0]),
+                                           not name.endswith("-sync"), name))
 
 
 def summarize_one(part, case, system, measured):
@@ -80,10 +88,12 @@ def summarize_one(part, case, system, measured):
     ratio = ratio_of(measured, system) if not system.startswith("holdfast") else None
     extra = {name: statistics.median(row[name] for row in rows)
              for name in ("p999", "offered_rate", "most_rate", "unsent") if name in rows[0]}
+    spent = {name: statistics.median(row["spent"][name] for row in rows)
+             for name in rows[0].get("spent", ())}
     return Row(part, case, system, spread("rate"), spread("p50"), spread("p99"),
                spread("cpu_per_million"), max(row["memory_bytes"] for row in rows),
                sum(row["elections"] for row in rows), sum(row["errors"] for row in rows),
-               max(row["others"] for row in rows), ratio, extra)
+               max(row["others"] for row in rows), ratio, extra, spent, measured[system])
 
 
 def summarize_profiles(found):

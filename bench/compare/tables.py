@@ -1,7 +1,7 @@
 """Formats the results as tables, for the terminal and in Markdown."""
 
-HEADINGS = ("", "operations/s", "least – most", "p50 ms", "p99 ms", "CPU s per million",
-            "memory MB", "Holdfast is")
+HEADINGS = ("", "operations/s", "least – most", "p50 ms", "p99 ms", "memory MB", "Holdfast is",
+            "µs: leader", "its main thread", "followers", "load", "rest", "idle")
 
 
 def number(value):
@@ -28,8 +28,17 @@ def troubles(row):
 def cells(row):
     name = row.system + troubles(row)
     return (name, number(row.rate.median), f"{number(row.rate.least)} – {number(row.rate.most)}",
-            f"{row.p50.median:.2f}", f"{row.p99.median:.2f}", number(row.cpu.median),
-            f"{row.memory_bytes / 1e6:,.0f}", times(row.ratio))
+            f"{row.p50.median:.2f}", f"{row.p99.median:.2f}", f"{row.memory_bytes / 1e6:,.0f}",
+            times(row.ratio), *spent_cells(row.spent))
+
+
+def spent_cells(spent):
+    """The processors' time for each operation, as user+kernel. Earlier versions did not record it."""
+    if not spent:
+        return ("",) * 6
+    both = lambda role: f"{number(spent[role + '_user'])}+{number(spent[role + '_kernel'])}"
+    return (both("leader"), number(spent["node_thread"]), both("followers"), both("load"),
+            number(spent["rest"]), f"{number(spent['idle'])} ({spent['idle_share']:.0%})")
 
 
 def by_case(rows):
@@ -62,7 +71,7 @@ def markdown(headings, lines):
 
 def line_of(row):
     """The name of a case, with the number of nodes unless that is three."""
-    nodes = row.system.partition("-")[2]
+    nodes = "" if row.system.startswith("io") else row.system.partition("-")[2]
     return row.name + {"1": ", 1 node", "5": ", 5 nodes", "7": ", 7 nodes"}.get(nodes, "")
 
 
@@ -82,19 +91,14 @@ def overview(rows):
     return by_system(rows, "operations/s (Holdfast's rate divided by it)", overview_cell)
 
 
-def latencies(rows):
-    return by_system(rows, "latency in ms, p50/p99",
-                     lambda row: f"{number(row.p50.median)}/{number(row.p99.median)}")
-
-
 def column_of(row):
-    return row.system if row.system.startswith("redis") else row.system.split("-")[0]
+    return row.system if row.system.startswith(("redis", "valkey", "io")) else row.system.split("-")[0]
 
 
 def overview_cell(row):
     rate = number(row.rate.median)
     if row.ratio is None:
-        return f"**{rate}**{troubles(row)}"
+        return (f"**{rate}**" if row.system.startswith("holdfast") else rate) + troubles(row)
     least, most = number(row.ratio.least), number(row.ratio.most)
     spread = f", {least}–{most}" if least != most else ""
     return f"{rate} ({number(row.ratio.median)}{spread}){troubles(row)}"

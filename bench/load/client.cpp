@@ -37,6 +37,7 @@ void Client::pump() {
     ++requests_sent_;
     ++replies_awaited_;
   }
+  dialogue_->end_pipeline(out_);
   flush();
 }
 

@@ -31,6 +31,8 @@ class Dialogue {
 
   // Appends the request to `out`.
   virtual void append_request(const Operation& operation, std::string& out) = 0;
+  // Appends what must follow the requests that are sent together.
+  virtual void end_pipeline(std::string& /*out*/) {}
   // Takes received bytes, which may be split anywhere. Appends complete replies to the answers, and
   // what the protocol itself must send to `out`. Returns false if the server does not speak the
   // protocol.
@@ -41,8 +43,9 @@ class Dialogue {
 // The names are those of redis-benchmark, so that each program finds the other's keys.
 std::string key_name(std::uint64_t key);
 
-// `value` is what SETs write. It must live as long as the dialogue.
-std::unique_ptr<Dialogue> make_resp_dialogue(const std::string& value);
+// `value` is what SETs write. It must live as long as the dialogue. With `waits_for_replica`, a
+// pipeline with writes ends with WAITAOF, and its answers are held back until that has its reply.
+std::unique_ptr<Dialogue> make_resp_dialogue(const std::string& value, bool waits_for_replica);
 // etcd's gRPC with Put and Range. Range is linearizable by default. Each operation has its own
 // HTTP/2 stream.
 std::unique_ptr<Dialogue> make_etcd_dialogue(const std::string& value, std::string authority);

@@ -28,7 +28,7 @@ Load::Load(const Options& options) : options_(options), prng_(options.seed) {
 
 std::unique_ptr<Dialogue> Load::make_dialogue() const {
   return options_.is_etcd ? make_etcd_dialogue(value_, options_.address.to_string())
-                          : make_resp_dialogue(value_);
+                          : make_resp_dialogue(value_, options_.waits_for_replica);
 }
 
 Outcome Load::run() {

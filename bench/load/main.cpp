@@ -24,6 +24,10 @@ void add_options(CLI::App& app, Options& options) {
          "The server's IP address and port")
       ->required();
   app.add_flag("--etcd", options.is_etcd, "Speak etcd's protocol instead of the Redis protocol");
+  app.add_flag("--waitaof", options.waits_for_replica,
+               "Send WAITAOF 1 1 0 after each write, or after each pipeline with writes. They "
+               "count as answered when the server and one replica have synced them")
+      ->excludes("--etcd");
   app.add_option("--clients", options.clients, "Number of connections")->check(CLI::PositiveNumber);
   app.add_option("--pipeline", options.pipeline,
                  "Requests that a client may send before it waits for a reply")

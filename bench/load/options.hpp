@@ -17,7 +17,8 @@ struct Options {
   std::uint64_t keys = 100'000;
   std::size_t value_bytes = 100;
   unsigned read_percent = 0;
-  bool fill = false;  // write every key once, in order, and end
+  bool waits_for_replica = false;  // send WAITAOF after the writes of each pipeline
+  bool fill = false;               // write every key once, in order, and end
   std::uint64_t seed = 1;
 };
 

@@ -15,23 +15,27 @@ sys.dont_write_bytecode = True
 import dataclasses
 
 import flame
+import goals
 import machine
 import page
 import results
-from cases import Case, Part, parts, size_name
+from cases import GOALS, Case, Part, parts, size_name
 from load import Failed, Loads, output_of
 from measuring import Measuring, grouped
+from programs import Peer, Programs
 from profiling import name_of, without_arguments
 from summary import OURS, find, summarize, summarize_profiles
-from tables import for_terminal, latencies, open_loop, overview
+from tables import for_terminal, open_loop, overview
 
 SET = Case("SET")
+SPENT = {"leader_user": 3, "leader_kernel": 14, "followers_user": 0.5, "followers_kernel": 1,
+         "load_user": 2, "load_kernel": 6, "rest": 0.25, "idle": 4, "idle_share": 0.13, "node_thread": 10}
 
 
 def measured(system, rates, case=SET, part="compare", **more):
     return [{"part": part, "system": system, "round": number, "case": dataclasses.asdict(case),
              "rate": rate, "p50": 1, "p99": 2, "cpu_per_million": 20, "memory_bytes": 1e6,
-             "elections": 0, "errors": 0, "others": 0.1, **more}
+             "elections": 0, "errors": 0, "others": 0.1, "spent": SPENT, **more}
             for number, rate in enumerate(rates)]
 
 
@@ -54,7 +58,7 @@ def everything():
         if part.name == "profile":
             continue
         for case in part.cases:
-            for number, system in enumerate(part.systems):
+            for number, system in enumerate(part.systems_of(case)):
                 found += measured(system, [1000 + 100 * number] * 2, case, part.name,
                                   p999=3, offered_rate=1000 * case.share, most_rate=1000, unsent=0)
     return found
@@ -82,7 +86,7 @@ class Summary(unittest.TestCase):
         self.assertEqual((rows[0].elections, rows[0].errors), (4, 2))
         self.assertIn("4 elections!", for_terminal(rows))
         self.assertIn("2 errors!", for_terminal(rows))
-        self.assertIn("There were 4", page.elections(rows))
+        self.assertIn("4 elections!", page.text_of(result(measured(OURS, [1, 1], elections=2))))
 
 
 class Cases(unittest.TestCase):
@@ -101,13 +105,15 @@ class Cases(unittest.TestCase):
                 names = [case.name for case in part.cases]
                 self.assertEqual(len(set(names)), len(names))
 
-    def test_redis_benchmark_does_neither_mixes_nor_rates(self):
+    def test_redis_benchmark_is_only_for_tls_and_does_neither_mixes_nor_rates(self):
         class Resp:
-            speaks_etcd = False
-        timed = [Loads.is_timed(Resp, case)
+            load_options = ()
+        loads = Loads("", 1)
+        self.assertTrue(loads.is_timed(Resp, SET))
+        loads.needs_tls = True
+        timed = [loads.is_timed(Resp, case)
                  for case in (SET, Case("90:10"), Case("SET", share=0.5))]
         self.assertEqual(timed, [False, True, True])
-
 
     def test_sizes_have_the_largest_unit_that_is_whole(self):
         self.assertEqual([size_name(size) for size in (10, 1000, 1 << 10, 1500, 100 << 10, 1 << 20)],
@@ -150,7 +156,7 @@ class Together(unittest.TestCase):
         last["machine"]["versions"]["holdfast"] = "I"
         text = page.text_of(results.together([result(everything()), last]))
         self.assertIn("takes 0.5, 0.7 ms", text)
-        self.assertIn("| Holdfast | H, I |", text)
+        self.assertIn("The build is H, I.", text)
 
     def test_pictures_come_along(self):
         with tempfile.TemporaryDirectory() as one, tempfile.TemporaryDirectory() as other:
@@ -179,13 +185,13 @@ class Page(unittest.TestCase):
 
     def test_a_part_that_was_not_measured_is_left_out(self):
         text = page.text_of(result(measured(OURS, [1])))
-        self.assertNotIn("### Open loop", text)
-        self.assertNotIn("### Processor time and size", text)
+        self.assertNotIn("## Open loop", text)
+        self.assertNotIn("## Processor time and size", text)
 
     def test_a_profile_is_a_page_by_itself(self):
         text = page.text_of(result([]))
         self.assertIn("Where the time goes", text)
-        self.assertNotIn("rates.svg", text)
+        self.assertNotIn("## Rates", text)
 
     def test_overview_has_a_line_for_a_case_and_a_column_for_a_system(self):
         rows = summarize(measured(OURS, [100]) + measured("etcd-3", [8]))
@@ -196,7 +202,6 @@ class Page(unittest.TestCase):
         rows = summarize(measured(OURS, [100, 200], elections=1) + measured("etcd-3", [10, 10]))
         self.assertEqual(overview(rows).split("\n")[2],
                          "| SET, 50 clients | **150** (2 elections!) | 10.0 (15.0, 10.0–20.0) |")
-        self.assertEqual(latencies(rows).split("\n")[2], "| SET, 50 clients | 1.00/2.00 | 1.00/2.00 |")
 
     def test_a_case_of_two_parts_is_shown_once(self):
         text = page.text_of(result(measured(OURS, [111]) + measured(OURS, [222], part="values")
@@ -208,6 +213,57 @@ class Page(unittest.TestCase):
                                   offered_rate=140, most_rate=70, unsent=5))
         self.assertEqual(open_loop(rows).split("\n")[2],
                          "| holdfast-3 | 2 | 140 | 70.0 | 1.00 | 2.00 | 9.00 | 0 |")
+
+
+class Goals(unittest.TestCase):
+    def line(self, ours, floor, threaded_floor):
+        rows = summarize(measured(OURS, ours) + measured("valkey-sync", [100, 200, 100])
+                         + measured("floor", floor) + measured("floor-thread", threaded_floor))
+        return goals.goals(rows, "valkey").split("\n")[2]
+
+    def test_a_ratio_that_reaches_its_goal_meets_it(self):
+        self.assertEqual(self.line([100, 180, 130], [], []),
+                         "| SET, 50 clients | **1.00** (0.90–1.30) | 1 | met |  | 13% |")
+
+    def test_the_faster_floor_tells_whether_a_goal_can_be_reached(self):
+        self.assertIn("| 1 | missed | 1.20 |", self.line([70], [90], [120]))
+        self.assertIn("| 1 | out of reach | 0.90 |", self.line([70], [90], [80]))
+        self.assertIn("| 1 | missed | 0.60 |", self.line([70], [60], [50]))
+
+    def test_each_goal_has_a_line_on_the_page(self):
+        text = page.text_of(result(everything()))
+        for case, goal in GOALS.items():
+            self.assertIn(f"| {case.name} | **0.91** | {goal:g} | {'met' if goal < 0.91 else 'missed'} |", text)
+
+    def test_the_node_thread_with_io_threads_is_divided_by_that_without(self):
+        rows = summarize(measured("io-0", [1], part="threads")
+                         + measured("io-2", [1], part="threads", spent=SPENT | {"node_thread": 3}))
+        self.assertEqual(goals.node_thread(rows).split("\n")[2],
+                         "| SET, 50 clients | 10.0 | 3.00 | **0.30** | at most 0.4 | met |")
+
+    def test_the_leaders_time_stands_beside_that_of_the_peer(self):
+        rows = summarize(measured(OURS, [1]) + measured("valkey-sync", [1], spent=SPENT | {"leader_user": 5}))
+        self.assertEqual(goals.processor_times(rows, "valkey").split("\n")[2],
+                         "| SET, 50 clients | 3.0+14 | 5.0+14 |  | 0.50+1.00 | 2.0+6.0 | 0.25 | 4.0 |")
+
+    def test_the_page_names_the_peer_that_was_measured(self):
+        canned = result(measured(OURS, [1]) + measured("redis-sync", [1]))
+        canned["machine"]["versions"]["valkey"] = "V"
+        self.assertIn("beside Redis R ", page.text_of(canned))
+        canned["found"] += measured("valkey-sync", [1])
+        self.assertIn("beside Valkey V ", page.text_of(canned))
+
+    def test_a_redis_without_waitaof_is_skipped_with_the_reason(self):
+        reasons = [Programs("", None, "", {"redis": Peer("redis", "", version)}).reason_to_skip("redis-waitaof")
+                   for version in ("7.0.15", "8.0.2")]
+        self.assertEqual(reasons, ["Redis 7.0.15 has no WAITAOF", None])
+
+    def test_a_new_page_removes_the_pictures_of_the_old_one(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in ("flame-set.svg", "flame-get.svg", "open.svg", "mine.svg"):
+                open(os.path.join(folder, name), "w").close()
+            page.write(result(measured(OURS, [1])), folder + "/page.md", folder, "")
+            self.assertEqual(sorted(os.listdir(folder)), ["flame-set.svg", "mine.svg", "page.md", "results.json"])
 
 
 class Profile(unittest.TestCase):
@@ -278,7 +334,7 @@ class Plots(unittest.TestCase):
         rows = summarize(everything())
         with tempfile.TemporaryDirectory() as one, tempfile.TemporaryDirectory() as other:
             names = draw(rows, one)
-            self.assertEqual(names, ["rates.svg", "open.svg", "scaling.svg"])
+            self.assertEqual(names, ["open.svg", "scaling.svg"])
             self.assertEqual(draw(rows, other), names)
             for name in names:
                 with open(os.path.join(one, name)) as a, open(os.path.join(other, name)) as b:

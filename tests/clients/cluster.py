@@ -62,6 +62,7 @@ class Cluster:
         ports = free_ports(2 * nodes)
         self.ports = dict(zip(range(1, nodes + 1), ports[:nodes]))
         self.peers = dict(zip(range(1, nodes + 1), ports[nodes:]))
+        self.relayed = {}  # the port at which the others reach a node, if a relay is in between
         self.processes = {}
 
     def __enter__(self):
@@ -79,7 +80,7 @@ class Cluster:
     def start(self, node, *options):
         running = self.processes.get(node)
         assert running is None or running.poll() is not None, f"node {node} runs already"
-        nodes = ",".join(f"{i}={HOST}:{port}" for i, port in self.peers.items())
+        nodes = ",".join(f"{i}={HOST}:{self.relayed.get(i, port)}" for i, port in self.peers.items())
         log = open(os.path.join(self.folder, f"{node}.log"), "ab")
         self.processes[node] = subprocess.Popen(
             [
