@@ -157,6 +157,8 @@ def measure(options, folder):
         if not os.access(binary, os.X_OK):
             raise SystemExit(f"bench: there is no program {binary}")
     parts, skipped = possible(chosen(options, programs), programs)
+    if not parts and skipped:
+        raise SystemExit("bench: none of the chosen systems can run here")
     if not parts:
         raise SystemExit("bench: no case matches these options; see scripts/bench --list")
     # Exit normally on SIGTERM, so that the servers are killed and their folders are removed.

@@ -26,7 +26,9 @@ async function main() {
   });
   // Twice as many jobs as the worker takes, so that it always finds the next one.
   await Promise.all(Array.from({ length: 2 * concurrency }, add));
-  await setTimeout(500 * seconds); // Node.js compiles the library meanwhile.
+  // The first jobs are not counted, because Node.js compiles the library meanwhile.
+  do await setTimeout(500 * seconds);
+  while (times.length < 2 * concurrency);
   const [first, begin] = [times.length, performance.now()];
   await setTimeout(1000 * seconds);
   const rate = (1000 * (times.length - first)) / (performance.now() - begin);

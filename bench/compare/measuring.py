@@ -13,11 +13,12 @@ from processor import Watch, times_of
 from profiling import profile
 
 # If other programs took a larger share of the processors, the measurement is repeated. The one with
-# the smallest share is kept, whatever its result.
-OTHERS_MAX = 0.2
+# the smallest share is kept, whatever its result. A long run repeats only a third of its
+# measurements for each further try, so that it ends in time on a busy machine too.
+OTHERS_MAX, REPEATS_LEAST = 0.2, 20
 # A measurement begins when all servers together take less than this share of one processor, since
 # the last one may still write a snapshot. It waits for so many steps at most.
-SETTLED_SHARE, SETTLE_STEP_SECONDS, SETTLE_STEPS = 0.2, 0.05, 40
+SETTLED_SHARE, SETTLE_STEP_SECONDS, SETTLE_STEPS = 0.3, 0.05, 20
 
 
 class Measuring:
@@ -34,6 +35,7 @@ class Measuring:
         self.begin = time.monotonic()
         self.steps = sum(steps_of(part, part.cases) for part in parts)
         self.step = 0
+        self.repeats_left = (tries - 1) * max(REPEATS_LEAST, self.steps // 3)
 
     def run(self):
         """Measures all parts. An interruption (Ctrl-C) ends it, but keeps what was measured."""
@@ -105,8 +107,9 @@ class Measuring:
 
     def least_disturbed(self, case, system):
         self.loads.calibrate(system, case)
-        rows = []
-        while not rows or rows[-1]["others"] > OTHERS_MAX and len(rows) < self.tries:
+        rows = [self.measure_once(case, system)]
+        while rows[-1]["others"] > OTHERS_MAX and len(rows) < self.tries and self.repeats_left > 0:
+            self.repeats_left -= 1
             rows.append(self.measure_once(case, system))
         return min(rows, key=lambda row: row["others"])
 

@@ -34,7 +34,7 @@ a second when all clients wait at once, which lowers its rates; with one client,
 TIMES = """## Processor time for each operation
 
 Real nodes have a machine each, so the leader's time bounds their rate. The last four columns complete Holdfast's
-account; *rest* is the kernel's own threads and other programs.
+account; *rest* is the kernel's own threads, the hypervisor and other programs.
 
 """
 THREADS = """## I/O threads

@@ -63,6 +63,6 @@ class Watch:
         whole, idle, node_thread = passed.pop("machine")
         spent = {"idle": idle}
         for role, (seconds, user, kernel) in passed.items():
-            spent[f"{role}_user"] = seconds * user / (user + kernel) if user else 0
-            spent[f"{role}_kernel"] = seconds - spent[f"{role}_user"]
+            share = user / (user + kernel) if user else 0
+            spent |= {f"{role}_user": seconds * share, f"{role}_kernel": seconds * (1 - share)}
         return spent | {"rest": max(0, whole - sum(spent.values())), "node_thread": node_thread}, whole

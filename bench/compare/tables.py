@@ -1,5 +1,7 @@
 """Formats the results as tables, for the terminal and in Markdown."""
 
+from summary import in_order
+
 HEADINGS = ("", "operations/s", "least – most", "p50 ms", "p99 ms", "memory MB", "Holdfast is",
             "µs: leader", "its main thread", "followers", "load", "rest", "idle")
 
@@ -77,10 +79,10 @@ def line_of(row):
 
 def by_system(rows, title, cell):
     """Returns a table with a line for each case, and a column for each system."""
-    columns = list(dict.fromkeys(column_of(row) for row in rows))
+    columns = list(dict.fromkeys(map(column_of, in_order({row.system for row in rows}))))
     lines = {}
     for row in rows:
-        lines.setdefault(line_of(row), {}).setdefault(column_of(row), cell(row))
+        lines.setdefault(line_of(row), {}).setdefault(column_of(row.system), cell(row))
     return "\n".join(markdown([title, *columns],
                               ([name, *(line.get(column, "") for column in columns)]
                                for name, line in lines.items())))
@@ -91,8 +93,8 @@ def overview(rows):
     return by_system(rows, "operations/s (Holdfast's rate divided by it)", overview_cell)
 
 
-def column_of(row):
-    return row.system if row.system.startswith(("redis", "valkey", "io")) else row.system.split("-")[0]
+def column_of(system):
+    return system if system.startswith(("redis", "valkey", "io")) else system.split("-")[0]
 
 
 def overview_cell(row):
