@@ -65,6 +65,8 @@ enum class Bug : std::uint8_t {
   kUndoKeepsNewKeys,
   kUndoKeepsRemovals,
   kUndoneMessagesSent,
+  kUndoneChangesFed,
+  kFeedMissesExpiry,
   kRightsOnlyAtArrival,
   // replica
   kReadBeforeApplied,

@@ -157,12 +157,12 @@ Stream::Entry Stream::entry_of(const Cell& cell) const {
   return {read_id(cell.bytes), Fields(names, fields.substr(1))};
 }
 
-std::size_t Stream::name_list(const std::string& names) {
+std::size_t Stream::name_list(std::string_view names) {
   const auto found = std::ranges::find(name_lists_, names);
   const auto number = static_cast<std::size_t>(found - name_lists_.begin()) + 1;
   if (found != name_lists_.end()) return number;
   if (number > kNameListsMax || names.size() > kNameListBytesMax) return 0;
-  name_lists_.push_back(names);
+  name_lists_.emplace_back(names);
   return number;
 }
 
@@ -176,6 +176,27 @@ void Stream::append(StreamId id, std::span<const std::string_view> fields) {
     if (list == 0 || i % 2 == 1) put_string(fields[i], packed);
   }
   entries_.append(cell_of_entry(id, packed));
+  last_id = id;
+  ++entries_added;
+}
+
+void Stream::pack(std::string_view text, std::string& packed) {
+  put_string(text, packed);
+}
+
+void Stream::append_packed(StreamId id, std::string_view names, std::string& values) {
+  CHECK(id > last_id);
+  const std::size_t list = name_list(names);
+  if (list == 0) {
+    std::vector<std::string_view> fields;
+    Fields(names, std::string_view(values).substr(1))
+        .visit([&](std::string_view name, std::string_view value) {
+          fields.insert(fields.end(), {name, value});
+        });
+    return append(id, fields);
+  }
+  values[0] = static_cast<char>(list);
+  entries_.append(cell_of_entry(id, values));
   last_id = id;
   ++entries_added;
 }

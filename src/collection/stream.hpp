@@ -66,6 +66,10 @@ class Stream {
   // Adds an entry, and updates last_id and entries_added.
   // REQUIRES: id > last_id; `fields` has a value after each name, and is not empty.
   void append(StreamId id, std::span<const std::string_view> fields);
+  // The same for a caller that has packed the names and the values, and so needs no temporary
+  // memory. The first byte of `values` is spare, and is overwritten.
+  void append_packed(StreamId id, std::string_view names, std::string& values);
+  static void pack(std::string_view text, std::string& packed);
   // Erases an entry and updates max_deleted_id. Returns false if there is no such entry.
   bool erase(StreamId id);
   // Erases `count` entries, beginning with `index`. Like Redis, leaves max_deleted_id as it is.
@@ -99,7 +103,7 @@ class Stream {
   Entry entry_of(const Cell& cell) const;
   Cursor find(StreamId id) const;
   // The number of the name list with these names, or zero if the entry must contain its names.
-  std::size_t name_list(const std::string& names);
+  std::size_t name_list(std::string_view names);
   bool is_valid(std::string_view fields) const;
   bool add_part(Reader& in);
 

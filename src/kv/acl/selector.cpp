@@ -181,6 +181,14 @@ bool Selector::may_read_all_keys() const {
          });
 }
 
+// A pattern that ends with '*' and matches the prefix also matches all that begins with it.
+bool Selector::may_read_prefix(std::string_view prefix) const {
+  return may_read_all_keys() || std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
+           return pattern.access.reads && pattern.glob.ends_with_star() &&
+                  pattern.glob.matches(prefix);
+         });
+}
+
 bool Selector::may_use_channel(std::string_view channel, bool is_pattern) const {
   return all_channels_ || std::ranges::any_of(channels_, [&](const ChannelPattern& pattern) {
            return is_pattern ? pattern.text == channel : pattern.glob.matches(channel);
@@ -206,6 +214,9 @@ std::optional<Denial> Selector::check(const Command& spec, Args args) const {
       const bool is_pattern = same_word(args[at - 1], "by") || same_word(args[at - 1], "get");
       if (is_pattern && args[at].contains('*')) deny(Denial::Reason::kKey, at);
     }
+  }
+  if (spec.has(flag::kReadsPrefix) && args.size() > 3 && !may_read_prefix(args[3])) {
+    deny(Denial::Reason::kKey, 3);
   }
   if (!all_channels_ && spec.channels != Channels::kNone) {
     for (std::size_t at = 1; at < args.size(); ++at) {

@@ -93,6 +93,7 @@ class Selector {
   bool may_run(const Command& spec, Args args) const;
   bool may_use_key(std::string_view key, Access access) const;
   bool may_read_all_keys() const;
+  bool may_read_prefix(std::string_view prefix) const;
 
   bool all_commands_ = false;
   std::vector<CommandRule> commands_;  // exceptions from all_commands_; the last that fits counts

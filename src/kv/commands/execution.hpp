@@ -13,6 +13,7 @@
 namespace holdfast::kv {
 
 // Only the commands in kv/machine use these.
+class Feeds;
 class Journal;
 class Libraries;
 class Scripts;
@@ -31,6 +32,7 @@ struct Execution {
   RequestLimits& request_limits;
   ImportState& import;
   Journal& journal;
+  Feeds& feeds;
   Index index;                    // of the log entry
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
   std::uint32_t value_bytes_max;  // longest value that a command of the batch may make

@@ -3,6 +3,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
+#include "kv/store/feeds.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -163,7 +164,9 @@ Reply do_swapdb(Execution& execution, Args args) {
   if (!is_int(second)) return Reply::error("ERR invalid second DB index");
   const auto exists = [](std::int64_t n) { return n >= 0 && n < kDatabasesMax; };
   if (!exists(*first) || !exists(*second)) return no_such_database();
-  execution.databases.swap(static_cast<std::uint32_t>(*first), static_cast<std::uint32_t>(*second));
+  const auto one = static_cast<std::uint32_t>(*first), other = static_cast<std::uint32_t>(*second);
+  execution.databases.swap(one, other);
+  execution.feeds.keep_streams(one, other, execution.databases);
   return Reply::ok();
 }
 

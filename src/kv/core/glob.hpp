@@ -24,6 +24,7 @@ class Glob {
   static std::optional<Glob> parse(std::string_view pattern, Case letters);
 
   bool matches(std::string_view text) const;
+  bool ends_with_star() const { return (stars_[size_ / kWordBits] >> size_ % kWordBits & 1) != 0; }
 
  private:
   using Word = std::uint64_t;

@@ -10,12 +10,13 @@
 namespace holdfast::kv {
 
 // The files that have commands.
-extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFunctionRows,
-    kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows, kImportValueRows, kKeyRows,
-    kLcsRows, kListRows, kMessageRows, kNumberRows, kObjectRows, kScanRows, kScriptRows,
-    kSessionRows, kSetOperationsRows, kSetRows, kSortRows, kSortedSetCombineRows,
-    kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows, kStreamGroupRows, kStreamInfoRows,
-    kStreamPendingRows, kStreamReadRows, kStreamRows, kStringRows, kTransactionRows, kWaitingRows;
+extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFeedRows,
+    kFunctionRows, kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows,
+    kImportValueRows, kKeyRows, kLcsRows, kListRows, kMessageRows, kNumberRows, kObjectRows,
+    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kSortRows,
+    kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
+    kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows, kStreamRows,
+    kStringRows, kTransactionRows, kWaitingRows;
 
 namespace {
 
@@ -66,6 +67,7 @@ struct CommandTable {
                              &kBitfieldRows,
                              &kDumpRows,
                              &kExpiryRows,
+                             &kFeedRows,
                              &kFunctionRows,
                              &kGeoRows,
                              &kHashExpiryRows,

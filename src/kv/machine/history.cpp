@@ -40,6 +40,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
     for (const LimitSetting& setting : limit_settings()) out.put(request_limits.*setting.field);
     for (const auto& [id, digest] : subscribers.digests()) out.put(digest + id.value());
     put_import_state(import, out);
+    bytes += feeds.encoded();
   }
   for (const auto& [id, source] : sources) {
     out.put(id);

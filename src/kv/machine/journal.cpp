@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
+#include "kv/store/feed_writer.hpp"
 
 namespace holdfast::kv {
 
@@ -22,6 +23,9 @@ void Journal::commit() {
 void Journal::undo() {
   notifier_.held = nullptr;
   databases_.undo_step();
+  if (notifier_.feed_writer != nullptr && !planted(Bug::kUndoneChangesFed)) {
+    notifier_.feed_writer->discard();
+  }
   if (code_) {
     scripts_ = std::move(code_->scripts);
     libraries_ = std::move(code_->libraries);

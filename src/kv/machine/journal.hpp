@@ -14,8 +14,8 @@ namespace holdfast::kv {
 //
 // undo() restores keys, expiries, revisions, the contents and order of the databases, and
 // functions. Only a script that EVAL has added to the cache stays, because client libraries assume
-// that they can use EVALSHA after any EVAL. Commands that change sessions, users or settings can't
-// be part of a transaction or script, so the journal need not know these.
+// that they can use EVALSHA after any EVAL. Commands that change sessions, users, feeds or settings
+// can't be part of a transaction or script, so the journal need not know these.
 class Journal {
  public:
   Journal(Databases& databases, Scripts& scripts, Libraries& libraries, Notifier& notifier)

@@ -11,6 +11,7 @@
 #include "base/overload.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/machine/first_release.hpp"
+#include "kv/store/feed_writer.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -80,14 +81,18 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Gro
 }
 
 // As in Redis, one command may take the memory from below the limit to above it. So it needs the
-// journal only if the memory is full already.
-Reply execute_within_memory(const Command& command, Execution& execution, Args args) {
+// journal only if the memory is full already, or if it may spoil the stream of a feed.
+Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   Growth growth = growth_from_now(execution);
-  if (!growth.was_full()) return execute(command, execution, args);
+  if (!growth.was_full() && !names_feed) return execute(command, execution, args);
   execution.journal.begin();
   Reply reply = execute_write(command, execution, args, growth);
+  if (auto misuse = names_feed ? execution.notifier.feed_writer->find_misuse() : std::nullopt) {
+    execution.journal.undo();
+    return Reply::error(std::move(*misuse));
+  }
   // Such a command, LMOVE for example, adds no more than a key for what it moves.
-  if (growth.has_grown_beyond_limit() && !growth.has_taken_first()) {
+  if (growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first()) {
     execution.journal.undo();
     execution.is_refused_for_memory = true;
     return out_of_memory();
@@ -102,8 +107,11 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   if (estimate > execution.request_limits.work()) return too_much_work(command, execution.rules);
   const bool may_grow = execution.memory.is_set() && command.has(flag::kDenyOom);
   const std::uint64_t weight = execution.databases.weight(execution.rules);
-  Reply reply = may_grow ? execute_within_memory(command, execution, args)
-                         : execute(command, execution, args);
+  const FeedWriter* feed_writer = execution.notifier.feed_writer;
+  const bool names_feed =
+      feed_writer != nullptr && command.is_write() && feed_writer->names_stream(args);
+  Reply reply = may_grow || names_feed ? execute_guarded(command, execution, args, names_feed)
+                                       : execute(command, execution, args);
   execution.work_done += estimate + (kWorkMax - execution.work_left) + full_bytes(reply) +
                          execution.databases.growth_since(weight, execution.rules);
   return reply;
@@ -164,7 +172,13 @@ Reply execute_write_in_step(const Command& command, Execution& execution, Args a
   const std::size_t keys = execution.databases.size();
   Reply reply = execute_write(command, execution, args, step.growth());
   if (step.growth().is_running_away()) step.stop(Limit::kMemory);
-  step.note_messages(execution.journal.message_bytes());
+  std::size_t held_bytes = execution.journal.message_bytes();
+  if (FeedWriter* feed_writer = execution.notifier.feed_writer) {
+    if (const auto misuse = feed_writer->find_misuse()) step.stop_for(*misuse);
+    step.spend(feed_writer->end_command());
+    held_bytes += feed_writer->waiting_bytes();
+  }
+  step.note_messages(held_bytes);
   const std::size_t new_keys = std::max(execution.databases.size(), keys) - keys;
   step.spend(kWorkMax - execution.work_left + kNewKeyWork * new_keys +
              execution.databases.growth_since(weight, execution.rules));

@@ -9,6 +9,7 @@
 #include "kv/machine/request.hpp"
 #include "kv/machine/sessions.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "kv/store/feed_writer.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
@@ -30,6 +31,8 @@ struct State {
   void apply(const OpenEpoch& batch, ApplyEvents& events);
   void apply(const RaiseRules& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
+  // Appends the changes of a request or of advance() to the feeds, and prepares for the next ones.
+  void update_feeds();
   // Prefetches the keys of the next commands, at most `count` of them.
   void prefetch(Reader commands, std::size_t count);
   // Adds the entry that was applied last to the history.
@@ -51,6 +54,8 @@ struct State {
   Subscribers subscribers;
   RequestLimits request_limits;
   ImportState import;
+  Feeds feeds;
+  FeedWriter feed_writer{feeds, databases};
   Sources sources;
   Journal journal{databases, scripts, libraries, notifier};
 

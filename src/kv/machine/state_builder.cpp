@@ -39,6 +39,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->notifier.setting = header.key_events;
   state_->request_limits = header.request_limits;
   if (!state_->subscribers.restore(header.subscribers)) return false;
+  if (!state_->feeds.restore(header.feeds)) return false;
   state_->import = header.import;
   state_->databases.hold_expiry(header.import.is_active());
   return header.users.empty() || state_->users.restore(header.users);

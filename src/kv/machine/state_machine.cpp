@@ -52,8 +52,15 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
       execution.user = *user;
     }
   }
-  return call.once ? execute_once(call, execution)
-                   : execute_request(*call.row, execution, call.args);
+  Reply reply =
+      call.once ? execute_once(call, execution) : execute_request(*call.row, execution, call.args);
+  update_feeds();
+  return reply;
+}
+
+void State::update_feeds() {
+  if (std::exchange(notifier.feed_writer, nullptr) != nullptr) work_done += feed_writer.append();
+  if (!feeds.empty()) notifier.feed_writer = &feed_writer;
 }
 
 void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end) {
@@ -80,6 +87,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .request_limits = request_limits,
                       .import = import,
                       .journal = journal,
+                      .feeds = feeds,
                       .index = applied_index,
                       .session_time_ms = session_time_ms,
                       .value_bytes_max = batch.value_bytes_max,
@@ -126,6 +134,7 @@ void State::apply(std::string_view payload, ApplyEvents& events, std::uint64_t w
     std::visit(Overload{[&](const CommandBatch& b) { apply(b, events, work_end); },
                         [&](const auto& b) { apply(b, events); }},
                *batch);
+    update_feeds();  // a batch without commands may change keys, too
     if (!pause) continue;
     pause->batch_offset = offset;
     return;
@@ -152,7 +161,10 @@ void State::advance(const EntryHeader& header) {
   session_time_ms += step - std::min(step, header.leaderless_ms);
   sessions.expire(session_time_ms);
   notifier.origin = {};
+  feeds.drop_expired(session_time_ms, databases);
+  update_feeds();
   databases.advance(cluster_time_ms, kExpiredMax);
+  update_feeds();
   // Some expired keys are still there, but reads don't find them any more.
   if (databases.next_expiry_ms().value_or(UINT64_MAX) <= cluster_time_ms) {
     notifier.changed(std::nullopt);
@@ -324,6 +336,7 @@ std::uint64_t StateMachine::digest_of_data() {
   Writer out(bytes);
   out.put(state_->databases.digest());
   out.put(state_->libraries.digest());
+  out.put_bytes(state_->feeds.encoded());
   out.put(footprint());
   out.put(next_expiry_ms().value_or(0));
   out.put(key_events().bits());

@@ -90,7 +90,8 @@ void StateMachine::begin_snapshot() {
               .users = state.users.encoded(),
               .request_limits = state.request_limits,
               .subscribers = state.subscribers.encoded(),
-              .import = state.import},
+              .import = state.import,
+              .feeds = state.feeds.encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

@@ -95,7 +95,8 @@ KeyTables::Location Keyspace::locate_unexpired(std::string_view key) {
 template <class Change>
 void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
   keys_.mark_changed(slot);
-  if (!journal_.has_changed(*entry)) report_change(entry->key());  // once in a step
+  report_change(entry->key(),
+                journal_.has_changed(*entry) ? KeyChange::kWrittenAgain : KeyChange::kWritten);
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
   journal_.before_change(entry);
   keys_.forget(*entry);
@@ -176,7 +177,7 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
     report(EventClass::kGeneric, "del", key);
   } else {
     keys_.mark_changed(location.slot);
-    if (!was_reported) report_change(key);
+    report_change(key, was_reported ? KeyChange::kWrittenAgain : KeyChange::kWritten);
   }
 }
 
@@ -222,7 +223,7 @@ void Keyspace::erase_at(const Location& location) {
   note_removal(location.slot, is_due
                                   ? std::max(revisions_.last_removal(location.slot), entry.revision)
                                   : revisions_.next());
-  report_change(entry.key());
+  report_change(entry.key(), KeyChange::kRemoved);
   if (is_due) {
     ++expired_;
     if (entry.expires_ms != 0 && entry.expires_ms <= expired_until_ms()) {

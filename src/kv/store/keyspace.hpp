@@ -226,8 +226,9 @@ class Keyspace {
   // Disposes of the keys that clear() has taken out.
   void drop_keys(std::unique_ptr<KeyTables> cleared);
   std::size_t erase_expired_fields(std::string_view key, std::size_t count);
-  void report_change(std::optional<std::string_view> key) const {
-    if (notifier_ != nullptr) notifier_->changed(key);
+  void report_change(std::optional<std::string_view> key,
+                     KeyChange change = KeyChange::kWritten) const {
+    if (notifier_ != nullptr) notifier_->changed(database_, key, change);
   }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
 

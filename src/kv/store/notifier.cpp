@@ -1,6 +1,7 @@
 #include "kv/store/notifier.hpp"
 
 #include "kv/store/apply_events.hpp"
+#include "kv/store/feed_writer.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -67,6 +68,16 @@ void Notifier::call_failed(std::string_view name, const Reply& error, bool was_e
 void Notifier::changed(std::optional<std::string_view> key) const {
   if (events == nullptr || !events->interest.changes) return;
   held != nullptr ? held->add_change(key) : events->changed(origin, key);
+}
+
+void Notifier::feed_change(std::uint32_t database, std::optional<std::string_view> key,
+                           KeyChange change) const {
+  feed_writer->note_change(database, key, change);
+}
+
+void Notifier::feed_event(std::uint32_t database, std::string_view key,
+                          std::string_view name) const {
+  feed_writer->note_event(database, key, name);
 }
 
 void Notifier::publish_event(EventClass kind, std::string_view name, std::uint32_t database,

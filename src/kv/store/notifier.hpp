@@ -14,6 +14,10 @@
 namespace holdfast::kv {
 
 class ApplyEvents;
+class FeedWriter;
+
+// kWrittenAgain: the same step has changed the key before.
+enum class KeyChange : std::uint8_t { kWritten, kWrittenAgain, kRemoved };
 
 // The classes of keyspace events that Holdfast has, by the letters of Redis.
 enum class EventClass : char {
@@ -69,9 +73,16 @@ class Notifier {
   void call_failed(std::string_view name, const Reply& error, bool was_executed) const;
   // The key may have another value or expiry now. nullopt: this holds for all keys.
   void changed(std::optional<std::string_view> key) const;
+  // The same from a keyspace. Only feeds need a change that is repeated within a step.
+  void changed(std::uint32_t database, std::optional<std::string_view> key,
+               KeyChange change) const {
+    if (change != KeyChange::kWrittenAgain) changed(key);
+    if (feed_writer != nullptr) feed_change(database, key, change);
+  }
   // Something with a name of Redis happened to a key, for example "set" or "expired".
   void happened(EventClass kind, std::string_view name, std::uint32_t database,
                 std::string_view key) const {
+    if (feed_writer != nullptr) feed_event(database, key, name);
     if (!setting.is_off()) publish_event(kind, name, database, key);
   }
 
@@ -81,9 +92,13 @@ class Notifier {
   // While a transaction is executed, the number of its current command, from zero. A client that
   // subscribes within its transaction gets only the messages of later commands.
   std::size_t position = 0;
-  HeldNotices* held = nullptr;  // takes messages and changes while a request may be undone
+  HeldNotices* held = nullptr;        // takes messages and changes while a request may be undone
+  FeedWriter* feed_writer = nullptr;  // null if there are no feeds
 
  private:
+  void feed_change(std::uint32_t database, std::optional<std::string_view> key,
+                   KeyChange change) const;
+  void feed_event(std::uint32_t database, std::string_view key, std::string_view name) const;
   void deliver(std::string_view channel, std::string_view text, bool is_sharded) const;
   void publish_event(EventClass kind, std::string_view name, std::uint32_t database,
                      std::string_view key) const;

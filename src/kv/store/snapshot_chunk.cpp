@@ -124,6 +124,7 @@ void put_header(const StateHeader& header, Writer& out) {
     out.put(header.request_limits.*setting.field);
   out.put_bytes(header.subscribers);
   put_import_state(header.import, out);
+  out.put_bytes(header.feeds);
 }
 
 StateHeader get_header(Reader& in) {
@@ -164,6 +165,7 @@ StateHeader get_header(Reader& in) {
   }
   header.subscribers = in.bytes();
   header.import = get_import_state(in);
+  header.feeds = in.bytes();
   return header;
 }
 

@@ -48,6 +48,9 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 u32 number of clients
 //               u8 phase of an import (see ImportState), and unless that is zero: bytes source,
 //               u64 owner, u64 writes, u64 time, bytes replication id, u64 offset, u32 database
+//               bytes feeds, empty if there has never been one: u64 number above those of all
+//               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
+//                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its renewal
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -101,6 +104,7 @@ struct StateHeader {
   RequestLimits request_limits = {};
   std::string subscribers = {};  // see Subscribers::encoded()
   ImportState import = {};
+  std::string feeds = {};  // see Feeds::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

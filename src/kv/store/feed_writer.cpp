@@ -1,0 +1,242 @@
+#include "kv/store/feed_writer.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "base/planted.hpp"
+#include "kv/core/text.hpp"
+#include "kv/store/databases.hpp"
+#include "kv/store/typed.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+using collection::Stream;
+
+constexpr std::uint64_t kFeedEntryWork = 200;
+
+// The names of an entry's fields, each after its length.
+constexpr std::string_view kFeedFields = "\3key\5event\10revision\4type\4more";
+constexpr std::string_view kFeedFieldsWithValue = "\3key\5event\10revision\4type\5value\4more";
+
+bool is_event_of_removal(std::string_view name) {
+  constexpr std::array<std::string_view, 5> kNames{"del", "expired", "evicted", "rename_from",
+                                                   "move_from"};
+  return std::ranges::find(kNames, name) != kNames.end();
+}
+
+void pack_number(std::uint64_t number, std::string& packed) {
+  std::array<char, 20> digits;
+  const char* begin = digits.data();
+  Stream::pack({begin, std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr},
+               packed);
+}
+
+// Empties a buffer. It keeps its memory, unless a large request has made it large.
+template <class Buffer>
+void empty_for_reuse(Buffer& buffer) {
+  constexpr std::size_t kReusedBytesMax = 64 << 10;
+  buffer.clear();
+  if (buffer.capacity() * sizeof(buffer[0]) > kReusedBytesMax) buffer.shrink_to_fit();
+}
+
+// `entry` is null if the key is missing.
+bool can_take_entries(const Entry* entry, const Feed& feed) {
+  if (entry == nullptr) return true;
+  const auto* stream = find_in<Stream>(entry->content());
+  return stream != nullptr && entry->expires_ms == 0 &&
+         stream->last_id <= collection::StreamId{feed.last, 0};
+}
+
+}  // namespace
+
+FeedWriter::Text FeedWriter::keep(std::string_view text) {
+  texts_ += text;
+  return {texts_.size() - text.size(), text.size()};
+}
+
+FeedWriter::Note* FeedWriter::add_note(std::uint32_t database, std::string_view key) {
+  bool is_covered = false;
+  for (const Feed& feed : feeds_) {
+    if (feed.database == database && feed.stream == key) {
+      has_changed_stream_ = true;
+      return nullptr;
+    }
+    is_covered = is_covered || feed.covers(database, key);
+  }
+  return is_covered ? &notes_.emplace_back(Note{.database = database, .key = keep(key)}) : nullptr;
+}
+
+void FeedWriter::note_change(std::uint32_t database, std::optional<std::string_view> key,
+                             KeyChange change) {
+  if (!key) return notes_.push_back({.database = database, .kind = Kind::kReset});
+  // A key that is written after its removal gets a second entry.
+  const bool continues = !notes_.empty() && notes_.back().kind != Kind::kRemoved &&
+                         is_for(notes_.back(), database, *key);
+  Note* note = continues ? &notes_.back() : add_note(database, *key);
+  if (note == nullptr) return;
+  note->kind = change == KeyChange::kRemoved ? Kind::kRemoved : Kind::kWritten;
+  if (note->kind != Kind::kRemoved) return;
+  note->event = {};
+  note->revision = databases_[database].revision();
+}
+
+// A command reports an event just before or after the change, or after the changes of two keys, as
+// RENAME does. A key that stays gets its first event, so SET with EX is "set" and not "expire".
+void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::string_view name) {
+  if (name == "new") return;
+  const std::size_t first = notes_.size() - std::min<std::size_t>(notes_.size(), 2);
+  for (std::size_t at = notes_.size(); at-- > first;) {
+    Note& note = notes_[at];
+    if (!is_for(note, database, key)) continue;
+    if (note.kind == Kind::kOnlyNamed && is_event_of_removal(name)) {
+      note.event = {};
+      continue;
+    }
+    if (note.kind == Kind::kRemoved && !is_event_of_removal(name)) break;
+    if (note.event.size == 0) note.event = keep(name);
+    return;
+  }
+  if (Note* note = add_note(database, key)) note->event = keep(name);
+}
+
+std::uint64_t FeedWriter::end_command() {
+  if (notes_.empty()) return 0;
+  waiting_.resize(feeds_.size());
+  std::uint64_t work = 0;
+  for (const Note& note : notes_) work += make_entries(note);
+  empty_for_reuse(notes_);
+  empty_for_reuse(texts_);
+  return work;
+}
+
+std::uint64_t FeedWriter::make_entries(const Note& note) {
+  const Keyspace& keyspace = std::as_const(databases_)[note.database];
+  const std::string_view key = view(note.key);
+  std::string_view event = view(note.event);
+  std::uint64_t revision = note.revision;
+  const Entry* entry = nullptr;
+  switch (note.kind) {
+    case Kind::kOnlyNamed:
+      return 0;
+    case Kind::kWritten:
+      entry = keyspace.find(key);
+      if (entry == nullptr) return 0;  // its removal follows
+      if (event.empty()) event = "update";
+      revision = keyspace.revision_of(*entry);
+      break;
+    case Kind::kRemoved:
+      if (event == "expired" && planted(Bug::kFeedMissesExpiry)) return 0;
+      if (event.empty()) event = "del";
+      break;
+    case Kind::kReset:
+      event = "reset";
+      revision = keyspace.revision();
+      break;
+  }
+  const bool is_reset = note.kind == Kind::kReset;
+  const bool is_string = entry != nullptr && entry->type() == Type::kString;
+  std::uint64_t work = feeds_.size();
+  for (std::size_t index = 0; index < feeds_.size(); ++index) {
+    const Feed& feed = feeds_[index];
+    if (!feed.covers(note.database, is_reset ? feed.prefix : key)) continue;
+    Waiting& waiting = waiting_[index];
+    const std::size_t begin = waiting.bytes.size();
+    const bool has_value =
+        is_string && feed.value_bytes > 0 && entry->view().size() <= feed.value_bytes;
+    waiting.bytes += static_cast<char>(has_value);
+    Stream::pack(is_reset ? feed.prefix : key, waiting.bytes);
+    Stream::pack(event, waiting.bytes);
+    pack_number(revision, waiting.bytes);
+    Stream::pack(entry == nullptr ? "none" : name_of(entry->type()), waiting.bytes);
+    if (has_value) Stream::pack(entry->view(), waiting.bytes);
+    waiting.ends.push_back(waiting.bytes.size());
+    waiting_bytes_ += waiting.bytes.size() - begin;
+    work += kFeedEntryWork + waiting.bytes.size() - begin;
+    if (waiting.ends.size() / 2 >= feed.maxlen) skip_surplus(feed, waiting);
+  }
+  return work;
+}
+
+// A request may have far more entries than the stream keeps. Only the newest ones take memory.
+void FeedWriter::skip_surplus(const Feed& feed, Waiting& waiting) {
+  const std::size_t count = waiting.ends.size() - feed.maxlen;
+  const std::size_t bytes = waiting.ends[count - 1];
+  waiting.bytes.erase(0, bytes);
+  waiting.ends.erase(waiting.ends.begin(), waiting.ends.end() - std::ptrdiff_t{feed.maxlen});
+  for (std::size_t& end : waiting.ends) end -= bytes;
+  waiting.skipped += count;
+  waiting_bytes_ -= bytes;
+}
+
+std::uint64_t FeedWriter::append() {
+  const std::uint64_t work = end_command();
+  if (waiting_bytes_ == 0) return work;
+  for (std::size_t index = 0; index < feeds_.size(); ++index) {
+    if (!waiting_[index].ends.empty()) append_to(feeds_[index], waiting_[index]);
+  }
+  discard();
+  return work;
+}
+
+void FeedWriter::append_to(Feed& feed, const Waiting& waiting) {
+  // To remove many entries takes hardly longer than to remove one.
+  const std::uint64_t slack = std::min<std::uint64_t>(feed.maxlen / 8, 256);
+  Keyspace& keyspace = databases_[feed.database];
+  edit_typed<Stream>(keyspace, feed.stream, [&, &garbage = keyspace.garbage()](Stream& stream) {
+    if (waiting.skipped > 0) stream.trim(0, stream.count(), garbage);
+    stream.entries_added += waiting.skipped;
+    feed.last += waiting.skipped;
+    std::size_t begin = 0, more = waiting.ends.size();
+    for (const std::size_t end : waiting.ends) {
+      entry_.assign(waiting.bytes, begin, end - begin);
+      pack_number(--more, entry_);
+      const std::string_view names = entry_[0] != 0 ? kFeedFieldsWithValue : kFeedFields;
+      stream.append_packed({++feed.last, 0}, names, entry_);
+      begin = end;
+    }
+    const std::uint64_t count = stream.count();
+    if (count > feed.maxlen + slack) stream.trim(0, count - feed.maxlen, garbage);
+    return true;
+  });
+  keyspace.report(EventClass::kStream, "xadd", feed.stream);
+}
+
+void FeedWriter::discard() {
+  for (Waiting& waiting : waiting_) {
+    if (waiting.ends.empty()) continue;
+    empty_for_reuse(waiting.bytes);
+    empty_for_reuse(waiting.ends);
+    waiting.skipped = 0;
+  }
+  waiting_bytes_ = 0;
+  empty_for_reuse(notes_);
+  empty_for_reuse(texts_);
+  empty_for_reuse(entry_);
+}
+
+bool FeedWriter::names_stream(Args args) const {
+  for (const Feed& feed : feeds_) {
+    for (const std::string_view word : args.subspan(1)) {
+      if (word == feed.stream) return true;
+    }
+  }
+  return false;
+}
+
+std::optional<std::string> FeedWriter::find_misuse() {
+  constexpr std::size_t kShownMax = 128;
+  if (!std::exchange(has_changed_stream_, false)) return std::nullopt;
+  for (const Feed& feed : feeds_) {
+    if (can_take_entries(std::as_const(databases_)[feed.database].find(feed.stream), feed))
+      continue;
+    return "ERR '" + printable(feed.stream, kShownMax) +
+           "' is the stream of a feed. Until FEED DROP, it can't get other entries, another value "
+           "or an expiry";
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/core/batch.hpp"
+#include "kv/store/feeds.hpp"
+#include "kv/store/notifier.hpp"
+
+namespace holdfast::kv {
+
+// Makes the entries of feeds, in three phases:
+//
+//  1. While a command runs, the keyspaces tell it which keys change, and the command tells it the
+//     names of the events. So no change is missed, even one that has no event in Redis.
+//  2. After the command, end_command() makes an entry for each of these keys, as the key is then.
+//  3. After the request, append() adds the entries to the streams. An undo calls discard() first.
+//
+// All buffers are reused, and are empty between two requests.
+class FeedWriter {
+ public:
+  FeedWriter(Feeds& feeds, Databases& databases) : feeds_(feeds), databases_(databases) {}
+
+  // `key` is nullopt if all keys of the database have changed.
+  void note_change(std::uint32_t database, std::optional<std::string_view> key, KeyChange change);
+  void note_event(std::uint32_t database, std::string_view key, std::string_view name);
+
+  // These two return their work; see kv/core/work.hpp.
+  std::uint64_t end_command();
+  // Includes end_command(). REQUIRES: the keyspaces do not report to this object meanwhile.
+  std::uint64_t append();
+  void discard();
+  // The size of the entries that wait for append(). It is equal on all replicas.
+  std::size_t waiting_bytes() const { return waiting_bytes_; }
+
+  // Whether a command with these words may change the stream of a feed.
+  bool names_stream(Args args) const;
+  // Returns an error if the request has made a feed's key unfit for further entries. The request
+  // must be undone then.
+  std::optional<std::string> find_misuse();
+
+ private:
+  enum class Kind : std::uint8_t { kOnlyNamed, kWritten, kRemoved, kReset };
+  struct Text {  // a part of texts_
+    std::size_t begin = 0;
+    std::size_t size = 0;
+  };
+  struct Note {
+    std::uint32_t database = 0;
+    Kind kind = Kind::kOnlyNamed;
+    Text key = {};
+    Text event = {};
+    std::uint64_t revision = 0;  // of a removal
+  };
+  // The entries of one feed, without their last field, as Stream::append_packed() takes them.
+  struct Waiting {
+    std::string bytes;
+    std::vector<std::size_t> ends;
+    std::uint64_t skipped = 0;  // earlier entries, for which the stream has no room
+  };
+
+  Text keep(std::string_view text);
+  std::string_view view(Text text) const { return {texts_.data() + text.begin, text.size}; }
+  bool is_for(const Note& note, std::uint32_t database, std::string_view key) const {
+    return note.kind != Kind::kReset && note.database == database && view(note.key) == key;
+  }
+  // Returns null if the key is in no feed.
+  Note* add_note(std::uint32_t database, std::string_view key);
+  std::uint64_t make_entries(const Note& note);
+  void skip_surplus(const Feed& feed, Waiting& waiting);
+  void append_to(Feed& feed, const Waiting& waiting);
+
+  Feeds& feeds_;
+  Databases& databases_;
+  std::vector<Note> notes_;  // of the current command
+  std::string texts_;
+  std::vector<Waiting> waiting_;  // in the order of feeds_
+  std::size_t waiting_bytes_ = 0;
+  std::string entry_;
+  bool has_changed_stream_ = false;  // since the last find_misuse()
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,114 @@
+#include "kv/store/feeds.hpp"
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/codec.hpp"
+#include "kv/core/call.hpp"
+#include "kv/store/databases.hpp"
+#include "kv/store/typed.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+std::optional<EntryHandle> take_key(Keyspace& keyspace, std::string_view key) {
+  const Entry* entry = keyspace.find(key);
+  if (entry == nullptr) return std::nullopt;
+  EntryHandle taken(key, *entry);
+  keyspace.erase(key);
+  return taken;
+}
+
+}  // namespace
+
+Feed* Feeds::find(std::uint32_t database, std::string_view stream) {
+  const auto found = std::ranges::find_if(
+      feeds_, [&](const Feed& feed) { return feed.database == database && feed.stream == stream; });
+  return found == feeds_.end() ? nullptr : &*found;
+}
+
+Feed& Feeds::add(FeedSettings settings, Databases& databases) {
+  Keyspace& keyspace = databases[settings.database];
+  keyspace.erase(settings.stream);  // other feeds must learn if an earlier key has expired
+  Feed& feed = feeds_.emplace_back(Feed{std::move(settings), above_dropped_, 0});
+  collection::Stream stream;
+  stream.last_id = {feed.last, 0};
+  set_typed(keyspace, feed.stream, std::move(stream));
+  return feed;
+}
+
+bool Feeds::drop(std::uint32_t database, std::string_view stream, Databases& databases) {
+  const Feed* feed = find(database, stream);
+  if (feed == nullptr) return false;
+  delete_key(databases[database], stream);
+  above_dropped_ = std::max(above_dropped_, feed->last + 1);
+  feeds_.erase(feeds_.begin() + (feed - feeds_.data()));
+  return true;
+}
+
+void Feeds::drop_expired(std::uint64_t session_time_ms, Databases& databases) {
+  for (std::size_t index = feeds_.size(); index-- > 0;) {
+    const Feed& feed = feeds_[index];
+    if (feed.ttl_s != 0 && feed.end_ms() <= session_time_ms) {
+      drop(feed.database, feed.stream, databases);
+    }
+  }
+}
+
+void Feeds::keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const {
+  if (first == second) return;
+  std::set<std::string_view> keys;
+  for (const Feed& feed : feeds_) {
+    if (feed.database == first || feed.database == second) keys.insert(feed.stream);
+  }
+  for (const std::string_view key : keys) {
+    auto in_first = take_key(databases[first], key);
+    auto in_second = take_key(databases[second], key);
+    if (in_first) databases[second].put(std::move(*in_first));
+    if (in_second) databases[first].put(std::move(*in_second));
+  }
+}
+
+std::string Feeds::encoded() const {
+  std::string bytes;
+  if (feeds_.empty() && above_dropped_ == 0) return bytes;
+  Writer out(bytes);
+  out.put(above_dropped_);
+  for (const Feed& feed : feeds_) {
+    out.put(feed.database);
+    out.put_bytes(feed.stream);
+    out.put_bytes(feed.prefix);
+    out.put(feed.maxlen);
+    out.put(feed.value_bytes);
+    out.put(feed.ttl_s);
+    out.put(feed.last);
+    out.put(feed.renewed_ms);
+  }
+  return bytes;
+}
+
+bool Feeds::restore(std::string_view encoded) {
+  *this = Feeds();
+  if (encoded.empty()) return true;
+  Reader in(encoded);
+  above_dropped_ = in.u64();
+  while (in.ok() && !in.at_end()) {
+    Feed feed{{.database = in.u32(),
+               .stream = std::string(in.bytes()),
+               .prefix = std::string(in.bytes()),
+               .maxlen = in.u32(),
+               .value_bytes = in.u32(),
+               .ttl_s = in.u32()},
+              in.u64(),
+              in.u64()};
+    if (feed.database >= kDatabasesMax || feed.maxlen == 0 || feed.last > INT64_MAX ||
+        size() == kCountMax || is_stream(feed.database, feed.stream)) {
+      return false;
+    }
+    feeds_.push_back(std::move(feed));
+  }
+  return in.ok();
+}
+
+}  // namespace holdfast::kv

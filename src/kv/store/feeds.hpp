@@ -1,0 +1,79 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace holdfast::kv {
+
+class Databases;
+
+// The arguments of FEED CREATE.
+struct FeedSettings {
+  static constexpr std::size_t kNameBytesMax = 4096;  // of the stream's key, and of the prefix
+  static constexpr std::uint32_t kValueBytesMax = 64 << 10;
+
+  std::uint32_t database = 0;
+  std::string stream = {};
+  std::string prefix = {};
+  std::uint32_t maxlen = 10'000;
+  std::uint32_t value_bytes = 0;  // entries have strings up to this length; zero: no values
+  std::uint32_t ttl_s = 0;        // zero: the feed lasts until FEED DROP
+
+  bool operator==(const FeedSettings&) const = default;
+};
+
+struct Feed : FeedSettings {
+  std::uint64_t last = 0;        // the number of its newest entry
+  std::uint64_t renewed_ms = 0;  // session time of the last FEED CREATE
+
+  std::uint64_t end_ms() const { return renewed_ms + std::uint64_t{ttl_s} * 1000; }
+  bool covers(std::uint32_t number, std::string_view key) const {
+    return database == number && key.starts_with(prefix);
+  }
+};
+
+// The feeds of all databases, which are part of the replicated state; see docs/feeds.md. They are
+// kept apart from their streams, so their numbers go on when a stream is deleted. FeedWriter makes
+// the entries.
+class Feeds {
+ public:
+  static constexpr std::size_t kCountMax = 1024;
+
+  bool empty() const { return feeds_.empty(); }
+  std::size_t size() const { return feeds_.size(); }
+  Feed& operator[](std::size_t index) { return feeds_[index]; }
+  auto begin() const { return feeds_.begin(); }
+  auto end() const { return feeds_.end(); }
+
+  // Returns null if no feed has this stream. The pointer is valid until a feed is added or dropped.
+  Feed* find(std::uint32_t database, std::string_view stream);
+  // Whether a feed writes to this key. Such a key is in no feed, and must never be evicted.
+  bool is_stream(std::uint32_t database, std::string_view key) const {
+    return std::ranges::any_of(
+        feeds_, [&](const Feed& feed) { return feed.database == database && feed.stream == key; });
+  }
+
+  // Adds a feed with an empty stream. REQUIRES: the stream's key is missing, and is no feed's.
+  Feed& add(FeedSettings settings, Databases& databases);
+  // Removes a feed and its stream. Returns false if there is no such feed.
+  bool drop(std::uint32_t database, std::string_view stream, Databases& databases);
+  void drop_expired(std::uint64_t session_time_ms, Databases& databases);
+  // A feed belongs to the number of its database. So after SWAPDB, this moves the streams back.
+  void keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const;
+
+  // For snapshots and digests; empty if there has never been a feed. restore() returns false if the
+  // bytes are malformed.
+  std::string encoded() const;
+  bool restore(std::string_view encoded);
+
+ private:
+  std::vector<Feed> feeds_;  // in the order of their creation
+  // A new feed begins above the numbers of all dropped ones. So a reader sees a gap if its feed was
+  // dropped and created again.
+  std::uint64_t above_dropped_ = 0;
+};
+
+}  // namespace holdfast::kv
