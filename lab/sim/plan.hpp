@@ -90,6 +90,7 @@ struct Plan {
   std::size_t queue_clients = 0;    // see QueueClient
   std::size_t message_clients = 0;  // see MessageClient
   bool has_low_limits = false;      // see RefusedClient
+  bool has_feed = false;            // see FeedClient
   Mix mix;
   Pace pace;
 

@@ -9,6 +9,7 @@
 #include "base/check.hpp"
 #include "lincheck/check.hpp"
 #include "sim/any_node_check.hpp"
+#include "sim/feed_client.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
 #include "sim/queue_client.hpp"
@@ -105,7 +106,8 @@ class Run {
   std::map<bool, Jobs> jobs_;  // by whether the clients of the queue use ONCE
   std::vector<std::unique_ptr<Client>> clients_;
   std::unique_ptr<StaleReader> stale_reader_;
-  std::uint32_t swapped_ = 0;  // its contents are in database 0 now; see read()
+  FeedClient* feed_client_ = nullptr;  // one of clients_
+  std::uint32_t swapped_ = 0;          // its contents are in database 0 now; see read()
 };
 
 void Run::make_clients() {
@@ -142,6 +144,12 @@ void Run::make_clients() {
   for (std::size_t i = 1; i <= plan_.message_clients; ++i) {
     clients_.push_back(std::make_unique<MessageClient>(
         cluster_, result_.counters, others + plan_.queue_clients + i, rng.fork()));
+  }
+  if (plan_.has_feed) {
+    auto reader = std::make_unique<FeedClient>(cluster_, result_.counters, clients_.size() + 3,
+                                               Rng(plan_.seed + 78));
+    feed_client_ = reader.get();
+    clients_.push_back(std::move(reader));
   }
   if (!plan_.has_low_limits) return;
   cluster_.monitor().check_refusals(plan_.replica.limits, result_.counters);
@@ -183,6 +191,7 @@ void Run::heal_and_check() {
       throw Violation("the states of the nodes did not become equal in time");
     }
   }
+  if (feed_client_ != nullptr) feed_client_->check_copy();
   check_queues();
   check_appends();
   check_expired();
