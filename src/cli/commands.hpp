@@ -16,6 +16,7 @@ namespace holdfast::cli {
 void add_server_command(CLI::App& app, int& exit_code);
 void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
+void add_watch_command(CLI::App& app);
 void add_status_command(CLI::App& app, int& exit_code);
 void add_doctor_command(CLI::App& app, int& exit_code);
 void add_member_command(CLI::App& app, int& exit_code);

@@ -222,6 +222,7 @@ TEST_F(Startup, Help_IsPrintedForEveryCommand) {
                               "put",
                               "get",
                               "append",
+                              "watch",
                               "status",
                               "demo",
                               "log",

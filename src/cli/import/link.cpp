@@ -197,12 +197,16 @@ Link Cluster::connect() {
 
 void Cluster::learn_members(const Address& address) {
   const auto members = client::ask_members(address, access_);
-  if (!members) return;
-  for (const client::NodeStatus& member : *members) {
+  if (members) add_addresses(*members, address, addresses_);
+}
+
+void add_addresses(const std::vector<client::NodeStatus>& members, const Address& asked,
+                   std::vector<Address>& known) {
+  for (const client::NodeStatus& member : members) {
     const auto other = Address::parse(member.text("client_address"));
     // A loopback address of another machine would lead to some server on this one.
-    if (!other || (other->is_loopback() && !address.is_loopback())) continue;
-    if (std::ranges::find(addresses_, *other) == addresses_.end()) addresses_.push_back(*other);
+    if (!other || (other->is_loopback() && !asked.is_loopback())) continue;
+    if (std::ranges::find(known, *other) == known.end()) known.push_back(*other);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "cli/import/terminal.hpp"
 #include "client/access.hpp"
 #include "client/connection.hpp"
+#include "client/node_status.hpp"
 
 // Connections to the source and to the cluster.
 namespace holdfast::cli::importing {
@@ -77,6 +78,10 @@ class Link {
   std::string name_;
   client::Connection connection_;
 };
+
+// Adds the client addresses of the members, as the node `asked` has named them, to `known`.
+void add_addresses(const std::vector<client::NodeStatus>& members, const Address& asked,
+                   std::vector<Address>& known);
 
 // Finds a node that serves. It learns the addresses of all members, so that it can go on when the
 // nodes that the user has named are down.

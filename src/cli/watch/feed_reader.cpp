@@ -1,0 +1,134 @@
+#include "cli/watch/feed_reader.hpp"
+
+#include <fmt/format.h>
+
+#include <random>
+#include <utility>
+
+#include "base/integer.hpp"
+#include "cli/import/terminal.hpp"
+
+namespace holdfast::cli::watching {
+namespace {
+
+using importing::Failure;
+using importing::Fields;
+using importing::in_quotes;
+using importing::items_in;
+using importing::text_in;
+
+constexpr std::string_view kOwnFeeds = "holdfast:watch:";
+constexpr auto kRenewalPause = std::chrono::seconds(5);
+
+std::string new_feed_key() {
+  std::random_device random;
+  return fmt::format("{}{:08x}{:08x}", kOwnFeeds, random(), random());
+}
+
+Change change_of(const Fields& entry) {
+  Change change{.event = entry.text("event"),
+                .key = entry.text("key"),
+                .revision = entry.number("revision"),
+                .type = entry.text("type")};
+  if (entry.texts.contains("value")) change.value = Words{entry.text("value")};
+  return change;
+}
+
+}  // namespace
+
+FeedReader::FeedReader(AnyNode& node, const WatchOptions& options)
+    : node_(node), options_(options), key_(options.feed.empty() ? new_feed_key() : options.feed) {}
+
+FeedReader::~FeedReader() {
+  if (!is_created_ || node_.try_call({"FEED", "DROP", key_})) return;
+  importing::notice("can't drop the feed " + key_ + "; the cluster does that after a minute");
+}
+
+std::vector<Fields> FeedReader::list_feeds() {
+  std::vector<Fields> feeds;
+  const resp::Value reply = node_.call({"FEED", "LIST"});
+  for (const resp::Value& item : items_in(reply)) {
+    Fields feed = Fields::of_pairs(item);
+    if (feed.number("database") == options_.database) feeds.push_back(std::move(feed));
+  }
+  return feeds;
+}
+
+// These two return the number of the feed's last entry.
+std::uint64_t FeedReader::create_feed() {
+  try {
+    const resp::Value last = node_.call({"FEED", "CREATE", key_, options_.prefix, "MAXLEN",
+                                         "100000", "VALUES", "1024", "TTL", "60"});
+    is_created_ = true;
+    return parse_unsigned<std::uint64_t>(text_in(last)).value_or(0);
+  } catch (const Failure& failure) {
+    if (!std::string_view(failure.what()).contains("NOPERM")) throw;
+    throw Failure(fmt::format(
+        "{}. A watch must be allowed to read {} and to use the keys '{}*', or needs --feed",
+        failure.what(), in_quotes(options_.prefix + "*"), kOwnFeeds));
+  }
+}
+
+std::uint64_t FeedReader::find_feed() {
+  for (const Fields& feed : list_feeds()) {
+    if (feed.text("key") != key_) continue;
+    if (options_.prefix.starts_with(feed.text("prefix"))) return feed.number("last");
+    throw Failure(fmt::format("the feed {} has only the keys that begin with {}", in_quotes(key_),
+                              in_quotes(feed.text("prefix"))));
+  }
+  throw Failure(fmt::format("database {} has no feed {} that this user may read; see FEED LIST",
+                            options_.database, in_quotes(key_)));
+}
+
+void FeedReader::note_end() {
+  end_ = options_.feed.empty() ? create_feed() : find_feed();
+  renewed_ = Clock::now();
+}
+
+void FeedReader::begin_now() {
+  note_end();
+  position_ = end_;
+  unfinished_.clear();
+  streams_.clear();
+  for (const Fields& feed : list_feeds()) streams_.insert(feed.text("key"));
+}
+
+void FeedReader::keep_alive() {
+  if (Clock::now() >= renewed_ + kRenewalPause) note_end();
+}
+
+bool FeedReader::is_stream(const std::string& key) const {
+  return key.starts_with(kOwnFeeds) || streams_.contains(key);
+}
+
+std::vector<Change> FeedReader::read() {
+  keep_alive();
+  if (end_ < position_) throw TrackLost("the cluster has gone back to earlier data");
+  const resp::Value reply = node_.call({"XREAD", "COUNT", "1000", "BLOCK", "250", "STREAMS", key_,
+                                        std::to_string(position_) + "-0"});
+  const auto& streams = items_in(reply);
+  // The stream was deleted or trimmed, and nothing has been added since.
+  if (streams.empty() && (is_behind() || is_inside_request())) {
+    throw TrackLost("changes are missing in the feed");
+  }
+  std::vector<Change> changes;
+  if (streams.empty()) return changes;
+  for (const resp::Value& item : items_in(items_in(streams[0]).at(1))) {
+    if (text_in(items_in(item).at(0)) != std::to_string(++position_) + "-0") {
+      throw TrackLost("changes are missing in the feed");
+    }
+    end_ = std::max(end_, position_);
+    const Fields entry = Fields::of_pairs(items_in(item).at(1));
+    if (entry.text("event") == "reset") throw TrackLost("the database was flushed or swapped");
+    if (entry.text("key").starts_with(options_.prefix)) unfinished_.push_back(change_of(entry));
+    if (entry.number("more") > 0) continue;
+    for (std::size_t more = unfinished_.size(); Change & change : unfinished_) {
+      change.more = --more;
+      changes.push_back(std::move(change));
+    }
+    unfinished_.clear();
+  }
+  return changes;
+}
+
+}  // namespace holdfast::cli::watching

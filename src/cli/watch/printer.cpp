@@ -1,0 +1,117 @@
+#include "cli/watch/printer.hpp"
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/locale/utf.hpp>
+#include <cerrno>
+#include <climits>
+#include <system_error>
+
+#include "cli/import/terminal.hpp"
+
+namespace holdfast::cli::watching {
+namespace {
+
+namespace utf = boost::locale::utf;
+
+std::string in_hex(std::string_view bytes, std::string_view before_each) {
+  std::string text;
+  for (const char byte : bytes) {
+    text += fmt::format("{}{:02x}", before_each, static_cast<unsigned char>(byte));
+  }
+  return text;
+}
+
+// Returns a string of JSON, or one that redis-cli reads. JSON has no string for bytes that are not
+// UTF-8, so these become an object.
+std::string as_string(std::string_view bytes, bool json) {
+  std::string text = "\"";
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const char* end = rest.data();
+    const utf::code_point code = utf::utf_traits<char>::decode(end, rest.data() + rest.size());
+    const bool is_valid = code != utf::illegal && code != utf::incomplete;
+    if (!is_valid && json) return R"({"hex":")" + in_hex(bytes, "") + "\"}";
+    const std::string_view character(rest.data(), is_valid ? end : rest.data() + 1);
+    rest.remove_prefix(character.size());
+    if (code == '"' || code == '\\') {
+      text += {'\\', character[0]};
+    } else if (code == '\n') {
+      text += "\\n";
+    } else if (!is_valid || code < ' ' || (code >= 0x7f && code < 0xa0)) {
+      text += json ? fmt::format("\\u{:04x}", code) : in_hex(character, "\\x");
+    } else {
+      text += character;
+    }
+  }
+  return text + '"';
+}
+
+std::string text_line(const Change& change) {
+  const std::string key = as_string(change.key, false);
+  const bool is_plain = !change.key.empty() && key.size() == change.key.size() + 2 &&
+                        change.key.find_first_of(" '") == std::string::npos;
+  std::string line = change.event + " " + (is_plain ? change.key : key);
+  if (change.type == "none") return line;
+  if (change.type != "string" || !change.value) line += " (" + change.type + ")";
+  if (!change.value) return line;
+  for (const std::string& element : *change.value) line += " " + as_string(element, false);
+  return line;
+}
+
+std::string json_line(const Change& change) {
+  std::string line =
+      fmt::format(R"({{"event":{},"key":{},"revision":{},"type":{})", as_string(change.event, true),
+                  as_string(change.key, true), change.revision, as_string(change.type, true));
+  if (change.value) {
+    std::string elements;
+    for (const std::string& element : *change.value) {
+      elements += (elements.empty() ? "" : ",") + as_string(element, true);
+    }
+    line += R"(,"value":)" + (change.type == "string" ? elements : "[" + elements + "]");
+  }
+  return line + fmt::format(R"(,"more":{}}})", change.more);
+}
+
+}  // namespace
+
+void Printer::print(const Change& change) {
+  constexpr std::size_t kBufferBytes = 64 << 10;
+  lines_ += (json_ ? json_line(change) : text_line(change)) + "\n";
+  if (lines_.size() >= kBufferBytes) flush();
+}
+
+void Printer::print_mark(std::string_view event) {
+  lines_ += json_ ? fmt::format("{{\"event\":\"{}\"}}\n", event) : std::string(event) + "\n";
+}
+
+// It writes no more than a pipe takes at once, so that a reader that has stopped does not keep
+// Ctrl-C from working.
+void Printer::flush() {
+  constexpr int kWaitMs = 200;
+  std::string_view rest = lines_;
+  while (true) {
+    pollfd out{STDOUT_FILENO, POLLOUT, 0};
+    ::poll(&out, 1, rest.empty() ? 0 : kWaitMs);
+    if ((out.revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) throw OutputClosed();
+    if (rest.empty()) break;
+    if (out.revents == 0) {
+      importing::stop_if_interrupted();
+      continue;
+    }
+    const ssize_t size =
+        ::write(STDOUT_FILENO, rest.data(), std::min<std::size_t>(rest.size(), PIPE_BUF));
+    if (size >= 0) {
+      rest.remove_prefix(static_cast<std::size_t>(size));
+    } else if (errno == EPIPE) {
+      throw OutputClosed();
+    } else if (errno != EINTR && errno != EAGAIN) {
+      throw std::system_error(errno, std::generic_category(), "can't write the output");
+    }
+  }
+  lines_.clear();
+}
+
+}  // namespace holdfast::cli::watching

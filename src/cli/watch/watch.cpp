@@ -1,0 +1,212 @@
+#include "cli/watch.hpp"
+
+#include <csignal>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "cli/import/terminal.hpp"
+#include "cli/watch/feed_reader.hpp"
+
+namespace holdfast::cli::watching {
+namespace {
+
+using importing::items_in;
+using importing::text_in;
+
+constexpr std::size_t kElementsMax = 100;  // larger collections are shown without their elements
+constexpr std::size_t kKeysAtOnce = 500;
+
+// Only the beginning of a long prefix is used, because the length of a pattern is limited.
+std::string pattern_for(std::string_view prefix) {
+  constexpr std::size_t kUsedBytes = 400;
+  std::string pattern;
+  for (const char c : prefix.substr(0, kUsedBytes)) pattern += {'\\', c};
+  return pattern + "*";
+}
+
+// Returns no words for a stream or a missing key.
+Words command_for_value(const Change& change) {
+  const std::string most = std::to_string(kElementsMax);
+  const std::string beyond = std::to_string(kElementsMax + 1);
+  if (change.type == "string") return {"GET", change.key};
+  if (change.type == "hash") return {"HSCAN", change.key, "0", "COUNT", beyond};
+  if (change.type == "set") return {"SSCAN", change.key, "0", "COUNT", beyond};
+  if (change.type == "list") return {"LRANGE", change.key, "0", most};
+  if (change.type == "zset") return {"ZRANGE", change.key, "0", most, "WITHSCORES"};
+  return {};
+}
+
+std::optional<Words> value_in(const resp::Value& reply, const std::string& type) {
+  if (type == "string") return Words{text_in(reply)};
+  const bool is_scan = type == "hash" || type == "set";
+  if (is_scan && text_in(items_in(reply).at(0)) != "0") return std::nullopt;
+  Words elements;
+  for (const resp::Value& item : items_in(is_scan ? items_in(reply).at(1) : reply)) {
+    elements.push_back(text_in(item));
+  }
+  const std::size_t most = type == "hash" || type == "zset" ? 2 * kElementsMax : kElementsMax;
+  return elements.size() <= most ? std::optional(std::move(elements)) : std::nullopt;
+}
+
+std::uint64_t revision_in(const resp::Value& reply) {
+  const auto* number = std::get_if<std::int64_t>(&reply.value);
+  return number == nullptr ? 0 : static_cast<std::uint64_t>(*number);
+}
+
+class Watch {
+ public:
+  explicit Watch(const WatchOptions& options)
+      : options_(options), node_(options), feed_(node_, options), printer_(options.json) {}
+
+  [[noreturn]] void run();
+
+ private:
+  using Keys = std::map<std::string, Change>;
+
+  void print_state();
+  Keys scan();
+  void add_keys(const Words& names, Keys& keys);
+  void fetch_values(const std::vector<Change*>& changes);
+  void fetch_some_values(std::span<Change* const> changes);
+  void print_changes();
+
+  const WatchOptions& options_;
+  AnyNode node_;
+  FeedReader feed_;
+  Printer printer_;
+};
+
+void Watch::run() {
+  for (bool has_printed = false;;) {
+    try {
+      print_state();
+      has_printed = true;
+      while (true) print_changes();
+    } catch (const TrackLost& lost) {
+      importing::notice(std::string(lost.what()) + "; reading the state again");
+      if (std::exchange(has_printed, false)) printer_.print_mark("reset");
+      printer_.flush();
+    }
+  }
+}
+
+// Keys change while they are scanned. The feed has all those changes, so with them the result is
+// the state at one moment.
+void Watch::print_state() {
+  feed_.begin_now();
+  Keys keys = scan();
+  feed_.note_end();
+  std::map<std::string, Change> changed;
+  while (feed_.is_behind() || feed_.is_inside_request()) {
+    for (Change& change : feed_.read()) changed[change.key] = change;
+  }
+  std::vector<Change*> remaining;
+  for (auto& [key, change] : changed) {
+    keys.erase(key);
+    if (change.type != "none") remaining.push_back(&(keys[key] = std::move(change)));
+  }
+  fetch_values(remaining);
+  for (auto& [key, change] : keys) {
+    change.event = "state";
+    change.more = 0;
+    printer_.print(change);
+  }
+  printer_.print_mark("ready");
+  printer_.flush();
+}
+
+Watch::Keys Watch::scan() {
+  Keys keys;
+  importing::StatusLine status;
+  const std::string pattern = pattern_for(options_.prefix);
+  for (std::string cursor; cursor != "0";) {
+    feed_.keep_alive();
+    if (status.is_due()) status.show("scanning: " + std::to_string(keys.size()) + " keys so far");
+    const resp::Value page =
+        node_.call({"SCAN", cursor.empty() ? "0" : cursor, "MATCH", pattern, "COUNT", "1000"});
+    cursor = text_in(items_in(page).at(0));
+    Words names;
+    for (const resp::Value& item : items_in(items_in(page).at(1))) {
+      std::string name = text_in(item);
+      if (name.starts_with(options_.prefix) && !feed_.is_stream(name)) {
+        names.push_back(std::move(name));
+      }
+    }
+    if (!names.empty()) add_keys(names, keys);
+  }
+  return keys;
+}
+
+void Watch::add_keys(const Words& names, Keys& keys) {
+  std::vector<Words> commands;
+  for (const std::string& name : names) {
+    commands.push_back({"REVISION", name});
+    commands.push_back({"TYPE", name});
+  }
+  const auto replies = node_.call_all(commands);
+  std::vector<Change*> added;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const auto* type = std::get_if<resp::Value::Status>(&replies[2 * i + 1].value);
+    if (type == nullptr || type->text == "none") continue;
+    keys[names[i]] = {
+        .event = {}, .key = names[i], .revision = revision_in(replies[2 * i]), .type = type->text};
+    added.push_back(&keys[names[i]]);
+  }
+  fetch_values(added);
+}
+
+void Watch::fetch_values(const std::vector<Change*>& changes) {
+  std::vector<Change*> lacking;
+  for (Change* change : changes) {
+    if (!change->value && !command_for_value(*change).empty()) lacking.push_back(change);
+  }
+  for (std::size_t at = 0; at < lacking.size(); at += kKeysAtOnce) {
+    fetch_some_values(std::span(lacking).subspan(at, std::min(kKeysAtOnce, lacking.size() - at)));
+  }
+}
+
+// A value belongs to a change only if the key still has the revision of the change afterwards.
+// Otherwise the change stays without a value, and the feed has a later one.
+void Watch::fetch_some_values(std::span<Change* const> changes) {
+  feed_.keep_alive();
+  std::vector<Words> commands;
+  for (const Change* change : changes) {
+    commands.push_back(command_for_value(*change));
+    commands.push_back({"REVISION", change->key});
+  }
+  const auto replies = node_.call_all(commands);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    Change& change = *changes[i];
+    if (revision_in(replies[2 * i + 1]) == change.revision && !replies[2 * i].is_error()) {
+      change.value = value_in(replies[2 * i], change.type);
+    }
+  }
+}
+
+void Watch::print_changes() {
+  std::vector<Change> changes = feed_.read();
+  std::map<std::string_view, Change*> last_by_key;
+  for (Change& change : changes) last_by_key[change.key] = &change;
+  std::vector<Change*> newest;
+  newest.reserve(last_by_key.size());
+  for (const auto& [key, change] : last_by_key) newest.push_back(change);
+  fetch_values(newest);
+  for (const Change& change : changes) printer_.print(change);
+  printer_.flush();
+}
+
+}  // namespace
+}  // namespace holdfast::cli::watching
+
+void holdfast::cli::watch_prefix(const WatchOptions& options) {
+  static_cast<void>(std::signal(SIGPIPE, SIG_IGN));  // so that the feed is dropped
+  importing::catch_interruptions();
+  try {
+    watching::Watch(options).run();
+  } catch (const importing::Interrupted&) {
+    return;
+  } catch (const watching::OutputClosed&) {
+    return;
+  }
+}
