@@ -49,6 +49,8 @@ class File {
   // Disk::sync_dir(). An error is final: nobody knows what is on the disk then, and a second call
   // may succeed although the data was not written.
   [[nodiscard]] virtual IoResult<void> sync() = 0;
+  // Whether a reader may start a thread that reads ahead. The simulator has only one thread.
+  virtual bool allows_threads() const { return false; }
 };
 
 // A locked file. The destructor releases the lock, and so does the end of the process.

@@ -49,6 +49,8 @@ class PosixFile final : public File {
  public:
   PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
+  bool allows_threads() const override { return true; }
+
   IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
     auto end = this->size();
     if (!end) return std::unexpected(end.error());

@@ -1,27 +1,48 @@
 #include "storage/snapshot/snapshot_read.hpp"
 
+#include <future>
+#include <optional>
+#include <utility>
+#include <vector>
+
 namespace holdfast::storage {
 namespace {
 
 using Outcome = std::expected<void, StorageError>;
 
+// A thread is started for each batch, which takes little time compared with reading this much.
+constexpr std::size_t kBatchBytes = 2 << 20;
+
+// The chunks of consecutive blocks.
+struct Batch {
+  struct Chunk {
+    std::uint64_t offset;  // of its block
+    std::string bytes;
+  };
+  std::vector<Chunk> chunks;
+  std::size_t bytes = 0;
+  std::optional<Outcome> end;  // is set if the footer or an error follows the chunks
+};
+
 // Reads and verifies the blocks and the footer of a snapshot file.
 class SnapshotReader {
  public:
-  SnapshotReader(File& file, const std::string& path, const DecodedSnapshotHeader& header,
-                 const ChunkVisitor& visit)
+  SnapshotReader(File& file, const std::string& path, std::uint64_t file_bytes,
+                 const DecodedSnapshotHeader& header)
       : file_(file),
         path_(path),
-        visit_(visit),
         seed_(header.seed),
+        file_bytes_(file_bytes),
         offset_(header.bytes),
         verifier_(header.seed) {}
 
-  Outcome run();
+  // REQUIRES: no earlier batch was the end.
+  Batch next_batch();
 
  private:
+  // Adds the next chunk to the batch. Returns the outcome of the whole reading if there is none.
+  std::optional<Outcome> read_block(Batch& batch);
   std::expected<BlockHead, StorageError> read_head();
-  Outcome read_chunk(const BlockHead& head, std::string_view body);
   Outcome read_footer(const BlockHead& head, std::string_view body);
   // Returns `size` bytes. A file that ends before them is damaged.
   std::expected<std::string, StorageError> read(std::uint64_t offset, std::uint64_t size);
@@ -31,26 +52,30 @@ class SnapshotReader {
 
   File& file_;
   const std::string& path_;
-  const ChunkVisitor& visit_;
   std::uint64_t seed_;
-  std::uint64_t file_bytes_ = 0;
+  std::uint64_t file_bytes_;
   std::uint64_t offset_;  // of the block being read
   BlockVerifier verifier_;
 };
 
-Outcome SnapshotReader::run() {
-  const auto size = file_.size();
-  if (!size) return std::unexpected(size.error());
-  file_bytes_ = *size;
-  for (;;) {
-    const auto head = read_head();
-    if (!head) return std::unexpected(head.error());
-    const auto body = read(offset_ + kBlockHeadBytes, head->stored_bytes);
-    if (!body) return std::unexpected(body.error());
-    if (head->type == BlockType::kFooter) return read_footer(*head, *body);
-    if (auto done = read_chunk(*head, *body); !done) return done;
-    offset_ += kBlockHeadBytes + head->stored_bytes;
-  }
+Batch SnapshotReader::next_batch() {
+  Batch batch;
+  while (!batch.end && batch.bytes < kBatchBytes) batch.end = read_block(batch);
+  return batch;
+}
+
+std::optional<Outcome> SnapshotReader::read_block(Batch& batch) {
+  const auto head = read_head();
+  if (!head) return Outcome(std::unexpected(head.error()));
+  const auto body = read(offset_ + kBlockHeadBytes, head->stored_bytes);
+  if (!body) return Outcome(std::unexpected(body.error()));
+  if (head->type == BlockType::kFooter) return read_footer(*head, *body);
+  auto chunk = verifier_.chunk(*head, *body, offset_);
+  if (!chunk) return Outcome(damaged("a block is damaged"));
+  batch.bytes += chunk->size();
+  batch.chunks.push_back({offset_, std::move(*chunk)});
+  offset_ += kBlockHeadBytes + head->stored_bytes;
+  return std::nullopt;
 }
 
 std::expected<BlockHead, StorageError> SnapshotReader::read_head() {
@@ -59,15 +84,6 @@ std::expected<BlockHead, StorageError> SnapshotReader::read_head() {
   const auto head = decode_block_head(*bytes, seed_, offset_);
   if (!head) return damaged("a block's head is damaged");
   return *head;
-}
-
-Outcome SnapshotReader::read_chunk(const BlockHead& head, std::string_view body) {
-  const auto chunk = verifier_.chunk(head, body, offset_);
-  if (!chunk) return damaged("a block is damaged");
-  if (!visit_(*chunk)) {
-    return damaged("the block's checksum is correct, but its content is not part of a state");
-  }
-  return {};
 }
 
 Outcome SnapshotReader::read_footer(const BlockHead& head, std::string_view body) {
@@ -87,6 +103,30 @@ std::expected<std::string, StorageError> SnapshotReader::read(std::uint64_t offs
   if (!bytes) return std::unexpected(bytes.error());
   if (bytes->size() != size) return damaged("the file ends too early");
   return std::move(*bytes);
+}
+
+// Another thread reads, verifies and decompresses the next batch while this one is visited. After
+// a huge chunk it does not, so that two of them are never in memory at once.
+Outcome visit_chunks(File& file, const std::string& path, const DecodedSnapshotHeader& header,
+                     const ChunkVisitor& visit) {
+  const auto size = file.size();
+  if (!size) return std::unexpected(size.error());
+  SnapshotReader reader(file, path, *size, header);
+  const auto read_next = [&](bool is_ahead) {
+    const auto when = is_ahead ? std::launch::async | std::launch::deferred : std::launch::deferred;
+    return std::async(when, &SnapshotReader::next_batch, &reader);
+  };
+  for (std::future<Batch> next = read_next(false);;) {
+    Batch batch = next.get();
+    if (!batch.end) next = read_next(file.allows_threads() && batch.bytes < 8 * kBatchBytes);
+    for (Batch::Chunk& chunk : batch.chunks) {
+      if (visit(std::exchange(chunk.bytes, {}))) continue;
+      return std::unexpected(
+          damaged_at(path, chunk.offset,
+                     "the block's checksum is correct, but its content is not part of a state"));
+    }
+    if (batch.end) return *batch.end;
+  }
 }
 
 }  // namespace
@@ -116,7 +156,7 @@ std::expected<SnapshotHeader, StorageError> read_snapshot(File& file, const std:
                                                           const ChunkVisitor& visit) {
   auto header = read_snapshot_header(file, path);
   if (!header) return std::unexpected(header.error());
-  if (auto done = SnapshotReader(file, path, *header, visit).run(); !done) {
+  if (auto done = visit_chunks(file, path, *header, visit); !done) {
     return std::unexpected(done.error());
   }
   return std::move(header->header);

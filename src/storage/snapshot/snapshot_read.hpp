@@ -16,9 +16,9 @@ StorageError incomplete_state(const std::string& path);
 // Receives one chunk of the state. Returns false if it is invalid, which ends the reading.
 using ChunkVisitor = std::function<bool(std::string_view chunk)>;
 
-// Reads and verifies a whole snapshot or backup, with one block in memory at a time. If it returns
-// an error, the caller must discard what `visit` has received, because the end of the file may be
-// missing.
+// Reads and verifies a whole snapshot or backup, with a few megabytes or one block in memory at a
+// time. `visit` runs on the calling thread. If the function returns an error, the caller must
+// discard what `visit` has received, because the end of the file may be missing.
 [[nodiscard]] std::expected<SnapshotHeader, StorageError> read_snapshot(Disk& disk,
                                                                         const std::string& path,
                                                                         const ChunkVisitor& visit);

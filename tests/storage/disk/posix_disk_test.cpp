@@ -12,6 +12,7 @@
 
 #include "storage/data_folder.hpp"
 #include "storage/log/wal.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -43,6 +44,35 @@ TEST_F(PosixDiskTest, File_ReadsWhatWasWritten) {
   const auto replaced = disk_.open(path, OpenMode::kCreate);
   ASSERT_TRUE(replaced);
   EXPECT_EQ(*(*replaced)->size(), 0u);
+}
+
+TEST_F(PosixDiskTest, SnapshotThatIsReadAhead_IsVisitedInOrderUpToTheFirstError) {
+  constexpr std::size_t kChunks = 12, kDamaged = 9;
+  SnapshotEncoder encoder({.number = 1, .meta = {.last = {Index(1), Term(1)}, .membership = {}}});
+  std::string bytes(encoder.header());
+  std::vector<std::size_t> offsets;
+  for (std::size_t i = 0; i < kChunks; ++i) {
+    offsets.push_back(bytes.size());
+    bytes += encoder.block(std::string(1 << 20, static_cast<char>(i)));
+  }
+  auto file = disk_.open(dir_ + "/file", OpenMode::kCreate);
+  ASSERT_TRUE(file && (*file)->write_at(0, bytes + encoder.footer()));
+  std::size_t seen = 0;
+  const auto error_if_refused = [&](std::size_t refused) {
+    seen = 0;
+    const auto read = read_snapshot(disk_, dir_ + "/file", [&](std::string_view chunk) {
+      EXPECT_EQ(static_cast<std::size_t>(chunk.back()), seen);
+      return seen++ != refused;
+    });
+    return read ? std::string() : read.error().message;
+  };
+  EXPECT_EQ(error_if_refused(kChunks), "");
+  EXPECT_EQ(seen, kChunks);
+  ASSERT_TRUE((*file)->write_at(offsets[kDamaged], "damage"));
+  EXPECT_TRUE(error_if_refused(kChunks).contains("offset " + std::to_string(offsets[kDamaged])));
+  EXPECT_EQ(seen, kDamaged);
+  EXPECT_TRUE(error_if_refused(6).contains("offset " + std::to_string(offsets[6])));
+  EXPECT_EQ(seen, 7u);
 }
 
 // Fails if a backup is written through a link that somebody else has put into /tmp.
