@@ -328,8 +328,12 @@ Output Replica::take_urgent(Instant now) {
   s.now = now;
   s.notice_leader();
   s.send_writes();
+  const bool has_applied_all = s.committed.empty();
   s.take_effects();
   Output urgent;
+  // While the log is replayed, the next entries are loaded at the same time as these are applied.
+  if (has_applied_all && s.next_load)
+    urgent.snapshot_jobs.emplace_back(*std::exchange(s.next_load, {}));
   urgent.persist = std::exchange(s.output.persist, {});
   urgent.messages = std::exchange(s.output.messages, {});
   return urgent;

@@ -121,7 +121,8 @@ class Replica {
 
   // True if there are committed entries to apply, which may take a while. The caller may then first
   // call take_urgent(), which applies nothing: it returns only Output::persist and
-  // Output::messages, for which the disk and the peers are waiting.
+  // Output::messages, for which the disk and the peers are waiting, and during a replay of the log
+  // the job that loads its next entries.
   bool is_behind() const;
   Output take_urgent(Instant now);
   // Ends the turn: applies committed entries and returns everything that the caller must do.

@@ -126,6 +126,35 @@ TEST_F(Follower, EntryIsWrittenAndAcknowledged_BeforeTheOneBeforeItIsApplied) {
   EXPECT_EQ(node->status().applied_index, Index(2));
 }
 
+TEST_F(Follower, ReplayOfTheLogOnDisk_LoadsOnePartAheadButNotTwo) {
+  Config config;
+  config.raft.id = kThisNode;
+  config.raft.voters = {kItsLeader, kThisNode, NodeId(3)};
+  const raft::Restored disk{.hard_state = {kItsTerm, NodeId()},
+                            .on_disk = {{.last = {Index(4), kItsTerm}, .bytes = 400}},
+                            .entries = {}};
+  node.emplace(config, disk, ++nonce, now);
+  receive(raft::AppendRequest{
+      .term = kItsTerm, .prev_index = Index(4), .prev_term = kItsTerm, .commit = Index(4)});
+  const auto requested = [](const Output& output) {
+    for (const SnapshotJob& job : output.snapshot_jobs) {
+      if (const auto* load = std::get_if<job::LoadEntries>(&job)) return load->first;
+    }
+    return Index();
+  };
+  const auto load = [&](Index index) {
+    const std::vector<raft::Entry> entries{{kItsTerm, raft::EntryKind::kNoop, Payload()}};
+    node->snapshot_done(now, result::EntriesLoaded{kThisNode, {index, kItsTerm}, entries});
+  };
+  ASSERT_EQ(requested(node->take_urgent(now)), Index(1));
+  load(Index(1));
+  ASSERT_EQ(requested(node->take_urgent(now)), Index(2));
+  load(Index(2));
+  EXPECT_EQ(requested(node->take_urgent(now)), Index());
+  EXPECT_EQ(requested(node->take_output(now)), Index(3));
+  EXPECT_EQ(node->status().applied_index, Index(2));
+}
+
 // A snapshot may be installed between take_urgent() and take_output().
 // Kills: entries that were committed before are applied to a state that already includes them.
 TEST_F(Follower, SnapshotAfterTakeUrgent_ReplacesCommittedEntries) {
