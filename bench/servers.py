@@ -88,10 +88,10 @@ def running(words, port, folder_option):
             server.stop()
 
 
-def redis_server(*settings):
+def redis_server(*settings, program="redis-server"):
     """Without settings, it keeps its data only in memory."""
     port = free_port()
-    words = ["redis-server", "--port", port, "--bind", "127.0.0.1", "--save", "", *settings]
+    words = [program, "--port", port, "--bind", "127.0.0.1", "--save", "", *settings]
     return running(words, port, "--dir")
 
 
