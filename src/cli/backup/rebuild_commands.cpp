@@ -216,11 +216,11 @@ void put_expiry(std::string_view key, std::uint64_t expires_ms, std::string& out
 
 void put_commands(const kv::Entry& entry, std::string& out) {
   if (entry.type() == kv::Type::kString) {
-    return put_set(entry.key(), entry.view(), entry.expires_ms, out);
+    return put_set(entry.key(), entry.view(), entry.expires_ms(), out);
   }
   put_command({"DEL", entry.key()}, out);
   put_part(entry.key(), entry.content(), out);
-  put_expiry(entry.key(), entry.expires_ms, out);
+  put_expiry(entry.key(), entry.expires_ms(), out);
 }
 
 void RebuildCommands::put(const kv::Pair& pair, std::string& out) {

@@ -85,7 +85,7 @@ Reply do_restore(Execution& execution, Args args) {
   if (*expires_ms != 0 && *expires_ms <= execution.keyspace().expired_until_ms()) {
     delete_key(execution.keyspace(), args[1]);
   } else {
-    (*entry)->expires_ms = *expires_ms;
+    entry->set_expiry(*expires_ms);
     execution.keyspace().put(std::move(*entry));
     execution.keyspace().report(EventClass::kGeneric, "restore", args[1]);
   }

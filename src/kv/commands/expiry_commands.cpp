@@ -51,7 +51,7 @@ Reply expire(Execution& execution, Args args, ExpiryForm form, std::string_view 
   const auto ms = parse_expiry(args[2], form, command);
   if (!ms) return ms.error();
   const Entry* entry = execution.keyspace().find(args[1]);
-  if (entry == nullptr || !allows(conditions, entry->expires_ms, *ms)) return Reply::integer(0);
+  if (entry == nullptr || !allows(conditions, entry->expires_ms(), *ms)) return Reply::integer(0);
   if (*ms <= static_cast<std::int64_t>(execution.keyspace().expired_until_ms())) {
     delete_key(execution.keyspace(), args[1]);
   } else {
@@ -78,8 +78,8 @@ Reply reply_for_expiry(const Keyspace& keyspace, std::string_view key,
                        const FromExpiry& from_expiry) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr) return Reply::integer(-2);
-  if (entry->expires_ms == 0) return Reply::integer(-1);
-  return size_reply(from_expiry(entry->expires_ms));
+  if (entry->expires_ms() == 0) return Reply::integer(-1);
+  return size_reply(from_expiry(entry->expires_ms()));
 }
 
 Reply do_expire(Execution& execution, Args args) {
@@ -101,7 +101,7 @@ Reply do_pexpireat(Execution& execution, Args args) {
 
 Reply do_persist(Execution& execution, Args args) {
   const Entry* entry = execution.keyspace().find(args[1]);
-  const bool expires = entry != nullptr && entry->expires_ms != 0;
+  const bool expires = entry != nullptr && entry->expires_ms() != 0;
   if (!expires) return Reply::integer(0);
   execution.keyspace().set_expiry(args[1], 0);
   execution.keyspace().report(EventClass::kGeneric, "persist", args[1]);

@@ -27,7 +27,7 @@ std::optional<Reply> store_hyperloglog(Execution& execution, std::string_view ke
                                        HyperLogLogEditor& editor) {
   const std::string& value = editor.finish();
   if (value.size() > execution.value_bytes_max) return too_long(execution);
-  execution.keyspace().set(key, value, old == nullptr ? 0 : old->expires_ms);
+  execution.keyspace().set(key, value, old == nullptr ? 0 : old->expires_ms());
   execution.keyspace().report(EventClass::kString, "pfadd", key);
   return std::nullopt;
 }

@@ -43,7 +43,7 @@ std::optional<Reply> restore_value(Execution& execution, unsigned version, Args 
   auto entry = load_rdb_value(key, words[2], version, execution.value_bytes_max);
   if (!entry && entry.error() == DumpError::kEmpty) return std::nullopt;
   if (!entry) return unloadable(execution, key, entry.error());
-  (*entry)->expires_ms = static_cast<std::uint64_t>(*expires_ms);
+  entry->set_expiry(static_cast<std::uint64_t>(*expires_ms));
   keyspace.put(std::move(*entry));
   keyspace.report(EventClass::kGeneric, "restore", key);
   return std::nullopt;
@@ -181,7 +181,7 @@ Reply do_import_release(Execution& execution, Args args) {
   for (const std::string_view key : args.subspan(2)) {
     const Entry* entry = keyspace.find(key);
     if (entry == nullptr) continue;
-    const std::uint64_t expires_ms = entry->expires_ms;
+    const std::uint64_t expires_ms = entry->expires_ms();
     const auto* hash = find_in<Hash>(entry->content());
     if (hash != nullptr && count_held_fields(*hash) > 0) release_fields(execution, key, *hash);
     if (!kKeyShift.is_held(expires_ms)) continue;

@@ -15,7 +15,7 @@ namespace {
 std::optional<Reply> replace(Execution& execution, std::string_view key, const Entry* old,
                              std::string_view value, std::string_view event) {
   if (value.size() > execution.value_bytes_max) return too_long(execution);
-  execution.keyspace().set(key, value, old == nullptr ? 0 : old->expires_ms);
+  execution.keyspace().set(key, value, old == nullptr ? 0 : old->expires_ms());
   execution.keyspace().report(EventClass::kString, event, key);
   return std::nullopt;
 }

@@ -26,7 +26,7 @@ void store(Keyspace& keyspace, std::string_view key, std::string_view value,
 
 // Sets the value of a key that exists, and keeps its expiry.
 void replace(Keyspace& keyspace, const Entry& old, std::string_view key, std::string_view value) {
-  keyspace.set(key, value, old.expires_ms);
+  keyspace.set(key, value, old.expires_ms());
   keyspace.report(EventClass::kString, "set", key);
 }
 
@@ -189,7 +189,7 @@ Reply do_getex(Execution& execution, Args args) {
   if (!may_reply_with((*entry)->view(), execution)) return transaction_replies_too_long();
   Reply reply = value_or_null(*entry);
   if (options->has(SetOptions::kPersist)) {
-    const bool expired_later = (*entry)->expires_ms != 0;
+    const bool expired_later = (*entry)->expires_ms() != 0;
     execution.keyspace().set_expiry(args[1], 0);
     if (expired_later) execution.keyspace().report(EventClass::kGeneric, "persist", args[1]);
   }
@@ -266,7 +266,8 @@ Reply do_set(Execution& execution, Args args) {
   const auto expires_ms = expiry_in(*options, execution.keyspace(), "set");
   if (!expires_ms) return expires_ms.error();
   if (args[2].size() > execution.value_bytes_max) return too_long(execution);
-  const Entry* old = execution.keyspace().find(args[1]);
+  // Without options, nothing depends on the old value.
+  const Entry* old = args.size() == 3 ? nullptr : execution.keyspace().find(args[1]);
   const bool gets = options->has(SetOptions::kGet);
   if (auto error = refuse_comparison(execution, *options, old)) return std::move(*error);
   if (gets && old != nullptr && old->type() != Type::kString) return wrong_type();

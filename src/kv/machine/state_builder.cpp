@@ -27,6 +27,8 @@ bool StateBuilder::load(StateHeader header) {
   state_->session_time_ms = header.session_time_ms;
   state_->databases.advance(header.cluster_time_ms, 0);
   for (std::uint32_t number = 0; const Revisions& revisions : header.databases) {
+    // No real keyspace has had so many changes, and further ones must still fit into an entry.
+    if (revisions.last > Entry::kRevisionMax / 2) return false;
     state_->databases[number++].restore_revisions(revisions);
   }
   state_->sessions.restore_last_id(header.last_session_id);
@@ -57,8 +59,7 @@ bool StateBuilder::load(std::vector<Session> sessions) {
       sessions, [this](Session& session) { return state_->sessions.restore(std::move(session)); });
 }
 
-// Reserves room for every run first. If a table grew while it is filled in the order of another
-// table, insertions would be slow, because the entries would crowd at its beginning.
+// Reserves room for every run first, so that its table need not grow step by step.
 bool StateBuilder::load(const std::vector<Run>& runs) {
   return std::ranges::all_of(runs, [this](const Run& run) {
     state_->databases[run.database].reserve(run.slot, run.pairs.size());
@@ -74,10 +75,11 @@ bool StateBuilder::load(const Run& run, const Pair& pair) {
     if (!pair.is_complete) return true;
     if (pair.type != Type::kStream && count_in(unfinished_) == 0) return false;
   }
-  EntryHandle entry = is_string ? EntryHandle(pair.key, pair.value)
-                                : EntryHandle(pair.key, std::exchange(unfinished_, Content()));
-  entry->expires_ms = pair.expires_ms;
-  entry->revision = pair.revision;
+  if (pair.revision > Entry::kRevisionMax) return false;
+  EntryHandle entry =
+      is_string ? EntryHandle(pair.key, pair.value, pair.expires_ms)
+                : EntryHandle(pair.key, std::exchange(unfinished_, Content()), pair.expires_ms);
+  entry->set_revision(pair.revision);
   return state_->databases[run.database].restore(run.slot, std::move(entry));
 }
 

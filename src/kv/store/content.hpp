@@ -27,11 +27,8 @@ inline constexpr std::size_t kTypeCount = 6;
 // The name that TYPE replies.
 std::string_view name_of(Type type);
 
-// The length of a short string, whose bytes are in the entry; see Entry.
-struct ShortString {
-  std::uint16_t size = 0;
-  std::uint16_t capacity = 0;  // bytes that are reserved in the entry
-};
+// Stands for a short string, whose bytes are in the entry; see Entry.
+struct ShortString {};
 
 // The value of a key. Small collections are in this object, so that they need no memory besides
 // their elements.

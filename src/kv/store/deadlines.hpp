@@ -20,13 +20,13 @@ class Deadlines {
   // Does nothing if `ms` is zero, which means never.
   void add(std::uint64_t ms, const Entry& entry) {
     if (ms == 0) return;
-    order_.insert({ms, entry.revision, &entry});
+    order_.insert({ms, entry.revision(), &entry});
     sum_ms_ += ms;
   }
   // Must be called before an added entry is moved or destroyed, and before its revision changes.
   void remove(std::uint64_t ms, const Entry& entry) {
     if (ms == 0) return;
-    order_.erase({ms, entry.revision, &entry});
+    order_.erase({ms, entry.revision(), &entry});
     sum_ms_ -= ms;
   }
 

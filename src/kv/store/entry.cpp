@@ -1,7 +1,9 @@
 #include "kv/store/entry.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
+#include <memory>
 #include <new>
 
 #include "base/check.hpp"
@@ -18,140 +20,177 @@ Value::Shared new_string(std::string_view bytes, std::size_t capacity) {
   return string;
 }
 
+// Returns the address after the number, which need not be aligned.
+template <class Number>
+char* store(Number number, char* to) {
+  std::memcpy(to, &number, sizeof(number));
+  return to + sizeof(number);
+}
+
 }  // namespace
 
 std::uint64_t digest_of(const Entry& entry) {
   constexpr std::uint64_t kSeed = 0x4b657973;
   const std::uint64_t key = checksum(entry.key(), kSeed);
-  const std::uint64_t seed = key + entry.expires_ms * kMixing + entry.revision;
+  const std::uint64_t seed = key + entry.expires_ms() * kMixing + entry.revision();
   if (entry.type() == Type::kString) return checksum(entry.view(), seed);
   const auto type = static_cast<std::uint64_t>(entry.type());
   return checksum({}, checksum({}, seed + type) + digest_of(entry.content()));
 }
 
 const Value::Shared& Entry::long_string() const {
-  const auto* bytes = std::get_if<Value::Shared>(&content_);
+  const auto* bytes = std::get_if<Value::Shared>(&content());
   CHECK(bytes != nullptr);
   return *bytes;
 }
 
-Entry* EntryHandle::allocate(std::string_view key, std::size_t capacity) {
-  const auto size = static_cast<std::uint32_t>(key.size());
-  const auto stored = static_cast<std::uint16_t>(std::min<std::uint32_t>(size, Entry::kLongKey));
-  const std::size_t before_key = stored == Entry::kLongKey ? sizeof(size) : 0;
-  void* memory = ::operator new(sizeof(Entry) + before_key + size + capacity);
-  auto* entry = new (memory) Entry(stored, static_cast<std::uint16_t>(capacity));
-  std::memcpy(entry->bytes(), &size, before_key);
-  std::ranges::copy(key, entry->bytes() + before_key);
+// The sizes are those that jemalloc would round up to anyway: multiples of 16, and at most four
+// between two powers of two. So an entry needs no field for its capacity, and a string that grows
+// byte by byte rarely moves.
+std::size_t EntryHandle::block_bytes(std::size_t key_bytes, bool has_expiry,
+                                     ShortBytes short_bytes) {
+  const std::size_t before_value = sizeof(Entry) + key_bytes +
+                                   (key_bytes >= Entry::kLongKey ? sizeof(std::uint32_t) : 0) +
+                                   (has_expiry ? sizeof(std::uint64_t) : 0);
+  const std::size_t bytes =
+      short_bytes ? before_value + *short_bytes : Entry::aligned(before_value) + sizeof(Content);
+  const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
+  return (bytes + step - 1) & ~(step - 1);
+}
+
+Entry* EntryHandle::allocate(std::string_view key, std::uint64_t expires_ms,
+                             ShortBytes short_bytes) {
+  auto* entry = new (::operator new(block_bytes(key.size(), expires_ms != 0, short_bytes))) Entry();
+  entry->key_bytes_ = static_cast<std::uint8_t>(std::min(key.size(), Entry::kLongKey));
+  entry->has_expiry_ = expires_ms != 0;
+  entry->is_short_ = short_bytes.has_value();
+  entry->short_bytes_ = short_bytes.value_or(0) & Entry::kShortBytesMax;
+  char* next = reinterpret_cast<char*>(entry + 1);
+  if (key.size() >= Entry::kLongKey) next = store(static_cast<std::uint32_t>(key.size()), next);
+  next += key.copy(next, key.size());
+  if (expires_ms != 0) store(expires_ms, next);
+  if (!short_bytes) new (entry->content_address()) Content();
   return entry;
 }
 
-Entry* EntryHandle::allocate_like(const Entry& entry, std::string_view key, std::size_t capacity) {
-  Entry* copy = allocate(key, capacity);
-  copy->revision = entry.revision;
-  copy->expires_ms = entry.expires_ms;
-  copy->done_snapshot = entry.done_snapshot;
-  return copy;
-}
-
 void EntryHandle::destroy(Entry* entry) {
-  if (entry == nullptr) return;
-  entry->~Entry();
+  if (!entry->is_short_) std::destroy_at(&entry->stored_content());
   ::operator delete(entry);
 }
 
-EntryHandle::EntryHandle(std::string_view key, std::string_view value)
-    : entry_(allocate(key, value.size() < Value::kSharedFrom ? value.size() : 0)) {
-  assign(value);
+EntryHandle::EntryHandle(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
+  if (value.size() < Value::kSharedFrom) {
+    entry_ = allocate(key, expires_ms, value.size());
+    value.copy(entry_->value_begin(), value.size());
+  } else {
+    *this = EntryHandle(key, Content(new_string(value, value.size())), expires_ms);
+  }
 }
 
-EntryHandle::EntryHandle(std::string_view key, Content content) : entry_(allocate(key, 0)) {
-  entry_->content_ = std::move(content);
+EntryHandle::EntryHandle(std::string_view key, Content content, std::uint64_t expires_ms)
+    : entry_(allocate(key, expires_ms, std::nullopt)) {
+  entry_->stored_content() = std::move(content);
 }
 
 EntryHandle::EntryHandle(std::string_view key, const Entry& original) {
-  const auto* text = std::get_if<ShortString>(&original.content_);
-  entry_ = allocate_like(original, key, text == nullptr ? 0 : text->size);
-  if (text != nullptr) {
-    std::ranges::copy(original.view(), resize(text->size, 0));
+  if (original.is_short_) {
+    *this = EntryHandle(key, original.view(), original.expires_ms());
   } else if (original.type() == Type::kString) {
-    entry_->content_ = original.long_string();
+    *this = EntryHandle(key, Content(original.long_string()), original.expires_ms());
   } else {
-    entry_->content_ = kv::clone(original.content_);
+    *this = EntryHandle(key, kv::clone(original.content()), original.expires_ms());
+  }
+  entry_->set_revision(original.revision());
+  entry_->done_snapshot = original.done_snapshot;
+}
+
+EntryHandle::ShortBytes EntryHandle::short_bytes() const {
+  return entry_->is_short_ ? ShortBytes(entry_->view().size()) : std::nullopt;
+}
+
+EntryHandle EntryHandle::reshape(std::uint64_t expires_ms, ShortBytes short_bytes) const {
+  const std::string_view key = entry_->key();
+  const bool has_expiry = expires_ms != 0;
+  const ShortBytes old_bytes = this->short_bytes();
+  const auto block_for = [&](ShortBytes size) { return block_bytes(key.size(), has_expiry, size); };
+  const bool fits = short_bytes == old_bytes ||
+                    (short_bytes && old_bytes && block_for(short_bytes) == block_for(old_bytes));
+  if (fits && has_expiry == entry_->has_expiry_) {
+    if (has_expiry) store(expires_ms, const_cast<char*>(key.end()));
+    entry_->short_bytes_ = short_bytes.value_or(0) & Entry::kShortBytesMax;
+    return {};
+  }
+  Entry* moved = allocate(key, expires_ms, short_bytes);
+  moved->set_revision(entry_->revision());
+  moved->done_snapshot = entry_->done_snapshot;
+  return EntryHandle(std::exchange(entry_, moved));
+}
+
+void EntryHandle::set_expiry(std::uint64_t expires_ms) const {
+  const EntryHandle old = reshape(expires_ms, short_bytes());
+  if (old.entry_ == nullptr) return;
+  if (old->is_short_) {
+    std::ranges::copy(old->view(), entry_->value_begin());
+  } else {
+    entry_->stored_content() = std::move(old->stored_content());
   }
 }
 
-void EntryHandle::reallocate(std::size_t capacity) const {
-  destroy(std::exchange(entry_, allocate_like(*entry_, entry_->key(), capacity)));
+void EntryHandle::set_long(Value::Shared bytes, std::uint64_t expires_ms) const {
+  reshape(expires_ms, std::nullopt);
+  entry_->stored_content() = std::move(bytes);
 }
 
-void EntryHandle::set_long(Value::Shared bytes) const {
-  // The room for a short string is not needed any more.
-  const auto* text = std::get_if<ShortString>(&entry_->content_);
-  if (text != nullptr && text->capacity > 0) reallocate(0);
-  entry_->content_ = std::move(bytes);
-}
-
-char* EntryHandle::resize(std::size_t size, std::size_t capacity, Sharing sharing) const {
+char* EntryHandle::extend(std::size_t size, Sharing sharing) const {
   if (size >= Value::kSharedFrom) {
-    const auto* bytes = std::get_if<Value::Shared>(&entry_->content_);
+    const auto* bytes = std::get_if<Value::Shared>(&entry_->content());
     if (bytes == nullptr || bytes->use_count() > (sharing == Sharing::kWithJournal ? 2 : 1)) {
-      set_long(new_string(entry_->view().substr(0, size), std::max(size, capacity)));
+      set_long(new_string(entry_->view(), size), entry_->expires_ms());
     }
-    std::string& string = *std::get<Value::Shared>(entry_->content_);
+    std::string& string = *entry_->long_string();
     string.resize(size);
     return string.data();
   }
-  const auto* old = std::get_if<ShortString>(&entry_->content_);
-  const bool fits = old != nullptr && size <= old->capacity && old->capacity / 2 <= size;
-  if (!fits) {
-    const EntryHandle replaced(entry_);
-    entry_ = allocate_like(*replaced, replaced->key(), std::max(size, capacity));
-    const std::string_view kept = replaced->view().substr(0, size);
-    std::ranges::copy(kept, entry_->short_string());
-    std::get<ShortString>(entry_->content_).size = static_cast<std::uint16_t>(kept.size());
-  }
-  char* bytes = entry_->short_string();
-  auto& text = std::get<ShortString>(entry_->content_);
-  if (size > text.size) std::memset(bytes + text.size, 0, size - text.size);
-  text.size = static_cast<std::uint16_t>(size);
+  const std::size_t old_size = entry_->view().size();
+  const EntryHandle old = reshape(entry_->expires_ms(), size);
+  char* bytes = entry_->value_begin();
+  if (old.entry_ != nullptr) std::ranges::copy(old->view(), bytes);
+  std::fill(bytes + old_size, bytes + size, '\0');
   return bytes;
 }
 
-void EntryHandle::assign(std::string_view value) const {
-  if (entry_->type() != Type::kString) entry_->content_ = ShortString();
+void EntryHandle::assign(std::string_view value, std::uint64_t expires_ms) const {
   if (value.size() < Value::kSharedFrom) {
-    std::ranges::copy(value, resize(value.size(), value.size()));
+    const EntryHandle old = reshape(expires_ms, value.size());
+    std::ranges::copy(value, entry_->value_begin());
     return;
   }
-  const auto* bytes = std::get_if<Value::Shared>(&entry_->content_);
+  const auto* bytes = std::get_if<Value::Shared>(&entry_->content());
   const bool is_alone = bytes != nullptr && bytes->use_count() == 1;
   const std::size_t room = is_alone ? (*bytes)->capacity() : 0;
   if (room / 2 <= value.size() && value.size() <= room) {
     (*bytes)->assign(value);
+    set_expiry(expires_ms);
   } else {  // the old bytes may be shared, so they are not copied or changed
-    set_long(new_string(value, value.size()));
+    set_long(new_string(value, value.size()), expires_ms);
   }
 }
 
 void EntryHandle::append(std::string_view more, Sharing sharing) const {
   const std::size_t old = entry_->view().size();
   const std::size_t size = old + more.size();
-  // A value that has grown once will probably grow again.
-  const std::size_t capacity = size + size / 2;
-  char* bytes = resize(size, std::min(capacity, std::max(size, Value::kSharedFrom - 1)), sharing);
-  std::ranges::copy(more, bytes + old);
+  std::ranges::copy(more, extend(size, sharing) + old);
 }
 
 void EntryHandle::discard_large(collection::Garbage& garbage) const {
   constexpr std::size_t kLargeBytes = 64 << 10;
   if (entry_->type() == Type::kString || entry_->value_bytes() < kLargeBytes) return;
-  discard(entry_->content_, garbage);
+  discard(entry_->stored_content(), garbage);
 }
 
 std::span<char> EntryHandle::edit(std::size_t size, Sharing sharing) const {
   size = std::max(size, entry_->view().size());
-  return {resize(size, size, sharing), size};
+  return {extend(size, sharing), size};
 }
 
 }  // namespace holdfast::kv

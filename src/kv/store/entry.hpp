@@ -2,74 +2,108 @@
 
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "base/check.hpp"
 #include "kv/core/value.hpp"
 #include "kv/store/content.hpp"
 
 namespace holdfast::kv {
 
-// A key with its value and metadata in one block of memory: this object, the key, and the bytes of
-// a short string. The bytes of a long string are elsewhere, shared with the replies that carry them
-// (see Value). The elements of a collection are elsewhere, too.
-class Entry {
- private:
-  // Comes first, because the other members use the bytes that it leaves free.
-  [[no_unique_address]] Content content_;
-  // The length of the key, or kLongKey. Then the length is in the four bytes before the key.
-  std::uint16_t key_bytes_;
-
+// A key with its value and metadata in one block of memory, which has only the parts that it needs:
+//
+// | bytes | part                                          |
+// |-------|-----------------------------------------------|
+// | 12    | this object                                   |
+// | 4     | the length of the key, if that is long        |
+// | any   | the key                                       |
+// | 8     | the expiry, if there is one                   |
+// | any   | a short string, or padding and then a Content |
+//
+// The bytes of a long string are elsewhere, shared with the replies that carry them (see Value).
+// The elements of a collection are elsewhere, too.
+class [[gnu::packed]] Entry {
  public:
-  std::uint32_t done_snapshot = 0;  // number of the last snapshot that does not need this entry
-  std::uint64_t revision = 0;    // number of the last change, above all earlier changes of any key
-  std::uint64_t expires_ms = 0;  // cluster time at which the key expires; zero: never
+  // At ten million changes a second, a keyspace would need 228 years to get here.
+  static constexpr std::uint64_t kRevisionMax = (std::uint64_t{1} << 56) - 1;
+
+  Entry(const Entry&) = delete;
+  Entry& operator=(const Entry&) = delete;
 
   std::string_view key() const {
-    if (key_bytes_ != kLongKey) return {bytes(), key_bytes_};
-    std::uint32_t size;
-    std::memcpy(&size, bytes(), sizeof(size));
-    return {bytes() + sizeof(size), size};
+    if (key_bytes_ != kLongKey) return {bytes(), static_cast<std::size_t>(key_bytes_)};
+    return {bytes() + sizeof(std::uint32_t), load<std::uint32_t>(bytes())};
   }
-  Type type() const { return type_of(content_); }
-  const Content& content() const { return content_; }
+  // The cluster time at which the key expires; zero: never.
+  std::uint64_t expires_ms() const { return has_expiry_ ? load<std::uint64_t>(key().end()) : 0; }
+  // The number of the last change, which is above those of all earlier changes of any key.
+  std::uint64_t revision() const { return revision_; }
+  void set_revision(std::uint64_t revision) {
+    CHECK(revision <= kRevisionMax);
+    revision_ = revision & kRevisionMax;
+  }
+  Type type() const { return is_short_ ? Type::kString : type_of(stored_content()); }
+  const Content& content() const { return is_short_ ? kShortString : stored_content(); }
 
   // The value of a string. REQUIRES: type() == Type::kString.
   std::string_view view() const {
-    if (const auto* text = std::get_if<ShortString>(&content_)) {
-      return {key().end(), text->size};
-    }
-    return *long_string();
+    return is_short_ ? std::string_view(value_begin(), short_bytes_) : *long_string();
   }
-  Value value() const {
-    return std::holds_alternative<ShortString>(content_) ? Value(std::string(view()))
-                                                         : Value(long_string());
-  }
+  Value value() const { return is_short_ ? Value(std::string(view())) : Value(long_string()); }
   // The length of a string, or the memory that a collection takes.
   std::size_t value_bytes() const {
-    return type() == Type::kString ? view().size() : bytes_of(content_);
+    return type() == Type::kString ? view().size() : bytes_of(stored_content());
   }
+
+  std::uint16_t done_snapshot = 0;  // number of the last snapshot that does not need this entry
 
  private:
   friend class EntryHandle;
 
-  static constexpr std::uint16_t kLongKey = UINT16_MAX;
+  static constexpr std::size_t kLongKey = UINT8_MAX;
+  static constexpr std::size_t kShortBytesMax = (1 << 12) - 1;
+  static_assert(kShortBytesMax == Value::kSharedFrom - 1);
+  static inline const Content kShortString{};
 
-  Entry(std::uint16_t key_bytes, std::uint16_t capacity)
-      : content_(ShortString{.capacity = capacity}), key_bytes_(key_bytes) {}
+  Entry() = default;
 
-  char* bytes() { return reinterpret_cast<char*>(this + 1); }
+  template <class Number>
+  static Number load(const char* from) {
+    Number number;
+    std::memcpy(&number, from, sizeof(number));
+    return number;
+  }
+  static std::size_t aligned(std::size_t offset) {
+    return (offset + alignof(Content) - 1) / alignof(Content) * alignof(Content);
+  }
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
+  char* value_begin() const {
+    return const_cast<char*>(key().end()) + (has_expiry_ ? sizeof(std::uint64_t) : 0);
+  }
+  void* content_address() const {
+    const auto address = reinterpret_cast<std::uintptr_t>(value_begin());
+    return value_begin() + (aligned(address) - address);
+  }
+  // REQUIRES: !is_short_.
+  Content& stored_content() const { return *static_cast<Content*>(content_address()); }
   const Value::Shared& long_string() const;
-  char* short_string() { return const_cast<char*>(key().end()); }
+
+  std::uint16_t short_bytes_ : 12 = 0;  // the length of a short string
+  bool is_short_ : 1 = false;
+  bool has_expiry_ : 1 = false;
+  std::uint16_t : 2;
+  std::uint64_t revision_ : 56 = 0;
+  std::uint64_t key_bytes_ : 8 = 0;  // the length of the key, or kLongKey
 };
-static_assert(sizeof(Entry) == 40);
+static_assert(sizeof(Entry) == 12);
 
 // A hash expires with its last field at the latest.
 inline bool has_expired(const Entry& entry, std::uint64_t now_ms) {
-  if (entry.expires_ms != 0 && entry.expires_ms <= now_ms) return true;
+  if (entry.expires_ms() != 0 && entry.expires_ms() <= now_ms) return true;
   const auto* hash = find_in<collection::Hash>(entry.content());
   return hash != nullptr && hash->has_expired(now_ms);
 }
@@ -81,13 +115,14 @@ std::uint64_t digest_of(const Entry& entry);
 // Tells who else may own the bytes of a long string while they are changed in place.
 enum class Sharing : std::uint8_t { kWithNobody, kWithJournal };
 
-// Owns an entry. Functions that change the value may move the entry in memory. They are const
-// because they never change the key, so they can be called on the elements of a hash set.
+// Owns an entry. Functions that change the value or the expiry may move the entry in memory. They
+// are const because they never change the key, so they can be called on the elements of a table.
 class EntryHandle {
  public:
-  EntryHandle(std::string_view key, std::string_view value);
+  EntryHandle() = default;  // owns nothing, and may only be assigned to or destroyed
+  EntryHandle(std::string_view key, std::string_view value, std::uint64_t expires_ms = 0);
   // REQUIRES: the content is not a short string.
-  EntryHandle(std::string_view key, Content content);
+  EntryHandle(std::string_view key, Content content, std::uint64_t expires_ms = 0);
   // A copy of the entry with its metadata, for another key. The bytes of a long string and the
   // elements of a collection are shared.
   EntryHandle(std::string_view key, const Entry& original);
@@ -96,7 +131,9 @@ class EntryHandle {
     std::swap(entry_, other.entry_);
     return *this;
   }
-  ~EntryHandle() { destroy(entry_); }
+  ~EntryHandle() {
+    if (entry_ != nullptr) destroy(entry_);
+  }
 
   EntryHandle clone() const { return EntryHandle(entry_->key(), *entry_); }
   // Moves the entry out of the handle, which may only be destroyed after that.
@@ -107,15 +144,19 @@ class EntryHandle {
   Entry* operator->() const { return entry_; }
   Entry& operator*() const { return *entry_; }
 
-  // Makes the value a string, whatever it was.
-  void assign(std::string_view value) const;
+  // Makes the value a string, whatever it was, and sets the expiry.
+  void assign(std::string_view value, std::uint64_t expires_ms = 0) const;
+  void set_expiry(std::uint64_t expires_ms) const;
   // REQUIRES: the value is a string.
   void append(std::string_view more, Sharing sharing = Sharing::kWithNobody) const;
   // Returns the value's bytes, to be changed in place. A value shorter than `size` is first
   // extended with zeros. REQUIRES: the value is a string.
   std::span<char> edit(std::size_t size, Sharing sharing = Sharing::kWithNobody) const;
   // Returns the value, to be changed in place. REQUIRES: it is a collection, and stays one.
-  Content& edit() const { return entry_->content_; }
+  Content& edit() const {
+    CHECK(!entry_->is_short_);
+    return entry_->stored_content();
+  }
   // Removes the value if it takes long to destroy. The entry is about to be destroyed or to get
   // another value.
   void discard_large(collection::Garbage& garbage) const;
@@ -123,20 +164,24 @@ class EntryHandle {
  private:
   explicit EntryHandle(Entry* entry) : entry_(entry) {}
 
-  // Allocates an entry with the metadata of `entry`, but without its value.
-  static Entry* allocate_like(const Entry& entry, std::string_view key, std::size_t capacity);
-  static Entry* allocate(std::string_view key, std::size_t capacity);
-  static void destroy(Entry* entry);
-  // Replaces the entry by one without a value, and with room for a string of `capacity` bytes.
-  void reallocate(std::size_t capacity) const;
-  // Makes the value a long string with these bytes.
-  void set_long(Value::Shared bytes) const;
-  // Changes the length of the value and returns its bytes; new bytes are zero. If memory must be
-  // allocated, it has room for `capacity` bytes.
-  char* resize(std::size_t size, std::size_t capacity,
-               Sharing sharing = Sharing::kWithNobody) const;
+  // The length of a short string, or nullopt for an entry with a Content.
+  using ShortBytes = std::optional<std::size_t>;
 
-  mutable Entry* entry_;
+  // The size of the block of memory for such an entry.
+  static std::size_t block_bytes(std::size_t key_bytes, bool has_expiry, ShortBytes short_bytes);
+  // Allocates an entry whose short string is not written yet, or whose Content is empty.
+  static Entry* allocate(std::string_view key, std::uint64_t expires_ms, ShortBytes short_bytes);
+  static void destroy(Entry* entry);
+  ShortBytes short_bytes() const;
+  // Gives the entry this expiry, and room for such a value. If the entry has to move for that, its
+  // value stays in the old entry, which is returned. Otherwise the result owns nothing.
+  EntryHandle reshape(std::uint64_t expires_ms, ShortBytes short_bytes) const;
+  // Makes the value a long string with these bytes.
+  void set_long(Value::Shared bytes, std::uint64_t expires_ms) const;
+  // Makes the string longer and returns its bytes; new bytes are zero.
+  char* extend(std::size_t size, Sharing sharing) const;
+
+  mutable Entry* entry_ = nullptr;
 };
 
 }  // namespace holdfast::kv

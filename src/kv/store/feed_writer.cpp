@@ -46,7 +46,7 @@ void empty_for_reuse(Buffer& buffer) {
 bool can_take_entries(const Entry* entry, const Feed& feed) {
   if (entry == nullptr) return true;
   const auto* stream = find_in<Stream>(entry->content());
-  return stream != nullptr && entry->expires_ms == 0 &&
+  return stream != nullptr && entry->expires_ms() == 0 &&
          stream->last_id <= collection::StreamId{feed.last, 0};
 }
 

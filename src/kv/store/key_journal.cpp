@@ -16,7 +16,7 @@ void KeyJournal::save_missing(std::string_view key) {
 // A key that the step has both created and deleted needs no undo.
 void KeyJournal::forget_if_new(std::string_view key) {
   const auto at = saved_.entries.find(key);
-  if (at != saved_.entries.end() && (*at)->revision == 0) saved_.entries.erase(at);
+  if (at != saved_.entries.end() && (*at)->revision() == 0) saved_.entries.erase(at);
 }
 
 Sharing KeyJournal::save_patch(const Entry& entry, std::size_t offset, std::size_t length) {
@@ -59,7 +59,7 @@ void KeyJournal::commit(collection::Garbage& garbage) {
   patch_bytes_ = 0;
   // To clear a table takes time for its whole capacity, so only a small one is used again.
   constexpr std::size_t kReusedMax = 128;
-  if (saved_.entries.bucket_count() > kReusedMax) saved_.entries = Table();
+  if (saved_.entries.bucket_count() > kReusedMax) saved_.entries = Entries();
   saved_.entries.clear();
   saved_.removals.clear();
 }

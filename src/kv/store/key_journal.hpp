@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -35,10 +36,12 @@ class KeyJournal {
     std::size_t offset;
     std::string bytes;
   };
+  // A step may change far more keys than a Table is made for.
+  using Entries = boost::unordered_flat_set<EntryHandle, KeyHash, KeyEqual>;
   // The things that an undo must put back. An entry with revision zero stands for a missing key.
   struct Saved {
     Counters counters;
-    Table entries;
+    Entries entries;
     std::vector<Removal> removals;  // in the order in which they were overwritten
     std::vector<Patch> patches;
   };
@@ -52,7 +55,7 @@ class KeyJournal {
   void stop_saving_keys() { saves_keys_ = false; }
   // Whether the step has changed this entry before.
   bool has_changed(const Entry& entry) const {
-    return is_open_ && entry.revision > saved_.counters.revision;
+    return is_open_ && entry.revision() > saved_.counters.revision;
   }
 
   // These functions must be called before the change. They do nothing unless the journal is open.
@@ -80,7 +83,7 @@ class KeyJournal {
   // older than the step. So the others are destroyed soon, and a long step can't pile them up.
   collection::Garbage& garbage();
 
-  const Table& saved_entries() const { return saved_.entries; }
+  const Entries& saved_entries() const { return saved_.entries; }
   // Closes the journal. Saved entries that take long to destroy go to `garbage`.
   void commit(collection::Garbage& garbage);
   // Closes the journal, and gives the saved entries their old bytes.

@@ -24,12 +24,12 @@ std::uint64_t field_expiry_ms(const Entry& entry) {
 }
 
 // The memory of a small key besides its weight: its place in the tables, its deadlines, and the
-// empty structure of its type. The numbers are measured, and part of the rules.
+// empty structure of its type. The numbers are generous estimates, and part of the rules.
 std::uint64_t overhead_of(const Entry& entry) {
   constexpr std::array<std::uint64_t, kTypeCount> kByType = {48, 72, 72, 136, 72, 216};
   constexpr std::uint64_t kExpiryBytes = 32, kFieldExpiryBytes = 80;
   return kByType[static_cast<std::size_t>(entry.type())] +
-         (entry.expires_ms != 0 ? kExpiryBytes : 0) +
+         (entry.expires_ms() != 0 ? kExpiryBytes : 0) +
          (field_expiry_ms(entry) != 0 ? kFieldExpiryBytes : 0);
 }
 
@@ -39,35 +39,36 @@ KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
   KeyTables tables;
   tables.slots_ = std::vector<Slot>(1);
   for (const Entry* entry : entries) {
-    tables.add(0, position_of(HashedKey(entry->key())), EntryHandle(entry->key(), *entry));
+    if (tables.find(0, entry->key()) != nullptr) continue;
+    tables.add(0, position_of(entry->key()), EntryHandle(entry->key(), *entry));
   }
   return tables;
 }
 
 const Entry* KeyTables::find(std::uint16_t number, std::string_view key) const {
-  const HashedKey hashed(key);
-  const Table& part = slot(number).part_of(position_of(hashed));
-  const auto at = part.find(hashed);
-  return at == part.end() ? nullptr : &**at;
+  const auto at = slot(number).find(position_of(key), key);
+  return at == Table::end() ? nullptr : &**at;
 }
 
+// Each loop reads what the loop before it has begun to load.
 void KeyTables::prefetch(std::span<const std::string_view> keys) const {
   if (slots_.empty()) return;
   struct Search {
     const SlotTable* slot;
-    HashedKey key;
+    const Table* part;
+    std::uint64_t position;
   };
-  std::array<Search, kPrefetchMax> searches;
-  keys = keys.first(std::min(keys.size(), kPrefetchMax));
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    searches[i] = {&slot(key_slot(keys[i])), HashedKey(keys[i])};
+  std::array<Search, kPrefetchMax> all;
+  const auto searches = std::span(all).first(std::min(keys.size(), kPrefetchMax));
+  for (std::size_t i = 0; i < searches.size(); ++i) {
+    searches[i] = {&slot(key_slot(keys[i])), nullptr, position_of(keys[i])};
     __builtin_prefetch(searches[i].slot);
   }
-  for (const Search& search : std::span(searches).first(keys.size())) {
-    // This is so short that the processor begins the next lookups while this one waits for memory.
-    const bool found = search.slot->part_of(position_of(search.key)).contains(search.key);
-    asm volatile("" : : "r"(found));
+  for (Search& search : searches) {
+    search.part = &search.slot->part_of(search.position);
+    search.part->prefetch_bucket(search.position);
   }
+  for (const Search& search : searches) search.part->prefetch_entry(search.position);
 }
 
 std::pair<std::uint16_t, std::size_t> KeyTables::slot_of(std::size_t number) const {
@@ -80,7 +81,7 @@ std::pair<std::uint16_t, std::size_t> KeyTables::slot_of(std::size_t number) con
 }
 
 void KeyTables::forget(const Entry& entry) {
-  deadlines_.remove(entry.expires_ms, entry);
+  deadlines_.remove(entry.expires_ms(), entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);
   totals_.bytes -= bytes_of(entry);
   totals_.weight -= weight_of(entry);
@@ -88,7 +89,7 @@ void KeyTables::forget(const Entry& entry) {
 }
 
 void KeyTables::remember(const Entry& entry) {
-  deadlines_.add(entry.expires_ms, entry);
+  deadlines_.add(entry.expires_ms(), entry);
   field_deadlines_.add(field_expiry_ms(entry), entry);
   totals_.bytes += bytes_of(entry);
   totals_.weight += weight_of(entry);
@@ -96,11 +97,9 @@ void KeyTables::remember(const Entry& entry) {
 }
 
 KeyTables::Location KeyTables::locate(std::string_view key) {
-  const HashedKey hashed(key);
-  Location location{key_slot(key), position_of(hashed), std::nullopt};
-  if (slots_.empty()) return location;
-  Table& part = slots_[location.slot].entries.part_of(location.position);
-  if (const auto at = part.find(hashed); at != part.end()) location.entry = at;
+  Location location{key_slot(key), position_of(key), std::nullopt};
+  const auto at = slot(location.slot).find(location.position, key);
+  if (at != Table::end()) location.entry = at;
   return location;
 }
 
@@ -109,17 +108,16 @@ SlotTable& KeyTables::for_insertion(std::uint16_t slot) {
   return slots_[slot].entries;
 }
 
-const EntryHandle* KeyTables::add(std::uint16_t slot, std::uint64_t position, EntryHandle entry) {
-  const auto [at, is_new] = for_insertion(slot).insert(position, std::move(entry));
-  if (!is_new) return nullptr;
+const EntryHandle& KeyTables::add(std::uint16_t slot, std::uint64_t position, EntryHandle entry) {
+  const auto at = for_insertion(slot).insert(position, std::move(entry));
   remember(**at);
   count(slot, **at, 1);
-  return &*at;
+  return *at;
 }
 
 const EntryHandle& KeyTables::insert(const Location& location, EntryHandle entry) {
   mark_changed(location.slot);
-  return *add(location.slot, location.position, std::move(entry));
+  return add(location.slot, location.position, std::move(entry));
 }
 
 bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
@@ -134,10 +132,10 @@ bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
 // Adds to the digest while the bytes are in the cache. Otherwise the first call of digest() would
 // have to read the whole keyspace.
 bool KeyTables::restore(std::uint16_t slot, EntryHandle entry) {
-  const std::uint64_t position = position_of(HashedKey(entry->key()));
-  const EntryHandle* added = add(slot, position, std::move(entry));
-  if (added != nullptr) digests_.add(slots_[slot], digest_of(**added));
-  return added != nullptr;
+  const std::uint64_t position = position_of(entry->key());
+  if (for_insertion(slot).find(position, entry->key()) != Table::end()) return false;
+  digests_.add(slots_[slot], digest_of(*add(slot, position, std::move(entry))));
+  return true;
 }
 
 }  // namespace holdfast::kv

@@ -21,7 +21,7 @@ class KeyTables {
   struct Location {
     std::uint16_t slot;
     std::uint64_t position;
-    std::optional<Table::iterator> entry;  // nullopt: there is no such key
+    std::optional<Table::Iterator> entry;  // nullopt: there is no such key
   };
   // Sums over all entries. Keyspace explains them.
   struct Totals {
@@ -66,8 +66,8 @@ class KeyTables {
   static inline const SlotTable kNoEntries{};
 
   SlotTable& for_insertion(std::uint16_t slot);
-  // Returns null if the key is there already.
-  const EntryHandle* add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
+  // REQUIRES: the key is not there.
+  const EntryHandle& add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
   // Counts an entry that is inserted (change = 1) or erased (-1).
   void count(std::uint16_t slot, const Entry& entry, int change) {
     totals_.size += static_cast<std::size_t>(change);

@@ -39,7 +39,7 @@ void add_first(const SlotTable& entries, std::uint64_t position, std::size_t cou
     for_each_entry(entries.part_of(*part), [&](const Entry& entry) {
       const bool expired = has_expired(entry, now_ms);
       if (expired && expired_keys == ExpiredKeys::kSkip) return;
-      const PositionedKey key{position_of(HashedKey(entry.key())), entry.key(), expired};
+      const PositionedKey key{position_of(entry.key()), entry.key(), expired};
       if (key.position >= position) keys.push_back(key);
     });
     keep_first(keys, old, count - (old - begin));
@@ -101,7 +101,7 @@ void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change
   journal_.before_change(entry);
   keys_.forget(*entry);
   change();
-  entry->revision = revisions_.next();
+  entry->set_revision(revisions_.next());
   keys_.remember(*entry);
 }
 
@@ -109,7 +109,7 @@ const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry)
   report_change(entry->key());
   report(EventClass::kNew, "new", entry->key());
   journal_.before_insert(entry->key());
-  entry->revision = revisions_.next();
+  entry->set_revision(revisions_.next());
   return attach(location, std::move(entry));
 }
 
@@ -123,16 +123,13 @@ const EntryHandle& Keyspace::attach(const Location& location, EntryHandle entry)
 void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
   const Location location = locate_unexpired(key);
   if (!location.entry) {
-    EntryHandle entry(key, value);
-    entry->expires_ms = expires_ms;
-    insert(location, std::move(entry));
+    insert(location, EntryHandle(key, value, expires_ms));
     return;
   }
   const EntryHandle& entry = **location.entry;
   change(location.slot, entry, [&] {
     entry.discard_large(garbage());
-    entry.assign(value);
-    entry->expires_ms = expires_ms;
+    entry.assign(value, expires_ms);
   });
 }
 
@@ -169,7 +166,7 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   const bool was_reported = journal_.has_changed(*entry);
   keys_.forget(*entry);
   const bool has_changed = change(entry.edit());
-  if (has_changed) entry->revision = revisions_.next();
+  if (has_changed) entry->set_revision(revisions_.next());
   keys_.remember(*entry);
   if (!has_changed) return;
   if (is_empty(entry->content())) {
@@ -204,7 +201,7 @@ bool Keyspace::set_expiry(std::string_view key, std::uint64_t expires_ms) {
   const Location location = locate_unexpired(key);
   if (!location.entry) return false;
   const EntryHandle& entry = **location.entry;
-  change(location.slot, entry, [&] { entry->expires_ms = expires_ms; });
+  change(location.slot, entry, [&] { entry.set_expiry(expires_ms); });
   return true;
 }
 
@@ -220,13 +217,13 @@ void Keyspace::erase_at(const Location& location) {
   // An expired key counts as deleted from its expiry on, whether or not it has been removed. So its
   // removal is not a change and gets no new revision.
   const bool is_due = has_expired(entry, expired_until_ms());
-  note_removal(location.slot, is_due
-                                  ? std::max(revisions_.last_removal(location.slot), entry.revision)
-                                  : revisions_.next());
+  note_removal(location.slot,
+               is_due ? std::max(revisions_.last_removal(location.slot), entry.revision())
+                      : revisions_.next());
   report_change(entry.key(), KeyChange::kRemoved);
   if (is_due) {
     ++expired_;
-    if (entry.expires_ms != 0 && entry.expires_ms <= expired_until_ms()) {
+    if (entry.expires_ms() != 0 && entry.expires_ms() <= expired_until_ms()) {
       report(EventClass::kExpired, "expired", entry.key());
     } else {
       report(EventClass::kHash, "hexpired", entry.key());
@@ -273,7 +270,7 @@ void Keyspace::commit_step() {
 void Keyspace::remove_keys_of_step() {
   if (cleared_ != nullptr) keys_ = std::move(*std::exchange(cleared_, nullptr));
   for (const EntryHandle& old : journal_.saved_entries()) {
-    if (old->revision == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
+    if (old->revision() == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
     if (const Location location = keys_.locate(old->key()); location.entry) detach(location);
   }
 }
@@ -283,7 +280,7 @@ void Keyspace::remove_keys_of_step() {
 void Keyspace::undo_step() {
   const KeyJournal::Saved saved = journal_.undo_patches();
   for (const EntryHandle& old : saved.entries) {
-    if (old->revision == 0) continue;
+    if (old->revision() == 0) continue;
     const Location location = keys_.locate(old->key());
     attach(location, old.take());
   }
@@ -304,6 +301,25 @@ std::vector<Keyspace::Dropped> Keyspace::take_dropped() {
     dropped_.push_back({.garbage = std::exchange(garbage_, {})});
   }
   return std::exchange(dropped_, {});
+}
+
+// The numbers of snapshots wrap around. Every complete snapshot leaves its number in all entries.
+// So an entry can have the next number only if 65,535 snapshots in a row were abandoned.
+void Keyspace::begin_snapshot(std::uint32_t database) {
+  end_snapshot();
+  if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {
+    for (const Slot& slot : keys_.slots()) {
+      slot.entries.for_each([&](Entry& entry) { entry.done_snapshot = snapshots_begun_; });
+    }
+    last_complete_snapshot_ = snapshots_begun_;
+  }
+  snapshot_ = std::make_unique<KeyspaceSnapshot>(++snapshots_begun_, database);
+}
+
+bool Keyspace::put_snapshot(std::size_t bytes, std::string& chunk) {
+  const bool has_more = snapshot_->put_next(keys_.slots(), bytes, chunk, garbage_);
+  if (!has_more) last_complete_snapshot_ = snapshots_begun_;
+  return has_more;
 }
 
 void Keyspace::end_snapshot() {
@@ -361,7 +377,7 @@ std::uint64_t Keyspace::version_of(std::string_view key) const {
   const std::uint64_t removal = std::max(revisions_.last_removal(slot), revisions().all_changed);
   const Entry* entry = keys_.find(slot, key);
   if (entry == nullptr) return removal * 2 + 1;
-  return has_expired(*entry, expired_until_ms()) ? std::max(removal, entry->revision) * 2 + 1
+  return has_expired(*entry, expired_until_ms()) ? std::max(removal, entry->revision()) * 2 + 1
                                                  : revision_of(*entry) * 2;
 }
 
@@ -374,7 +390,7 @@ void Keyspace::restore_revisions(const Revisions& revisions) {
 
 bool Keyspace::restore(std::uint16_t slot, EntryHandle entry) {
   CHECK(snapshot_ == nullptr);
-  if (entry->revision == 0 || entry->revision > revision()) return false;
+  if (entry->revision() == 0 || entry->revision() > revision()) return false;
   return keys_.restore(slot, std::move(entry));
 }
 

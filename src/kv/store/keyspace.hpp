@@ -35,7 +35,7 @@ struct PositionedKey {
 //
 // This class decides what a change means, and tells its parts: KeyTables holds the entries,
 // KeyRevisions numbers the changes, KeyJournal can undo them, and KeyspaceSnapshot keeps old
-// versions. No entry has a `done_snapshot` above snapshots_begun_ or a `revision` above revision().
+// versions. No entry has a `done_snapshot` after snapshots_begun_ or a revision above revision().
 class Keyspace {
  public:
   // Sets the time and removes up to `count` expired keys, those with the earliest expiry first, and
@@ -118,7 +118,7 @@ class Keyspace {
   }
 
   // Loads the memory that find() will read for these keys into the processor's caches, for all keys
-  // at the same time. Without this, each find() waits for memory three times.
+  // at the same time. Without this, each find() waits for memory up to three times.
   void prefetch(std::span<const std::string_view> keys) const { keys_.prefetch(keys); }
   // Returns null if there is no such key. The entry is valid until the next change.
   const Entry* find(std::string_view key) const;
@@ -166,7 +166,7 @@ class Keyspace {
   std::uint64_t revision() const { return revisions().last; }
   // The revision of the last change of an entry in this keyspace.
   std::uint64_t revision_of(const Entry& entry) const {
-    return std::max(entry.revision, revisions().all_changed);
+    return std::max(entry.revision(), revisions().all_changed);
   }
   // Counts as a change of all keys, also of missing ones. REQUIRES: `revision` is above revision().
   void change_all(std::uint64_t revision) {
@@ -192,17 +192,12 @@ class Keyspace {
 
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
   // `database` is the number that this keyspace has now; another one may have it later.
-  void begin_snapshot(std::uint32_t database = 0) {
-    end_snapshot();
-    snapshot_ = std::make_unique<KeyspaceSnapshot>(++snapshots_begun_, database);
-  }
+  void begin_snapshot(std::uint32_t database = 0);
   void end_snapshot();
   const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null: there is none
   // Appends the next pairs of the snapshot to a chunk, about `bytes`. Appends nothing and returns
   // false if the snapshot is complete. REQUIRES: there is one.
-  bool put_snapshot(std::size_t bytes, std::string& chunk) {
-    return snapshot_->put_next(keys_.slots(), bytes, chunk, garbage_);
-  }
+  bool put_snapshot(std::size_t bytes, std::string& chunk);
 
   // These functions build a keyspace from a snapshot. restore_revisions() comes first, then
   // restore() for each entry; reserve() makes room for entries of a slot. restore() returns false
@@ -237,7 +232,8 @@ class Keyspace {
   std::uint64_t expired_ = 0;
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;
-  std::uint32_t snapshots_begun_ = 0;
+  std::uint16_t snapshots_begun_ = 0;
+  std::uint16_t last_complete_snapshot_ = 0;    // no entry has an earlier `done_snapshot`
   std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
   mutable std::optional<std::uint64_t> noted_work_;
   KeyRevisions revisions_;

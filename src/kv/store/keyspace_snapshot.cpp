@@ -25,7 +25,7 @@ class KeyRuns {
   void put(const Entry& entry) {
     begin_pair(Type::kString);
     Writer out(chunk_);
-    put_pair({entry.key(), entry.view(), entry.expires_ms, entry.revision}, out);
+    put_pair({entry.key(), entry.view(), entry.expires_ms(), entry.revision()}, out);
   }
   // Writes the next piece of a collection; see List::put_piece(). `piece` is its number.
   std::uint64_t put_piece(const Entry& entry, std::uint32_t piece, std::uint64_t next) {
@@ -38,8 +38,8 @@ class KeyRuns {
     next = kv::put_piece(entry.content(), next, bytes_ - std::min(bytes_, written), chunk_);
     const std::size_t size = chunk_.size() - begin;
     out.patch(begin - sizeof(std::uint32_t), static_cast<std::uint32_t>(size));
-    out.put(entry.expires_ms);
-    out.put(entry.revision);
+    out.put(entry.expires_ms());
+    out.put(entry.revision());
     out.put(next == 0 ? piece : piece | kContinued);
     return next;
   }
@@ -75,7 +75,7 @@ void KeyspaceSnapshot::before_change(const EntryHandle& entry) {
   keep_old_version(entry);
 }
 
-void KeyspaceSnapshot::before_erase(std::uint16_t slot, Table::iterator at) {
+void KeyspaceSnapshot::before_erase(std::uint16_t slot, Table::Iterator at) {
   keep_old_version(*at);
   if (is_walking(slot) && at_ == at) ++*at_;
 }
@@ -156,12 +156,13 @@ void KeyspaceSnapshot::put_old_versions(KeyRuns& out, collection::Garbage& garba
 }
 
 void KeyspaceSnapshot::put_part(SlotTable& slot, KeyRuns& out, collection::Garbage& garbage) {
-  Table& part = slot.part_of(position_);
+  const Table& part = slot.part_of(position_);
   const auto next = slot.next_part(position_);
-  const auto end = part.end();
+  const auto end = Table::end();
   auto at = at_ ? *at_ : part.begin();
   while (at != end && can_begin_entry(out)) {
-    const auto here = at++;
+    const auto here = at;
+    ++at;
     Entry& entry = **here;
     if (entry.done_snapshot == number_) {
       out.count_skipped();
@@ -181,7 +182,7 @@ void KeyspaceSnapshot::put_part(SlotTable& slot, KeyRuns& out, collection::Garba
   if (!next) ++slot_;
 }
 
-void KeyspaceSnapshot::destroy(SlotTable& slot, Table::iterator at, collection::Garbage& garbage) {
+void KeyspaceSnapshot::destroy(SlotTable& slot, Table::Iterator at, collection::Garbage& garbage) {
   taken_bytes_ -= kPairBytes + (*at)->key().size() + (*at)->value_bytes();
   at->discard_large(garbage);
   slot.erase(position_, at);

@@ -30,8 +30,8 @@ class KeyRuns;
 // copies.
 class KeyspaceSnapshot {
  public:
-  // REQUIRES: `number` is above that of every earlier snapshot of the keyspace.
-  KeyspaceSnapshot(std::uint32_t number, std::uint32_t database)
+  // REQUIRES: no entry of the keyspace has `number` as its done_snapshot.
+  KeyspaceSnapshot(std::uint16_t number, std::uint32_t database)
       : number_(number), database_(database) {}
 
   // The number of the keyspace's database when the snapshot began.
@@ -39,7 +39,7 @@ class KeyspaceSnapshot {
 
   // Must be called before an entry is changed or erased.
   void before_change(const EntryHandle& entry);
-  void before_erase(std::uint16_t slot, Table::iterator at);
+  void before_erase(std::uint16_t slot, Table::Iterator at);
   // Forgets the entry at which the snapshot will continue. Must be called before an insertion that
   // moves handles of the slot, and after one of its parts has been deleted.
   void forget_entry(std::uint16_t slot);
@@ -71,9 +71,9 @@ class KeyspaceSnapshot {
   void continue_collection(KeyRuns& out, collection::Garbage& garbage);
   void put_old_versions(KeyRuns& out, collection::Garbage& garbage);
   void put_part(SlotTable& slot, KeyRuns& out, collection::Garbage& garbage);
-  void destroy(SlotTable& slot, Table::iterator at, collection::Garbage& garbage);
+  void destroy(SlotTable& slot, Table::Iterator at, collection::Garbage& garbage);
 
-  std::uint32_t number_;
+  std::uint16_t number_;
   std::uint32_t database_;
   std::deque<EntryHandle> old_versions_;  // of entries that have changed since the snapshot began
   std::size_t old_version_bytes_ = 0;
@@ -83,7 +83,7 @@ class KeyspaceSnapshot {
   // and in that slot with all hash positions before position_.
   std::size_t slot_ = 0;
   std::uint64_t position_ = 0;
-  std::optional<Table::iterator> at_;  // next entry of the part with position_; nullopt: the first
+  std::optional<Table::Iterator> at_;  // next entry of the part with position_; nullopt: the first
 
   // A collection that the next chunk continues.
   struct Unfinished {

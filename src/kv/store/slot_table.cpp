@@ -24,27 +24,28 @@ const Entry& SlotTable::nth(std::size_t number) const {
       part = next->second.get();
     }
   }
-  return **std::next(part->begin(), static_cast<std::ptrdiff_t>(number));
+  auto at = part->begin();
+  for (; number > 0; --number) ++at;
+  return **at;
 }
 
 bool SlotTable::has_room(std::uint64_t position) const {
   const Table& part = part_of(position);
-  return part.size() < part.max_load() && !is_full(part);
+  return part.size() < part.capacity() && !is_full(part);
 }
 
 void SlotTable::reserve(std::size_t more) {
-  const std::size_t wanted = std::min(first_.size() + more, kPartMax);
-  if (later_ == nullptr && wanted > first_.max_load()) first_.reserve(wanted);
+  if (later_ == nullptr) first_.reserve(std::min(first_.size() + more, kPartMax));
 }
 
-std::pair<Table::iterator, bool> SlotTable::insert(std::uint64_t position, EntryHandle entry) {
+Table::Iterator SlotTable::insert(std::uint64_t position, EntryHandle entry) {
   if (is_full(part_of(position))) split(part_of(position));
-  const auto inserted = part_of(position).insert(std::move(entry));
-  if (inserted.second && later_ != nullptr) ++later_->size;
+  const auto inserted = part_of(position).insert(position, std::move(entry));
+  if (later_ != nullptr) ++later_->size;
   return inserted;
 }
 
-bool SlotTable::erase(std::uint64_t position, Table::iterator at) {
+bool SlotTable::erase(std::uint64_t position, Table::Iterator at) {
   Table& part = part_of(position);
   part.erase(at);
   if (later_ != nullptr) --later_->size;
@@ -63,12 +64,12 @@ bool SlotTable::erase(std::uint64_t position, Table::iterator at) {
 void SlotTable::split(Table& part) {
   struct PositionedEntry {
     std::uint64_t position;
-    Table::iterator at;
+    Table::Iterator at;
   };
   std::vector<PositionedEntry> entries;
   entries.reserve(part.size());
-  for_each_at(part, [&](Table::iterator at) {
-    entries.push_back({position_of(HashedKey((*at)->key())), at});
+  for_each_at(part, [&](Table::Iterator at) {
+    entries.push_back({position_of((*at)->key()), at});
   });
   const auto middle = entries.begin() + static_cast<std::ptrdiff_t>(entries.size() / 2);
   std::ranges::nth_element(entries, middle, {}, &PositionedEntry::position);
@@ -78,7 +79,7 @@ void SlotTable::split(Table& part) {
   upper->reserve(kPartMax);
   for (const PositionedEntry& entry : entries) {
     if (entry.position < border) continue;
-    upper->insert(entry.at->take());
+    upper->insert(entry.position, entry.at->take());
     part.erase(entry.at);
   }
   if (later_ == nullptr)

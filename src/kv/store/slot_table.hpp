@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -30,7 +31,7 @@ namespace holdfast::kv {
 // first part may be empty. later_ is null if there is no other part.
 class SlotTable {
  public:
-  // A part is split at this size. A table that was reserved for as many entries has room for 39
+  // A part is split at this size. A table that was reserved for as many entries has room for 64
   // more, so it does not grow before that.
   static constexpr std::size_t kPartMax = 800;
 
@@ -47,6 +48,10 @@ class SlotTable {
   // The first hash position of the part that follows the one with `position`; nullopt if there is
   // none.
   std::optional<std::uint64_t> next_part(std::uint64_t position) const;
+  // Returns Table::end() if the key is not there.
+  Table::Iterator find(std::uint64_t position, std::string_view key) const {
+    return part_of(position).find(position, key);
+  }
   // The entry with this number, in an unspecified order. REQUIRES: number < size().
   const Entry& nth(std::size_t number) const;
   template <class Visit>
@@ -60,12 +65,11 @@ class SlotTable {
   bool has_room(std::uint64_t position) const;
   // Makes room for entries that are about to be inserted one by one.
   void reserve(std::size_t more);
-  // Inserts an entry; `position` is the hash position of its key. Returns false and the existing
-  // entry if the key is there already.
-  std::pair<Table::iterator, bool> insert(std::uint64_t position, EntryHandle entry);
+  // Inserts an entry; `position` is the hash position of its key. REQUIRES: the key is not there.
+  Table::Iterator insert(std::uint64_t position, EntryHandle entry);
   // Erases an entry from the part with `position`. Returns true if it was the part's last entry;
   // the part is deleted then.
-  bool erase(std::uint64_t position, Table::iterator at);
+  bool erase(std::uint64_t position, Table::Iterator at);
 
  private:
   struct Later {
@@ -83,8 +87,8 @@ class SlotTable {
   std::unique_ptr<Later> later_;
 };
 
-// Takes exactly one cache line.
-struct alignas(64) Slot {
+// Takes exactly half a cache line.
+struct alignas(32) Slot {
   SlotTable entries;
   std::uint64_t digest = 0;  // sum of those of the entries; see SlotDigests
 };

@@ -51,9 +51,7 @@ void set_typed(Keyspace& keyspace, std::string_view key, T value, std::uint64_t 
     delete_key(keyspace, key);
     return;
   }
-  EntryHandle entry(key, to_content(std::move(value)));
-  entry->expires_ms = expires_ms;
-  keyspace.put(std::move(entry));
+  keyspace.put(EntryHandle(key, to_content(std::move(value)), expires_ms));
 }
 
 }  // namespace holdfast::kv

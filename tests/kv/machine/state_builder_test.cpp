@@ -173,6 +173,7 @@ TEST(StateBuilder, InvalidHeader_IsRefused) {
   EXPECT_TRUE(is_good({.applied_index = at, .sources = {{NodeId(1), {at, 1}}}}));
   EXPECT_FALSE(is_good({.applied_index = at, .sources = {{NodeId(1), {at, 0}}}}));
   EXPECT_FALSE(is_good({.applied_index = at, .sources = {{NodeId(1), {at.next(), 1}}}}));
+  EXPECT_FALSE(is_good({.applied_index = at, .sources = {}, .databases = {{.last = 1ULL << 60}}}));
   std::string other_version = header_chunk({});
   other_version[0] = 1;
   EXPECT_FALSE(StateBuilder().add(other_version));

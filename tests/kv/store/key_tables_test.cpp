@@ -12,9 +12,8 @@ namespace holdfast::kv {
 namespace {
 
 EntryHandle entry_with(std::string_view key, std::uint64_t revision, std::uint64_t expires_ms = 0) {
-  EntryHandle entry(key, std::string_view("value"));
-  entry->revision = revision;
-  entry->expires_ms = expires_ms;
+  EntryHandle entry(key, std::string_view("value"), expires_ms);
+  entry->set_revision(revision);
   return entry;
 }
 
@@ -62,14 +61,14 @@ TEST(KeyTables, CopiesOfManySlots_AreFoundWithoutTheOriginals) {
     const std::string key = std::to_string(i);
     const Entry* entry = copies.find(key_slot(key), key);
     ASSERT_NE(entry, nullptr) << key;
-    EXPECT_EQ(entry->revision, i);
+    EXPECT_EQ(entry->revision(), i);
   }
   EXPECT_EQ(copies.find(key_slot("other"), "other"), nullptr);
 }
 
 TEST(SlotDigests, EntryChangesInAnUnmarkedSlot_IsNotReadUntilMarked) {
   std::vector<Slot> slots(2);
-  const auto at = slots[1].entries.insert(0, entry_with("k", 1)).first;
+  const auto at = slots[1].entries.insert(0, entry_with("k", 1));
   SlotDigests digests;
   digests.mark_changed(1);
   const std::uint64_t before = digest_of(**at);

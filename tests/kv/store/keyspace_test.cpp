@@ -30,7 +30,7 @@ TEST(Keyspace, KeyWithAnExpiry_IsGoneFromThenOnAndNotBefore) {
   EXPECT_FALSE(keyspace.erase("k"));
   EXPECT_FALSE(keyspace.set_expiry("k", 9000));
   EXPECT_EQ(keyspace.append("k", "new"), 3u) << "the expired value is gone";
-  EXPECT_EQ(keyspace.find("k")->expires_ms, 0u);
+  EXPECT_EQ(keyspace.find("k")->expires_ms(), 0u);
 }
 
 // The version of a missing key, which WATCH uses, depends on the last removal in its slot.
@@ -125,7 +125,7 @@ TEST(Keyspace, AppendAndEdit_KeepTheExpiry_SetDoesNot) {
   keyspace.set("k", "v", 500);
   keyspace.append("k", kLong);
   keyspace.edit("k", 5000)[0] = 'w';
-  EXPECT_EQ(keyspace.find("k")->expires_ms, 500u);
+  EXPECT_EQ(keyspace.find("k")->expires_ms(), 500u);
   EXPECT_EQ(value_of(keyspace, "k"), "w" + kLong + std::string(5000 - 1 - kLong.size(), '\0'));
   keyspace.set("k", "v");
   EXPECT_EQ(keyspace.next_expiry_ms(), std::nullopt);
@@ -189,13 +189,13 @@ TEST(Keyspace, EveryChange_GetsANewRevision) {
   Keyspace keyspace;
   keyspace.set("a", "1");
   keyspace.set("b", "1");
-  EXPECT_EQ(keyspace.find("a")->revision, 1u);
-  EXPECT_EQ(keyspace.find("b")->revision, 2u);
+  EXPECT_EQ(keyspace.find("a")->revision(), 1u);
+  EXPECT_EQ(keyspace.find("b")->revision(), 2u);
   keyspace.set_expiry("a", 100);
-  EXPECT_EQ(keyspace.find("a")->revision, 3u);
+  EXPECT_EQ(keyspace.find("a")->revision(), 3u);
   keyspace.erase("b");
   keyspace.set("b", "1");
-  EXPECT_EQ(keyspace.find("b")->revision, 5u);
+  EXPECT_EQ(keyspace.find("b")->revision(), 5u);
 }
 
 TEST(Keyspace, Version_NeverRepeatsAfterAChange) {
@@ -249,8 +249,19 @@ TEST(Keyspace, DeadlinesClearedDuringASnapshot_CanBeFreedLater) {
   EXPECT_TRUE(dropped[0].keys->slots().empty()) << "the snapshot has taken them";
 }
 
+TEST(Keyspace, SoManySnapshotsAbandonedThatTheirNumbersRepeat_NextOneHasAllKeys) {
+  for (const int abandoned : {UINT16_MAX - 1, UINT16_MAX + 0, UINT16_MAX + 1}) {
+    Keyspace keys;
+    keys.set("the key", "v");
+    for (int i = 0; i <= abandoned; ++i) keys.begin_snapshot();
+    std::string chunk;
+    keys.put_snapshot(1000, chunk);
+    EXPECT_TRUE(chunk.contains("the key")) << abandoned;
+  }
+}
+
 TEST(EntryLayout, KeyOfAnyLength_IsKeptApartFromItsValue) {
-  for (const std::size_t size : {0u, 65'534u, 65'535u, 65'536u, 200'000u}) {
+  for (const std::size_t size : {0u, 254u, 255u, 256u, 65'536u, 200'000u}) {
     const std::string key(size, 'k');
     const EntryHandle entry(key, std::string_view("value"));
     entry.append(" and more");

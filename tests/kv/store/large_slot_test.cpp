@@ -95,13 +95,13 @@ TEST(LargeSlot, RandomChanges_MatchStdMapAndScansMissNothing) {
 
 TEST(LargeSlot, AfterItsKeysAreErased_HasOnePartAgain) {
   SlotTable slot;
-  const auto position = [](std::uint64_t n) { return position_of(HashedKey(tagged(n))); };
+  const auto position = [](std::uint64_t n) { return position_of(tagged(n)); };
   const auto is_in_parts = [&] { return slot.next_part(0).has_value(); };
   for (int round = 0; round < 2; ++round) {
     for (std::uint64_t n = 0; n < 5'000; ++n) slot.insert(position(n), EntryHandle(tagged(n), "v"));
     EXPECT_TRUE(is_in_parts());
     for (std::uint64_t n = 0; n < 5'000; ++n) {
-      slot.erase(position(n), slot.part_of(position(n)).find(HashedKey(tagged(n))));
+      slot.erase(position(n), slot.find(position(n), tagged(n)));
     }
     EXPECT_FALSE(is_in_parts());
     EXPECT_TRUE(slot.empty());
@@ -112,7 +112,7 @@ TEST(LargeSlot, AfterItsKeysAreErased_HasOnePartAgain) {
 TEST(LargeSlot, HasNoLargeTable) {
   SlotTable slot;
   for (std::uint64_t n = 0; n < 50'000; ++n) {
-    slot.insert(position_of(HashedKey(tagged(n))), EntryHandle(tagged(n), "v"));
+    slot.insert(position_of(tagged(n)), EntryHandle(tagged(n), "v"));
   }
   std::size_t size = 0;
   for (std::optional<std::uint64_t> position = 0; position; position = slot.next_part(*position)) {
@@ -130,7 +130,7 @@ std::vector<PositionedKey> first_unexpired(const Keyspace& keyspace, std::uint64
                                            std::size_t count) {
   std::vector<PositionedKey> keys;
   keyspace.for_each_in_slot(kSlot, [&](const Entry& entry) {
-    const PositionedKey key{position_of(HashedKey(entry.key())), entry.key()};
+    const PositionedKey key{position_of(entry.key()), entry.key()};
     if (key.position >= position) keys.push_back(key);
   });
   std::ranges::sort(keys);

@@ -1,0 +1,100 @@
+#include "kv/store/table.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <span>
+
+namespace holdfast::kv {
+
+// This has no branch, because the processor could not predict which tag matches.
+inline unsigned Table::Bucket::matches(Tag tag) const {
+  const auto bit = [&](std::size_t i) { return static_cast<unsigned>(tags[i] == tag) << i; };
+  return bit(0) | bit(1) | bit(2) | bit(3) | bit(4) | bit(5);
+}
+
+Table::Iterator Table::Iterator::first_from(Bucket* bucket, int index) {
+  constexpr unsigned kAll = (1U << kBucketEntries) - 1;
+  for (;; ++bucket, index = 0) {
+    const unsigned used = (bucket->matches(kFree) ^ kAll) >> index;
+    if (used != 0) return {bucket, index + std::countr_zero(used)};
+    if (bucket->is_last) return {};
+  }
+}
+
+Table::Iterator& Table::Iterator::operator++() {
+  return *this = first_from(bucket_, index_ + 1);
+}
+
+template <class IsWanted>
+Table::Iterator Table::search(Tag tag, const IsWanted& is_wanted) const {
+  Bucket* bucket = buckets_.get() + home_of(tag);
+  for (std::uint32_t left = bucket_count_; left > 0; --left, bucket = after(bucket)) {
+    for (unsigned found = bucket->matches(tag); found != 0; found &= found - 1) {
+      const Iterator at(bucket, std::countr_zero(found));
+      if (is_wanted(**at)) return at;
+    }
+    if (bucket->passed == 0) break;
+  }
+  return end();
+}
+
+Table::Iterator Table::find(std::uint64_t position, std::string_view key) const {
+  return search(tag_of(position), [&](const Entry& entry) { return entry.key() == key; });
+}
+
+// Two cache lines hold a key with a typical short string.
+void Table::prefetch_entry(std::uint64_t position) const {
+  const Iterator at = search(tag_of(position), [](const Entry&) { return true; });
+  if (at == end()) return;
+  const char* bytes = reinterpret_cast<const char*>(&**at);
+  __builtin_prefetch(bytes);
+  __builtin_prefetch(bytes + sizeof(Bucket));
+}
+
+Table::Iterator Table::place(Tag tag, EntryHandle entry) {
+  for (Bucket* bucket = &buckets_[home_of(tag)];; bucket = after(bucket)) {
+    if (const unsigned free = bucket->matches(kFree); free != 0) {
+      const int index = std::countr_zero(free);
+      bucket->tags[static_cast<std::size_t>(index)] = tag;
+      bucket->entries[static_cast<std::size_t>(index)] = std::move(entry);
+      ++size_;
+      return {bucket, index};
+    }
+    ++bucket->passed;
+  }
+}
+
+Table::Iterator Table::insert(std::uint64_t position, EntryHandle entry) {
+  if (size_ == capacity()) reserve(size() + 1);
+  return place(tag_of(position), std::move(entry));
+}
+
+void Table::erase(Iterator at) {
+  const auto index = static_cast<std::size_t>(at.index_);
+  const Tag tag = std::exchange(at.bucket_->tags[index], kFree);
+  at.bucket_->entries[index] = EntryHandle();
+  --size_;
+  for (Bucket* bucket = &buckets_[home_of(tag)]; bucket != at.bucket_; bucket = after(bucket)) {
+    --bucket->passed;
+  }
+}
+
+// A table has 1, 2, 3, 4, 6, 8, 12, 16 … buckets. The allocator has size classes for all of these.
+void Table::reserve(std::size_t count) {
+  if (count <= capacity()) return;
+  Table larger;
+  std::uint32_t& buckets = larger.bucket_count_;
+  for (buckets = bucket_count_; capacity_of(buckets) < count;) {
+    buckets += std::max(std::bit_floor(buckets) / 2, 1U);
+  }
+  larger.buckets_ = std::make_unique<Bucket[]>(buckets);  // NOLINT(modernize-avoid-c-arrays)
+  larger.buckets_[buckets - 1].is_last = true;
+  for (Bucket& bucket : std::span(buckets_.get(), bucket_count_)) {
+    for (std::size_t i = 0; i < kBucketEntries; ++i) {
+      if (bucket.tags[i] != kFree) larger.place(bucket.tags[i], std::move(bucket.entries[i]));
+    }
+  }
+  *this = std::move(larger);
+}
+
+}  // namespace holdfast::kv
