@@ -5,6 +5,16 @@
 #include <span>
 
 namespace holdfast::kv {
+namespace {
+
+// GCC removes the calls of a function that only prefetches, because it has no visible effect. The
+// empty assembler statement counts as an effect.
+void prefetch_line(const void* address) {
+  __builtin_prefetch(address);
+  asm volatile("");
+}
+
+}  // namespace
 
 // This has no branch, because the processor could not predict which tag matches.
 inline unsigned Table::Bucket::matches(Tag tag) const {
@@ -42,13 +52,17 @@ Table::Iterator Table::find(std::uint64_t position, std::string_view key) const 
   return search(tag_of(position), [&](const Entry& entry) { return entry.key() == key; });
 }
 
+void Table::prefetch_bucket(std::uint64_t position) const {
+  prefetch_line(buckets_.get() + home_of(tag_of(position)));
+}
+
 // Two cache lines hold a key with a typical short string.
 void Table::prefetch_entry(std::uint64_t position) const {
   const Iterator at = search(tag_of(position), [](const Entry&) { return true; });
   if (at == end()) return;
   const char* bytes = reinterpret_cast<const char*>(&**at);
-  __builtin_prefetch(bytes);
-  __builtin_prefetch(bytes + sizeof(Bucket));
+  prefetch_line(bytes);
+  prefetch_line(bytes + sizeof(Bucket));
 }
 
 Table::Iterator Table::place(Tag tag, EntryHandle entry) {

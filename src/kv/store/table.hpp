@@ -92,9 +92,7 @@ class Table {
   void erase(Iterator at);
 
   // These two begin to load what find() will read. The second one reads what the first one loads.
-  void prefetch_bucket(std::uint64_t position) const {
-    __builtin_prefetch(buckets_.get() + home_of(tag_of(position)));
-  }
+  void prefetch_bucket(std::uint64_t position) const;
   void prefetch_entry(std::uint64_t position) const;
 
  private:
