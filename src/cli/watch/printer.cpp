@@ -30,11 +30,11 @@ std::string in_hex(std::string_view bytes, std::string_view before_each) {
 std::string as_string(std::string_view bytes, bool json) {
   std::string text = "\"";
   for (std::string_view rest = bytes; !rest.empty();) {
-    const char* end = rest.data();
-    const utf::code_point code = utf::utf_traits<char>::decode(end, rest.data() + rest.size());
+    const auto* end = rest.begin();
+    const utf::code_point code = utf::utf_traits<char>::decode(end, rest.end());
     const bool is_valid = code != utf::illegal && code != utf::incomplete;
     if (!is_valid && json) return R"({"hex":")" + in_hex(bytes, "") + "\"}";
-    const std::string_view character(rest.data(), is_valid ? end : rest.data() + 1);
+    const std::string_view character(rest.begin(), is_valid ? end : rest.begin() + 1);
     rest.remove_prefix(character.size());
     if (code == '"' || code == '\\') {
       text += {'\\', character[0]};
