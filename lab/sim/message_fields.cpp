@@ -103,6 +103,7 @@ Fields fields_of(const wire::PeerMessage& message) {
                              },
                              [](const wire::Question&) { return Fields(); },
                              [](const wire::Answer&) { return Fields(); },
+                             [](const wire::CacheReport&) { return Fields(); },
                              [](const wire::WallClock& m) -> Fields {
                                return {{"unix_ms", m.unix_ms}};
                              }},

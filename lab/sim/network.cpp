@@ -99,6 +99,7 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Waiters>(message)) return "Waiters";
   if (std::holds_alternative<wire::Question>(message)) return "Question";
   if (std::holds_alternative<wire::Answer>(message)) return "Answer";
+  if (std::holds_alternative<wire::CacheReport>(message)) return "CacheReport";
   using View = std::string_view;
   return std::visit(
       Overload{[](const raft::VoteRequest& m) -> View { return m.pre ? "PreVote" : "RequestVote"; },

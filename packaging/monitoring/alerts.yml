@@ -84,7 +84,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow: a sync takes {{ $value | humanizeDuration }}."
       - alert: HoldfastMemoryNearLimit
         expr: >
-          holdfast_memory_used_bytes / (holdfast_memory_max_bytes > 0) >= 0.9
+          (holdfast_memory_used_bytes - holdfast_memory_evictable_bytes) / (holdfast_memory_max_bytes > 0) >= 0.9
           or process_resident_memory_bytes / (holdfast_memory_machine_bytes > 0) >= 0.9
         for: 2m
         labels: {severity: warning}

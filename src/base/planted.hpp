@@ -68,6 +68,8 @@ enum class Bug : std::uint8_t {
   kUndoneChangesFed,
   kFeedMissesExpiry,
   kRightsOnlyAtArrival,
+  kCacheInAllDatabases,
+  kLateEvictionApplied,
   // replica
   kReadBeforeApplied,
   kUnknownCalledFailed,

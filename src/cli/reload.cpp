@@ -26,11 +26,13 @@ constexpr Changeable changeable(std::string_view name) {
 }
 
 constexpr std::array kChangeable{
+    changeable<&node::Options::caches>("caches"),
     changeable<&node::Options::logs_json>("log-format"),
     changeable<&node::Options::log_level>("log-level"),
     changeable<&node::Options::max_clients>("max-clients"),
     changeable<&node::Options::maxmemory>("maxmemory"),
     changeable<&node::Options::maxmemory_clients>("maxmemory-clients"),
+    changeable<&node::Options::maxmemory_policy>("maxmemory-policy"),
     changeable<&node::Options::keepalive_time>("tcp-keepalive"),
     changeable<&node::Options::idle_time_max>("timeout"),
 };

@@ -14,6 +14,7 @@
 #include "base/version.hpp"
 #include "cli/commands.hpp"
 #include "cli/version.hpp"
+#include "kv/core/cache_settings.hpp"
 #include "kv/core/call.hpp"
 #include "node/options.hpp"
 #include "server/monitoring/hangup_watch.hpp"
@@ -236,6 +237,21 @@ void add_limits(Settings& settings, Options& options) {
                     "only its own memory, so set the same value on all.\n"
                     "0: no limit",
                     options.maxmemory);
+  settings.add_choice("maxmemory-policy",
+                      "Evict any key at --maxmemory, as Redis does. This\n"
+                      "holds for the whole cluster, like --caches",
+                      {kv::kMemoryPolicies.begin(), kv::kMemoryPolicies.end()},
+                      [&options](const std::string& name) { options.maxmemory_policy = name; });
+  settings.add_list("caches", "CACHE",
+                    "Keys that may be evicted, such as 'db=1 budget=1gb'\n"
+                    "or 'prefix=page: budget=256mb policy=lfu'. The\n"
+                    "node sets this for the whole cluster when it starts",
+                    [&options](const Given& given, Remarks&) {
+                      kv::CacheSettings parsed;
+                      const auto result = parsed.set_caches(given.text);
+                      if (!result) throw BadValue(result.error());
+                      options.caches = parsed.caches();
+                    });
   settings.add_size("maxmemory-clients",
                     "Memory for what clients send, and for replies that\n"
                     "they have not read. Beyond it, the client that takes\n"

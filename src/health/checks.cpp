@@ -236,8 +236,9 @@ class Examination {
   }
 
   void memory(NodeId id, const MemoryFacts& used) {
-    if (is_near(used.used_bytes, used.max_bytes)) {
-      const bool is_full = used.used_bytes >= used.max_bytes;
+    const std::uint64_t lasting = used.used_bytes - std::min(used.used_bytes, used.evictable_bytes);
+    if (is_near(lasting, used.max_bytes)) {
+      const bool is_full = lasting >= used.max_bytes;
       add("memory", is_full ? kCritical : kWarning, id,
           fmt::format("Node {} uses {} of memory, and its maxmemory is {}. {}", id.value(),
                       size_text(used.used_bytes), size_text(used.max_bytes),

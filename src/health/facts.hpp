@@ -42,6 +42,15 @@ struct MemoryFacts {
   std::uint64_t max_bytes = 0;  // --maxmemory
   std::uint64_t resident_bytes = 0;
   std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
+  std::uint64_t evictable_bytes =
+      0;  // of keys that maxmemory-policy evicts before a write is refused
+};
+
+// These are sums over all declared caches.
+struct CacheFacts {
+  std::uint64_t bytes = 0;
+  std::uint64_t budget_bytes = 0;
+  std::uint64_t evicted_keys = 0;  // since the node was started
 };
 
 // The rates and times are those of about the last second. Each command that is no write is a read.
@@ -79,6 +88,7 @@ struct Facts {
   MemoryFacts memory = {};
   LoadFacts load = {};
   SecurityFacts security = {};
+  CacheFacts caches = {};
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -126,6 +136,10 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("open_to_clients", facts.security.is_open_to_clients);
   visit("open_to_nodes", facts.security.is_open_to_nodes);
   visit("allows_plaintext", facts.security.allows_plaintext);
+  visit("memory_evictable_bytes", facts.memory.evictable_bytes);
+  visit("cache_bytes", facts.caches.bytes);
+  visit("cache_budget_bytes", facts.caches.budget_bytes);
+  visit("evicted_keys", facts.caches.evicted_keys);
 }
 
 struct Member {

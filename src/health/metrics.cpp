@@ -179,6 +179,8 @@ void write_memory(Exposition& out, const Sample& sample) {
           own.load.data_bytes);
   out.one("memory_used_bytes", "Allocated memory, which maxmemory limits.", own.memory.used_bytes);
   out.one("memory_max_bytes", "The setting maxmemory; 0 means no limit.", own.memory.max_bytes);
+  out.one("memory_evictable_bytes", "The memory of the keys that maxmemory-policy may evict.",
+          own.memory.evictable_bytes);
   out.one("memory_machine_bytes", "The memory of the machine, or the limit of the control group.",
           own.memory.machine_bytes);
   out.one("process_resident_memory_bytes", "Resident memory.", own.memory.resident_bytes);
@@ -186,6 +188,19 @@ void write_memory(Exposition& out, const Sample& sample) {
           seconds_of_us(sample.host.processor_us));
   out.one("process_start_time_seconds", "When the process started, in Unix time.",
           sample.host.started_unix_seconds);
+}
+
+void write_caches(Exposition& out, const Sample& sample) {
+  out.one("evicted_keys_total", "Evicted keys. All nodes count the same.",
+          sample.view.own().caches.evicted_keys);
+  const auto each = [&](const char* name, const char* help, std::uint64_t CacheSample::*field) {
+    out.begin(name, help);
+    for (const CacheSample& cache : sample.caches)
+      out.add(label("cache", cache.name), cache.*field);
+  };
+  each("cache_keys", "The keys in each declared cache.", &CacheSample::keys);
+  each("cache_bytes", "The estimated memory of these keys.", &CacheSample::bytes);
+  each("cache_budget_bytes", "The budget of each cache; 0 means none.", &CacheSample::budget_bytes);
 }
 
 void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& load) {
@@ -222,6 +237,7 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
   write_peers(out, sample->view);
   write_storage(out, *sample);
   write_memory(out, *sample);
+  write_caches(out, *sample);
   write_traffic(out, sample->traffic, sample->view.own().load);
   return out.take();
 }

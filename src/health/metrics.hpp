@@ -81,6 +81,13 @@ struct LogSample {
   std::uint64_t snapshots_sending = 0;
 };
 
+struct CacheSample {
+  std::string name;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t budget_bytes = 0;
+};
+
 // A node's thread copies this for the HTTP port. Its size does not depend on the amount of data.
 struct Sample {
   View view;
@@ -89,6 +96,7 @@ struct Sample {
   Events events = {};
   Traffic traffic = {};
   Duration work_patience = {};  // see replica::Replica::work_patience()
+  std::vector<CacheSample> caches = {};
 };
 
 // Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`

@@ -75,6 +75,7 @@ void Node::options_changed(const Options& before) {
   if (options.maxmemory_clients != before.maxmemory_clients) {
     tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
   }
+  cache_options_.options_changed(before);
   settings_.idle_time_max = options.idle_time_max;
   clients_.set_clients_max(options.max_clients);
   if (sentinel_) sentinel_->clients().set_clients_max(options.max_clients);
@@ -103,7 +104,7 @@ void Node::end_turn() {
 }
 
 void Node::note_memory() {
-  if (!node_.replica.has_unsent_writes()) return;
+  if (!node_.replica.needs_memory()) return;
   const std::uint64_t maxmemory = shared_.statistics.tunables.maxmemory;
   node_.replica.set_memory(maxmemory, maxmemory == 0 ? 0 : node_.environment.allocated_bytes());
 }
@@ -138,6 +139,7 @@ void Node::process() {
   report(output);
   distribute(std::move(output));
   vitals_.end_turn(now);
+  cache_options_.end_turn(now);
   follow_presence(now);
   one_server_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
@@ -210,6 +212,7 @@ void Node::distribute(replica::Output output) {
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   one_server_.subscribers.completed(output.completions);
+  cache_options_.completed(output.completions);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
   node_.environment.end_work();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "node/birth.hpp"
+#include "node/cache_options.hpp"
 #include "node/presence.hpp"
 #include "node/recovery.hpp"
 #include "node/sentinel.hpp"
@@ -125,6 +126,7 @@ class Node final : public PeerEvents {
   Identity identity_;
   Birth birth_;
   Presence presence_{node_};
+  CacheOptions cache_options_{node_};
   std::optional<Sentinel> sentinel_;
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn

@@ -76,6 +76,9 @@ struct Options {
   std::size_t value_bytes_max = 64 << 20;
   std::uint64_t maxmemory = 0;                // zero: no limit
   std::uint64_t maxmemory_clients = 1 << 30;  // see frontend::Tunables
+  // These two are replicated, and have the form that CONFIG GET shows; see CacheOptions.
+  std::optional<std::string> caches;
+  std::optional<std::string> maxmemory_policy;
   std::uint64_t segment_bytes = 64 << 20;
   std::uint64_t disk_reserve_bytes = 64 << 20;  // see storage::DiskReserve
 

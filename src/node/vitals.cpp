@@ -111,6 +111,14 @@ health::Facts Vitals::own_facts(const replica::Status& status, const health::Hos
                       .load = load_,
                       .security = security_facts(host)};
   facts.disk.is_full = status.storage_stalled;
+  facts.caches.evicted_keys = status.keys_evicted;
+  for (const replica::CacheStatus& cache : status.caches) {
+    facts.caches.bytes += cache.bytes;
+    facts.caches.budget_bytes += cache.rule.budget_bytes;
+    if (!cache.rule.is_whole_store()) continue;
+    facts.caches.budget_bytes = std::max(facts.caches.budget_bytes, cache.budget_bytes);
+    facts.memory.evictable_bytes = cache.bytes;
+  }
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;
   facts.load.clients = statistics.clients;
@@ -235,6 +243,11 @@ health::Sample Vitals::sample(const Clients& clients) {
                         .events = events_,
                         .traffic = traffic_of(services_.shared.statistics, clients),
                         .work_patience = node_.replica.work_patience()};
+  for (const replica::CacheStatus& cache : status.caches) {
+    const std::string name =
+        cache.rule.is_whole_store() ? std::string(kv::kPolicySetting) : cache.rule.scope_text();
+    sample.caches.push_back({name, cache.keys, cache.bytes, cache.budget_bytes});
+  }
   sample.traffic.keys_expired = status.keys_expired;
   sample.traffic.blocked_clients = services_.shared.waiters.size();
   sample.traffic.pending_writes = status.pending_writes;

@@ -19,13 +19,14 @@ constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
 }  // namespace
 
 Proposer::Proposer(const Config& config, const DiskSpace& disk, const kv::StateMachine& machine,
-                   raft::Core& core, ClusterClock& clock, WriteQueue& writes)
+                   raft::Core& core, ClusterClock& clock, WriteQueue& writes, Evictor& evictor)
     : config_(config),
       disk_(disk),
       machine_(machine),
       core_(core),
       clock_(clock),
-      writes_(writes) {}
+      writes_(writes),
+      evictor_(evictor) {}
 
 void Proposer::notice_leader() {
   term_ = core_.term();
@@ -33,11 +34,15 @@ void Proposer::notice_leader() {
   last_proposed_ = Index();
   rules_proposed_at_ = Index();
   entry_times_.clear();
+  evictor_.forget_proposals();
 }
 
 void Proposer::receive(NodeId from, const wire::Forward& forward, std::vector<std::string>& trace) {
   if (!core_.is_leader() || core_.is_transferring() || forward.term != core_.term()) return;
-  const bool is_busy = core_.is_disk_behind() || forwarded_bytes_ > config_.window_bytes;
+  // While writes are held back, the windows of all followers must fit. Otherwise each would lose a
+  // batch, and send its whole window again and again.
+  const std::size_t windows = holds_writes_ ? core_.membership().members.size() : 1;
+  const bool is_busy = core_.is_disk_behind() || forwarded_bytes_ > windows * config_.window_bytes;
   if (is_busy || !disk_.can_write()) return;
   // Writes of non-member peers are not accepted. The core answers what such a peer may ask.
   if (!core_.membership().contains(from)) {
@@ -49,6 +54,7 @@ void Proposer::receive(NodeId from, const wire::Forward& forward, std::vector<st
   const auto batch = kv::get_batch(reader);
   const auto source = [](const kv::Batch& b) {
     return std::visit(Overload{[](const kv::RaiseRules&) { return NodeId(); },
+                               [](const kv::Evict&) { return NodeId(); },
                                [](const auto& sent) { return sent.source; }},
                       b);
   };
@@ -63,7 +69,10 @@ void Proposer::receive(NodeId from, const wire::Forward& forward, std::vector<st
 void Proposer::step(Instant now) {
   if (core_.is_leader()) {
     if (is_gathering(now)) return;
-    if (!core_.is_transferring() && !core_.is_disk_behind()) propose_writes(now);
+    if (!core_.is_transferring() && !core_.is_disk_behind()) {
+      propose_victims(now);
+      return propose_writes(now);
+    }
   }
   forwarded_.clear();
   forwarded_bytes_ = 0;
@@ -81,7 +90,18 @@ bool Proposer::is_gathering(Instant now) const {
 }
 
 Instant Proposer::next_deadline(Instant now) {
-  return std::min(expiry_deadline(now), gathering_deadline(now));
+  return std::min({expiry_deadline(now), gathering_deadline(now), eviction_deadline(now)});
+}
+
+bool Proposer::may_propose() const {
+  const bool leads = core_.is_leader() && term_ == core_.term();
+  return leads && !core_.is_transferring() && !core_.is_disk_behind() && disk_.can_write();
+}
+
+Instant Proposer::eviction_deadline(Instant now) {
+  if (!may_propose()) return Instant::max();
+  const bool is_due = evictor_.is_due() || (holds_writes_ && evictor_.write_room() > 0);
+  return is_due && !is_gathering(now) ? now : Instant::max();
 }
 
 // When the gathered writes must be proposed even if no majority has the previous entry yet.
@@ -94,14 +114,25 @@ Instant Proposer::gathering_deadline(Instant now) const {
 // that is not applied yet may already remove those keys.
 Instant Proposer::expiry_deadline(Instant now) {
   const auto next = machine_.next_expiry_ms();
-  const bool leads = core_.is_leader() && term_ == core_.term();
-  const bool may_propose =
-      leads && !core_.is_transferring() && !core_.is_disk_behind() && disk_.can_write();
-  if (!next || !may_propose || last_proposed_ > machine_.applied_index()) return Instant::max();
+  if (!next || !may_propose() || last_proposed_ > machine_.applied_index()) return Instant::max();
   const std::uint64_t time = cluster_time_ms(now);
   if (*next <= time) return now;
   constexpr std::uint64_t kLongest = 24ULL * 60 * 60 * 1000;
   return now + std::chrono::milliseconds(std::min(*next - time, kLongest));
+}
+
+std::string Proposer::entry_header(Instant now) {
+  std::string header;
+  Writer writer(header);
+  kv::put_entry_header({cluster_time_ms(now), clock_.take_leaderless_ms()}, writer);
+  return header;
+}
+
+// The victims come before the writes of this step, which might change them.
+void Proposer::propose_victims(Instant now) {
+  if (!disk_.can_write()) return;
+  const std::string batch = evictor_.next_batch(Index(core_.log().last_index().value() + 1));
+  if (!batch.empty()) propose(now, entry_header(now) + batch);
 }
 
 // Everything becomes one entry if it fits into Config::batch_bytes_max. Each batch of this node
@@ -112,12 +143,8 @@ void Proposer::propose_writes(Instant now) {
   const auto begin = [&](std::string batches) {
     if (!payload.empty()) propose(now, std::move(payload));
     payload = std::move(batches);
-    std::string header;
-    Writer writer(header);
-    kv::put_entry_header({cluster_time_ms(now), clock_.take_leaderless_ms()}, writer);
-    payload.replace(0, kv::kEntryHeaderBytes, header);
+    payload.replace(0, kv::kEntryHeaderBytes, entry_header(now));
   };
-  const auto next = [&] { return writes_.next_batch(now, kv::kEntryHeaderBytes); };
   // Writes that need the new rules may follow at once.
   const bool raises_rules = must_raise_rules();
   if (raises_rules) {
@@ -125,14 +152,30 @@ void Proposer::propose_writes(Instant now) {
     Writer writer(payload);
     kv::put_batch(kv::RaiseRules{known_rules_}, writer);
   }
-  for (std::string own = next(); !own.empty(); own = next()) begin(std::move(own));
-  for (const Payload& batch : forwarded_) {
+  // Both kinds of writes get the whole room, so that neither can starve the other.
+  const std::size_t room = evictor_.write_room();
+  std::size_t own_bytes = 0, taken_bytes = 0;
+  while (own_bytes < room) {
+    std::string own = writes_.next_batch(now, kv::kEntryHeaderBytes);
+    if (own.empty()) break;
+    own_bytes += own.size();
+    begin(std::move(own));
+  }
+  auto taken = forwarded_.begin();
+  for (; taken != forwarded_.end() && taken_bytes < room; ++taken) {
+    const Payload& batch = *taken;
+    taken_bytes += batch.size();
     if (payload.size() + batch.size() > config_.batch_bytes_max || payload.empty()) begin({});
     payload += batch.view();
   }
   if (payload.empty() && expiry_deadline(now) <= now) begin({});
   if (!payload.empty()) propose(now, std::move(payload));
   if (raises_rules) rules_proposed_at_ = last_proposed_;
+  if (own_bytes + taken_bytes > 0)
+    evictor_.proposed_writes(last_proposed_, own_bytes + taken_bytes);
+  forwarded_.erase(forwarded_.begin(), taken);
+  forwarded_bytes_ -= taken_bytes;
+  holds_writes_ = own_bytes >= room || !forwarded_.empty();
 }
 
 bool Proposer::must_raise_rules() const {

@@ -6,6 +6,7 @@
 #include "replica/cluster_clock.hpp"
 #include "replica/disk_space.hpp"
 #include "replica/entry_times.hpp"
+#include "replica/evictor.hpp"
 #include "replica/write_queue.hpp"
 #include "wire/messages.hpp"
 
@@ -13,7 +14,7 @@ namespace holdfast::replica {
 
 // Makes log entries while this node is the leader. All writes of a turn share one entry: those of
 // this node's clients and those that followers forwarded. Each entry begins with the cluster time.
-// An entry without writes is proposed when keys must expire.
+// An entry without writes is proposed when keys must expire, and for the victims of the Evictor.
 //
 // While the previous entry is still on its way to a majority, a few more writes are gathered before
 // the next entry is proposed, because each entry costs every node a disk write and messages.
@@ -23,7 +24,7 @@ class Proposer {
  public:
   // The arguments must outlive this object.
   Proposer(const Config& config, const DiskSpace& disk, const kv::StateMachine& machine,
-           raft::Core& core, ClusterClock& clock, WriteQueue& writes);
+           raft::Core& core, ClusterClock& clock, WriteQueue& writes, Evictor& evictor);
 
   // To be called when the term or the leader has changed, before step().
   void notice_leader();
@@ -49,7 +50,11 @@ class Proposer {
   bool is_awaited() const { return is_awaited_; }
 
  private:
+  void propose_victims(Instant now);
   void propose_writes(Instant now);
+  std::string entry_header(Instant now);
+  bool may_propose() const;
+  Instant eviction_deadline(Instant now);
   void propose(Instant now, std::string payload);
   bool must_raise_rules() const;
   bool is_gathering(Instant now) const;
@@ -66,6 +71,7 @@ class Proposer {
   raft::Core& core_;
   ClusterClock& clock_;
   WriteQueue& writes_;
+  Evictor& evictor_;
 
   Term term_;            // as of the last notice_leader()
   Index last_proposed_;  // zero: none in this leadership
@@ -74,6 +80,7 @@ class Proposer {
   Instant gather_until_;  // after the last entry, while a nearby majority may still acknowledge it
   bool is_awaited_ = false;
   bool peers_listen_ = false;
+  bool holds_writes_ = false;  // the last step left writes waiting for Evictor::write_room()
   EntryTimes entry_times_;
   std::vector<Payload> forwarded_;  // batches of other nodes, to be proposed by the next step()
   std::size_t forwarded_bytes_ = 0;

@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/planted.hpp"
+#include "kv/machine/eviction.hpp"
 #include "replica/replica_state.hpp"
 
 namespace holdfast::replica {
@@ -117,7 +118,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       writes(config.raft.id, nonce, config),
       reads(nonce, config),
       members(config),
-      proposer(config, disk, machine, core, clock, writes),
+      proposer(config, disk, machine, core, clock, writes, evictor),
       snapshots(config, nonce, initial.snapshot, core, machine, output),
       state_check(config.raft.id),
       now(start),
@@ -151,8 +152,7 @@ void Replica::set_memory(std::uint64_t maxmemory, std::uint64_t used_bytes) {
   State& s = *state_;
   if (!s.snapshots.has_keys()) return;  // the footprint says nothing while a snapshot is loaded
   used_bytes -= std::min<std::uint64_t>(used_bytes, s.writes.bytes());
-  const std::uint64_t footprint = maxmemory == 0 ? 0 : s.machine.footprint();
-  s.writes.set_memory_budget(kv::MemoryBudget::of(maxmemory, used_bytes, footprint));
+  s.writes.set_memory_budget(s.evictor.limit().set_memory(s.now, maxmemory, used_bytes));
 }
 
 void Replica::cancel_write(RequestKey key) {
@@ -195,6 +195,7 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::DiskFull&) { state_->disk.note_full_peer(now, from); },
           [&](const wire::WallClock& m) { state_->wall_clocks.reported(from, now, m.unix_ms); },
           [&](const wire::Alive& m) { state_->note_alive(from, m); },
+          [&](const wire::CacheReport& m) { state_->evictor.receive(now, from, m); },
           [](const auto& /*for_the_node*/) {},
       },
       message);
@@ -315,6 +316,7 @@ Instant Replica::tick_due() const {
 Instant Replica::next_deadline() const {
   State& s = *state_;
   if ((!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready()) return s.now;
+  if (s.machine.eviction().is_indexing()) return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline()});
 }
@@ -360,6 +362,7 @@ Output Replica::take_output(Instant now) {
   } else {
     s.reads.refuse_ready(kv::Reply::error("LOADING this node is installing a snapshot"));
   }
+  s.evictor.end_turn(now, s.core, s.output.messages);
   s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
@@ -519,6 +522,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
   OwnResults results(core.id(), writes, interest, now, proposer.durable_at(next.index), output);
   const std::uint64_t expired_before = machine.expired_count();
+  const std::uint64_t evicted_before = machine.eviction().evicted();
   // After a restart the log is replayed. The previous process has counted the keys that expire in
   // it.
   const bool is_live = writes.has_opened();
@@ -526,6 +530,10 @@ bool Replica::State::apply(const raft::Committed& next) {
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
   if (is_live) keys_expired += machine.expired_count() - expired_before;
+  const std::uint64_t evicted = machine.eviction().evicted() - evicted_before;
+  if (is_live) keys_evicted += evicted;
+  // A turn evicts about one batch, so that a full cache causes no pause.
+  work_in_turn += evicted * (config.turn_work_max / kv::Eviction::kVictimsMax);
   if (!is_live && writes.has_opened()) {
     output.snapshot_jobs.emplace_back(job::ReturnMemory{});
     // Only now this node has applied all entries from before its start, so only now it knows which

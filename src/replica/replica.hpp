@@ -139,7 +139,7 @@ class Replica {
   // Config::rules is lower than its rules(), this node applies no further entry and must be
   // stopped.
   const kv::StateMachine& machine() const;
-  bool has_unsent_writes() const;
+  bool needs_memory() const;  // whether set_memory() must be called in this turn
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
   std::size_t pending_bytes() const;  // the same as in status(), but faster

@@ -73,6 +73,7 @@ struct Replica::State {
   MemberQueue members;
   Output output;
   kv::ApplyEvents::Interest interest;  // see Output::notices
+  Evictor evictor{machine};
   Proposer proposer;
   Snapshots snapshots;
   StateCheck state_check;
@@ -88,6 +89,7 @@ struct Replica::State {
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
   std::uint64_t keys_expired = 0;              // see Status::keys_expired
+  std::uint64_t keys_evicted = 0;
 };
 
 }  // namespace holdfast::replica

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/machine/eviction.hpp"
 #include "replica/replica_state.hpp"
 
 namespace holdfast::replica {
@@ -56,6 +57,10 @@ Status Replica::status() const {
                 .keys = s.machine.key_count(),
                 .databases = s.describe_databases(),
                 .keys_expired = s.keys_expired,
+                .keys_evicted = s.keys_evicted,
+                .cache_settings = s.machine.eviction().settings(),
+                .caches = s.evictor.describe(),
+                .is_indexing_caches = s.machine.eviction().is_indexing(),
                 .state_bytes = s.machine.state_bytes(),
                 .scripts = s.machine.scripts(),
                 .sessions = s.machine.session_count(),
@@ -103,8 +108,8 @@ bool Replica::is_free() const {
   return s.core.is_leader() ? requests <= 1 && !s.proposer.is_awaited() : requests == 0;
 }
 
-bool Replica::has_unsent_writes() const {
-  return state_->writes.unsent_bytes() > 0;
+bool Replica::needs_memory() const {
+  return state_->writes.unsent_bytes() > 0 || state_->machine.eviction().settings().has_policy();
 }
 
 bool Replica::is_current() const {

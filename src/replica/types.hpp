@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/page_buffer.hpp"
+#include "kv/core/cache_settings.hpp"
 #include "kv/core/reply.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "raft/types.hpp"
@@ -122,6 +123,13 @@ struct DatabaseStatus {
   std::uint64_t ttl_mean_ms = 0;  // mean time to live of these
 };
 
+struct CacheStatus {
+  kv::CacheRule rule;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t budget_bytes = 0;  // for the whole store it follows from maxmemory; zero: none
+};
+
 // The present state of a node, for INFO, ROLE, CLUSTER and `holdfast status`.
 struct Status {
   NodeId id;
@@ -140,7 +148,11 @@ struct Status {
   std::size_t keys = 0;            // in all databases
   std::vector<DatabaseStatus> databases = {};  // those that have keys
   std::uint64_t keys_expired = 0;              // since this node was started
-  std::size_t state_bytes = 0;  // size of a snapshot of the state, before compression
+  std::uint64_t keys_evicted = 0;              // since this node was started
+  kv::CacheSettings cache_settings = {};
+  std::vector<CacheStatus> caches = {};
+  bool is_indexing_caches = false;  // their older keys are not all counted yet
+  std::size_t state_bytes = 0;      // size of a snapshot of the state, before compression
   kv::StateMachine::ScriptCounts scripts = {};
   std::size_t sessions = 0;
   std::size_t session_reply_bytes = 0;  // replies recorded for all sessions

@@ -44,6 +44,8 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
   ::uname(&system);
   rusage usage{};
   ::getrusage(RUSAGE_SELF, &usage);
+  rusage own_thread{};
+  ::getrusage(RUSAGE_THREAD, &own_thread);
   const long resident = resident_bytes();
   const double fragmentation =
       static_cast<double>(resident) / static_cast<double>(std::max<std::size_t>(allocated, 1));
@@ -58,7 +60,9 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
       {"mem_allocator", std::string(allocator_name(allocator))},
       {"total_system_memory", std::to_string(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE))},
       {"used_cpu_sys", seconds(usage.ru_stime)},
-      {"used_cpu_user", seconds(usage.ru_utime)}};
+      {"used_cpu_user", seconds(usage.ru_utime)},
+      {"used_cpu_sys_main_thread", seconds(own_thread.ru_stime)},
+      {"used_cpu_user_main_thread", seconds(own_thread.ru_utime)}};
 }
 
 }  // namespace holdfast::server

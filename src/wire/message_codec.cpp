@@ -33,6 +33,7 @@ enum class Type : std::uint8_t {
   kWaiters = 19,
   kQuestion = 20,
   kAnswer = 21,
+  kCacheReport = 22,
 };
 
 // For each type of message, a function fields() lists the fields in their order on the wire. With a
@@ -246,6 +247,11 @@ void fields(auto& io, Is<Answer> auto& m) {
   io.field(m.reply);
 }
 
+void fields(auto& io, Is<CacheReport> auto& m) {
+  io.field(m.data_bytes_max);
+  io.field(m.reads);
+}
+
 Type type_of(const raft::Message& message) {
   return static_cast<Type>(message.index() + 1);
 }
@@ -286,6 +292,7 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const Waiters& waiters) { put(Type::kWaiters, waiters); },
                  [&](const Question& question) { put(Type::kQuestion, question); },
                  [&](const Answer& answer) { put(Type::kAnswer, answer); },
+                 [&](const CacheReport& report) { put(Type::kCacheReport, report); },
              },
              message);
 }
@@ -335,6 +342,8 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<Question>(in, std::move(payloads));
     case Type::kAnswer:
       return get<Answer>(in, std::move(payloads));
+    case Type::kCacheReport:
+      return get<CacheReport>(in, std::move(payloads));
   }
   return std::unexpected(FrameError::kMalformed);
 }

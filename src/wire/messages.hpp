@@ -126,6 +126,14 @@ struct Alive {
   bool operator==(const Alive&) const = default;
 };
 
+// Each node sends this to all others while caches are declared; see replica::Evictor.
+struct CacheReport {
+  std::uint64_t data_bytes_max = 0;  // follows from the sender's maxmemory; zero: there is no limit
+  Payload reads;  // by its clients: for each, u16 database, u16 number of the cache, u32 key's hash
+
+  bool operator==(const CacheReport&) const = default;
+};
+
 // The following messages concern neither the log nor the state. They are sent to every member whose
 // hello names version 5 of the rules or a newer one, whichever rules are in force.
 
@@ -167,7 +175,8 @@ struct Answer {
   bool operator==(const Answer&) const = default;
 };
 
-using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, StateDigest,
-                                 DiskFull, WallClock, Alive, Report, Waiters, Question, Answer>;
+using PeerMessage =
+    std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, StateDigest, DiskFull,
+                 WallClock, Alive, Report, Waiters, Question, Answer, CacheReport>;
 
 }  // namespace holdfast::wire

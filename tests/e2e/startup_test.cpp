@@ -161,6 +161,8 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
                            "max-value-bytes = '1mb'",
                            "maxmemory = '64mb'",
                            "maxmemory-clients = '64mb'",
+                           "maxmemory-policy = 'volatile-lru'",
+                           "caches = ['db=1 budget=1mb', 'prefix=page: budget=2mb']",
                            "join-user = 'node'",
                            "max-pending-bytes = '4MB'",
                            "segment-bytes = '2mb'",

@@ -138,6 +138,10 @@ tests:
     input_series:
       - {series: 'holdfast_memory_used_bytes{job="holdfast", instance="a"}', values: 95x20}
       - {series: 'holdfast_memory_max_bytes{job="holdfast", instance="a"}', values: 0x9 100x10}
+      - {series: 'holdfast_memory_evictable_bytes{job="holdfast", instance="a"}', values: 0x20}
+      - {series: 'holdfast_memory_used_bytes{job="holdfast", instance="cache"}', values: 95x20}
+      - {series: 'holdfast_memory_max_bytes{job="holdfast", instance="cache"}', values: 100x20}
+      - {series: 'holdfast_memory_evictable_bytes{job="holdfast", instance="cache"}', values: 80x20}
     alert_rule_test:
       - {alertname: HoldfastMemoryNearLimit, eval_time: 9m}
       - alertname: HoldfastMemoryNearLimit

@@ -52,6 +52,7 @@ std::vector<PeerMessage> one_of_each() {
       DiskFull{},
       Alive{Term(7), true},
       WallClock{1'700'000'000'000},
+      CacheReport{1 << 30, Payload(std::string("12345678"))},
       Report{Index(7), 2, true, false, true, 1'700'000'000'000, Payload("facts")},
       Waiters{true, Payload("places")},
       Question{5, Payload("words")},

@@ -87,6 +87,9 @@ void name_what_is_left_out(const kv::StateHeader& state) {
   if (state.key_events.bits() != 0) {
     std::cerr << "holdfast: the setting notify-keyspace-events is not exported\n";
   }
+  if (!state.caches.is_default()) {
+    std::cerr << "holdfast: the settings caches and maxmemory-policy are not exported\n";
+  }
 }
 
 // REQUIRES: the backup was verified, so that no command of a damaged one is written.

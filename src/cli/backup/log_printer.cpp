@@ -56,6 +56,17 @@ void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::
   }
 }
 
+void add_victims(const kv::Evict& batch, Content& content, boost::json::array& commands) {
+  for (Reader in(batch.victims); !in.at_end();) {
+    const kv::Victim victim = kv::get_victim(in);
+    content.text += fmt::format("\n           evict from database {}: \"{}\" of revision {}",
+                                victim.database, readable(victim.key), victim.revision);
+    commands.emplace_back(boost::json::object{{"evicts", readable(victim.key)},
+                                              {"database", victim.database},
+                                              {"revision", victim.revision}});
+  }
+}
+
 Content describe_batch(std::string_view payload) {
   Content content;
   Reader in(payload);
@@ -83,7 +94,8 @@ Content describe_batch(std::string_view payload) {
                    content.text +=
                        fmt::format("\n           the rules become version {}", raise.version);
                    commands.push_back(boost::json::object{{"raises_rules_to", raise.version}});
-                 }},
+                 },
+                 [&](const kv::Evict& evict) { add_victims(evict, content, commands); }},
         *batch);
   }
   content.json["commands"] = std::move(commands);

@@ -435,7 +435,7 @@ constexpr LocalCommand kClientTable[] = {
      .summary = "Keeps the client connected even if all clients take too much memory."},
      .run = do_client_no_evict, .is_at_sentinel = true},
     {.spec = {.name = "client|no-touch", .arity = 3, .since = "7.2.0", .syntax = "ON | OFF",
-     .summary = "Accepted, but has no effect: accesses to keys are not recorded."},
+     .summary = "Accepted, but has no effect: reads count as a use of a cache."},
      .run = do_client_on_off, .is_at_sentinel = true},
     {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .since = "3.0.0",
      .syntax = "timeout [WRITE | ALL]", .summary = "Suspends the commands of this node's clients."},

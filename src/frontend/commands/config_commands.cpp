@@ -7,41 +7,16 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/glob.hpp"
+#include "kv/core/memory_amount.hpp"
 #include "kv/machine/transaction.hpp"
 
 namespace holdfast::frontend {
 namespace {
 
+using kv::parse_memory;
 using Option = std::pair<std::string_view, std::string>;
 
 constexpr const char* kNotANumber = "argument couldn't be parsed into an integer";
-
-// Parses an amount of memory as Redis does, for example "100", "100kb" or "1gb". Returns bytes.
-std::optional<std::uint64_t> parse_memory(std::string_view text) {
-  constexpr std::array<std::pair<std::string_view, std::uint64_t>, 7> kUnits{{{"kb", 1 << 10},
-                                                                              {"mb", 1 << 20},
-                                                                              {"gb", 1 << 30},
-                                                                              {"k", 1000},
-                                                                              {"m", 1'000'000},
-                                                                              {"g", 1'000'000'000},
-                                                                              {"b", 1}}};
-  std::uint64_t unit = 1;
-  const std::string lower_text = lower(text);
-  std::string_view digits = lower_text;
-  for (const auto& [name, factor] : kUnits) {
-    if (!digits.ends_with(name)) continue;
-    unit = factor;
-    digits.remove_suffix(name.size());
-    break;
-  }
-  const auto number = parse_integer(digits);
-  std::uint64_t bytes = 0;
-  if (!number || *number < 0 ||
-      __builtin_mul_overflow(static_cast<std::uint64_t>(*number), unit, &bytes)) {
-    return std::nullopt;
-  }
-  return bytes;
-}
 
 std::optional<std::uint64_t> parse_count(std::string_view text) {
   const auto number = parse_integer(text);
@@ -238,7 +213,6 @@ std::vector<Option> fixed_options(const LocalCall& call) {
       {"daemonize", "no"},
       {"databases", std::to_string(settings.databases)},
       {"enable-debug-command", settings.enable_debug ? "yes" : "no"},
-      {"maxmemory-policy", "noeviction"},
       {"min-replicas-to-write", "0"},
       {"min-slaves-to-write", "0"},
       {"port", std::to_string(address.port)},
@@ -263,6 +237,8 @@ std::vector<Option> options(const LocalCall& call) {
   }
   const replica::Status status = call.services.replica.status();
   all.emplace_back(kKeyEvents, status.key_events);
+  all.emplace_back(kv::kCachesSetting, status.cache_settings.caches());
+  all.emplace_back(kv::kPolicySetting, status.cache_settings.policy_of(call.client.database));
   for (const kv::LimitSetting& limit : kv::limit_settings()) {
     all.emplace_back(limit.name, std::to_string(status.request_limits.*limit.field));
   }
@@ -279,6 +255,7 @@ Reply refuse_setting(std::string_view name, std::string_view reason) {
 struct ConfigChange {
   Tunables tunables;
   std::vector<Option> replicated;
+  bool may_use_log = false;  // false in a transaction
 };
 
 // Returns the value as the log has it, or the reason why it is refused.
@@ -297,6 +274,25 @@ std::expected<std::string, std::string> parse_limit(const LocalCall& call,
   return std::to_string(*value);
 }
 
+// Programs of earlier releases set `noeviction` in transactions and during upgrades. That succeeds
+// without the log if it changes nothing.
+std::optional<Reply> set_cache_option(const LocalCall& call, std::string_view name,
+                                      std::string_view value, ConfigChange& change) {
+  const bool is_policy = name == kv::kPolicySetting;
+  kv::CacheSettings wanted;
+  const auto parsed = is_policy ? wanted.set_policy(value) : wanted.set_caches(value);
+  if (!parsed) return refuse_setting(name, parsed.error());
+  const replica::Status status = call.services.replica.status();
+  const bool has_rules = status.rules_for_writes >= kv::kRulesAtRealSize;
+  const bool changes_nothing =
+      is_policy && !wanted.has_policy() && !status.cache_settings.has_policy();
+  if (changes_nothing && (!has_rules || !change.may_use_log)) return std::nullopt;
+  if (!has_rules)
+    return refuse_setting(name, "some nodes run a version of Holdfast without eviction");
+  change.replicated.emplace_back(name, is_policy ? std::string(wanted.policy()) : wanted.caches());
+  return std::nullopt;
+}
+
 std::optional<Reply> set(const LocalCall& call, std::string_view name, std::string_view value,
                          ConfigChange& change) {
   Tunables& tunables = change.tunables;
@@ -306,6 +302,9 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
     if (!parsed) return refuse(parsed.error());
     change.replicated.emplace_back(limit->name, std::move(*parsed));
     return std::nullopt;
+  }
+  for (const std::string_view setting : {kv::kCachesSetting, kv::kPolicySetting}) {
+    if (same_word(name, setting)) return set_cache_option(call, setting, value, change);
   }
   if (same_word(name, kKeyEvents)) {
     if (!kv::EventSetting::parse(value)) {
@@ -339,10 +338,12 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
   return refuse("can't set immutable config");
 }
 
-std::expected<ConfigChange, Reply> parse_change(const LocalCall& call) {
+std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_use_log) {
   const kv::Args args = call.args;
   if (args.size() % 2 != 0) return std::unexpected(kv::wrong_arity("config|set"));
-  ConfigChange change{.tunables = call.services.shared.statistics.tunables, .replicated = {}};
+  ConfigChange change{.tunables = call.services.shared.statistics.tunables,
+                      .replicated = {},
+                      .may_use_log = may_use_log};
   for (std::size_t at = 2; at < args.size(); at += 2) {
     for (std::size_t before = 2; before < at; before += 2) {
       if (!same_word(args[at], args[before])) continue;
@@ -374,11 +375,11 @@ Reply do_config_get(LocalCall& call) {
   return Reply::map(std::move(items));
 }
 
-// CONFIG SET option value …: changes all of the options or none. notify-keyspace-events and the
-// limits of requests go through the log. All others affect only this node, and are lost when it
-// restarts.
+// CONFIG SET option value …: changes all of the options or none. notify-keyspace-events, the
+// caches and the limits of requests go through the log. All others affect only this node, and are
+// lost when it restarts.
 std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
-  auto change = parse_change(call);
+  auto change = parse_change(call, true);
   if (!change) return std::move(change.error());
   call.services.shared.statistics.tunables = std::move(change->tunables);
   if (change->replicated.empty()) return Reply::ok();
@@ -391,7 +392,7 @@ std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
 }
 
 Reply do_config_set(LocalCall& call) {
-  auto change = parse_change(call);
+  auto change = parse_change(call, false);
   if (!change) return std::move(change.error());
   if (!change->replicated.empty()) {
     return refuse_setting(change->replicated[0].first, "not allowed inside a transaction");
@@ -401,7 +402,8 @@ Reply do_config_set(LocalCall& call) {
 }
 
 Reply do_config_resetstat(LocalCall& call) {
-  call.services.shared.statistics.reset(call.services.replica.status().keys_expired);
+  const replica::Status status = call.services.replica.status();
+  call.services.shared.statistics.reset(status.keys_expired, status.keys_evicted);
   return Reply::ok();
 }
 

@@ -118,8 +118,20 @@ void memory(const Facts& facts, Section& section) {
   section.add("number_of_libraries", facts.cluster.status.scripts.libraries);
   section.add("maxmemory", bound);
   section.add("maxmemory_human", human(bound));
-  section.add("maxmemory_policy", "noeviction");
+  section.add("maxmemory_policy",
+              facts.cluster.status.cache_settings.policy_of(facts.call.client.database));
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
+}
+
+void caches(const Facts& facts, Section& section) {
+  const replica::Status& status = facts.cluster.status;
+  section.add("caches_indexing", status.is_indexing_caches ? 1 : 0);
+  for (std::size_t number = 0; const replica::CacheStatus& cache : status.caches) {
+    kv::CacheRule rule = cache.rule;
+    rule.budget_bytes = cache.budget_bytes;
+    section.add(fmt::format("cache{}", number++),
+                fmt::format("{},keys={},bytes={}", rule.text(','), cache.keys, cache.bytes));
+  }
 }
 
 void persistence(const Facts& facts, Section& section) {
@@ -149,7 +161,7 @@ void stats(const Facts& facts, Section& section) {
   section.add("instantaneous_output_kbps", kilobytes(statistics.bytes_out_per_second(now)));
   section.add("total_error_replies", statistics.errors_total());
   section.add("expired_keys", facts.cluster.status.keys_expired - statistics.keys_expired_before());
-  section.add("evicted_keys", 0);
+  section.add("evicted_keys", facts.cluster.status.keys_evicted - statistics.keys_evicted_before());
   section.add("lazyfreed_objects", 0);
   section.add("keyspace_hits", statistics.keyspace_hits());
   section.add("keyspace_misses", statistics.keyspace_misses());
@@ -307,6 +319,7 @@ constexpr std::array kSections = {
     Row{"Cluster", cluster},
     Row{"Keyspace", keyspace},
     Row{"Raft", raft},
+    Row{"Caches", caches, false},
 };
 
 bool is_wanted(const Row& row, kv::Args asked) {

@@ -106,8 +106,8 @@ class Statistics {
   void sent(Instant now, std::size_t bytes);
   // Records the phases of a request that took at least `tunables.latency_threshold_ms`.
   void record_latency(std::uint64_t unix_seconds, const TimeSpent& spent);
-  // `keys_expired` is how many expired keys the node has removed since it started.
-  void reset(std::uint64_t keys_expired);
+  // `keys_expired` and `keys_evicted` count the keys that the node has removed since it started.
+  void reset(std::uint64_t keys_expired, std::uint64_t keys_evicted);
 
   const std::map<std::string_view, CommandCounters>& commands() const { return commands_; }
   // The number of error replies, by their first word.
@@ -121,6 +121,7 @@ class Statistics {
   std::uint64_t keyspace_hits() const { return hits_; }
   std::uint64_t keyspace_misses() const { return misses_; }
   std::uint64_t keys_expired_before() const { return keys_expired_before_; }
+  std::uint64_t keys_evicted_before() const { return keys_evicted_before_; }
   std::uint64_t bytes_in() const { return bytes_in_; }
   std::uint64_t bytes_out() const { return bytes_out_; }
   std::map<std::string, Event, std::less<>>& latency() { return latency_; }
@@ -148,6 +149,7 @@ class Statistics {
   std::uint64_t bytes_in_ = 0;
   std::uint64_t bytes_out_ = 0;
   std::uint64_t keys_expired_before_ = 0;
+  std::uint64_t keys_evicted_before_ = 0;
   PerSecond commands_rate_;
   PerSecond bytes_in_rate_;
   PerSecond bytes_out_rate_;

@@ -15,7 +15,7 @@ struct RestoreOptions {
   bool has_frequency = false;
 };
 
-// IDLETIME and FREQ have no effect, because no key is ever evicted.
+// IDLETIME and FREQ have no effect, because a restored key counts as just used.
 std::expected<RestoreOptions, Reply> parse_restore_options(Args words) {
   RestoreOptions options;
   OptionReader in(words);

@@ -92,8 +92,14 @@ Reply do_object_encoding(const Keyspace& keyspace, Args args) {
                    [](const Entry& entry) { return Reply::bulk(encoding_of(entry)); });
 }
 
+// Each node has its own record of the uses, while a reply in the log must be the same on all.
+Reply usage_is_not_shown() {
+  return Reply::error("ERR this key is in a cache; Holdfast records its use, but can't show it");
+}
+
 Reply do_object_freq(const Keyspace& keyspace, Args args) {
-  return reply_for(keyspace, args[2], [](const Entry&) {
+  return reply_for(keyspace, args[2], [&](const Entry& entry) {
+    if (keyspace.cache_index().cache_of(entry) != nullptr) return usage_is_not_shown();
     return Reply::error(
         "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
         "that when switching between policies at runtime LRU and LFU data will take some time to "
@@ -101,9 +107,12 @@ Reply do_object_freq(const Keyspace& keyspace, Args args) {
   });
 }
 
-// The time of the last access is not recorded.
+// Outside of caches, the time of the last access is not recorded.
 Reply do_object_idletime(const Keyspace& keyspace, Args args) {
-  return reply_for(keyspace, args[2], [](const Entry&) { return Reply::integer(0); });
+  return reply_for(keyspace, args[2], [&](const Entry& entry) {
+    const bool is_cached = keyspace.cache_index().cache_of(entry) != nullptr;
+    return is_cached ? usage_is_not_shown() : Reply::integer(0);
+  });
 }
 
 Reply do_object_refcount(const Keyspace& keyspace, Args args) {
@@ -130,19 +139,24 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
 
 // clang-format off
 constexpr Command kObjectCommands[] = {
-    {.name = "memory|usage", .arity = -3, .keys = second_key(Use::kLook), .run = do_memory_usage,
+    {.name = "memory|usage", .arity = -3, .flags = flag::kNoTouch,
+     .keys = second_key(Use::kLook), .run = do_memory_usage,
      .group = &group::kServer, .since = "4.0.0", .syntax = "key [SAMPLES count]",
      .summary = "Tells about how many bytes a key takes."},
-    {.name = "object|encoding", .arity = 3, .keys = second_key(Use::kLook),
-     .run = do_object_encoding, .since = "2.2.3", .syntax = "key",
+    {.name = "object|encoding", .arity = 3, .flags = flag::kNoTouch,
+     .keys = second_key(Use::kLook), .run = do_object_encoding,
+     .since = "2.2.3", .syntax = "key",
      .summary = "Names the encoding that Redis would use for a value."},
-    {.name = "object|freq", .arity = 3, .keys = second_key(Use::kLook), .run = do_object_freq,
-     .since = "4.0.0", .syntax = "key", .summary = "Refused: no access frequency is kept."},
-    {.name = "object|idletime", .arity = 3, .keys = second_key(Use::kLook),
-     .run = do_object_idletime, .since = "2.2.3", .syntax = "key",
-     .summary = "Returns 0: the time since the last access is not kept."},
-    {.name = "object|refcount", .arity = 3, .keys = second_key(Use::kLook),
-     .run = do_object_refcount, .since = "2.2.3", .syntax = "key",
+    {.name = "object|freq", .arity = 3, .flags = flag::kNoTouch,
+     .keys = second_key(Use::kLook), .run = do_object_freq,
+     .since = "4.0.0", .syntax = "key", .summary = "Refused: no access frequency is shown."},
+    {.name = "object|idletime", .arity = 3, .flags = flag::kNoTouch,
+     .keys = second_key(Use::kLook), .run = do_object_idletime,
+     .since = "2.2.3", .syntax = "key",
+     .summary = "Returns 0, and is refused for a key in a cache."},
+    {.name = "object|refcount", .arity = 3, .flags = flag::kNoTouch,
+     .keys = second_key(Use::kLook), .run = do_object_refcount,
+     .since = "2.2.3", .syntax = "key",
      .summary = "Replies with 1: keys do not share values."},
 };
 // clang-format on

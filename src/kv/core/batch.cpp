@@ -12,7 +12,8 @@ enum class BatchKind : std::uint8_t {
   kCommands = 1,
   kOpen = 2,
   kRules = 3,
-  kCommandsWithBudget = 4
+  kCommandsWithBudget = 4,
+  kEvict = 5
 };
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
@@ -53,7 +54,26 @@ std::optional<Batch> get_raise_rules(Reader& in) {
   return batch;
 }
 
+std::optional<Batch> get_evict(Reader& in) {
+  const Evict batch{.victims = in.bytes()};
+  Reader victims(batch.victims);
+  while (victims.ok() && !victims.at_end()) get_victim(victims);
+  if (!victims.ok()) in.fail();
+  if (!in.ok()) return std::nullopt;
+  return batch;
+}
+
 }  // namespace
+
+void put_victim(const Victim& victim, Writer& out) {
+  out.put(victim.database);
+  out.put_bytes(victim.key);
+  out.put(victim.revision);
+}
+
+Victim get_victim(Reader& in) {
+  return {.database = in.u32(), .key = in.bytes(), .revision = in.u64()};
+}
 
 void put_command(Args args, Writer& out) {
   CHECK(!args.empty() && args.size() <= UINT32_MAX);
@@ -119,6 +139,10 @@ void put_batch(const Batch& batch, Writer& out) {
                    out.put(static_cast<std::uint8_t>(BatchKind::kRules));
                    out.put(b.version);
                  },
+                 [&](const Evict& b) {
+                   out.put(static_cast<std::uint8_t>(BatchKind::kEvict));
+                   out.put_bytes(b.victims);
+                 },
              },
              batch);
 }
@@ -133,6 +157,8 @@ std::optional<Batch> get_validated_batch(Reader& in) {
       return get_open_epoch(in);
     case BatchKind::kRules:
       return get_raise_rules(in);
+    case BatchKind::kEvict:
+      return get_evict(in);
   }
   in.fail();
   return std::nullopt;

@@ -50,7 +50,19 @@ struct RaiseRules {
   std::uint32_t version = 0;
 };
 
-using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules>;
+// Deletes keys of caches that the leader has chosen; see Eviction. From kRulesAtRealSize on.
+struct Evict {
+  std::string_view victims;  // written by put_victim()
+};
+struct Victim {
+  std::uint32_t database = 0;
+  std::string_view key;
+  std::uint64_t revision = 0;  // the key stays if it has another one by now
+};
+void put_victim(const Victim& victim, Writer& out);
+Victim get_victim(Reader& in);
+
+using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules, Evict>;
 
 // How far the commands of a source node have been applied. The epoch is zero if the node has never
 // opened one.

@@ -45,6 +45,7 @@ inline constexpr Flags kCountsHits = 1 << 21;    // counts for keyspace_hits and
 inline constexpr Flags kOnlyCaches = 1 << 22;    // a write that CLIENT PAUSE WRITE lets pass
 inline constexpr Flags kHasPassword = 1 << 23;   // MONITOR and the slow log never show it
 inline constexpr Flags kFloatIncrement = 1 << 24;  // for the types in COMMAND DOCS
+inline constexpr Flags kNoTouch = 1 << 25;         // does not count as a use of a key in a cache
 inline constexpr Flags kReadsPrefix = 1 << 26;     // reads all keys that begin with its fourth word
 }  // namespace flag
 

@@ -37,6 +37,7 @@ inline constexpr std::uint32_t kRulesBeyondStrings = 4;
 //  - IMPORT and its state (see ImportState). RESTORE takes all encodings up to Redis 8.8 and
 //    Valkey 9.1, and ZUNION and ZINTER take AGGREGATE COUNT.
 //  - FEED and its state (see Feeds).
+//  - Caches (see CacheSettings), the batch Evict, and the peer message wire::CacheReport.
 inline constexpr std::uint32_t kRulesAtRealSize = 5;
 
 inline constexpr std::uint32_t kRules = kRulesAtRealSize;  // the newest that this version knows

@@ -22,7 +22,14 @@ Reply do_configure(Execution& execution, Args args) {
   if (args.size() % 2 == 0) return syntax_error();
   RequestLimits limits = execution.request_limits;
   EventSetting key_events = execution.notifier.setting;
+  CacheSettings caches = execution.databases.cache_settings();
   for (std::size_t at = 1; at < args.size(); at += 2) {
+    if (args[at] == kCachesSetting || args[at] == kPolicySetting) {
+      const auto set =
+          args[at] == kCachesSetting ? &CacheSettings::set_caches : &CacheSettings::set_policy;
+      if (!(caches.*set)(args[at + 1])) return syntax_error();
+      continue;
+    }
     if (args[at] == kKeyEventsSetting) {
       const auto parsed = EventSetting::parse(args[at + 1]);
       if (!parsed) return syntax_error();
@@ -35,6 +42,7 @@ Reply do_configure(Execution& execution, Args args) {
     limits.*setting->field = *value;
   }
   execution.request_limits = limits;
+  execution.databases.declare(std::move(caches));
   execution.notifier.setting = key_events;
   return Reply::ok();
 }

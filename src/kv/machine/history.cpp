@@ -41,6 +41,10 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
     for (const auto& [id, digest] : subscribers.digests()) out.put(digest + id.value());
     put_import_state(import, out);
     bytes += feeds.encoded();
+    if (const CacheSettings& caches = databases.cache_settings(); !caches.is_default()) {
+      out.put_bytes(caches.caches());
+      out.put_bytes(caches.policy());
+    }
   }
   for (const auto& [id, source] : sources) {
     out.put(id);

@@ -193,6 +193,7 @@ Reply execute(const Command& command, Execution& execution, Args args) {
     execution.aborts_at_error = true;
     return import_refusal(execution.import);
   }
+  std::as_const(execution.databases)[execution.database].note_use(command, args, false);
   return std::visit(Overload{
                         [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
                         [&](ContextReadHandler handler) {
@@ -215,8 +216,9 @@ Reply execute(const Command& command, const Reading& reading, Args args) {
   if (const auto* handler = std::get_if<ScriptHandler>(&command.run)) {
     return (*handler)(reading, nullptr, args);
   }
-  return execute(command, reading.databases[reading.database], reading.rules, reading.context,
-                 args);
+  const Keyspace& keyspace = reading.databases[reading.database];
+  keyspace.note_use(command, args, !reading.context.is_replicated);
+  return execute(command, keyspace, reading.rules, reading.context, args);
 }
 
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,

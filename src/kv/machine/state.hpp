@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/machine/eviction.hpp"
 #include "kv/machine/request.hpp"
 #include "kv/machine/sessions.hpp"
 #include "kv/machine/state_machine.hpp"
@@ -30,6 +31,7 @@ struct State {
   void apply(std::string_view payload, ApplyEvents& events, std::uint64_t work_end);
   void apply(const OpenEpoch& batch, ApplyEvents& events);
   void apply(const RaiseRules& batch, ApplyEvents& events);
+  void apply(const Evict& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
   // Appends the changes of a request or of advance() to the feeds, and prepares for the next ones.
   void update_feeds();
@@ -56,6 +58,7 @@ struct State {
   ImportState import;
   Feeds feeds;
   FeedWriter feed_writer{feeds, databases};
+  Eviction eviction{databases, feeds};
   Sources sources;
   Journal journal{databases, scripts, libraries, notifier};
 

@@ -187,6 +187,11 @@ void State::apply(const RaiseRules& batch, ApplyEvents&) {
   if (history == 0 && rules >= kRulesBeyondStrings) history = applied_index.value();
 }
 
+void State::apply(const Evict& batch, ApplyEvents&) {
+  work_done += eviction.apply(batch);
+  update_feeds();
+}
+
 StateMachine::StateMachine(Limits limits) : state_(std::make_unique<State>(limits)) {}
 StateMachine::StateMachine(std::unique_ptr<State> state) : state_(std::move(state)) {}
 StateMachine::~StateMachine() = default;
@@ -238,6 +243,7 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .limits = call.limits,
                         .context = context};
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
+  if (detached) reading.databases[call.database].note_use(*command, args, true);
   return detached ? Reply::null() : execute_request(*command, reading, args);
 }
 
@@ -309,6 +315,13 @@ const RequestLimits& StateMachine::request_limits() const {
 
 const ImportState& StateMachine::import_state() const {
   return state_->import;
+}
+
+Eviction& StateMachine::eviction() {
+  return state_->eviction;
+}
+const Eviction& StateMachine::eviction() const {
+  return state_->eviction;
 }
 
 std::uint64_t StateMachine::footprint() const {

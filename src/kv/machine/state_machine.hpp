@@ -19,6 +19,7 @@
 
 namespace holdfast::kv {
 
+class Eviction;
 struct State;
 
 // The numbers that INFO shows for a database.
@@ -109,6 +110,8 @@ class StateMachine {
   const EventSetting& key_events() const;
   const RequestLimits& request_limits() const;
   const ImportState& import_state() const;
+  Eviction& eviction();  // valid until another state is assigned to this object
+  const Eviction& eviction() const;
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   const Users& users() const;
   const Subscribers& subscribers() const;

@@ -91,7 +91,8 @@ void StateMachine::begin_snapshot() {
               .request_limits = state.request_limits,
               .subscribers = state.subscribers.encoded(),
               .import = state.import,
-              .feeds = state.feeds.encoded()},
+              .feeds = state.feeds.encoded(),
+              .caches = state.databases.cache_settings()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

@@ -18,6 +18,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     keyspace.advance(now_ms, 0);
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
     keyspace.report_to(notifier_, count() - 1);
+    keyspace.follow_caches(caches_);
     if (is_in_step_) keyspace.begin_step();
   }
   return keyspaces_[number];
@@ -42,12 +43,31 @@ void Databases::hold_expiry(bool holds) {
   for (Keyspace& keyspace : keyspaces_) keyspace.hold_expiry(holds);
 }
 
+void Databases::declare(CacheSettings settings) {
+  cache_settings_ = std::move(settings);
+  const std::vector<CacheRule> rules = cache_settings_.rules();
+  const auto has_scope = [](const Cache& cache, const CacheRule& rule) {
+    return cache.rule.scope == rule.scope;
+  };
+  if (!std::ranges::equal(caches_, rules, has_scope)) {
+    for (Keyspace& keyspace : keyspaces_) keyspace.follow_caches({});
+    caches_.assign(rules.size(), Cache());
+  }
+  for (std::size_t number = 0; number < rules.size(); ++number) {
+    caches_[number].rule = rules[number];
+    caches_[number].number = static_cast<std::uint16_t>(number);
+  }
+  for (Keyspace& keyspace : keyspaces_) keyspace.follow_caches(caches_);
+}
+
 void Databases::exchange(std::uint32_t first, std::uint32_t second) {
   Keyspace& one = (*this)[first];
   Keyspace& other = (*this)[second];
   std::swap(one, other);
   one.report_to(notifier_, first);
   other.report_to(notifier_, second);
+  one.follow_caches(caches_);
+  other.follow_caches(caches_);
 }
 
 void Databases::swap(std::uint32_t first, std::uint32_t second) {

@@ -39,6 +39,12 @@ class Databases {
   // REQUIRES: the time does not go back.
   void advance(std::uint64_t now_ms, std::size_t count);
   void hold_expiry(bool holds);  // see Keyspace::expired_until_ms()
+  // Declares the caches. If only their budgets or policies change, they keep what they know about
+  // their keys. Otherwise they begin empty; see Keyspace::index_caches().
+  void declare(CacheSettings settings);
+  const CacheSettings& cache_settings() const { return cache_settings_; }
+  std::span<Cache> caches() { return caches_; }
+  std::span<const Cache> caches() const { return caches_; }
   // Exchanges the contents of two databases, in constant time. This counts as a change of each of
   // their keys.
   void swap(std::uint32_t first, std::uint32_t second);
@@ -72,6 +78,8 @@ class Databases {
 
   std::deque<Keyspace> keyspaces_;  // never empty
   const Notifier* notifier_ = nullptr;
+  CacheSettings cache_settings_;
+  std::vector<Cache> caches_;  // the keyspaces point to them
   bool is_in_step_ = false;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> swaps_;  // of the current step
 };

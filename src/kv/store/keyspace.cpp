@@ -99,10 +99,12 @@ void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change
                 journal_.has_changed(*entry) ? KeyChange::kWrittenAgain : KeyChange::kWritten);
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
   journal_.before_change(entry);
+  const Usage usage = cached_.remove(*entry);
   keys_.forget(*entry);
   change();
   entry->set_revision(revisions_.next());
   keys_.remember(*entry);
+  cached_.add(*entry, usage);
 }
 
 const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry) {
@@ -117,7 +119,9 @@ const EntryHandle& Keyspace::attach(const Location& location, EntryHandle entry)
   if (snapshot_ != nullptr && !keys_.slot(location.slot).has_room(location.position))
     snapshot_->forget_entry(location.slot);
   entry->done_snapshot = snapshots_begun_;
-  return keys_.insert(location, std::move(entry));
+  const EntryHandle& attached = keys_.insert(location, std::move(entry));
+  cached_.add(*attached);
+  return attached;
 }
 
 void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
@@ -164,10 +168,12 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
   journal_.before_change(entry);
   const bool was_reported = journal_.has_changed(*entry);
+  const Usage usage = cached_.remove(*entry);
   keys_.forget(*entry);
   const bool has_changed = change(entry.edit());
   if (has_changed) entry->set_revision(revisions_.next());
   keys_.remember(*entry);
+  cached_.add(*entry, usage);
   if (!has_changed) return;
   if (is_empty(entry->content())) {
     erase_at(location);
@@ -234,6 +240,7 @@ void Keyspace::erase_at(const Location& location) {
 }
 
 void Keyspace::detach(const Location& location) {
+  cached_.remove(***location.entry);
   if (snapshot_ != nullptr) snapshot_->before_erase(location.slot, *location.entry);
   const bool ends_part = keys_.erase(location, garbage());
   if (ends_part && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
@@ -245,6 +252,7 @@ void Keyspace::clear() {
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
     if (!keys_.slot(slot).empty()) note_removal(slot, revisions_.next());
   }
+  empty_cache_index();
   auto cleared = std::make_unique<KeyTables>(std::exchange(keys_, {}));
   if (!journal_.is_open()) return drop_keys(std::move(cleared));
   // After the first clear() of a step, all keys are the step's own, and are destroyed at once.
@@ -268,7 +276,10 @@ void Keyspace::commit_step() {
 }
 
 void Keyspace::remove_keys_of_step() {
-  if (cleared_ != nullptr) keys_ = std::move(*std::exchange(cleared_, nullptr));
+  if (cleared_ != nullptr) {
+    empty_cache_index();
+    keys_ = std::move(*std::exchange(cleared_, nullptr));
+  }
   for (const EntryHandle& old : journal_.saved_entries()) {
     if (old->revision() == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
     if (const Location location = keys_.locate(old->key()); location.entry) detach(location);
@@ -291,6 +302,54 @@ void Keyspace::undo_step() {
   }
   revisions_.set(saved.counters.revision, saved.counters.all_changed);
   expired_ = saved.counters.expired;
+}
+
+void Keyspace::empty_cache_index() {
+  constexpr std::size_t kFewKeys = 10'000;  // these are destroyed at once
+  auto all = cached_.take_members();
+  if (std::ranges::any_of(all, [](const auto& members) { return members.size() > kFewKeys; })) {
+    dropped_.push_back({.cached = std::move(all)});
+  }
+}
+
+void Keyspace::follow_caches(std::span<Cache> caches) {
+  CacheIndex index(caches, database_);
+  if (index.has_same_caches(cached_)) return;
+  empty_cache_index();
+  cached_ = std::move(index);
+}
+
+// The uses of older keys are not known, so their last changes stand for them.
+std::size_t Keyspace::index_caches(std::size_t count) {
+  constexpr std::size_t kSlotsPerKey = 32;  // a key takes as long as this many empty slots
+  auto& [next_slot, position] = cached_.cursor;
+  if (size() == 0) next_slot = kSlotCount;
+  std::size_t done = 0;
+  std::vector<PositionedKey> keys;
+  while (is_indexing_caches() && done < count) {
+    const auto slot = static_cast<std::uint16_t>(next_slot);
+    ScanStep step{.count = slot % kSlotsPerKey == 0 ? 1U : 0U, .next = std::nullopt};
+    keys.clear();
+    if (size_of_slot(slot) > 0) step = add_keys(slot, position, count, keys);
+    for (const PositionedKey& key : keys) {
+      const Entry& entry = *keys_.find(slot, key.key);
+      const std::uint64_t age = (revision() - entry.revision()) * UsageClock::kTicksPerRound;
+      cached_.add_old(entry, static_cast<std::uint32_t>(age / revision()));
+    }
+    done += step.count;
+    position = step.next.value_or(0);
+    if (!step.next) ++next_slot;
+  }
+  return done;
+}
+
+// A write counts when it changes a key. One such as GETEX may also read without a change.
+void Keyspace::note_cached_use(const Command& command, Args args, bool is_own) const {
+  if (command.has(flag::kNoTouch | flag::kRunsScript)) return;
+  for_each_key(command.keys, args, [&](std::size_t at) {
+    if (command.is_write() && !traits_of(command.keys.use_at(at, args)).reads) return;
+    cached_.note_read(args[at], database_, is_own);
+  });
 }
 
 std::vector<Keyspace::Dropped> Keyspace::take_dropped() {

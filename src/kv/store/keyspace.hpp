@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/store/cache_index.hpp"
 #include "kv/store/key_journal.hpp"
 #include "kv/store/key_revisions.hpp"
 #include "kv/store/key_tables.hpp"
@@ -34,8 +35,9 @@ struct PositionedKey {
 // deleted once its expiry is reached; advance() gives its memory back later.
 //
 // This class decides what a change means, and tells its parts: KeyTables holds the entries,
-// KeyRevisions numbers the changes, KeyJournal can undo them, and KeyspaceSnapshot keeps old
-// versions. No entry has a `done_snapshot` after snapshots_begun_ or a revision above revision().
+// KeyRevisions numbers the changes, KeyJournal can undo them, KeyspaceSnapshot keeps old versions,
+// and CacheIndex knows the keys of caches. No entry has a `done_snapshot` after snapshots_begun_ or
+// a revision above revision().
 class Keyspace {
  public:
   // Sets the time and removes up to `count` expired keys, those with the earliest expiry first, and
@@ -83,6 +85,7 @@ class Keyspace {
     std::unique_ptr<KeyTables> keys = nullptr;
     collection::Garbage garbage = {};
     std::unique_ptr<KeyspaceSnapshot> snapshot = nullptr;
+    std::vector<CacheIndex::Members> cached = {};
   };
   std::vector<Dropped> take_dropped();
   // For elements that are removed from collections in bulk. They become part of take_dropped().
@@ -106,6 +109,21 @@ class Keyspace {
   // Reports an event of a key by its name in Redis. Commands call this, because only they know it.
   void report(EventClass kind, std::string_view name, std::string_view key) const {
     if (notifier_ != nullptr) notifier_->happened(kind, name, database_, key);
+  }
+
+  // The keys belong to these caches from now on, as far as those are in this keyspace's database.
+  // The caches must stay where they are until the next call.
+  void follow_caches(std::span<Cache> caches);
+  const CacheIndex& cache_index() const { return cached_; }
+  // Adds about `count` keys that are older than their caches to the index. Returns how many it has
+  // looked at.
+  std::size_t index_caches(std::size_t count);
+  bool is_indexing_caches() const {
+    return cached_.has_caches() && cached_.cursor.slot < kSlotCount;
+  }
+  // Counts a command as a use of its keys. `is_own`: it is executed at this node only.
+  void note_use(const Command& command, Args args, bool is_own) const {
+    if (cached_.has_caches()) note_cached_use(command, args, is_own);
   }
 
   // A read that may stop early tells here how much work it has really done; see
@@ -226,6 +244,8 @@ class Keyspace {
     if (notifier_ != nullptr) notifier_->changed(database_, key, change);
   }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
+  void note_cached_use(const Command& command, Args args, bool is_own) const;
+  void empty_cache_index();
 
   std::uint64_t now_ms_ = 0;
   bool holds_expiry_ = false;
@@ -239,6 +259,7 @@ class Keyspace {
   KeyRevisions revisions_;
   KeyTables keys_;
   KeyJournal journal_;
+  CacheIndex cached_;
   std::unique_ptr<KeyTables> cleared_;  // the keys at the first clear() of the current step
   std::vector<Dropped> dropped_;
   collection::Garbage garbage_;

@@ -29,6 +29,7 @@ enum class EventClass : char {
   kSortedSet = 'z',
   kStream = 't',
   kExpired = 'x',
+  kEvicted = 'e',
   kNew = 'n'
 };
 

@@ -125,6 +125,8 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put_bytes(header.subscribers);
   put_import_state(header.import, out);
   out.put_bytes(header.feeds);
+  out.put_bytes(header.caches.caches());
+  out.put_bytes(header.caches.policy());
 }
 
 StateHeader get_header(Reader& in) {
@@ -166,6 +168,7 @@ StateHeader get_header(Reader& in) {
   header.subscribers = in.bytes();
   header.import = get_import_state(in);
   header.feeds = in.bytes();
+  if (!header.caches.set_caches(in.bytes()) || !header.caches.set_policy(in.bytes())) in.fail();
   return header;
 }
 

@@ -51,6 +51,7 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               bytes feeds, empty if there has never been one: u64 number above those of all
 //               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
 //                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its renewal
+//               bytes for each of the settings caches and maxmemory-policy
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -105,6 +106,7 @@ struct StateHeader {
   std::string subscribers = {};  // see Subscribers::encoded()
   ImportState import = {};
   std::string feeds = {};  // see Feeds::encoded()
+  CacheSettings caches = {};
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

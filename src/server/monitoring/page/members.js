@@ -30,6 +30,12 @@ function memoryParts(facts) {
   return limit ? [`${size(used)} of ${size(limit)}`, bar(used / limit)] : [size(used)];
 }
 
+function cacheParts(facts) {
+  const budget = facts.cache_budget_bytes;
+  return [`${size(facts.cache_bytes)} of ${size(budget)}, ${count(facts.evicted_keys)} evicted`,
+    bar(facts.cache_bytes / budget)];
+}
+
 function syncText(facts) {
   if (facts.syncing_ms >= 1000) return `running for ${time(facts.syncing_ms * 1000)}`;
   return facts.sync_us ? time(facts.sync_us) : "idle";
@@ -44,6 +50,7 @@ function factList(facts, severity) {
       ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts)),
       ...row("Disk", ["disk_full", "disk_low"], ...diskParts(facts)),
       ...row("Memory", ["memory"], ...memoryParts(facts)),
+      ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
       ...row("Clients", ["clients"], count(facts.clients)),
       ...row("Running for", [], facts.uptime_seconds ? time(facts.uptime_seconds * 1e6) : "0 s"),

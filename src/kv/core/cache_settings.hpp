@@ -1,0 +1,68 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace holdfast::kv {
+
+inline constexpr std::string_view kCachesSetting = "caches";
+inline constexpr std::string_view kPolicySetting = "maxmemory-policy";
+
+// The values of maxmemory-policy. The first one is the default.
+inline constexpr std::array<std::string_view, 8> kMemoryPolicies{
+    "noeviction",   "allkeys-lru",  "allkeys-lfu",     "allkeys-random",
+    "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"};
+
+enum class EvictionPolicy : std::uint8_t { kLru, kLfu, kTtl, kRandom };
+
+// The keys that belong to a cache, unless a cache with a longer prefix has them.
+struct CacheScope {
+  std::optional<std::uint32_t> database = 0;  // nullopt: all databases
+  std::string prefix = {};
+  bool needs_expiry = false;
+
+  bool operator==(const CacheScope&) const = default;
+};
+
+struct CacheRule {
+  CacheScope scope = {};
+  EvictionPolicy policy = EvictionPolicy::kLru;
+  std::uint64_t budget_bytes = 0;  // zero for the cache of maxmemory-policy, which has none
+
+  bool is_whole_store() const { return budget_bytes == 0; }
+  // As in the setting `caches`. It has only printable ASCII characters.
+  std::string text(char separator = ' ') const;
+  std::string scope_text() const;
+  bool operator==(const CacheRule&) const = default;
+};
+
+// The settings `caches` and `maxmemory-policy`, which say which keys may be evicted. They are part
+// of the replicated state from kRulesAtRealSize on.
+class CacheSettings {
+ public:
+  // Both return the reason why the value is refused, and then change nothing.
+  std::expected<void, std::string> set_caches(std::string_view text);
+  std::expected<void, std::string> set_policy(std::string_view name);
+
+  std::string caches() const;  // in a form that set_caches() accepts
+  std::string_view policy() const { return policy_; }
+  // The policy that clients of a database are told. A cache for a prefix does not count, because
+  // libraries ask whether their own keys are safe.
+  std::string_view policy_of(std::uint32_t database) const;
+
+  bool has_policy() const { return policy_ != kMemoryPolicies[0]; }
+  bool is_default() const { return named_.empty() && !has_policy(); }
+  // All caches. That of maxmemory-policy comes last.
+  std::vector<CacheRule> rules() const;
+
+ private:
+  std::vector<CacheRule> named_;
+  std::string_view policy_ = kMemoryPolicies[0];
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "kv/store/databases.hpp"
+#include "kv/store/feeds.hpp"
+
+namespace holdfast::kv {
+
+// The part of the state machine that deals with caches. Only apply() changes the replicated state.
+// The other functions serve the leader's choice of victims; see kv/store/cache_index.hpp. Each call
+// takes about a millisecond at most.
+class Eviction {
+ public:
+  static constexpr std::size_t kVictimsMax = 1000;  // in one batch
+
+  // The arguments must outlive this object.
+  Eviction(Databases& databases, const Feeds& feeds) : databases_(databases), feeds_(feeds) {}
+
+  const CacheSettings& settings() const { return databases_.cache_settings(); }
+  std::span<const Cache> caches() const { return databases_.caches(); }
+  // An import may still change any key, so nothing is evicted while it holds the expiries.
+  bool is_suspended() const { return databases_[0].holds_expiry(); }
+  // Keys that this object has evicted. The count is not part of the state.
+  std::uint64_t evicted() const { return evicted_; }
+
+  // Deletes the victims that are unchanged and still in a cache. Returns the work.
+  std::uint64_t apply(const Evict& batch);
+
+  // After a declaration or the load of a snapshot, the caches lack their older keys. Each call of
+  // index_more() adds some.
+  bool is_indexing() const;
+  void index_more();
+
+  struct Victims {
+    std::string encoded = {};  // see Evict
+    std::uint64_t bytes = 0;   // of the cache
+  };
+  // Chooses keys of a cache that take `bytes`, or fewer if one batch can't free so much. With
+  // `skips_chosen`, the victims of earlier calls are left out, unless they were used since.
+  Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen);
+
+  // The reads of this node's clients since the last call, encoded for add_reads() at other nodes.
+  std::string take_reads();
+  void add_reads(std::string_view reads);
+
+ private:
+  bool may_evict(std::uint32_t database, const Entry& entry) const;
+
+  Databases& databases_;
+  const Feeds& feeds_;
+  std::uint64_t evicted_ = 0;
+};
+
+}  // namespace holdfast::kv

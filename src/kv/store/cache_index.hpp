@@ -1,0 +1,129 @@
+#pragma once
+
+#include <absl/container/btree_set.h>
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "kv/core/cache_settings.hpp"
+#include "kv/store/entry.hpp"
+
+// Which keys are in a cache, how much memory they take, and how they were used. Reads leave no
+// trace in the log, so all of this differs between nodes, and no reply in the log may depend on it.
+// Only CacheIndex::cache_of() is the same on all replicas.
+
+namespace holdfast::kv {
+
+// An estimate of the memory of a key in a cache, with the allocator's rounding and the index.
+std::uint64_t cached_bytes_of(const Entry& entry);
+
+// When a key was last used, and how often.
+struct Usage {
+  static constexpr std::uint32_t kTickMask = (1 << 24) - 1;
+  std::uint32_t tick : 24 = 0;
+  std::uint32_t count : 8 = 0;  // zero: the key is new, or was chosen as a victim
+};
+
+// Counts the uses of a cache instead of time. So it is equally precise at any load.
+class UsageClock {
+ public:
+  // The clock advances this far while each key of the cache is used once.
+  static constexpr std::uint32_t kTicksPerRound = 256;
+
+  // Records a use of one of `keys` keys. Returns false if the usage says so already.
+  bool use(Usage& usage, std::uint64_t keys);
+  Usage used_before(std::uint32_t ticks) const { return {(now_ - ticks) & Usage::kTickMask, 1}; }
+  std::uint32_t age(Usage usage) const { return (now_ - usage.tick) & Usage::kTickMask; }
+  // The number of uses, which is halved every 16 rounds.
+  std::uint32_t frequency(Usage usage) const;
+
+ private:
+  std::uint32_t now_ = 0;
+  std::uint64_t uses_in_tick_ = 0;
+};
+
+// A read of a key, as nodes tell it to each other.
+struct CacheRead {
+  std::uint16_t database = 0;
+  std::uint16_t cache = 0;  // its number
+  std::uint32_t hash = 0;   // of the key
+};
+
+// A declared cache. Its keys may be in several databases.
+struct Cache {
+  CacheRule rule;
+  std::uint16_t number = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;  // see cached_bytes_of()
+  UsageClock clock = {};
+  std::uint32_t next_sample = 0;          // the hash at which the next search for victims begins
+  std::vector<CacheRead> own_reads = {};  // that the other nodes were not told yet
+};
+
+// The keys of the caches in one keyspace. It points to the entries, so each must be removed before
+// it is changed, moved or destroyed. With it, the search for victims takes the same time however
+// many other keys there are.
+class CacheIndex {
+ public:
+  struct Member {
+    std::uint32_t hash = 0;
+    mutable Usage usage = {};
+    const Entry* entry = nullptr;
+    bool operator<(const Member& other) const { return hash < other.hash; }
+  };
+  // The order of the hashes is random, so any range of them is a fair sample. Unlike a hash table,
+  // a B-tree never stalls to grow.
+  using Members = absl::btree_multiset<Member>;
+  // The place from which on the keyspace may have keys that the index lacks.
+  struct Cursor {
+    std::uint32_t slot = 0;
+    std::uint64_t position = 0;
+  };
+
+  CacheIndex() = default;
+  // Makes an empty index for those of the caches that may have keys in this database.
+  CacheIndex(std::span<Cache> caches, std::uint32_t database);
+  // Takes all keys out of the sums of their caches, and returns them to be destroyed.
+  std::vector<Members> take_members();
+
+  bool has_caches() const { return !parts_.empty(); }
+  bool has_same_caches(const CacheIndex& other) const;
+  const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
+  const Members* members_of(const Cache& cache) const;
+
+  // Adds a new key, or a changed one with what remove() has returned. This counts as a use.
+  void add(const Entry& entry, Usage usage = {}) {
+    if (has_caches()) add_used(entry, usage);
+  }
+  Usage remove(const Entry& entry) { return has_caches() ? take(entry) : Usage(); }
+  // Adds a key that is older than the index, unless it is there. Its `age` is in ticks.
+  void add_old(const Entry& entry, std::uint32_t age);
+
+  // With `is_own`, the read is added to Cache::own_reads if it changes anything.
+  void note_read(std::string_view key, std::uint32_t database, bool is_own) const;
+  void note_read(const CacheRead& read) const;
+
+  Cursor cursor;
+
+ private:
+  struct Part {
+    Cache* cache = nullptr;
+    Members members = {};
+    std::uint64_t bytes = 0;
+
+    void insert(const Member& member);
+    Members::iterator find(std::uint32_t hash, const Entry& entry);
+    bool use(std::uint32_t hash) const;
+  };
+
+  const Part* part_of(std::string_view key) const;
+  Part* part_of(const Entry& entry);
+  void add_used(const Entry& entry, Usage usage);
+  Usage take(const Entry& entry);
+
+  std::vector<Part> parts_;  // a key belongs to the first one that matches it
+};
+
+}  // namespace holdfast::kv

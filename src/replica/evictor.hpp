@@ -1,0 +1,75 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "raft/core.hpp"
+#include "replica/data_limit.hpp"
+#include "replica/output.hpp"
+
+namespace holdfast::replica {
+
+// Keeps the declared caches within their budgets.
+//
+// On the leader it gives the Proposer batches of victims, from 95 % of a budget on. Victims can
+// only be chosen among applied keys. So it also limits the writes that are proposed but not
+// applied, and holds writes back while a cache is above its budget and growing. No load can outrun
+// it.
+//
+// All nodes tell each other their clients' reads, so a new leader knows which keys are in use.
+class Evictor {
+ public:
+  // The argument must outlive this object.
+  explicit Evictor(kv::StateMachine& machine) : machine_(machine), limit_(machine) {}
+
+  DataLimit& limit() { return limit_; }
+  void receive(Instant now, NodeId from, const wire::CacheReport& report);
+  // Indexes further keys, and adds the reports that are due to `messages`.
+  void end_turn(Instant now, const raft::Core& core, std::vector<Outgoing>& messages);
+  std::vector<CacheStatus> describe() const;
+
+  // The remaining functions are for the leader.
+  void forget_proposals();
+  // Whether next_batch() should be called soon.
+  bool is_due();
+  // Returns a kv::Evict batch, which must become the entry at `index`. Empty if none is needed.
+  std::string next_batch(Index index);
+  // How many bytes of writes may be proposed now. The last batch may exceed them.
+  std::size_t write_room();
+  void proposed_writes(Index index, std::size_t bytes);
+
+ private:
+  struct Fill {
+    std::uint64_t bytes = 0;
+    std::uint64_t budget = 0;  // zero: there is no limit
+  };
+  struct ProposedWrites {
+    Index index;
+    std::size_t bytes = 0;
+  };
+  struct ProposedVictims {
+    Index index;
+    std::size_t cache = 0;
+    std::uint64_t bytes = 0;
+  };
+
+  Fill fill_of(const kv::Cache& cache) const;
+  std::uint64_t bytes_being_evicted(const kv::Cache& cache) const;
+  std::uint64_t bytes_to_evict(const kv::Cache& cache) const;
+  void forget_applied();
+
+  kv::StateMachine& machine_;
+  DataLimit limit_;
+  std::deque<ProposedWrites> writes_;  // these two have the entries that are not applied yet
+  std::deque<ProposedVictims> victims_;
+  std::size_t write_bytes_ = 0;                        // the sum over writes_
+  std::map<std::size_t, std::uint64_t> bytes_before_;  // of each cache, at the last write
+  std::size_t last_cache_ = 0;                         // the caches take turns
+  bool found_none_ = false;                            // in the last call of next_batch()
+  Instant reported_at_;
+};
+
+}  // namespace holdfast::replica
