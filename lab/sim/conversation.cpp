@@ -37,6 +37,7 @@ void Conversation::stream_received(StreamId /*id*/, std::string_view bytes) {
   parser_.feed(bytes);
   while (replies_awaited_ > 0 && parser_.next() == resp::ReplyParser::Event::kReply) {
     resp::Value reply = parser_.take();
+    if (reply.is_error()) ++errors_;
     if (--replies_awaited_ == 0) return finish(std::move(reply));
   }
 }

@@ -27,6 +27,7 @@ class Conversation final : private StreamEnd {
   // REQUIRES: the callback of the last call was called.
   void ask(const Commands& commands, Callback callback);
   bool is_open() const { return stream_ != 0; }
+  std::size_t errors() const { return errors_; }  // among all replies so far
 
  private:
   void finish(std::optional<resp::Value> reply);
@@ -39,6 +40,7 @@ class Conversation final : private StreamEnd {
   bool is_connected_ = false;
   std::string unsent_;
   std::size_t replies_awaited_ = 0;
+  std::size_t errors_ = 0;
   Callback callback_;
   resp::ReplyParser parser_;
 };

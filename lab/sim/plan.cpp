@@ -293,6 +293,7 @@ Plan Plan::draw(std::uint64_t seed) {
   plan.has_low_limits = limits.chance(0.5);
   if (limits.chance(0.3)) plan.replica.turn_work_max = limits.between(200, 5'000);
   plan.has_feed = Rng(seed ^ 0x46656564).chance(0.2);
+  plan.has_caches = Rng(seed ^ 0x43616368).chance(0.15);
   return plan;
 }
 

@@ -91,6 +91,7 @@ struct Plan {
   std::size_t message_clients = 0;  // see MessageClient
   bool has_low_limits = false;      // see RefusedClient
   bool has_feed = false;            // see FeedClient
+  bool has_caches = false;          // see CacheClient
   Mix mix;
   Pace pace;
 

@@ -9,6 +9,7 @@
 #include "base/check.hpp"
 #include "lincheck/check.hpp"
 #include "sim/any_node_check.hpp"
+#include "sim/cache_client.hpp"
 #include "sim/feed_client.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
@@ -150,6 +151,10 @@ void Run::make_clients() {
                                                Rng(plan_.seed + 78));
     feed_client_ = reader.get();
     clients_.push_back(std::move(reader));
+  }
+  if (plan_.has_caches) {
+    clients_.push_back(std::make_unique<CacheClient>(cluster_, result_.counters,
+                                                     clients_.size() + 3, Rng(plan_.seed + 79)));
   }
   if (!plan_.has_low_limits) return;
   cluster_.monitor().check_refusals(plan_.replica.limits, result_.counters);

@@ -78,7 +78,8 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kUndoKeepsRemovals, 50},      {Bug::kUndoneMessagesSent, 50},
     {Bug::kRightsOnlyAtArrival, 200},   {Bug::kDeadSubscribersCounted, 50},
     {Bug::kRivalsIgnored, 50},          {Bug::kUndoneChangesFed, 100},
-    {Bug::kFeedMissesExpiry, 100},
+    {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 100},
+    {Bug::kLateEvictionApplied, 300},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),

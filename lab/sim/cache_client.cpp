@@ -1,0 +1,122 @@
+#include "sim/cache_client.hpp"
+
+#include <utility>
+#include <vector>
+
+namespace holdfast::sim {
+
+namespace {
+
+// A key takes at least 64 bytes, so fewer than half of them fit.
+constexpr std::int64_t kCachedKeys = 32;
+constexpr const char* kCacheBudget = " budget=1kb";
+constexpr int kBudgetAttempts = 20;
+
+}  // namespace
+
+void CacheClient::stop() {
+  stopped_ = true;
+  checker_.reset();
+  writer_.reset();
+}
+
+void CacheClient::begin_round() {
+  ++round_;
+  writer_.reset();
+  checker_ = connect();
+  const std::string policy = rng_.pick(std::vector{"lru", "lfu", "ttl", "random"});
+  ask({{"CONFIG", "SET", "caches", "prefix=" + prefix() + kCacheBudget + " policy=" + policy}},
+      [this](std::int64_t) { write_neighbours(); });
+}
+
+void CacheClient::write_neighbours() {
+  ask({{"MULTI"},
+       {"SET", "cache" + std::to_string(round_), "kept"},
+       {"SET", prefix(), "kept"},
+       {"MOVE", prefix(), "1"},
+       {"EXEC"}},
+      [this](std::int64_t) { overflow(); });
+}
+
+void CacheClient::overflow() {
+  Commands commands;
+  for (std::int64_t number = 0; number < kCachedKeys; ++number) {
+    const std::string key = prefix() + std::to_string(number);
+    const Commands writes{{"SET", key, "v"}, {"SET", key, "v", "EX", "9999"}, {"RPUSH", key, "v"}};
+    commands.push_back(rng_.pick(writes));
+  }
+  if (rng_.chance(0.3))
+    return ask(commands, [this](std::int64_t) { await_budget(kBudgetAttempts); });
+  writer_ = connect();
+  writer_->ask(commands, [](const auto&) {});
+  later(std::chrono::milliseconds(rng_.chance(0.5) ? 3 : 30), [this] { end_declaration(); });
+}
+
+// Faults can delay the eviction for any time, so it is only counted.
+void CacheClient::await_budget(int attempts) {
+  ask({with_all_keys("TOUCH")}, [this, attempts](std::int64_t count) {
+    const bool fits = count < kCachedKeys / 2;
+    counters_.add("caches that shrank to their budgets", fits ? 1 : 0);
+    if (fits || attempts == 0) return check_neighbours();
+    later(std::chrono::milliseconds(50), [this, attempts] { await_budget(attempts - 1); });
+  });
+}
+
+// A write before EXISTS makes it go through the log, so the first one follows CONFIG SET at once.
+void CacheClient::end_declaration() {
+  ask({{"CONFIG", "SET", "caches", ""}, {"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
+      [this](std::int64_t before) {
+        ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
+            [this, before](std::int64_t after) {
+              if (after < before) throw Monitor::Violation("a key was evicted from no cache");
+              check_neighbours();
+            });
+      });
+}
+
+void CacheClient::check_neighbours() {
+  const auto require_one = [](std::int64_t count) {
+    if (count != 1) throw Monitor::Violation("a key beside a cache has vanished");
+  };
+  const std::string shorter = "cache" + std::to_string(round_);
+  ask({with_all_keys("DEL"), {"DEL", shorter}}, [this, require_one](std::int64_t count) {
+    require_one(count);
+    ask({{"SELECT", "1"}, {"DEL", prefix()}}, [this, require_one](std::int64_t moved) {
+      require_one(moved);
+      counters_.add("caches overflowed", 1);
+      later(std::chrono::seconds(1), [this] { begin_round(); });
+    });
+  });
+}
+
+std::vector<std::string> CacheClient::with_all_keys(const char* command) const {
+  std::vector<std::string> words{command};
+  for (std::int64_t number = 0; number < kCachedKeys; ++number) {
+    words.push_back(prefix() + std::to_string(number));
+  }
+  return words;
+}
+
+std::unique_ptr<Conversation> CacheClient::connect() {
+  return std::make_unique<Conversation>(cluster_, client_, rng_.pick(cluster_.nodes()));
+}
+
+void CacheClient::later(Duration at_most, std::function<void()> then) {
+  constexpr std::uint64_t kEvent = std::uint64_t{47} << 56;  // for Events::at()
+  cluster_.events().after(rng_.between(Duration(0), at_most), kEvent,
+                          [this, alive = alive_, then = std::move(then)] {
+                            if (*alive && !stopped_) then();
+                          });
+}
+
+void CacheClient::ask(const Commands& commands, Then then) {
+  checker_->ask(commands, [this, then = std::move(then)](const auto& reply) {
+    if (!reply || checker_->errors() > 0) {
+      return later(std::chrono::milliseconds(500), [this] { begin_round(); });
+    }
+    const auto* number = std::get_if<std::int64_t>(&reply->value);
+    then(number == nullptr ? 0 : *number);
+  });
+}
+
+}  // namespace holdfast::sim
