@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/machine/eviction.hpp"
-
 namespace holdfast::replica {
 
 namespace {

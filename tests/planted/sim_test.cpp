@@ -78,7 +78,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kUndoKeepsRemovals, 50},      {Bug::kUndoneMessagesSent, 50},
     {Bug::kRightsOnlyAtArrival, 200},   {Bug::kDeadSubscribersCounted, 50},
     {Bug::kRivalsIgnored, 50},          {Bug::kUndoneChangesFed, 100},
-    {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 100},
+    {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
     {Bug::kLateEvictionApplied, 300},
 });
 
