@@ -21,6 +21,8 @@ replica::Config make_config(const Options& options, std::uint64_t seed) {
   replica::Config config = options.replica;
   config.raft.id = options.id;
   config.raft.seed = seed;
+  // A nearby majority commits several entries in this time, and clients hardly notice such a delay.
+  config.raft.spare_interval = std::chrono::milliseconds(3);
   // The operator expects other members; see Peers::has_forgotten_sender().
   if (!options.join.empty()) config.raft.only_voter_wait = kTimeForMembersToConnect;
   config.value_bytes_max = static_cast<std::uint32_t>(options.value_bytes_max);

@@ -265,7 +265,9 @@ bool Core::entries_loaded(NodeId node, Position first, std::vector<Entry> entrie
 
 Instant Core::next_deadline() const {
   if (fault_) return Instant::max();
-  return handed_out_ < commit_index_ && !replayed_.requested ? Instant() : tick_due();
+  if (handed_out_ < commit_index_ && !replayed_.requested) return Instant();
+  const auto* leader = std::get_if<Leader>(&role_);
+  return leader ? std::min(tick_due(), leader->held_until) : tick_due();
 }
 
 Instant Core::tick_due() const {

@@ -231,6 +231,8 @@ class Core {
     Instant heartbeat_due;
     std::vector<PendingRead> reads;  // oldest first
     Instant reads_retry_at;          // then all peers are asked to confirm the reads
+    // When the entries that the last turn has held back from spare peers must be sent.
+    Instant held_until = Instant::max();
     std::optional<Transfer> transfer;
     Index commit_seen;         // the commit index at the last heartbeat
     Instant committed_at;      // when it last grew, or everything was committed
@@ -281,6 +283,7 @@ class Core {
   void tick_leader(Instant now);
   bool maybe_step_down_as_stuck(Instant now);
   void replicate(Instant now);
+  bool is_spare(NodeId node, const Progress& peer) const;
   void send_entries(Instant now, NodeId to, Progress& peer);
   void broadcast_heartbeat(Instant now);
   void begin_round(Instant now);

@@ -146,11 +146,30 @@ void Core::send_heartbeat(Instant now, NodeId to, Progress& peer) {
 void Core::replicate(Instant now) {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader) return;
+  leader->held_until = Instant::max();
   for (auto& [node, peer] : leader->peers) {
-    send_entries(now, node, peer);
+    if (now < peer.spare_until && is_spare(node, peer)) {
+      leader->held_until = std::min(leader->held_until, peer.spare_until);
+    } else {
+      send_entries(now, node, peer);
+    }
     const Index known = std::min(commit_index_, peer.match());
     if (peer.commit_sent < std::min(known, leader->awaited)) send_heartbeat(now, node, peer);
   }
+}
+
+// Whether the peer's new entries may wait, because a majority has committed entries without it, and
+// nobody waits for them there. If another voter stalls, commits are late by at most
+// Config::spare_interval: then this peer gets the entries, is part of the next majority, and is no
+// longer spare.
+bool Core::is_spare(NodeId node, const Progress& peer) const {
+  const auto& leader = std::get<Leader>(role_);
+  const bool is_streaming = !peer.probing() && !peer.snapshot_sent;
+  const bool is_settled = !leader.transfer && memberships_.current_index() < peer.next();
+  // An acknowledgement that came before the commit would have cleared Progress::spare_until.
+  const bool was_not_needed = peer.match() < commit_index_ || peer.has_acknowledged_all();
+  return was_not_needed && peer.next() <= log_.last_index() && leader.awaited < peer.next() &&
+         is_streaming && is_settled && membership().is_voter(node);
 }
 
 void Core::send_entries(Instant now, NodeId to, Progress& peer) {
@@ -176,6 +195,7 @@ void Core::send_entries(Instant now, NodeId to, Progress& peer) {
     peer.commit_sent = std::max(peer.commit_sent, std::min(commit_index_, last));
     send(to, std::move(request));
     peer.sent(last, bytes, now);
+    if (config_.spare_interval > Duration()) peer.spare_until = now + config_.spare_interval;
   }
 }
 
@@ -194,6 +214,7 @@ void Core::on(Instant now, NodeId from, const AppendResponse& response) {
     return;
   }
   if (!peer.accepted(response.match, now)) return;
+  if (response.match > commit_index_) peer.spare_until = Instant();  // the majority may need it
   maybe_advance_commit();
   if (peer.match() >= commit_index_) peer.snapshot_sent = Index();
   maybe_finish_transfer(from);

@@ -76,6 +76,7 @@ struct Membership {
   template <class ValueOf>
   auto reached_by_majority(bool Member::*is_counted, ValueOf value_of) const {
     std::vector<decltype(value_of(NodeId()))> values;
+    values.reserve(members.size());
     std::size_t voters = 0;
     for (const Member& member : members) {
       if (member.*is_counted) ++voters;

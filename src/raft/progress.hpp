@@ -75,9 +75,11 @@ class Progress {
   Instant last_heard() const { return heard_; }
   bool has_answered() const { return has_answered_; }
   bool probing() const { return probing_; }
+  bool has_acknowledged_all() const { return !probing_ && in_flight_.empty(); }
   std::size_t bytes_in_flight() const { return bytes_in_flight_; }
 
   Instant lease_until;  // the peer votes for nobody before this time, by the leader's clock
+  Instant spare_until;  // see Config::spare_interval
   Index commit_sent;    // the highest commit index that was sent to the peer
   Index snapshot_sent;  // the last entry of the snapshot that is being sent; zero: none
   LoadedEntries loaded;
@@ -86,10 +88,10 @@ class Progress {
   // See Core::describe.
   template <class Visitor>
   void describe(Visitor& visit) const {
-    visit(lease_until, commit_sent, snapshot_sent, loaded, round_confirmed_, round_sent_,
-          round_sent_at_, answer_time_, match_, next_, least_sent_, received_, probing_,
-          probe_under_way_, in_flight_, bytes_in_flight_, has_answered_, heard_, progressed_at_,
-          resend_first_, resend_after_);
+    visit(lease_until, spare_until, commit_sent, snapshot_sent, loaded, round_confirmed_,
+          round_sent_, round_sent_at_, answer_time_, match_, next_, least_sent_, received_,
+          probing_, probe_under_way_, in_flight_, bytes_in_flight_, has_answered_, heard_,
+          progressed_at_, resend_first_, resend_after_);
   }
 
  private:

@@ -115,18 +115,25 @@ void Core::start_reads(Instant now) {
   maybe_grant_reads();
 }
 
-// Sends the heartbeats that confirm the reads. While there are no entries to replicate, only as
-// many peers are asked as a majority takes, namely those that answer soonest. If they do not
-// answer, all peers are asked: when reads_retry_at has come, or after a few more rounds.
+// Sends the heartbeats that confirm the reads. If enough peers have no entries to write, only as
+// many are asked as a majority takes, namely those that answer soonest. If they do not answer, all
+// peers are asked: when reads_retry_at has come, or after a few more rounds.
 void Core::ask_for_reads(Instant now) {
   auto& leader = std::get<Leader>(role_);
   const Round oldest = leader.reads.front().round;
   const bool is_late = oldest && leader.round.value() - oldest.value() >= kRoundsUnanswered;
-  if (is_late || commit_index_ < log_.last_index()) return broadcast_heartbeat(now);
+  const auto is_free = [&](NodeId node) {
+    if (node == id() || commit_index_ == log_.last_index()) return true;
+    const auto peer = leader.peers.find(node);
+    return peer != leader.peers.end() && now < peer->second.spare_until &&
+           peer->second.has_acknowledged_all();
+  };
+  if (is_late || !membership().has_quorum(is_free)) return broadcast_heartbeat(now);
   begin_round(now);
   std::vector<std::pair<Duration, NodeId>> voters;
   for (const auto& [node, peer] : leader.peers) {
-    if (membership().is_voter(node)) voters.emplace_back(peer.expected_answer_time(now), node);
+    if (!membership().is_voter(node) || !is_free(node)) continue;
+    voters.emplace_back(peer.expected_answer_time(now), node);
   }
   std::ranges::sort(voters);
   std::set<NodeId> asked{id()};

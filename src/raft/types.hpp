@@ -148,6 +148,10 @@ struct Config {
   std::size_t window_messages = 64;
   std::size_t window_bytes = 16 << 20;
 
+  // A voter that the majority did not need for the last commit gets new entries at most once in
+  // this time, so that it stores several with one sync; see Core::is_spare().
+  Duration spare_interval = {};
+
   // See Core::is_disk_behind().
   std::size_t unwritten_bytes_max = 64 << 20;
 

@@ -193,6 +193,8 @@ void Script::make_cluster(const Words& words) {
         fresh.config.append_entries_max = std::stoull(setting.at(1));
       else if (words[i] == "lease")
         fresh.config.lease_reads = true;
+      else if (setting.at(0) == "spare")
+        fresh.config.spare_interval = std::chrono::milliseconds(std::stoi(setting.at(1)));
       else if (setting.at(0) == "tail")
         fresh.config.log_tail_bytes = std::stoull(setting.at(1));
       else if (setting.at(0) == "memory")
@@ -308,7 +310,8 @@ void Script::tick(Node& subject) {
 
 void Script::propose(Node& subject, const Words& words) {
   for (std::size_t i = 2; i < words.size(); ++i) {
-    if (!subject.core->propose(Payload(words[i]))) fail("the node refuses the proposal");
+    const bool is_awaited = subject.config.spare_interval == Duration();
+    if (!subject.core->propose(Payload(words[i]), is_awaited)) fail("the node refuses the proposal");
   }
 }
 
