@@ -151,7 +151,7 @@ def parts(size, peer="redis"):
         Part("delay", ("holdfast-3", f"{peer}-waitaof"), DELAYED, rounds,
              {f"{peer}-waitaof": for_waitaof(DELAYED)}),
         Part("bullmq", two, (Case("BullMQ"),), rounds),
-        Part("threads", ("io-0", "io-2"), BOTH, rounds),
+        Part("threads", ("io-0", "io-2"), varied(clients=(50, 500)), rounds),
     ]
     if size == "quick":
         return usual + [

@@ -209,6 +209,11 @@ void add_limits(Settings& settings, Options& options) {
       .add_number("max-clients", "Maximum number of client connections", node::kClientsMax,
                   [&options](std::uint64_t count) { options.max_clients = count; })
       ->default_str(std::to_string(options.max_clients));
+  settings.add_number(
+      "io-threads",
+      "Threads for the sockets of clients. 0: the node's own\nthread. Default: half "
+      "of the processors, at most 4;\n0 with fewer than 4 processors",
+      node::kIoThreadsMax, [&options](std::uint64_t count) { options.io_threads = count; }, 0);
   // As in Redis, these two take seconds without a unit.
   settings.add_time("timeout",
                     "Close the connection of a client that is silent for\nthis long, unless it "

@@ -17,6 +17,7 @@ namespace holdfast::node {
 
 using frontend::kNodeIdMax;
 inline constexpr std::int64_t kClientsMax = 1'000'000;
+inline constexpr std::size_t kIoThreadsMax = 128;
 
 // The settings of a server, from flags, variables or a configuration file. docs/configuration.md
 // describes each one.
@@ -67,6 +68,8 @@ struct Options {
   bool allow_plaintext = false;  // see server::Security
   bool protected_mode = true;    // see frontend::Settings
   std::size_t max_clients = 10'000;
+  // Threads that read and write the sockets of clients. If absent, it follows from the processors.
+  std::optional<std::size_t> io_threads;
   Duration idle_time_max{};  // see frontend::Settings
   // After this time without a message, the kernel checks whether a client still exists. Zero:
   // never.

@@ -1,11 +1,13 @@
 #include "server/cgroup.hpp"
 
 #include <fmt/format.h>
+#include <sched.h>
 
 #include <algorithm>
 #include <fstream>
 #include <iterator>
 #include <sstream>
+#include <thread>
 #include <vector>
 
 namespace holdfast::server {
@@ -13,28 +15,35 @@ namespace holdfast::server {
 namespace {
 
 // Version 1 writes "no limit" as a number just below 2^63.
-constexpr std::uint64_t kNoMemoryLimit = std::uint64_t{1} << 62;
+constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62;
 
-bool names_memory(const std::string& list) {
-  return ("," + list + ",").contains(",memory,");
-}
+// A kind of limit: the name of its controller, and the function that reads it in a group's folder.
+struct Controller {
+  std::string name;
+  std::uint64_t (*limit_in)(const std::string& folder);
+
+  bool is_in(const std::string& list) const {
+    return ("," + list + ",").contains("," + name + ",");
+  }
+};
 
 // Returns the path of the process's group within its hierarchy. A line of the file looks like
 // "4:memory:/a/b" in version 1, and like "0::/a/b" in version 2.
-std::optional<std::string> own_cgroup(const std::string& root, bool is_version_2) {
+std::optional<std::string> own_cgroup(const Controller& controller, const std::string& root,
+                                      bool is_version_2) {
   std::ifstream file(root + "/proc/self/cgroup");
   for (std::string number, controllers, path; std::getline(file, number, ':') &&
                                               std::getline(file, controllers, ':') &&
                                               std::getline(file, path);) {
-    if (is_version_2 ? controllers.empty() : names_memory(controllers)) return path;
+    if (is_version_2 ? controllers.empty() : controller.is_in(controllers)) return path;
   }
   return std::nullopt;
 }
 
 // Version 2 has a limit in each folder, or the word "max". Version 1 reports the lowest limit of
 // the group and its parents, even of those that a container can't see.
-std::uint64_t limit_in_folder(const std::string& folder) {
-  std::uint64_t lowest = kNoMemoryLimit;
+std::uint64_t memory_limit_in(const std::string& folder) {
+  std::uint64_t lowest = kNoLimit;
   std::uint64_t bytes = 0;
   for (const char* name : {"/memory.max", "/memory.limit_in_bytes"}) {
     if (std::ifstream(folder + name) >> bytes) lowest = std::min(lowest, bytes);
@@ -46,27 +55,37 @@ std::uint64_t limit_in_folder(const std::string& folder) {
   return lowest;
 }
 
+// The limit is a quota of time for each period. "No limit" is "max" in version 2, and -1 in
+// version 1.
+std::uint64_t processor_limit_in(const std::string& folder) {
+  std::int64_t quota = 0, period = 0;
+  if (!(std::ifstream(folder + "/cpu.max") >> quota >> period)) {
+    std::ifstream(folder + "/cpu.cfs_quota_us") >> quota;
+    std::ifstream(folder + "/cpu.cfs_period_us") >> period;
+  }
+  if (quota <= 0 || period <= 0) return kNoLimit;
+  return static_cast<std::uint64_t>((quota + period - 1) / period);
+}
+
 // The group `mounted` is visible in `folder`. In a container, that is often the process's own.
-std::uint64_t limit_in_mount(const std::string& folder, const std::string& mounted,
-                             std::string group) {
+std::uint64_t limit_in_mount(const Controller& controller, const std::string& folder,
+                             const std::string& mounted, std::string group) {
   if (mounted != "/") {
-    if (!(group + "/").starts_with(mounted + "/")) return kNoMemoryLimit;
+    if (!(group + "/").starts_with(mounted + "/")) return kNoLimit;
     group.erase(0, mounted.size());
   }
-  std::uint64_t lowest = limit_in_folder(folder);
+  std::uint64_t lowest = controller.limit_in(folder);
   for (; group.size() > 1 && group.starts_with('/'); group.erase(group.rfind('/'))) {
-    lowest = std::min(lowest, limit_in_folder(folder + group));
+    lowest = std::min(lowest, controller.limit_in(folder + group));
   }
   return lowest;
 }
 
-}  // namespace
-
 // proc(5) describes the lines of mountinfo. They end with the type, the source and the options of
 // the file system.
-std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
+std::optional<std::uint64_t> lowest_limit(const Controller& controller, const std::string& root) {
   constexpr std::size_t kMountedField = 3, kFolderField = 4, kFieldsMin = 10;
-  std::uint64_t lowest = kNoMemoryLimit;
+  std::uint64_t lowest = kNoLimit;
   std::ifstream mounts(root + "/proc/self/mountinfo");
   for (std::string line; std::getline(mounts, line);) {
     std::istringstream words(line);
@@ -74,13 +93,31 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
     if (fields.size() < kFieldsMin) continue;
     const std::string& type = fields[fields.size() - 3];
     const bool is_version_2 = type == "cgroup2";
-    if (!is_version_2 && (type != "cgroup" || !names_memory(fields.back()))) continue;
-    const auto group = own_cgroup(root, is_version_2);
+    if (!is_version_2 && (type != "cgroup" || !controller.is_in(fields.back()))) continue;
+    const auto group = own_cgroup(controller, root, is_version_2);
     if (!group) continue;
-    lowest = std::min(lowest,
-                      limit_in_mount(root + fields[kFolderField], fields[kMountedField], *group));
+    lowest = std::min(lowest, limit_in_mount(controller, root + fields[kFolderField],
+                                             fields[kMountedField], *group));
   }
-  return lowest < kNoMemoryLimit ? std::optional(lowest) : std::nullopt;
+  return lowest < kNoLimit ? std::optional(lowest) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
+  return lowest_limit({"memory", memory_limit_in}, root);
+}
+
+std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root) {
+  return lowest_limit({"cpu", processor_limit_in}, root);
+}
+
+std::size_t usable_processors() {
+  cpu_set_t allowed;
+  const bool is_known = ::sched_getaffinity(0, sizeof(allowed), &allowed) == 0;
+  const std::size_t count = is_known ? static_cast<std::size_t>(CPU_COUNT(&allowed))
+                                     : std::thread::hardware_concurrency();
+  return std::min<std::size_t>(count, cgroup_processor_limit().value_or(count));
 }
 
 std::optional<std::string> memory_limit_warning(std::uint64_t maxmemory,

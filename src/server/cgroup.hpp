@@ -11,6 +11,12 @@ namespace holdfast::server {
 // all paths, so that tests can provide the files.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 
+// Returns how many processors' worth of time the control group allows, rounded up, or nullopt if
+// there is no limit.
+std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root = "");
+// The processors that this process may run on, but no more than its control group allows.
+std::size_t usable_processors();
+
 // Returns a warning for the operator if the kernel would end the process before --maxmemory makes
 // it refuse writes. `maxmemory` is zero if it is not set.
 std::optional<std::string> memory_limit_warning(std::uint64_t maxmemory,

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <csignal>
 #include <thread>
 #include <utility>
@@ -69,6 +70,7 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
                    });
                  }),
       log_(std::move(parts.recovered.stored.wal), *this, parts.sensors) {
+  if (parts.io_threads > 0) io_threads_.emplace(io, parts.io_threads);
   add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
   for (FurtherPort& further : parts.further_ports) {
     add_port(further.port, std::move(further.acceptor), std::move(further.security));
@@ -76,10 +78,13 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
 }
 
 void Machine::add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security) {
-  clients_.emplace_back(
-      io_, std::move(acceptor), std::move(security), options_, [this, port](ClientSession& client) {
-        return node_.accept(client.address(), client, client.certificate_name(), port);
-      });
+  // The sentinel has little to do, and its clients have a limit of their own.
+  IoThreads* threads = io_threads_ && port != node::Port::kSentinel ? &*io_threads_ : nullptr;
+  clients_.emplace_back(io_, std::move(acceptor), std::move(security), options_, threads,
+                        [this, port](std::string address, node::ClientStream& stream,
+                                     std::optional<std::string> name) {
+                          return node_.accept(std::move(address), stream, std::move(name), port);
+                        });
 }
 
 node::Exit Machine::run() {
@@ -96,6 +101,7 @@ node::Exit Machine::run() {
     throw;
   }
   node_.close_clients();
+  if (io_threads_) io_threads_->hand_over();
   snapshots_.close();
   log_.close();
   // The log's thread may have reported a failure while it closed the log. Handle that report, since
@@ -106,13 +112,19 @@ node::Exit Machine::run() {
 }
 
 void Machine::run_turn() {
-  io_.run_one_until(to_steady(node_.next_deadline()));
+  Instant deadline = node_.next_deadline();
+  if (io_threads_) {
+    deadline = std::min(deadline, io_threads_->prepare_wait(!node_.replica().is_free()));
+  }
+  io_.run_one_until(to_steady(deadline));
   const Instant end = now() + kTurnTime;
   for (int i = 0; i < kEventsPerTurn && now() < end && io_.poll_one() > 0; ++i) {
   }
+  if (io_threads_) io_threads_->deliver();
   const Ticket persisted(persisted_);
   if (std::exchange(reported_persisted_, persisted) != persisted) node_.log_persisted(persisted);
   node_.end_turn();
+  if (io_threads_) io_threads_->hand_over();
   for (ClientSockets& port : clients_) port.end_turn();
   if (removal_watch_ && !node_.replica().core().membership().members.empty()) {
     removal_watch_->stop();
@@ -166,6 +178,7 @@ bool Machine::write_log_now(std::vector<raft::Persist>& batches, Duration patien
   // and get here as well. It must not wait for the disk too, so it returns false.
   std::unique_lock<std::mutex>* lock = std::exchange(node_lock_, nullptr);
   if (lock == nullptr) return false;
+  if (io_threads_) io_threads_->hand_over();
   const bool is_durable = log_.write_now(batches, *lock, patience);
   node_lock_ = lock;
   return is_durable;

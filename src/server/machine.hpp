@@ -38,7 +38,8 @@ class Machine final : private node::Environment, private LogThread::Events {
     std::optional<Security> client_security = {};
     std::optional<Security> peer_security = {};
     std::vector<FurtherPort> further_ports = {};  // for clients
-    Sensors* sensors = nullptr;                   // must outlive the machine
+    std::size_t io_threads = 0;
+    Sensors* sensors = nullptr;  // must outlive the machine
   };
 
   // REQUIRES: `io` and `options` outlive this object.
@@ -102,6 +103,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   const Sensors* sensors_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
+  std::optional<IoThreads> io_threads_;
   std::list<ClientSockets> clients_;  // one for each port
   PeerNetwork peers_;
 

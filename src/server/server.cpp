@@ -147,6 +147,10 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
     sensors.set_certificate(security->context);
     security->renewed = std::bind_front(&Sensors::set_certificate, &sensors);
   }
+  const std::size_t io_threads =
+      options.io_threads.value_or(default_io_threads(usable_processors()));
+  if (io_threads > 0)
+    spdlog::info("{} threads serve the sockets of clients (--io-threads)", io_threads);
   Machine machine(io, options,
                   {.clients = std::move(*clients),
                    .peers = std::move(*peers),
@@ -154,6 +158,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
                    .client_security = std::move(*client_security),
                    .peer_security = std::move(*peer_security),
                    .further_ports = std::move(*further_ports),
+                   .io_threads = io_threads,
                    .sensors = &sensors});
   const Mailbox::Opening opening(monitoring.mailbox, io, machine.node());
   spdlog::info("ready: clients on {}, peers on {}",

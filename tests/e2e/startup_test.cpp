@@ -156,6 +156,7 @@ TEST_F(Startup, ConfigFile_AcceptsEverySetting) {
                            "protected-mode = 'no'",
                            "timeout = '5m'",
                            "tcp-keepalive = '1m'",
+                           "io-threads = 2",
                            "max-clients = 7",
                            "max-key-bytes = 1000",
                            "max-value-bytes = '1mb'",

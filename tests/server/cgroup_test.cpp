@@ -53,6 +53,21 @@ TEST_F(Cgroup, Version1InAContainer_TheLimitOfAnInvisibleParentCounts) {
   EXPECT_EQ(cgroup_memory_limit(root_), 7000);
 }
 
+TEST_F(Cgroup, ProcessorQuota_IsRoundedUp) {
+  write("/proc/self/cgroup", "3:cpu,cpuacct:/\n0::/a");
+  write("/proc/self/mountinfo",
+        "30 24 0:26 / /cg rw - cgroup2 cgroup2 rw\n"
+        "39 36 0:35 / /old rw - cgroup cgroup rw,cpu,cpuacct");
+  write("/cg/a/cpu.max", "max 100000");
+  write("/old/cpu.cfs_quota_us", "-1");
+  write("/old/cpu.cfs_period_us", "100000");
+  EXPECT_EQ(cgroup_processor_limit(root_), std::nullopt);
+  write("/cg/a/cpu.max", "250000 100000");
+  EXPECT_EQ(cgroup_processor_limit(root_), 3);
+  write("/old/cpu.cfs_quota_us", "50000");
+  EXPECT_EQ(cgroup_processor_limit(root_), 1);
+}
+
 TEST(MemoryLimitWarning, MaxmemoryIsMissingOrTooHigh_NamesBoth) {
   using testing::HasSubstr;
   using testing::Optional;

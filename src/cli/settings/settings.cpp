@@ -89,10 +89,12 @@ void Settings::add_time(const std::string& name, const std::string& help, Durati
 }
 
 CLI::Option* Settings::add_number(const std::string& name, const std::string& help,
-                                  std::uint64_t max, std::function<void(std::uint64_t)> set) {
-  return add(name, "N", help, [max, set = std::move(set)](const Given& given, Remarks& remarks) {
-    set(read_number(given.text, 1, max, remarks));
-  });
+                                  std::uint64_t max, std::function<void(std::uint64_t)> set,
+                                  std::uint64_t min) {
+  return add(name, "N", help,
+             [min, max, set = std::move(set)](const Given& given, Remarks& remarks) {
+               set(read_number(given.text, min, max, remarks));
+             });
 }
 
 CLI::Option* Settings::add_choice(const std::string& name, const std::string& help,

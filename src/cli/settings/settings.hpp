@@ -49,7 +49,7 @@ class Settings {
   void add_time(const std::string& name, const std::string& help, Duration& time,
                 BareTime bare = BareTime::kRefused);
   CLI::Option* add_number(const std::string& name, const std::string& help, std::uint64_t max,
-                          std::function<void(std::uint64_t)> set);
+                          std::function<void(std::uint64_t)> set, std::uint64_t min = 1);
   CLI::Option* add_choice(const std::string& name, const std::string& help,
                           const std::vector<std::string>& choices,
                           std::function<void(const std::string&)> set);

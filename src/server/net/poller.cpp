@@ -47,16 +47,29 @@ void Poller::wait() {
 }
 
 void Poller::report() {
-  if (unreported_.empty()) {
-    const int count =
-        ::epoll_wait(epoll_.native_handle(), ready_.data(), static_cast<int>(ready_.size()), 0);
-    unreported_ = std::span(ready_).first(static_cast<std::size_t>(std::max(count, 0)));
+  if (unreported_.empty()) collect();
+  for (const Instant end = now() + kReportTime; !unreported_.empty() && now() < end;) report_next();
+}
+
+// Successive calls of epoll_wait() go round all sockets that are ready; see its manual page.
+void Poller::report_all(std::size_t sockets) {
+  while (!unreported_.empty()) report_next();
+  for (std::size_t seen = 0; seen < sockets; seen += ready_.size()) {
+    collect();
+    while (!unreported_.empty()) report_next();
   }
-  for (const Instant end = now() + kReportTime; !unreported_.empty() && now() < end;) {
-    const epoll_event event = unreported_.front();
-    unreported_ = unreported_.subspan(1);
-    events_.ready(event.data.u64, (event.events & (EPOLLERR | EPOLLHUP)) != 0);
-  }
+}
+
+void Poller::collect() {
+  const int count =
+      ::epoll_wait(epoll_.native_handle(), ready_.data(), static_cast<int>(ready_.size()), 0);
+  unreported_ = std::span(ready_).first(static_cast<std::size_t>(std::max(count, 0)));
+}
+
+void Poller::report_next() {
+  const epoll_event event = unreported_.front();
+  unreported_ = unreported_.subspan(1);
+  events_.ready(event.data.u64, (event.events & (EPOLLERR | EPOLLHUP)) != 0);
 }
 
 }  // namespace holdfast::server

@@ -36,12 +36,16 @@ class Poller {
   // refuses to watch the socket, for example because it has no memory left.
   [[nodiscard]] bool watch(int socket, std::uint64_t id, Interest interest, bool is_new);
   auto executor() { return epoll_.get_executor(); }
+  // Reports the sockets that are ready by now, of which there are at most `sockets`.
+  void report_all(std::size_t sockets);
   // To be called once in each turn, so that the next turn looks for ready sockets again.
   void end_turn();
 
  private:
   void wait();
   void report();
+  void collect();
+  void report_next();
 
   asio::posix::stream_descriptor epoll_;
   Events& events_;

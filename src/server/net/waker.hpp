@@ -14,6 +14,10 @@ class Waker {
 
   // May be called on any thread. Several calls before the loop wakes cause one wakeup.
   void wake();
+  // Between these two calls, wake() may do nothing. So after unmute(), the loop must look for the
+  // work that other threads have given it.
+  void mute() { is_woken_ = true; }
+  void unmute() { is_woken_ = false; }
 
  private:
   void listen();

@@ -1,0 +1,175 @@
+#include "server/net/client_sessions.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr auto kLingerTime = std::chrono::seconds(1);
+constexpr auto kFlushTime = std::chrono::minutes(1);
+
+}  // namespace
+
+ClientSession::ClientSession(std::unique_ptr<ClientSocket> socket, std::uint64_t id, Poller& poller,
+                             std::vector<std::uint64_t>& closed)
+    : socket_(std::move(socket)), id_(id), poller_(poller), closed_(closed) {}
+
+void ClientSession::start(std::unique_ptr<Events> client) {
+  if (state_ != State::kOpen) return;
+  events_ = std::move(client);
+  client_ = events_.get();
+  watch();
+  if (client_ != nullptr && socket_->has_unread()) read();
+}
+
+void ClientSession::ready(bool is_broken) {
+  switch (*watched_) {
+    case Poller::Interest::kInput:
+      return state_ == State::kOpen ? read() : discard_input();
+    case Poller::Interest::kOutput:
+      return continue_sending();
+    case Poller::Interest::kBoth:
+      continue_sending();
+      if (is_reading_) read();
+      return;
+    case Poller::Interest::kNothing:
+      // Without an error, this event is from before watch() was called with kNothing.
+      if (is_broken) fail();
+  }
+}
+
+void ClientSession::continue_sending() {
+  if (!write()) return;
+  if (state_ == State::kFlushing) return end();
+  watch();
+  if (client_ != nullptr) client_->sent();
+}
+
+void ClientSession::read() {
+  if (state_ != State::kOpen) return;
+  const auto bytes = socket_->read();
+  if (bytes) {
+    client_->received(*bytes);
+    if (socket_->has_unread()) read();
+    return;
+  }
+  switch (bytes.error()) {
+    case ClientSocket::Error::kWouldBlock:
+      return;
+    case ClientSocket::Error::kEnded:
+      return client_->ended();
+    case ClientSocket::Error::kBroken:
+      return fail();
+  }
+}
+
+bool ClientSession::send(std::string bytes) {
+  if (!unsent_.empty()) {
+    unsent_ += bytes;
+    return false;
+  }
+  unsent_ = std::move(bytes);
+  sent_ = 0;
+  if (write()) return true;
+  watch();
+  return false;
+}
+
+// Returns whether everything was sent.
+bool ClientSession::write() {
+  while (sent_ < unsent_.size()) {
+    const auto size = socket_->write(std::string_view(unsent_).substr(sent_));
+    if (!size) {
+      if (size.error() != ClientSocket::Error::kWouldBlock) fail();
+      return false;
+    }
+    sent_ += *size;
+  }
+  std::string().swap(unsent_);  // it may be large
+  return true;
+}
+
+void ClientSession::set_reading(bool reads) {
+  is_reading_ = reads;
+  watch();
+}
+
+void ClientSession::watch() {
+  if (state_ == State::kClosed) return;
+  Poller::Interest interest = is_reading_ ? Poller::Interest::kInput : Poller::Interest::kNothing;
+  if (!unsent_.empty())
+    interest = is_reading_ ? Poller::Interest::kBoth : Poller::Interest::kOutput;
+  if (watched_ == interest) return;
+  if (!poller_.watch(socket_->fd(), id_, interest, !watched_)) return fail();
+  watched_ = interest;
+}
+
+void ClientSession::end() {
+  client_ = nullptr;
+  if (state_ == State::kOpen && !unsent_.empty()) {
+    state_ = State::kFlushing;
+    abort_after(kFlushTime);
+    return set_reading(false);
+  }
+  const bool is_open = state_ == State::kOpen || state_ == State::kFlushing;
+  if (!is_open || !socket_->end_output()) return abort();
+  state_ = State::kLingering;
+  abort_after(kLingerTime);
+  set_reading(true);
+}
+
+void ClientSession::abort_after(Duration time) {
+  linger_timer_.emplace(poller_.executor(), time);
+  linger_timer_->async_wait([weak = weak_from_this()](const ErrorCode& cancelled) {
+    const auto self = weak.lock();
+    if (self && !cancelled) self->abort();
+  });
+}
+
+void ClientSession::discard_input() {
+  const auto bytes = socket_->read();
+  if (!bytes && bytes.error() != ClientSocket::Error::kWouldBlock) abort();
+}
+
+void ClientSession::abort() {
+  client_ = nullptr;
+  if (std::exchange(state_, State::kClosed) == State::kClosed) return;
+  linger_timer_.reset();
+  socket_->close();
+  closed_.push_back(id_);
+}
+
+void ClientSession::fail() {
+  Events* client = client_;
+  abort();
+  if (client != nullptr) client->closed();
+}
+
+ClientSession& ClientSessions::add(std::uint64_t id, std::unique_ptr<ClientSocket> socket) {
+  auto session = std::make_shared<ClientSession>(std::move(socket), id, poller_, closed_);
+  return *sessions_.emplace(id, std::move(session)).first->second;
+}
+
+ClientSession* ClientSessions::find(std::uint64_t id) const {
+  const auto found = sessions_.find(id);
+  return found == sessions_.end() ? nullptr : found->second.get();
+}
+
+bool ClientSessions::is_any_flushing() const {
+  return std::ranges::any_of(sessions_,
+                             [](const auto& kept) { return kept.second->is_flushing(); });
+}
+
+void ClientSessions::ready(std::uint64_t id, bool is_broken) {
+  if (ClientSession* session = find(id)) session->ready(is_broken);
+}
+
+std::vector<std::uint64_t> ClientSessions::end_turn() {
+  for (const std::uint64_t id : closed_) sessions_.erase(id);
+  poller_.end_turn();
+  return std::exchange(closed_, {});
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,167 @@
+#include "server/net/io_threads.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace holdfast::server {
+
+namespace {
+
+// When the reports of a turn have taken this long, the others wait for the next turn.
+constexpr Duration kDeliveryTime = std::chrono::milliseconds(5);
+constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
+
+}  // namespace
+
+// The node's thread and the log's need a processor each. Four threads bring the node's thread more
+// requests than it can execute.
+std::size_t default_io_threads(std::size_t processors) {
+  return processors < 4 ? 0 : std::min<std::size_t>(processors / 2, 4);
+}
+
+struct IoThreads::Lane {
+  explicit Lane(Waker& node) : thread(node) {}
+
+  IoThread thread;
+  std::vector<IoThread::Order> orders;  // until hand_over()
+  std::size_t sockets = 0;
+};
+
+class IoThreads::Stream final : public node::ClientStream {
+ public:
+  Stream(IoThreads& threads, Lane& lane, std::uint64_t id, std::string local_address)
+      : threads_(threads), lane_(lane), id_(id), local_address_(std::move(local_address)) {
+    ++lane_.sockets;
+  }
+  ~Stream() override { --lane_.sockets; }
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+
+  void start(std::unique_ptr<ClientSession::Events> client) { client_ = std::move(client); }
+
+  void deliver(const IoThread::Report& report) {
+    using Reported = IoThread::Report::Kind;
+    if (!is_open_) return;
+    switch (report.kind) {
+      case Reported::kReceivedWindow:
+        order(Kind::kConfirmInput);
+        [[fallthrough]];
+      case Reported::kReceived:
+        return client_->received(report.bytes);
+      case Reported::kEnded:
+        return client_->ended();
+      case Reported::kSent:
+        return client_->sent();
+      case Reported::kClosed:
+        return client_->closed();
+    }
+  }
+
+  // Within the window, bytes count as sent at once, so most replies need no report.
+  bool send(std::string bytes) override {
+    unconfirmed_bytes_ += bytes.size();
+    const bool fits = unconfirmed_bytes_ < IoThread::kWindowBytes;
+    if (!fits) unconfirmed_bytes_ = 0;
+    order(fits ? Kind::kSend : Kind::kSendAndConfirm, std::move(bytes));
+    return fits;
+  }
+  void set_reading(bool reads) override { order(reads ? Kind::kStartReading : Kind::kStopReading); }
+  void read_arrived() override { threads_.read_arrived(id_); }
+  void end() override { close(Kind::kEnd); }
+  void abort() override { close(Kind::kAbort); }
+  std::string local_address() const override { return local_address_; }
+
+ private:
+  using Kind = IoThread::Order::Kind;
+
+  void order(Kind kind, std::string bytes = {}) {
+    lane_.orders.push_back({id_, kind, std::move(bytes)});
+  }
+  void close(Kind kind) {
+    is_open_ = false;
+    order(kind);
+  }
+
+  IoThreads& threads_;
+  Lane& lane_;
+  std::uint64_t id_;
+  std::unique_ptr<ClientSession::Events> client_;
+  std::size_t unconfirmed_bytes_ = 0;
+  bool is_open_ = true;  // the node has not closed the stream
+  std::string local_address_;
+};
+
+IoThreads::IoThreads(asio::io_context& io, std::size_t count) : waker_(io.get_executor()) {
+  while (lanes_.size() < count) lanes_.push_back(std::make_unique<Lane>(waker_));
+}
+
+IoThreads::~IoThreads() {
+  hand_over();
+}
+
+void IoThreads::add(std::unique_ptr<ClientSocket> socket, const Accept& accept) {
+  Lane& lane = **std::ranges::min_element(lanes_, {}, &Lane::sockets);
+  const std::uint64_t id = ++last_id_;
+  auto owned = std::make_unique<Stream>(*this, lane, id, socket->local_address());
+  Stream& stream = *streams_.emplace(id, std::move(owned)).first->second;
+  lane.orders.push_back({id, IoThread::Order::Kind::kOpen, {}, std::move(socket)});
+  stream.start(accept(stream));
+}
+
+// An answer of another node begins a turn anyway, and new requests would mostly wait for it. So a
+// busy node is not woken for them, and has a few large turns instead of many small ones.
+Instant IoThreads::prepare_wait(bool expects_answers) {
+  if (!reports_.empty()) return {};
+  if (is_busy_ && expects_answers) return now() + kGatheringTime;
+  waker_.unmute();
+  const bool has_reports =
+      std::ranges::any_of(lanes_, [](const auto& lane) { return lane->thread.has_reports(); });
+  return has_reports ? Instant() : Instant::max();
+}
+
+void IoThreads::deliver() {
+  has_caught_up_ = false;
+  waker_.mute();
+  collect();
+  is_busy_ = !reports_.empty();
+  for (const Instant end = now() + kDeliveryTime; delivered_ < reports_.size() && now() < end;) {
+    deliver(std::move(reports_[delivered_++]));
+  }
+  const auto delivered = static_cast<std::ptrdiff_t>(std::exchange(delivered_, 0));
+  reports_.erase(reports_.begin(), reports_.begin() + delivered);
+}
+
+void IoThreads::collect() {
+  for (const auto& lane : lanes_) lane->thread.take(reports_);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): reports_ may grow during the call.
+void IoThreads::deliver(IoThread::Report report) {
+  const auto found = streams_.find(report.id);
+  if (found == streams_.end()) return;
+  found->second->deliver(report);
+  if (report.kind == IoThread::Report::Kind::kClosed) streams_.erase(report.id);
+}
+
+void IoThreads::hand_over() {
+  for (const auto& lane : lanes_) {
+    if (!lane->orders.empty()) lane->thread.give(lane->orders);
+  }
+}
+
+// A node that stops asks this for all its clients, so the threads catch up only once in a turn. A
+// closed connection is reported later, because the node is still using the stream.
+void IoThreads::read_arrived(std::uint64_t id) {
+  if (!std::exchange(has_caught_up_, true)) {
+    hand_over();
+    for (const auto& lane : lanes_) lane->thread.catch_up();
+    collect();
+  }
+  for (std::size_t i = delivered_; i < reports_.size(); ++i) {
+    if (reports_[i].id != id || reports_[i].kind == IoThread::Report::Kind::kClosed) continue;
+    deliver(std::exchange(reports_[i], {.id = 0, .kind = {}}));
+  }
+}
+
+}  // namespace holdfast::server

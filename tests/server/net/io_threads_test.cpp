@@ -1,0 +1,185 @@
+#include "server/net/io_threads.hpp"
+
+#include <gtest/gtest.h>
+#include <sys/ioctl.h>
+
+#include <deque>
+#include <thread>
+
+namespace holdfast::server {
+namespace {
+
+// One connection: the client's socket, and what the node has seen of it.
+struct Visitor {
+  tcp::socket socket;
+  node::ClientStream* stream = nullptr;
+  std::string input = {};
+  bool has_ended = false;
+  bool is_sending = false;
+  bool is_closed = false;
+};
+
+class VisitorEvents final : public ClientSession::Events {
+ public:
+  explicit VisitorEvents(Visitor& visitor) : visitor_(visitor) {}
+
+  void received(std::string_view bytes) override { visitor_.input += bytes; }
+  void ended() override { visitor_.has_ended = true; }
+  void sent() override { visitor_.is_sending = false; }
+  void closed() override { visitor_.is_closed = true; }
+
+ private:
+  Visitor& visitor_;
+};
+
+std::string numbered_text(std::size_t size) {
+  std::string text;
+  while (text.size() < size) text += std::to_string(text.size()) + " ";
+  return text.substr(0, size);
+}
+
+std::string read_to_end(tcp::socket& socket) {
+  std::string text;
+  ErrorCode error;
+  asio::read(socket, asio::dynamic_buffer(text), error);
+  EXPECT_EQ(error, asio::error::eof);
+  return text;
+}
+
+// The test's own thread plays the node.
+class IoThreadsTest : public testing::Test {
+ protected:
+  // The kernel's buffers are small, so that a few bytes fill them.
+  Visitor& connect() {
+    Visitor& visitor = visitors_.emplace_back(tcp::socket(io_, tcp::v4()));
+    visitor.socket.set_option(tcp::socket::receive_buffer_size(16 << 10));
+    visitor.socket.connect(acceptor_.local_endpoint());
+    tcp::socket accepted = acceptor_.accept();
+    accepted.set_option(tcp::socket::send_buffer_size(4096));
+    threads_->add(std::make_unique<ClientSocket>(Channel{std::move(accepted)}),
+                  [&](node::ClientStream& stream) {
+                    visitor.stream = &stream;
+                    return std::make_unique<VisitorEvents>(visitor);
+                  });
+    threads_->hand_over();
+    return visitor;
+  }
+
+  // A turn begins only after a wake-up, so a lost one fails the test.
+  template <class Condition>
+  [[nodiscard]] bool reaches(Condition condition) {
+    while (!condition()) {
+      threads_->hand_over();
+      const bool waits = threads_->prepare_wait(false) == Instant::max();
+      if (waits && io_.run_one_for(std::chrono::seconds(30)) == 0) return false;
+      threads_->deliver();
+    }
+    return true;
+  }
+
+  asio::io_context io_;
+  tcp::acceptor acceptor_{io_, tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
+  std::deque<Visitor> visitors_;
+  std::optional<IoThreads> threads_{std::in_place, io_, 2};
+};
+
+TEST_F(IoThreadsTest, ManyClients_EachGetsItsOwnBytesInOrder) {
+  constexpr std::size_t kClients = 20;
+  const std::string text = numbered_text(3 * IoThread::kWindowBytes);
+  std::vector<std::jthread> clients;
+  for (std::size_t i = 0; i < kClients; ++i) {
+    clients.emplace_back([&socket = connect().socket, request = std::to_string(i) + text] {
+      asio::write(socket, asio::buffer(request));
+      socket.shutdown(tcp::socket::shutdown_send);
+      EXPECT_TRUE(read_to_end(socket) == request);
+    });
+  }
+  for (Visitor& visitor : visitors_) {
+    ASSERT_TRUE(reaches([&] { return visitor.has_ended; }));
+    for (std::size_t at = 0; at < visitor.input.size(); at += 10'000) {
+      visitor.is_sending = !visitor.stream->send(visitor.input.substr(at, 10'000));
+      ASSERT_TRUE(reaches([&] { return !visitor.is_sending; }));
+    }
+    visitor.stream->end();
+  }
+  EXPECT_TRUE(reaches([&] { return threads_->sockets() == 0; }));
+}
+
+TEST_F(IoThreadsTest, NodeIsBusy_InputWaitsInTheKernel) {
+  Visitor& flooder = connect();
+  flooder.socket.non_blocking(true);
+  const std::string block(64 << 10, 'x');
+  std::size_t written = 0;
+  for (ErrorCode full; !full;) written += flooder.socket.write_some(asio::buffer(block), full);
+  ASSERT_TRUE(reaches([&] { return !flooder.input.empty(); }));
+  EXPECT_LE(flooder.input.size(), IoThread::kWindowBytes + block.size());
+  EXPECT_TRUE(reaches([&] { return flooder.input.size() == written; }));
+}
+
+TEST_F(IoThreadsTest, ClientDoesNotRead_SendingStopsAfterAWindow) {
+  Visitor& visitor = connect();
+  std::size_t sent = 1000;
+  while (visitor.stream->send(std::string(1000, 'x'))) sent += 1000;
+  EXPECT_LE(sent, IoThread::kWindowBytes + 1000);
+  visitor.is_sending = true;
+  // The input arrives after the thread has tried to send.
+  threads_->hand_over();
+  asio::write(visitor.socket, asio::buffer("a", 1));
+  ASSERT_TRUE(reaches([&] { return visitor.input == "a"; }));
+  EXPECT_TRUE(visitor.is_sending);
+  std::string replies(sent, ' ');
+  asio::read(visitor.socket, asio::buffer(replies));
+  EXPECT_TRUE(reaches([&] { return !visitor.is_sending; }));
+}
+
+TEST_F(IoThreadsTest, EndWhileTheKernelIsFull_TheClientGetsEverything) {
+  Visitor& visitor = connect();
+  const std::string text = numbered_text(IoThread::kWindowBytes - 1);
+  ASSERT_TRUE(visitor.stream->send(text));
+  visitor.stream->end();
+  threads_->hand_over();
+  EXPECT_TRUE(read_to_end(visitor.socket) == text);
+}
+
+TEST_F(IoThreadsTest, NodeStops_TheLastReplyIsSent) {
+  Visitor& visitor = connect();
+  ASSERT_TRUE(visitor.stream->send("+OK\r\n"));
+  visitor.stream->abort();
+  threads_.reset();
+  EXPECT_EQ(read_to_end(visitor.socket), "+OK\r\n");
+}
+
+TEST_F(IoThreadsTest, ReadArrived_DeliversThatClientsInputAtOnce) {
+  Visitor& first = connect();
+  Visitor& second = connect();
+  asio::write(first.socket, asio::buffer("one", 3));
+  asio::write(second.socket, asio::buffer("two", 3));
+  // The bytes have arrived when the other side has acknowledged them.
+  for (int unacknowledged = 1; unacknowledged > 0;) {
+    ASSERT_EQ(::ioctl(first.socket.native_handle(), TIOCOUTQ, &unacknowledged), 0);
+  }
+  first.stream->read_arrived();
+  EXPECT_EQ(first.input, "one");
+  EXPECT_EQ(second.input, "");
+  EXPECT_TRUE(reaches([&] { return second.input == "two"; }));
+  EXPECT_EQ(first.input, "one");
+}
+
+TEST_F(IoThreadsTest, ConnectionIsReset_TheNodeLearnsIt) {
+  Visitor& visitor = connect();
+  visitor.stream->set_reading(false);
+  threads_->hand_over();
+  visitor.socket.set_option(tcp::socket::linger(true, 0));
+  visitor.socket.close();
+  EXPECT_TRUE(reaches([&] { return visitor.is_closed; }));
+  EXPECT_EQ(threads_->sockets(), 0U);
+}
+
+TEST(DefaultIoThreads, ByProcessors_NoneOnSmallMachines) {
+  EXPECT_EQ(default_io_threads(3), 0U);
+  EXPECT_EQ(default_io_threads(4), 2U);
+  EXPECT_EQ(default_io_threads(64), 4U);
+}
+
+}  // namespace
+}  // namespace holdfast::server
