@@ -61,7 +61,7 @@ std::uint64_t Evictor::bytes_being_evicted(const kv::Cache& cache) const {
 // A little more than the excess is evicted, so that not every write needs an entry of victims.
 std::uint64_t Evictor::bytes_to_evict(const kv::Cache& cache) const {
   const auto [bytes, budget] = fill_of(cache);
-  const std::uint64_t allowed = budget - budget / 20 + bytes_being_evicted(cache);
+  const std::uint64_t allowed = budget - budget / 10 + bytes_being_evicted(cache);
   return budget == 0 || bytes <= allowed ? 0 : bytes - allowed + budget / 200;
 }
 

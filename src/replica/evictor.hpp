@@ -15,7 +15,7 @@ namespace holdfast::replica {
 
 // Keeps the declared caches within their budgets.
 //
-// On the leader it gives the Proposer batches of victims, from 95 % of a budget on. Victims can
+// On the leader it gives the Proposer batches of victims, from 90 % of a budget on. Victims can
 // only be chosen among applied keys. So it also limits the writes that are proposed but not
 // applied, and holds writes back while a cache is above its budget and growing. No load can outrun
 // it.

@@ -53,7 +53,7 @@ TEST_F(FullCache, TenBudgetsWrittenAtOnceAtAllNodes_ExceedItByLessThanATenth) {
   EXPECT_EQ(cluster.answer(second), kv::Reply::ok());
   EXPECT_LT(most, kBudget + kBudget / 10);
   EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(); }));
-  EXPECT_GT(cache_bytes(), kBudget - kBudget / 10);
+  EXPECT_GT(cache_bytes(), kBudget * 85 / 100);
 }
 
 TEST_F(FullCache, KeyThatIsReadAtAnotherNode_SurvivesAlsoAChangeOfLeader) {

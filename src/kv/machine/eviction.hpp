@@ -15,7 +15,7 @@ namespace holdfast::kv {
 // takes about a millisecond at most.
 class Eviction {
  public:
-  static constexpr std::size_t kVictimsMax = 1000;  // in one batch
+  static constexpr std::size_t kVictimsMax = 500;  // in one batch
 
   // The arguments must outlive this object.
   Eviction(Databases& databases, const Feeds& feeds) : databases_(databases), feeds_(feeds) {}
