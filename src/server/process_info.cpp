@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <sstream>
 
 namespace holdfast::server {
 
@@ -36,6 +37,27 @@ long resident_bytes_max() {
   return 0;
 }
 
+// While the main thread waits for a slow disk, the log's thread runs the node. It can only get the
+// main thread's times from proc(5), rounded down to clock ticks.
+rusage main_thread_usage() {
+  rusage usage{};
+  if (::gettid() == ::getpid()) {
+    ::getrusage(RUSAGE_THREAD, &usage);
+    return usage;
+  }
+  std::string line, skipped;
+  std::getline(std::ifstream(fmt::format("/proc/self/task/{}/stat", ::getpid())), line);
+  std::istringstream fields(line.substr(line.rfind(')') + 1));
+  for (int field = 3; field < 14; ++field) fields >> skipped;
+  const long ticks_per_second = ::sysconf(_SC_CLK_TCK);
+  for (timeval* time : {&usage.ru_utime, &usage.ru_stime}) {
+    long ticks = 0;
+    fields >> ticks;
+    *time = {ticks / ticks_per_second, ticks % ticks_per_second * 1'000'000 / ticks_per_second};
+  }
+  return usage;
+}
+
 }  // namespace
 
 std::vector<std::pair<std::string, std::string>> process_info(std::size_t allocated,
@@ -44,8 +66,7 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
   ::uname(&system);
   rusage usage{};
   ::getrusage(RUSAGE_SELF, &usage);
-  rusage own_thread{};
-  ::getrusage(RUSAGE_THREAD, &own_thread);
+  const rusage main_thread = main_thread_usage();
   const long resident = resident_bytes();
   const double fragmentation =
       static_cast<double>(resident) / static_cast<double>(std::max<std::size_t>(allocated, 1));
@@ -61,8 +82,8 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
       {"total_system_memory", std::to_string(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE))},
       {"used_cpu_sys", seconds(usage.ru_stime)},
       {"used_cpu_user", seconds(usage.ru_utime)},
-      {"used_cpu_sys_main_thread", seconds(own_thread.ru_stime)},
-      {"used_cpu_user_main_thread", seconds(own_thread.ru_utime)}};
+      {"used_cpu_sys_main_thread", seconds(main_thread.ru_stime)},
+      {"used_cpu_user_main_thread", seconds(main_thread.ru_utime)}};
 }
 
 }  // namespace holdfast::server

@@ -311,7 +311,8 @@ void Script::tick(Node& subject) {
 void Script::propose(Node& subject, const Words& words) {
   for (std::size_t i = 2; i < words.size(); ++i) {
     const bool is_awaited = subject.config.spare_interval == Duration();
-    if (!subject.core->propose(Payload(words[i]), is_awaited)) fail("the node refuses the proposal");
+    if (!subject.core->propose(Payload(words[i]), is_awaited))
+      fail("the node refuses the proposal");
   }
 }
 
