@@ -11,12 +11,12 @@ namespace holdfast::kv {
 namespace {
 
 // The victims are the worst of this many times as many keys. Redis looks at five keys for each.
-constexpr std::uint64_t kSamplesPerVictim = 12;
+constexpr std::uint64_t kSamplesPerVictim = 10;
 constexpr std::uint64_t kSamplesMin = 256;
 // A batch ends after so many bytes of names, and after so many bytes to free.
 constexpr std::size_t kVictimNamesMax = 256 << 10;
 constexpr std::uint64_t kVictimBytesMax = 8 << 20;
-constexpr std::size_t kIndexedAtOnce = 1000;  // keys
+constexpr std::size_t kIndexedAtOnce = 300;  // keys
 
 struct Candidate {
   std::uint64_t rank;  // the highest is evicted first
