@@ -51,7 +51,7 @@ kv::MemoryBudget DataLimit::set_memory(Instant now, std::uint64_t maxmemory,
   const std::uint64_t overhead = std::min(note_overhead(now, rest), maxmemory / 2);
   own_bytes_ = maxmemory - overhead;
   const kv::Cache& store = eviction.caches().back();
-  const std::uint64_t lasting = data - store.bytes;
+  const std::uint64_t lasting = data - store.bytes + eviction.feed_bytes(store);
   if (store.rule.scope.needs_expiry || lasting >= own_bytes_) {
     return kv::MemoryBudget::of(maxmemory, overhead + lasting, footprint);
   }

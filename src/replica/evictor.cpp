@@ -26,6 +26,7 @@ void Evictor::receive(Instant now, NodeId from, const wire::CacheReport& report)
 void Evictor::end_turn(Instant now, const raft::Core& core, std::vector<Outgoing>& messages) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
+  if (eviction.is_indexing()) bytes_before_.clear();  // older keys are no growth
   eviction.index_more();
   if (now < reported_at_ + kReadsPause) return;
   std::string reads = eviction.take_reads();
@@ -41,14 +42,15 @@ void Evictor::end_turn(Instant now, const raft::Core& core, std::vector<Outgoing
 std::vector<CacheStatus> Evictor::describe() const {
   std::vector<CacheStatus> all;
   for (const kv::Cache& cache : machine_.eviction().caches()) {
-    all.push_back({cache.rule, cache.keys, cache.bytes, fill_of(cache).budget});
+    const std::uint64_t bytes = cache.bytes - machine_.eviction().feed_bytes(cache);
+    all.push_back({cache.rule, cache.keys, bytes, fill_of(cache).budget});
   }
   return all;
 }
 
 Evictor::Fill Evictor::fill_of(const kv::Cache& cache) const {
   if (cache.rule.is_whole_store()) return {limit_.data_bytes(), limit_.smallest_bytes()};
-  return {cache.bytes, cache.rule.budget_bytes};
+  return {cache.bytes - machine_.eviction().feed_bytes(cache), cache.rule.budget_bytes};
 }
 
 std::uint64_t Evictor::bytes_being_evicted(const kv::Cache& cache) const {
@@ -68,6 +70,7 @@ std::uint64_t Evictor::bytes_to_evict(const kv::Cache& cache) const {
 void Evictor::forget_proposals() {
   writes_.clear();
   victims_.clear();
+  bytes_before_.clear();
   write_bytes_ = 0;
   found_none_ = false;
 }
@@ -119,7 +122,8 @@ std::size_t Evictor::write_room() {
   for (const kv::Cache& cache : machine_.eviction().caches()) {
     const auto [bytes, budget] = fill_of(cache);
     if (budget == 0) continue;
-    const bool has_grown = bytes >= bytes_before_[cache.number];
+    const auto before = bytes_before_.find(cache.number);
+    const bool has_grown = before != bytes_before_.end() && bytes >= before->second;
     if (bytes >= budget && has_grown && bytes_being_evicted(cache) > 0) return 0;
     const std::uint64_t free = budget - std::min(bytes, budget);
     room = std::min(room, std::max(free / kGrowthPerLogByte, kWriteRoomMin));

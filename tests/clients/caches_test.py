@@ -86,6 +86,14 @@ class Caches(unittest.TestCase):
         wait_until("evictions", lambda: not self.leader.keys("expiring*"))
         self.assertEqual(self.leader.get("lasting"), "kept")
 
+    def test_AllkeysPolicy_RefusesWhenAFeedFillsTheMemory(self):
+        count = self.limit_memory("allkeys-lru")
+        self.follower.execute_command("FEED", "CREATE", "changes", "k", "MAXLEN", 1_000_000, "VALUES", 16_000)
+        self.addCleanup(self.follower.execute_command, "FEED", "DROP", "changes")
+        with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):
+            for _ in range(count // 50):
+                fill(self.follower, "k", 100, 16_000)
+
 
 class CachesInTheFile(unittest.TestCase):
     def test_StartAndReload_DeclareThem(self):

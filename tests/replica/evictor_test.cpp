@@ -71,6 +71,36 @@ TEST_F(FullCache, KeyThatIsReadAtAnotherNode_SurvivesAlsoAChangeOfLeader) {
   EXPECT_EQ(cluster.await(cluster.read(leader, {"EXISTS", "c0", "c1"})), kv::Reply::integer(2));
 }
 
+TEST_F(FullCache, FarAboveItsBudgetAtANewLeader_WritesGoOnWhileItShrinks) {
+  constexpr std::uint64_t kBudget = 64 << 10;
+  std::uint64_t last = 0;
+  for (int number = 0; number < 30'000; ++number) last = set(leader, number, 1);
+  cluster.await(last);
+  declare("prefix=c budget=1gb");
+  const auto is_indexed = [&] {
+    return std::ranges::none_of(std::array<std::uint64_t, 3>{1, 2, 3}, [&](std::uint64_t node) {
+      return cluster.at(node).machine().eviction().is_indexing();
+    });
+  };
+  ASSERT_TRUE(cluster.run_until(is_indexed));
+  declare("prefix=c budget=64kb");
+  cluster.crash(leader);
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.leader() != 0 && cluster.leader() != leader; }));
+  leader = cluster.leader();
+  EXPECT_EQ(cluster.await(cluster.write(leader, {"SET", "job", "1"})), kv::Reply::ok());
+  EXPECT_GT(cache_bytes(), 4 * kBudget);
+  EXPECT_TRUE(cluster.run_until([&] { return cache_bytes() <= kBudget; }));
+}
+
+TEST_F(FullCache, StreamOfAFeedInside_TakesNothingFromTheBudget) {
+  declare("db=0 budget=10kb");
+  cluster.await(cluster.write(leader, {"FEED", "CREATE", "changes", "c", "VALUES", "1000"}));
+  for (int round = 0; round < 100; ++round) cluster.await(set(leader, round % 2, 1000));
+  cluster.run_for(20);
+  EXPECT_EQ(cluster.at(leader).status().keys_evicted, 0U);
+}
+
 TEST_F(FullCache, KeyAboveTheBudgetThatChangesAllTheTime_IsEvicted) {
   declare("prefix=c budget=1kb");
   const std::string element(2000, 'v');

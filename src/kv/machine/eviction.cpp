@@ -68,6 +68,18 @@ bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
          !feeds_.is_stream(database, entry.key());
 }
 
+std::uint64_t Eviction::feed_bytes(const Cache& cache) const {
+  std::uint64_t bytes = 0;
+  for (const Feed& feed : feeds_) {
+    const Keyspace& keyspace = std::as_const(databases_)[feed.database];
+    const Entry* entry = keyspace.find(feed.stream);
+    if (entry != nullptr && keyspace.cache_index().cache_of(*entry) == &cache) {
+      bytes += cached_bytes_of(*entry);
+    }
+  }
+  return std::min(bytes, cache.bytes);  // the index may still lack some streams
+}
+
 // The declaration may have changed since the leader chose, so each replica checks it again.
 std::uint64_t Eviction::apply(const Evict& batch) {
   constexpr std::uint64_t kVictimWork = 1000;

@@ -22,6 +22,8 @@ class Eviction {
 
   const CacheSettings& settings() const { return databases_.cache_settings(); }
   std::span<const Cache> caches() const { return databases_.caches(); }
+  // The part of Cache::bytes that the streams of feeds take, which are never evicted.
+  std::uint64_t feed_bytes(const Cache& cache) const;
   // An import may still change any key, so nothing is evicted while it holds the expiries.
   bool is_suspended() const { return databases_[0].holds_expiry(); }
   // Keys that this object has evicted. The count is not part of the state.
