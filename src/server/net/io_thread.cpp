@@ -75,6 +75,7 @@ class IoThread::Reporter final : public ClientSession::Events {
 
 IoThread::IoThread(Waker& node) : node_(node), thread_([this] { run(); }) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): without memory for the post, the thread can't end.
 IoThread::~IoThread() {
   asio::post(io_, [this] { is_stopping_ = true; });
   thread_.join();

@@ -87,6 +87,7 @@ TEST_F(IoThreadsTest, ManyClients_EachGetsItsOwnBytesInOrder) {
   constexpr std::size_t kClients = 20;
   const std::string text = numbered_text(3 * IoThread::kWindowBytes);
   std::vector<std::jthread> clients;
+  clients.reserve(kClients);
   for (std::size_t i = 0; i < kClients; ++i) {
     clients.emplace_back([&socket = connect().socket, request = std::to_string(i) + text] {
       asio::write(socket, asio::buffer(request));
