@@ -50,7 +50,7 @@ std::optional<resp::Value> AnyNodeCheck::call(NodeId node, const std::vector<std
 }
 
 void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<NodeId>& at,
-                                std::size_t count) {
+                                const std::function<std::size_t()>& count) {
   const Instant end = cluster_.now() + kSettleTime;
   const Conversation::Commands ways{
       {"PUBSUB", "NUMSUB", channel},
@@ -60,10 +60,10 @@ void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<No
     for (const auto& words : ways) {
       for (; is_steady(); cluster_.run_for(kAskPause)) {
         const std::int64_t found = last_number(call(node, words));
-        if (found == static_cast<std::int64_t>(count)) break;
+        if (found == static_cast<std::int64_t>(count())) break;
         if (cluster_.now() < end) continue;
         throw Monitor::Violation(fmt::format("{} at node {} counts {} subscribers instead of {}",
-                                             words[0], node.value(), found, count));
+                                             words[0], node.value(), found, count()));
       }
     }
   }
@@ -71,7 +71,7 @@ void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<No
 
 void AnyNodeCheck::check_subscribers(const std::string& channel) {
   if (!is_steady()) return;
-  demand_count(channel, members_, 0);
+  demand_count(channel, members_, [] { return 0U; });
   std::list<Conversation> subscribers;
   std::size_t confirmed = 0;
   for (const NodeId node : members_) {
@@ -80,18 +80,26 @@ void AnyNodeCheck::check_subscribers(const std::string& channel) {
     });
   }
   if (!cluster_.run_until([&] { return confirmed == members_.size(); }, kSettleTime)) return;
-  demand_count(channel, members_, members_.size());
+  // A node that falls behind and loads a snapshot closes the connections of its subscribers.
+  const auto open_before = [&](auto end) {
+    return [&subscribers, end] {
+      return static_cast<std::size_t>(
+          std::count_if(subscribers.begin(), end, std::mem_fn(&Conversation::is_open)));
+    };
+  };
+  demand_count(channel, members_, open_before(subscribers.end()));
   counters_.add("checks of subscribers' counts");
 
   const NodeId last = members_.back();
   if (!membership_.has_quorum([&](NodeId id) { return id != last; })) return;
   cluster_.partition({cluster_.others(last)});
-  demand_count(channel, {members_.begin(), members_.end() - 1}, members_.size() - 1);
+  demand_count(channel, {members_.begin(), members_.end() - 1},
+               open_before(std::prev(subscribers.end())));
   if (!cluster_.run_until([&] { return !subscribers.back().is_open(); }, kSettleTime)) {
     throw Monitor::Violation("a node that is cut off keeps its subscriber");
   }
   cluster_.heal();
-  demand_count(channel, members_, members_.size() - 1);
+  demand_count(channel, members_, open_before(subscribers.end()));
 }
 
 void AnyNodeCheck::take_token(Worker& worker) {

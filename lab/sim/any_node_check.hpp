@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,7 +32,8 @@ class AnyNodeCheck {
 
   bool is_steady() const;
   std::optional<resp::Value> call(NodeId node, const std::vector<std::string>& words);
-  void demand_count(const std::string& channel, const std::vector<NodeId>& at, std::size_t count);
+  void demand_count(const std::string& channel, const std::vector<NodeId>& at,
+                    const std::function<std::size_t()>& count);
   void take_token(Worker& worker);
   void return_token(Worker& worker);
 

@@ -71,7 +71,7 @@ void FeedClient::begin_copy() {
     for (const resp::Value& name : elements_of(reply)) {
       if (bulk_in(name) != kFeedKey) names.push_back(bulk_in(name));
     }
-    copy_keys(names);
+    copy_keys(std::move(names), {});
   };
   ask({{"FEED", "CREATE", kFeedKey, prefix_, "MAXLEN", std::to_string(maxlen_), "VALUES",
         std::to_string(kFeedValueBytes)}},
@@ -83,15 +83,20 @@ void FeedClient::begin_copy() {
       });
 }
 
-void FeedClient::copy_keys(const std::vector<std::string>& names) {
+// Some plans allow only small transactions, so many keys are read in several.
+void FeedClient::copy_keys(std::vector<std::string> rest, Keys copied) {
+  constexpr std::ptrdiff_t kKeysAtOnce = 24;
+  const auto end = rest.begin() + std::min(std::ssize(rest), kKeysAtOnce);
+  const std::vector<std::string> names(rest.begin(), end);
+  rest.erase(rest.begin(), end);
   Conversation::Commands commands{{"MULTI"}};
   for (const std::string& name : names) {
     commands.push_back({"REVISION", name});
     commands.push_back({"GETRANGE", name, "0", std::to_string(kFeedValueBytes)});
   }
   commands.push_back({"EXEC"});
-  ask(commands, [this, names](const resp::Value& reply) {
-    Keys keys;
+  ask(commands, [this, names, rest, copied = std::move(copied)](const resp::Value& reply) {
+    Keys keys = copied;
     for (std::size_t i = 0; i < names.size(); ++i) {
       const auto* revision = std::get_if<std::int64_t>(&elements_of(reply).at(2 * i).value);
       const resp::Value& value = elements_of(reply).at(2 * i + 1);
@@ -99,6 +104,7 @@ void FeedClient::copy_keys(const std::vector<std::string>& names) {
       keys[names[i]] = {static_cast<std::uint64_t>(*revision),
                         value.is_error() ? std::nullopt : if_short(bulk_in(value))};
     }
+    if (!rest.empty()) return copy_keys(rest, std::move(keys));
     copy_ = std::move(keys);
     pause();
   });

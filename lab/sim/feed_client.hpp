@@ -42,7 +42,7 @@ class FeedClient final : public Client {
   // Calls `then` with the last reply, unless that is an error or does not come soon.
   void ask(const Conversation::Commands& commands, std::function<void(const resp::Value&)> then);
   void begin_copy();
-  void copy_keys(const std::vector<std::string>& names);
+  void copy_keys(std::vector<std::string> rest, Keys copied);
   void read_feed();
   void take_entries(const Items& entries);
   void take_entry(const Items& fields);
