@@ -48,11 +48,20 @@ class Measuring:
     def measure_part(self, part):
         for cases in grouped(part.cases, lambda case: (case.lease, case.delay_ms)):
             with contextlib.ExitStack() as stack:
-                running = [stack.enter_context(systems.make(name, self.programs, cases[0]))
-                           for name in used(part, cases)]
+                started = (self.start(stack, name, cases[0]) for name in used(part, cases))
+                running = [system for system in started if system is not None]
                 self.loads.needs_tls = any(system.benchmark_options for system in running)
                 for group in grouped(cases):
                     self.measure_group(part, group, running)
+
+    def start(self, stack, name, case):
+        """Returns the running system, or None if it fails to start twice. The others go on then."""
+        for tries_left in (1, 0):
+            try:
+                return stack.enter_context(systems.make(name, self.programs, case))
+            except AssertionError as error:
+                (self.note if tries_left else self.fail)(f"{name} did not start: {error}")
+        return None
 
     def measure_group(self, part, cases, running):
         try:

@@ -296,11 +296,11 @@ class ReplicatedRedis(Redis):
                  "--client-output-buffer-limit", "replica 0 0 0")
         for port in servers.free_ports(2):
             self.run("--port", str(port), "--replicaof", HOST, str(self.route_to(self.leader)))
-        servers.wait_until(f"both replicas of {self.name} sync", self.all_sync)
+        servers.wait_until(f"both replicas of {self.name} sync", self.all_sync, 10)
 
     def all_sync(self):
         with socket.create_connection((HOST, self.leader), timeout=60) as connection:
-            connection.sendall(b"SET probe 1\r\nWAITAOF 1 2 100\r\n")
+            connection.sendall(b"SET probe 1\r\nWAITAOF 1 2 1500\r\n")
             with connection.makefile("rb") as replies:
                 return all(replies.readline() == line
                            for line in (b"+OK\r\n", b"*2\r\n", b":1\r\n", b":2\r\n"))
