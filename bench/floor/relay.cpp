@@ -51,8 +51,8 @@ void relay(int from, int to, Clock::duration delay) {
   ::shutdown(to, SHUT_WR);
 }
 
-void serve(int caller, const std::string& target_port, Clock::duration delay) {
-  if (const int target = connect_to(target_port); target >= 0) {
+void serve(int caller, int target, Clock::duration delay) {
+  if (target >= 0) {
     std::thread back(relay, target, caller, delay);
     relay(caller, target, delay);
     back.join();
@@ -71,5 +71,9 @@ int main(int argc, char** argv) {
   ::prctl(PR_SET_TIMERSLACK, 1);  // by default, a timer may be 50 microseconds late
   const std::chrono::microseconds delay(std::stol(argv[1]));
   const int listener = listen_at(argv[2]);
-  while (true) std::thread(serve, accept_from(listener), std::string(argv[3]), delay).detach();
+  // Connections keep their order, by which a follower of bench_floor tells them apart.
+  while (true) {
+    const int caller = accept_from(listener);
+    std::thread(serve, caller, connect_to(argv[3]), delay).detach();
+  }
 }
