@@ -119,6 +119,7 @@ bool KeyspaceSnapshot::put_next(std::vector<Slot>& live, std::size_t bytes, std:
       const auto has_keys = [](const Slot& slot) { return !slot.entries.empty(); };
       const Slot* next = std::find_if(&slots[slot_], &slots.back(), has_keys);
       slot_ = static_cast<std::uint16_t>(next - slots.data());
+      if (slot_ + 1 < kSlotCount) slots[slot_ + 1].entries.part_of(0).prefetch_bucket(0);
     }
     put_part(slots[slot_].entries, out, garbage);
   }
@@ -160,7 +161,8 @@ void KeyspaceSnapshot::put_part(SlotTable& slot, KeyRuns& out, collection::Garba
   const auto next = slot.next_part(position_);
   const auto end = Table::end();
   auto at = at_ ? *at_ : part.begin();
-  while (at != end && can_begin_entry(out)) {
+  for (Lookahead ahead(at); at != end && can_begin_entry(out);) {
+    ahead.advance();
     const auto here = at;
     ++at;
     Entry& entry = **here;

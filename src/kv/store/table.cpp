@@ -14,7 +14,25 @@ void prefetch_line(const void* address) {
   asm volatile("");
 }
 
+// Two cache lines hold a key with a typical short string.
+void prefetch_lines(const Entry& entry) {
+  constexpr std::size_t kLineBytes = 64;
+  prefetch_line(&entry);
+  prefetch_line(reinterpret_cast<const char*>(&entry) + kLineBytes);
+}
+
 }  // namespace
+
+Lookahead::Lookahead(Table::Iterator first) : next_(first) {
+  constexpr int kAhead = 8;
+  for (int i = 0; i < kAhead; ++i) advance();
+}
+
+void Lookahead::advance() {
+  if (next_ == Table::end()) return;
+  prefetch_lines(**next_);
+  ++next_;
+}
 
 // This has no branch, because the processor could not predict which tag matches.
 inline unsigned Table::Bucket::matches(Tag tag) const {
@@ -56,13 +74,9 @@ void Table::prefetch_bucket(std::uint64_t position) const {
   prefetch_line(buckets_.get() + home_of(tag_of(position)));
 }
 
-// Two cache lines hold a key with a typical short string.
 void Table::prefetch_entry(std::uint64_t position) const {
   const Iterator at = search(tag_of(position), [](const Entry&) { return true; });
-  if (at == end()) return;
-  const char* bytes = reinterpret_cast<const char*>(&**at);
-  prefetch_line(bytes);
-  prefetch_line(bytes + sizeof(Bucket));
+  if (at != end()) prefetch_lines(**at);
 }
 
 Table::Iterator Table::place(Tag tag, EntryHandle entry) {

@@ -140,20 +140,23 @@ inline const EntryHandle& Table::Iterator::operator*() const {
   return bucket_->entries[static_cast<std::size_t>(index_)];
 }
 
+// Entries are anywhere in memory, so a walk through a table loads each of them while it visits the
+// ones before it.
+class Lookahead {
+ public:
+  explicit Lookahead(Table::Iterator first);
+  void advance();  // to be called for each entry that is visited
+
+ private:
+  Table::Iterator next_;
+};
+
 // Calls visit(iterator) for each entry, in an unspecified order.
 template <class Visit>
 void for_each_at(const Table& table, const Visit& visit) {
-  // Entries are anywhere in memory, so each is prefetched while the ones before it are visited.
-  constexpr std::size_t kAhead = 8;
-  auto ahead = table.begin();
-  const auto fetch_next = [&] {
-    if (ahead == Table::end()) return;
-    __builtin_prefetch(&**ahead);
-    ++ahead;
-  };
-  for (std::size_t i = 0; i < kAhead; ++i) fetch_next();
+  Lookahead ahead(table.begin());
   for (auto at = table.begin(); at != Table::end(); ++at) {
-    fetch_next();
+    ahead.advance();
     visit(at);
   }
 }
