@@ -16,11 +16,6 @@ namespace holdfast::server {
 
 namespace {
 
-// A turn handles at most this many events and takes at most this long, so that many requests at
-// once do not delay heartbeats and the replies to the first of them.
-constexpr int kEventsPerTurn = 256;
-constexpr Duration kTurnTime = std::chrono::milliseconds(5);
-
 Address bound_address(const tcp::acceptor& acceptor, const std::string& host) {
   return {host, acceptor.local_endpoint().port()};
 }
@@ -49,28 +44,26 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
 
 }  // namespace
 
-Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts)
-    : io_(io),
-      keeps_running_(io.get_executor()),
-      signals_(io, SIGTERM, SIGINT),
+Machine::Machine(EventLoop& loop, const node::Options& options, Parts parts)
+    : loop_(loop),
+      signals_(loop.executor(), SIGTERM, SIGINT),
       options_(options),
       added_at_(parts.recovered.stored.restored.hard_state.votes_from),
       sensors_(parts.sensors),
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
-      peers_(io, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
+      peers_(loop, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
              options.cluster_name),
-      persisted_waker_(io.get_executor()),
       work_watch_(options.replica.raft.heartbeat_interval,
                   [this](const wire::Alive& alive) { peers_.send_to_all(alive); }),
       snapshots_(std::move(parts.recovered.stored.snapshots),
                  [this](replica::SnapshotResult result) {
-                   asio::post(io_, [this, result = std::move(result)]() mutable {
+                   asio::post(loop_.executor(), [this, result = std::move(result)]() mutable {
                      node_.snapshot_done(std::move(result));
                    });
                  }),
       log_(std::move(parts.recovered.stored.wal), *this, parts.sensors) {
-  if (parts.io_threads > 0) io_threads_.emplace(io, parts.io_threads);
+  if (parts.io_threads > 0) io_threads_.emplace(loop, parts.io_threads);
   add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
   for (FurtherPort& further : parts.further_ports) {
     add_port(further.port, std::move(further.acceptor), std::move(further.security));
@@ -80,7 +73,7 @@ Machine::Machine(asio::io_context& io, const node::Options& options, Parts parts
 void Machine::add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security) {
   // The sentinel has little to do, and its clients have a limit of their own.
   IoThreads* threads = io_threads_ && port != node::Port::kSentinel ? &*io_threads_ : nullptr;
-  clients_.emplace_back(io_, std::move(acceptor), std::move(security), options_, threads,
+  clients_.emplace_back(loop_, std::move(acceptor), std::move(security), options_, threads,
                         [this, port](std::string address, node::ClientStream& stream,
                                      std::optional<std::string> name) {
                           return node_.accept(std::move(address), stream, std::move(name), port);
@@ -106,8 +99,7 @@ node::Exit Machine::run() {
   log_.close();
   // The log's thread may have reported a failure while it closed the log. Handle that report, since
   // it changes the exit code.
-  io_.restart();
-  io_.poll();
+  loop_.run_until(Instant());
   return *node_.exit();
 }
 
@@ -116,10 +108,7 @@ void Machine::run_turn() {
   if (io_threads_) {
     deadline = std::min(deadline, io_threads_->prepare_wait(!node_.replica().is_free()));
   }
-  io_.run_one_until(to_steady(deadline));
-  const Instant end = now() + kTurnTime;
-  for (int i = 0; i < kEventsPerTurn && now() < end && io_.poll_one() > 0; ++i) {
-  }
+  loop_.run_until(deadline);
   if (io_threads_) io_threads_->deliver();
   const Ticket persisted(persisted_);
   if (std::exchange(reported_persisted_, persisted) != persisted) node_.log_persisted(persisted);
@@ -149,8 +138,9 @@ void Machine::watch_for_removal() {
         "start it with --join, so that it can ask the members");
     return;
   }
-  removal_watch_.emplace(options_, added_at_,
-                         [this] { asio::post(io_, [this] { node_.removed_before_start(); }); });
+  removal_watch_.emplace(options_, added_at_, [this] {
+    asio::post(loop_.executor(), [this] { node_.removed_before_start(); });
+  });
 }
 
 std::uint64_t Machine::unix_time_us() const {
@@ -187,7 +177,7 @@ bool Machine::write_log_now(std::vector<raft::Persist>& batches, Duration patien
 void Machine::run(replica::LongRead read) {
   if (!readers_) {
     readers_.emplace([this](replica::Completion completion) {
-      asio::post(io_, [this, done = std::move(completion)]() mutable {
+      asio::post(loop_.executor(), [this, done = std::move(completion)]() mutable {
         node_.read_done(std::move(done));
       });
     });
@@ -198,10 +188,6 @@ void Machine::run(replica::LongRead read) {
 void Machine::run_turns_meanwhile() {
   const std::unique_lock lock(node_mutex_, std::try_to_lock);
   while (lock && !node_.exit() && log_.is_written_by_node()) run_turn();
-}
-
-void Machine::wake_loop() {
-  asio::post(io_, [] {});
 }
 
 std::size_t Machine::allocated_bytes() const {
@@ -219,15 +205,15 @@ void Machine::sleep(Duration duration) {
 
 void Machine::log_persisted(Ticket ticket) {
   persisted_ = ticket.value();
-  persisted_waker_.wake();
+  loop_.wake();
 }
 
 void Machine::disk_room_changed(storage::DiskRoom room, const std::string& reason) {
-  asio::post(io_, [this, room, reason] { node_.disk_room_changed(room, reason); });
+  asio::post(loop_.executor(), [this, room, reason] { node_.disk_room_changed(room, reason); });
 }
 
 void Machine::log_failed(const std::string& reason) {
-  asio::post(io_, [this, reason] { node_.log_failed(reason); });
+  asio::post(loop_.executor(), [this, reason] { node_.log_failed(reason); });
 }
 
 }  // namespace holdfast::server

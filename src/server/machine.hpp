@@ -10,8 +10,8 @@
 #include "server/heap.hpp"
 #include "server/log_thread.hpp"
 #include "server/net/client_sockets.hpp"
+#include "server/net/event_loop.hpp"
 #include "server/net/peer_network.hpp"
-#include "server/net/waker.hpp"
 #include "server/read_threads.hpp"
 #include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
@@ -42,8 +42,8 @@ class Machine final : private node::Environment, private LogThread::Events {
     Sensors* sensors = nullptr;  // must outlive the machine
   };
 
-  // REQUIRES: `io` and `options` outlive this object.
-  Machine(asio::io_context& io, const node::Options& options, Parts parts);
+  // REQUIRES: `loop` and `options` outlive this object.
+  Machine(EventLoop& loop, const node::Options& options, Parts parts);
 
   // Runs the node until it ends, and returns why.
   node::Exit run();
@@ -92,10 +92,9 @@ class Machine final : private node::Environment, private LogThread::Events {
   void disk_room_changed(storage::DiskRoom room, const std::string& reason) override;
   void log_failed(const std::string& reason) override;
   void run_turns_meanwhile() override;
-  void wake_loop() override;
+  void wake_loop() override { loop_.wake(); }
 
-  asio::io_context& io_;
-  asio::executor_work_guard<asio::io_context::executor_type> keeps_running_;
+  EventLoop& loop_;
   asio::signal_set signals_;
   const node::Options& options_;
   const raft::Position added_at_;  // the log position at which this node was added; zero if unknown
@@ -111,8 +110,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   // The lock of the node's own thread. Null while another thread runs the turns.
   std::unique_lock<std::mutex>* node_lock_ = nullptr;
   std::atomic<std::uint64_t> persisted_ = 0;  // the newest ticket that the log's thread reported
-  Waker persisted_waker_;
-  Ticket reported_persisted_;  // the newest ticket that was reported to the node
+  Ticket reported_persisted_;                 // the newest ticket that was reported to the node
   // These members come last, because their threads use the other members.
   WorkWatch work_watch_;
   std::optional<ReadThreads> readers_;  // started for the first long read

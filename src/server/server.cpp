@@ -47,13 +47,13 @@ void warn_of_memory_limits() {
 
 // Opens --sentinel-listen and --replica-listen, if they are set.
 std::expected<std::vector<Machine::FurtherPort>, std::string> open_further_ports(
-    asio::io_context& io, const node::Options& options) {
+    EventLoop& loop, const node::Options& options) {
   std::vector<Machine::FurtherPort> ports;
   for (const auto& [port, address, flag] :
        {std::tuple(node::Port::kSentinel, options.sentinel_listen, "--sentinel-listen"),
         std::tuple(node::Port::kReplica, options.replica_listen, "--replica-listen")}) {
     if (!address) continue;
-    auto acceptor = listen_on(io, *address, flag);
+    auto acceptor = listen_on(loop.executor(), *address, flag);
     if (!acceptor) return std::unexpected(acceptor.error());
     auto security = client_security(options);
     if (!security) return std::unexpected(security.error());
@@ -115,9 +115,10 @@ ChangeOptions changer_of(node::Options& options, Mailbox& mailbox) {
 // `rejoin` is set if the node must be started again to join its cluster.
 Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monitoring,
            Rejoin& rejoin) {
-  asio::io_context io(1);
-  auto clients = listen_on(io, options.listen, "--listen");
-  auto peers = clients ? listen_on(io, options.peer_listen, "--peer-listen") : std::move(clients);
+  EventLoop loop;
+  auto clients = listen_on(loop.executor(), options.listen, "--listen");
+  auto peers = clients ? listen_on(loop.executor(), options.peer_listen, "--peer-listen")
+                       : std::move(clients);
   if (!peers) {
     spdlog::critical("{}", peers.error());
     return Exit::kFailed;
@@ -129,7 +130,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
     spdlog::critical("{}", security->error());
     return Exit::kUsage;
   }
-  auto further_ports = open_further_ports(io, options);
+  auto further_ports = open_further_ports(loop, options);
   if (!further_ports) {
     spdlog::critical("{}", further_ports.error());
     return Exit::kFailed;
@@ -151,7 +152,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
       options.io_threads.value_or(default_io_threads(usable_processors()));
   if (io_threads > 0)
     spdlog::info("{} threads serve the sockets of clients (--io-threads)", io_threads);
-  Machine machine(io, options,
+  Machine machine(loop, options,
                   {.clients = std::move(*clients),
                    .peers = std::move(*peers),
                    .recovered = std::move(recovered),
@@ -160,7 +161,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
                    .further_ports = std::move(*further_ports),
                    .io_threads = io_threads,
                    .sensors = &sensors});
-  const Mailbox::Opening opening(monitoring.mailbox, io, machine.node());
+  const Mailbox::Opening opening(monitoring.mailbox, loop.executor(), machine.node());
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
                Address{options.peer_listen.host, peers_port}.to_string());

@@ -21,8 +21,8 @@ constexpr Duration kElectionMin = std::chrono::seconds(40);
 constexpr Duration kElectionMax = std::chrono::seconds(60);
 constexpr std::uint64_t kManyHeartbeats = 5;
 
-tcp::acceptor listen(asio::io_context& io) {
-  return {io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
+tcp::acceptor listen(EventLoop& io) {
+  return {io.executor(), tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
 }
 
 // Imitates node 2 of a cluster of two, in the test's own thread. It votes for node 1, acknowledges
@@ -36,7 +36,7 @@ class OtherNode final : private Loop, public PeerNode {
   template <class Condition>
   [[nodiscard]] bool reaches(Condition condition) {
     const Instant deadline = now() + std::chrono::seconds(30);
-    while (!condition() && now() < deadline) io.run_one_for(std::chrono::milliseconds(100));
+    while (!condition() && now() < deadline) io.run_until(now() + std::chrono::milliseconds(100));
     return condition();
   }
 
@@ -133,7 +133,7 @@ class MachineTest : public testing::Test {
   }
 
   tcp::socket connect_client() {
-    tcp::socket socket(other_.io);
+    tcp::socket socket(other_.io.executor());
     socket.connect(clients_address_);
     return socket;
   }
@@ -141,7 +141,7 @@ class MachineTest : public testing::Test {
   node::Options options_;
   FaultyDisk disk_;
   OtherNode other_;
-  asio::io_context io_;
+  EventLoop io_;
   tcp::endpoint clients_address_;
   std::unique_ptr<Machine> machine_;
   std::atomic<bool> has_ended_ = false;
@@ -182,7 +182,7 @@ TEST_F(MachineTest, FollowerWhoseDiskHangs_AnswersItsLeader) {
   for (Round round(2); round.value() < 2 + kManyHeartbeats; ++round) {
     other_.send(raft::Heartbeat{.term = term, .round = round});
     ASSERT_TRUE(other_.reaches([&] { return other_.round_answered == round; }));
-    other_.io.run_for(kHeartbeat);
+    for (const Instant end = now() + kHeartbeat; now() < end;) other_.io.run_until(end);
   }
   EXPECT_EQ(other_.votes_asked, votes_asked);
   EXPECT_EQ(other_.acknowledged, Index()) << "the entry is not on disk";

@@ -57,8 +57,7 @@ bool reaches(std::initializer_list<SecuredNode*> nodes, Condition condition) {
   while (now() < deadline) {
     if (condition()) return true;
     for (SecuredNode* node : nodes) {
-      node->io.restart();  // it stops as soon as there is nothing to do
-      node->io.run_one_for(std::chrono::milliseconds(1));
+      node->io.run_until(now() + std::chrono::milliseconds(1));
     }
   }
   return false;
@@ -180,7 +179,7 @@ class ClientsPort : public testing::Test {
   void listen(const Security& security) {
     tcp::acceptor acceptor(io_, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
     address_ = {"127.0.0.1", acceptor.local_endpoint().port()};
-    transport_.emplace(io_, std::move(acceptor), "a client", security,
+    transport_.emplace(io_.get_executor(), std::move(acceptor), "a client", security,
                        [this](const Channel& channel) { name_ = channel.session->peer_name(); });
     transport_->start();
   }

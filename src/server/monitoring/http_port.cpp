@@ -62,7 +62,7 @@ HttpPort::~HttpPort() {
 
 std::expected<std::string, std::string> HttpPort::open(const Address& address,
                                                        std::optional<Security> security) {
-  auto acceptor = listen_on(io_, address, "--http-listen");
+  auto acceptor = listen_on(io_.get_executor(), address, "--http-listen");
   if (!acceptor) return std::unexpected(acceptor.error());
   std::string url =
       fmt::format("{}://{}/", security ? "https" : "http",

@@ -131,7 +131,7 @@ class HttpServer::Exchange : public std::enable_shared_from_this<Exchange> {
 HttpServer::HttpServer(asio::io_context& io, tcp::acceptor acceptor,
                        std::optional<Security> security, Handler handler)
     : handler_(std::move(handler)),
-      transport_(io, std::move(acceptor), "an HTTP client", std::move(security),
+      transport_(io.get_executor(), std::move(acceptor), "an HTTP client", std::move(security),
                  [this](Channel channel) { accepted(std::move(channel)); }) {
   transport_.start();
 }

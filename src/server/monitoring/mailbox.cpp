@@ -4,10 +4,10 @@
 
 namespace holdfast::server {
 
-Mailbox::Opening::Opening(Mailbox& mailbox, asio::io_context& io, node::Node& node)
+Mailbox::Opening::Opening(Mailbox& mailbox, asio::any_io_executor loop, node::Node& node)
     : mailbox_(mailbox) {
   const std::lock_guard lock(mailbox.mutex_);
-  mailbox.io_ = &io;
+  mailbox.loop_ = std::move(loop);
   mailbox.node_ = &node;
   mailbox.open_since_ = now();
   mailbox.wake();
@@ -15,7 +15,7 @@ Mailbox::Opening::Opening(Mailbox& mailbox, asio::io_context& io, node::Node& no
 
 Mailbox::Opening::~Opening() {
   const std::lock_guard lock(mailbox_.mutex_);
-  mailbox_.io_ = nullptr;
+  mailbox_.loop_ = nullptr;
   mailbox_.node_ = nullptr;
   mailbox_.open_since_ = Instant::max();
 }
@@ -23,7 +23,7 @@ Mailbox::Opening::~Opening() {
 void Mailbox::post(Task task) {
   const std::lock_guard lock(mutex_);
   tasks_.push_back(std::move(task));
-  if (io_ != nullptr) wake();
+  if (loop_) wake();
 }
 
 Instant Mailbox::open_since() const {
@@ -33,7 +33,7 @@ Instant Mailbox::open_since() const {
 
 // REQUIRES: the mutex is held, and there is a node.
 void Mailbox::wake() {
-  asio::post(*io_, [this, node = node_] {
+  asio::post(loop_, [this, node = node_] {
     std::unique_lock lock(mutex_);
     const std::vector<Task> tasks = std::exchange(tasks_, {});
     lock.unlock();

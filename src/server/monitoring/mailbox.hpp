@@ -18,11 +18,11 @@ class Mailbox {
  public:
   using Task = std::function<void(node::Node&)>;
 
-  // The tasks go to this node, in the event loop `io`, for as long as the object lives.
-  // REQUIRES: `io` does not run after that.
+  // The tasks go to this node, in its event loop, for as long as the object lives.
+  // REQUIRES: the loop does not run after that.
   class Opening {
    public:
-    Opening(Mailbox& mailbox, asio::io_context& io, node::Node& node);
+    Opening(Mailbox& mailbox, asio::any_io_executor loop, node::Node& node);
     ~Opening();
     Opening(const Opening&) = delete;
     Opening& operator=(const Opening&) = delete;
@@ -40,7 +40,7 @@ class Mailbox {
 
   mutable std::mutex mutex_;
   std::vector<Task> tasks_;
-  asio::io_context* io_ = nullptr;
+  asio::any_io_executor loop_;  // null without a node
   node::Node* node_ = nullptr;
   Instant open_since_ = Instant::max();
 };

@@ -12,9 +12,11 @@ constexpr auto kFlushTime = std::chrono::minutes(1);
 
 }  // namespace
 
-ClientSession::ClientSession(std::unique_ptr<ClientSocket> socket, std::uint64_t id, Poller& poller,
-                             std::vector<std::uint64_t>& closed)
-    : socket_(std::move(socket)), id_(id), poller_(poller), closed_(closed) {}
+ClientSession::ClientSession(std::unique_ptr<ClientSocket> socket, std::uint64_t id,
+                             EventLoop& loop, std::vector<std::uint64_t>& closed)
+    : socket_(std::move(socket)), id_(id), loop_(loop), closed_(closed) {
+  watch_.emplace(loop.poller(), socket_->fd(), static_cast<Poller::Events&>(*this));
+}
 
 void ClientSession::start(std::unique_ptr<Events> client) {
   if (state_ != State::kOpen) return;
@@ -25,8 +27,9 @@ void ClientSession::start(std::unique_ptr<Events> client) {
 }
 
 void ClientSession::ready(bool is_broken) {
-  switch (*watched_) {
+  switch (watch_->interest()) {
     case Poller::Interest::kInput:
+    case Poller::Interest::kNewInput:
       return state_ == State::kOpen ? read() : discard_input();
     case Poller::Interest::kOutput:
       return continue_sending();
@@ -101,9 +104,7 @@ void ClientSession::watch() {
   Poller::Interest interest = is_reading_ ? Poller::Interest::kInput : Poller::Interest::kNothing;
   if (!unsent_.empty())
     interest = is_reading_ ? Poller::Interest::kBoth : Poller::Interest::kOutput;
-  if (watched_ == interest) return;
-  if (!poller_.watch(socket_->fd(), id_, interest, !watched_)) return fail();
-  watched_ = interest;
+  if (!watch_->set(interest)) fail();
 }
 
 void ClientSession::end() {
@@ -121,7 +122,7 @@ void ClientSession::end() {
 }
 
 void ClientSession::abort_after(Duration time) {
-  linger_timer_.emplace(poller_.executor(), time);
+  linger_timer_.emplace(loop_.executor(), time);
   linger_timer_->async_wait([weak = weak_from_this()](const ErrorCode& cancelled) {
     const auto self = weak.lock();
     if (self && !cancelled) self->abort();
@@ -137,6 +138,7 @@ void ClientSession::abort() {
   client_ = nullptr;
   if (std::exchange(state_, State::kClosed) == State::kClosed) return;
   linger_timer_.reset();
+  watch_.reset();
   socket_->close();
   closed_.push_back(id_);
 }
@@ -148,7 +150,7 @@ void ClientSession::fail() {
 }
 
 ClientSession& ClientSessions::add(std::uint64_t id, std::unique_ptr<ClientSocket> socket) {
-  auto session = std::make_shared<ClientSession>(std::move(socket), id, poller_, closed_);
+  auto session = std::make_shared<ClientSession>(std::move(socket), id, loop_, closed_);
   return *sessions_.emplace(id, std::move(session)).first->second;
 }
 
@@ -162,13 +164,8 @@ bool ClientSessions::is_any_flushing() const {
                              [](const auto& kept) { return kept.second->is_flushing(); });
 }
 
-void ClientSessions::ready(std::uint64_t id, bool is_broken) {
-  if (ClientSession* session = find(id)) session->ready(is_broken);
-}
-
 std::vector<std::uint64_t> ClientSessions::end_turn() {
   for (const std::uint64_t id : closed_) sessions_.erase(id);
-  poller_.end_turn();
   return std::exchange(closed_, {});
 }
 

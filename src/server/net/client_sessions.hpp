@@ -9,7 +9,7 @@
 
 #include "node/environment.hpp"
 #include "server/net/client_socket.hpp"
-#include "server/net/poller.hpp"
+#include "server/net/event_loop.hpp"
 
 namespace holdfast::server {
 
@@ -23,7 +23,8 @@ namespace holdfast::server {
 // If the socket were closed with unread input, the kernel would reset the connection, and the
 // client might lose the last reply, which says what was wrong.
 class ClientSession final : public node::ClientStream,
-                            public std::enable_shared_from_this<ClientSession> {
+                            public std::enable_shared_from_this<ClientSession>,
+                            private Poller::Events {
  public:
   // These functions are documented in node::Client.
   class Events {
@@ -36,13 +37,11 @@ class ClientSession final : public node::ClientStream,
   };
 
   // Adds its id to `closed` when it has closed its socket.
-  ClientSession(std::unique_ptr<ClientSocket> socket, std::uint64_t id, Poller& poller,
+  ClientSession(std::unique_ptr<ClientSocket> socket, std::uint64_t id, EventLoop& loop,
                 std::vector<std::uint64_t>& closed);
 
   // Reports events to `client` from now on. If that is null, the node has refused the connection.
   void start(std::unique_ptr<Events> client);
-  // The socket is ready for the operation that it was watched for, or it is broken.
-  void ready(bool is_broken);
   bool is_flushing() const { return state_ == State::kFlushing; }
   Events* client() const { return client_; }  // null unless the connection is open
 
@@ -57,6 +56,7 @@ class ClientSession final : public node::ClientStream,
  private:
   enum class State : std::uint8_t { kOpen, kFlushing, kLingering, kClosed };
 
+  void ready(bool is_broken) override;
   void read();
   bool write();
   void continue_sending();
@@ -67,22 +67,22 @@ class ClientSession final : public node::ClientStream,
 
   std::unique_ptr<ClientSocket> socket_;
   std::uint64_t id_;
-  Poller& poller_;
+  EventLoop& loop_;
   std::vector<std::uint64_t>& closed_;
   std::unique_ptr<Events> events_;  // may close the session, so it lives as long as that
   Events* client_ = nullptr;
   State state_ = State::kOpen;
   bool is_reading_ = true;
-  std::optional<Poller::Interest> watched_;
+  std::optional<Poller::Watch> watch_;  // until the socket is closed
   std::string unsent_;
   std::size_t sent_ = 0;  // bytes of unsent_
   std::optional<asio::steady_timer> linger_timer_;
 };
 
 // The connections that one thread reads and writes.
-class ClientSessions final : private Poller::Events {
+class ClientSessions {
  public:
-  explicit ClientSessions(asio::io_context& io) : poller_(io.get_executor(), *this) {}
+  explicit ClientSessions(EventLoop& loop) : loop_(loop) {}
 
   ClientSession& add(std::uint64_t id, std::unique_ptr<ClientSocket> socket);
   // Returns null if end_turn() has removed the session.
@@ -90,15 +90,13 @@ class ClientSessions final : private Poller::Events {
   std::size_t size() const { return sessions_.size(); }
   bool is_any_flushing() const;
   // Serves each socket that is ready by now.
-  void poll() { poller_.report_all(sessions_.size()); }
+  void poll() { loop_.poller().report_all(sessions_.size()); }
   // To be called once in each turn of the event loop. Removes the closed sessions, and returns
   // their ids.
   std::vector<std::uint64_t> end_turn();
 
  private:
-  void ready(std::uint64_t id, bool is_broken) override;
-
-  Poller poller_;
+  EventLoop& loop_;
   boost::unordered_flat_map<std::uint64_t, std::shared_ptr<ClientSession>> sessions_;
   std::vector<std::uint64_t> closed_;
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <system_error>
 #include <utility>
 
 #include "base/address.hpp"
@@ -75,16 +76,25 @@ std::expected<std::string_view, ClientSocket::Error> ClientSocket::read() {
     return plain;
   }
   if (end_) return std::unexpected(*std::exchange(end_, {}));
-  const auto size = result_of(::recv(fd_, buffer.data(), buffer.size(), 0));
+  const auto size = read(buffer);
   if (!size) return std::unexpected(size.error());
-  if (*size == 0) return std::unexpected(Error::kEnded);
   const std::string_view arrived(buffer.data(), *size);
   if (!session_) return arrived;
   plain.clear();
   const auto received = session_->receive(arrived, plain);
-  if (!received) end_ = received.error().reason.empty() ? Error::kEnded : Error::kBroken;
+  if (!received) {
+    failure_ = received.error().reason;
+    end_ = failure_.empty() ? Error::kEnded : Error::kBroken;
+  }
   if (!plain.empty()) return plain;
   return std::unexpected(std::exchange(end_, {}).value_or(Error::kWouldBlock));
+}
+
+std::expected<std::size_t, ClientSocket::Error> ClientSocket::read(std::span<char> buffer) {
+  const auto size = result_of(::recv(fd_, buffer.data(), buffer.size(), 0));
+  if (size) return *size > 0 ? size : std::unexpected(Error::kEnded);
+  if (size.error() == Error::kBroken) failure_ = std::generic_category().message(errno);
+  return size;
 }
 
 std::expected<std::size_t, ClientSocket::Error> ClientSocket::write(std::string_view bytes) {

@@ -4,6 +4,7 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,7 +16,8 @@ namespace holdfast::server {
 // the connection after twice the time if it does not answer. Zero: never.
 void set_keepalive(tcp::socket& socket, Duration time);
 
-// The non-blocking socket of a client. It is taken away from Asio, because Poller watches it.
+// The non-blocking socket of a client, or of a peer that has connected. It is taken away from Asio,
+// because Poller watches it.
 class ClientSocket {
  public:
   enum class Error { kWouldBlock, kEnded, kBroken };
@@ -33,6 +35,10 @@ class ClientSocket {
 
   // Returns bytes that have arrived. They are valid until the next call for any socket.
   std::expected<std::string_view, Error> read();
+  // Reads into the caller's buffer. REQUIRES: !is_encrypted() and !has_unread().
+  std::expected<std::size_t, Error> read(std::span<char> buffer);
+  bool is_encrypted() const { return session_ != nullptr; }
+  const std::string& failure() const { return failure_; }  // why a read has returned kBroken
   // Whether read() has something to return although the kernel has not.
   bool has_unread() const { return !early_.empty() || end_; }
   // Returns how many bytes the kernel has taken. After kWouldBlock, the next call must begin with
@@ -53,6 +59,7 @@ class ClientSocket {
   std::string encrypted_;                  // the kernel has not taken all of it
   std::size_t encrypted_sent_ = 0;         // bytes that the kernel has taken
   std::size_t encrypted_from_ = 0;         // how many bytes were encrypted
+  std::string failure_;
   int fd_;
 };
 

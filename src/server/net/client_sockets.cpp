@@ -30,12 +30,12 @@ std::unique_ptr<ClientSession::Events> events_for(node::Client* client) {
 
 }  // namespace
 
-ClientSockets::ClientSockets(asio::io_context& io, tcp::acceptor acceptor,
+ClientSockets::ClientSockets(EventLoop& loop, tcp::acceptor acceptor,
                              std::optional<Security> security, const node::Options& options,
                              IoThreads* threads, Accept accept)
-    : sessions_(io),
+    : sessions_(loop),
       threads_(threads),
-      transport_(io, std::move(acceptor), "a client", std::move(security),
+      transport_(loop.executor(), std::move(acceptor), "a client", std::move(security),
                  [this](Channel channel) { accepted(std::move(channel)); }),
       options_(options),
       accept_(std::move(accept)) {}

@@ -24,7 +24,7 @@ class ClientSockets final {
   // (Options::max_clients), so that their clients get an error reply that says why they are
   // refused. If `threads` is null, the node's thread reads and writes the sockets.
   // REQUIRES: `options` and `threads` outlive this object.
-  ClientSockets(asio::io_context& io, tcp::acceptor acceptor, std::optional<Security> security,
+  ClientSockets(EventLoop& loop, tcp::acceptor acceptor, std::optional<Security> security,
                 const node::Options& options, IoThreads* threads, Accept accept);
 
   void start() { transport_.start(); }

@@ -77,7 +77,7 @@ IoThread::IoThread(Waker& node) : node_(node), thread_([this] { run(); }) {}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): without memory for the post, the thread can't end.
 IoThread::~IoThread() {
-  asio::post(io_, [this] { is_stopping_ = true; });
+  asio::post(loop_.executor(), [this] { is_stopping_ = true; });
   thread_.join();
 }
 
@@ -86,7 +86,7 @@ void IoThread::give(std::vector<Order>& orders) {
     const std::lock_guard lock(mutex_);
     move_all(orders, orders_);
   }
-  waker_.wake();
+  loop_.wake();
 }
 
 void IoThread::take(std::vector<Report>& reports) {
@@ -106,19 +106,19 @@ void IoThread::catch_up() {
     end_turn();
   });
   const auto done = task.get_future();
-  asio::post(io_, std::move(task));
+  asio::post(loop_.executor(), std::move(task));
   done.wait();
 }
 
 void IoThread::run() {
   ::pthread_setname_np(::pthread_self(), "holdfast-io");
   while (!is_stopping_) {
-    io_.run_one();
+    loop_.run_until(Instant::max());
     end_turn();
   }
   // The node takes these replies for sent, so it has not waited for their slow readers.
   for (const Instant end = now() + kLastFlushTime; sessions_.is_any_flushing() && now() < end;) {
-    io_.run_one_until(to_steady(end));
+    loop_.run_until(end);
     end_turn();
   }
 }

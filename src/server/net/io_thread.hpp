@@ -72,10 +72,9 @@ class IoThread {
   void execute(Order& order);
 
   Waker& node_;
-  asio::io_context io_{1};
-  Waker waker_{io_.get_executor()};
+  EventLoop loop_;
   // Only the thread of this object uses these four.
-  ClientSessions sessions_{io_};
+  ClientSessions sessions_{loop_};
   std::vector<Order> executing_;
   std::vector<Report> reporting_;
   bool is_stopping_ = false;

@@ -92,7 +92,7 @@ class IoThreads::Stream final : public node::ClientStream {
   std::string local_address_;
 };
 
-IoThreads::IoThreads(asio::io_context& io, std::size_t count) : waker_(io.get_executor()) {
+IoThreads::IoThreads(EventLoop& loop, std::size_t count) : waker_(loop.poller()) {
   while (lanes_.size() < count) lanes_.push_back(std::make_unique<Lane>(waker_));
 }
 

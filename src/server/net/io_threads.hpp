@@ -21,8 +21,8 @@ class IoThreads {
   // Returns the receiver of the stream's events, or null after it has closed the stream.
   using Accept = std::function<std::unique_ptr<ClientSession::Events>(node::ClientStream&)>;
 
-  // `io` is the node's event loop. REQUIRES: `count` is not zero.
-  IoThreads(asio::io_context& io, std::size_t count);
+  // `loop` is the node's event loop. REQUIRES: `count` is not zero.
+  IoThreads(EventLoop& loop, std::size_t count);
   ~IoThreads();
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;

@@ -10,6 +10,7 @@ namespace holdfast::server {
 
 namespace {
 
+constexpr int kAcceptsAtOnce = 128;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // Files that are not clients: the log, snapshots, connections to peers and the standard streams,
 // with a margin.
@@ -17,18 +18,19 @@ constexpr rlim_t kOtherFiles = 512;
 
 }  // namespace
 
-std::expected<tcp::acceptor, std::string> listen_on(asio::io_context& io, const Address& address,
+std::expected<tcp::acceptor, std::string> listen_on(const asio::any_io_executor& executor,
+                                                    const Address& address,
                                                     const std::string& flag) {
   const auto failed = [&](const std::string& why) {
     return std::unexpected("can't listen on " + address.to_string() + " (" + flag + "): " + why);
   };
   ErrorCode error;
-  tcp::resolver resolver(io);
+  tcp::resolver resolver(executor);
   const auto endpoints =
       resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
   if (error) return failed("the host name can't be resolved: " + error.message());
   const tcp::endpoint endpoint = *endpoints.begin();
-  tcp::acceptor acceptor(io);
+  tcp::acceptor acceptor(executor);
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
@@ -45,15 +47,30 @@ Listener::Listener(tcp::acceptor acceptor, std::string remote,
     : acceptor_(std::move(acceptor)),
       pause_(acceptor_.get_executor()),
       remote_(std::move(remote)),
-      accepted_(std::move(accepted)) {}
+      accepted_(std::move(accepted)) {
+  acceptor_.non_blocking(true);
+}
 
 void Listener::start() {
+  if (!acceptor_.is_open()) return;
   acceptor_.async_accept([this](const ErrorCode& error, tcp::socket socket) {
     if (error == asio::error::operation_aborted) return;
     if (error) return pause(error);
     accepted_(std::move(socket));
-    if (acceptor_.is_open()) start();
+    accept_waiting();
+    start();
   });
+}
+
+// Each async_accept() takes a turn of the event loop, which may be long. If there is an error, the
+// next one meets it again and reports it.
+void Listener::accept_waiting() {
+  for (int i = 0; i < kAcceptsAtOnce; ++i) {
+    ErrorCode error;
+    tcp::socket socket = acceptor_.accept(error);
+    if (error) return;
+    accepted_(std::move(socket));
+  }
 }
 
 void Listener::pause(const ErrorCode& error) {

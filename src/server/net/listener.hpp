@@ -11,9 +11,8 @@ namespace holdfast::server {
 
 // Opens a listening socket. The error is one line for the operator, which names the command-line
 // option `flag`.
-[[nodiscard]] std::expected<tcp::acceptor, std::string> listen_on(asio::io_context& io,
-                                                                  const Address& address,
-                                                                  const std::string& flag);
+[[nodiscard]] std::expected<tcp::acceptor, std::string> listen_on(
+    const asio::any_io_executor& executor, const Address& address, const std::string& flag);
 
 // Accepts connections until it is stopped or destroyed. If accepting fails, most likely because too
 // many files are open, it tries again after a pause. Open connections are not affected.
@@ -26,6 +25,7 @@ class Listener {
   void stop();
 
  private:
+  void accept_waiting();
   void pause(const ErrorCode& error);
 
   tcp::acceptor acceptor_;

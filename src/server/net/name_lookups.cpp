@@ -24,14 +24,18 @@ std::vector<tcp::endpoint> look_up(const Address& address, ErrorCode& error) {
 // The event loop, to which the threads report. A thread may outlive the loop.
 struct NameLookups::Loop {
   std::mutex mutex;
-  asio::io_context* io;  // null after shutdown()
+  asio::any_io_executor executor;  // null after shutdown()
 };
 
 asio::execution_context::id NameLookups::id;
 
 NameLookups::NameLookups(asio::execution_context& context)
-    : service(context), loop_(std::make_shared<Loop>()) {
-  loop_->io = &static_cast<asio::io_context&>(context);
+    : service(context), loop_(std::make_shared<Loop>()) {}
+
+NameLookups& NameLookups::of(const asio::any_io_executor& loop) {
+  auto& lookups = asio::use_service<NameLookups>(asio::query(loop, asio::execution::context));
+  if (!lookups.loop_->executor) lookups.loop_->executor = loop;
+  return lookups;
 }
 
 void NameLookups::find(const Address& address, Callback callback) {
@@ -44,7 +48,7 @@ void NameLookups::find(const Address& address, Callback callback) {
   ErrorCode is_name;
   const auto ip = asio::ip::make_address(address.host, is_name);
   if (!is_name) {
-    asio::post(*loop_->io,
+    asio::post(loop_->executor,
                [report, endpoint = tcp::endpoint(ip, address.port)] { report({}, {endpoint}); });
     return;
   }
@@ -52,15 +56,15 @@ void NameLookups::find(const Address& address, Callback callback) {
     ErrorCode error;
     auto endpoints = look_up(address, error);
     const std::lock_guard lock(loop->mutex);
-    if (loop->io == nullptr) return;
-    asio::post(*loop->io,
+    if (!loop->executor) return;
+    asio::post(loop->executor,
                [report, error, endpoints = std::move(endpoints)] { report(error, endpoints); });
   }).detach();
 }
 
 void NameLookups::shutdown() {
   const std::lock_guard lock(loop_->mutex);
-  loop_->io = nullptr;
+  loop_->executor = nullptr;
   waiting_.clear();
 }
 

@@ -14,7 +14,7 @@ namespace holdfast::server {
 // Finds the network addresses of host names. Each lookup has a thread of its own, because a
 // lookup takes half a minute if a name server is down, and the others must not wait for that.
 //
-// There is one such object for each io_context: use_service<NameLookups>(io).
+// There is one such object for each event loop; see of().
 class NameLookups final : public asio::execution_context::service {
  public:
   using key_type = NameLookups;
@@ -23,6 +23,7 @@ class NameLookups final : public asio::execution_context::service {
   static asio::execution_context::id id;
 
   explicit NameLookups(asio::execution_context& context);
+  static NameLookups& of(const asio::any_io_executor& loop);
 
   // Calls `callback` in the event loop, never before this function has returned.
   void find(const Address& address, Callback callback);

@@ -1,6 +1,7 @@
 #include "server/net/peer_inbox.hpp"
 
-#include <array>
+#include <sys/socket.h>
+
 #include <utility>
 
 #include "server/net/peer_socket.hpp"
@@ -9,92 +10,87 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr std::size_t kPeerReadBytes = 256 << 10;
-constexpr int kReadsMax = 4;  // in one call of read_arrived()
+constexpr int kReadsMax = 16;  // in one call of read()
+// After a shorter read the socket is probably empty, so another one would be wasted.
+constexpr std::size_t kLongReadBytes = 32 << 10;
 constexpr std::size_t kFrameBytesMax = 1 << 30;
+
+Channel prepared(Channel channel) {
+  prepare_peer_socket(channel.socket);
+  return channel;
+}
 
 }  // namespace
 
-PeerInbox::PeerInbox(Channel channel, NodeId certified, Events& events)
-    : socket_(std::move(channel.socket)),
-      session_(std::move(channel.session)),
+PeerInbox::PeerInbox(EventLoop& loop, Channel channel, NodeId certified, Events& events)
+    : socket_(prepared(std::move(channel))),
       certified_(certified),
-      hello_timer_(socket_.get_executor(), kHelloTimeout),
+      hello_timer_(loop.executor(), kHelloTimeout),
       events_(events),
-      address_(remote_address(socket_)),
       reader_(kFrameBytesMax) {
-  reader_.feed(channel.received);
+  watch_.emplace(loop.poller(), socket_.fd(), static_cast<Poller::Events&>(*this),
+                 Poller::Urgency::kUrgent);
 }
 
 void PeerInbox::start() {
-  ErrorCode error;
-  socket_.non_blocking(true, error);
-  if (error) return close(error.message());
-  prepare_peer_socket(socket_);
+  if (!watch_->set(Poller::Interest::kInput)) return close("the kernel refuses to watch it");
   hello_timer_.async_wait([weak = weak_from_this()](const ErrorCode& cancelled) {
     const auto self = weak.lock();
-    if (self && !cancelled) self->close("it did not introduce itself in time");
+    if (self && !cancelled && !self->peer()) self->close("it did not introduce itself in time");
   });
-  handle_all();  // the hello may have arrived together with the end of the TLS handshake
-  if (is_open_) read();
+  // The hello may have arrived together with the end of the TLS handshake.
+  if (socket_.has_unread()) read_arrived();
 }
 
 void PeerInbox::close(const std::string& reason) {
   if (!is_open_) return;
   is_open_ = false;
   hello_timer_.cancel();
-  ErrorCode ignored;
-  socket_.close(ignored);
+  watch_.reset();
+  socket_.close();
   events_.closed(*this, reason);
 }
 
-void PeerInbox::read() {
-  socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const ErrorCode& error) {
-    if (!self->is_open_) return;
-    if (error) return self->close(error.message());
-    self->read_some();
-    if (self->is_open_) self->read();
-  });
+void PeerInbox::ready(bool /*is_broken*/) {
+  const auto self = shared_from_this();  // the owner drops an inbox that closes
+  read(kLongReadBytes);
 }
 
 void PeerInbox::read_arrived() {
-  for (int reads = 0; reads < kReadsMax && read_some(); ++reads) {
+  read(1);
+}
+
+void PeerInbox::read(std::size_t least) {
+  for (int reads = 0; reads < kReadsMax && read_some() >= least; ++reads) {
   }
+  while (is_open_ && socket_.has_unread()) read_some();
 }
 
-void PeerInbox::read_into_reader(ErrorCode& error) {
-  // Returns zero if there is an error.
-  const auto read = [&](std::span<char> to) {
-    return socket_.read_some(asio::buffer(to.data(), to.size()), error);
-  };
-  if (!session_ && reader_.awaits_payloads()) return reader_.read_payloads(read);
-  // All inboxes are read by one thread, one after another, so they share the buffers.
-  static thread_local std::array<char, kPeerReadBytes> buffer;
-  static thread_local std::string plain;
-  const std::string_view bytes(buffer.data(), read(buffer));
-  if (!session_ || bytes.empty()) return reader_.feed(bytes);
-  plain.clear();
-  const auto received = session_->receive(bytes, plain);
-  reader_.feed(plain);
-  if (!received)
-    error = received.error().reason.empty() ? ErrorCode(asio::error::eof)
-                                            : ErrorCode(asio::error::fault);
+std::expected<std::size_t, ClientSocket::Error> PeerInbox::read_into_reader() {
+  if (!socket_.is_encrypted() && reader_.awaits_payloads()) {
+    std::expected<std::size_t, ClientSocket::Error> size;
+    reader_.read_payloads(
+        [&](std::span<char> to) { return (size = socket_.read(to)).value_or(0); });
+    return size;
+  }
+  const auto bytes = socket_.read();
+  if (!bytes) return std::unexpected(bytes.error());
+  reader_.feed(*bytes);
+  return bytes->size();
 }
 
-bool PeerInbox::read_some() {
-  if (!is_open_) return false;
-  ErrorCode code;
-  read_into_reader(code);
-  if (code == asio::error::would_block) return false;
-  // A connection that the peer closed in the normal way is not worth a log line. The peer's own log
-  // says why it was closed.
-  if (code) {
-    close(code == asio::error::eof ? std::string() : code.message());
-    return false;
+std::size_t PeerInbox::read_some() {
+  if (!is_open_) return 0;
+  const auto size = read_into_reader();
+  if (!size) {
+    // A connection that the peer closed in the normal way is not worth a log line. The peer's own
+    // log says why it was closed.
+    if (size.error() != ClientSocket::Error::kWouldBlock) close(socket_.failure());
+    return 0;
   }
   handle_all();
   if (is_open_ && reader_.awaits_payloads()) events_.is_receiving(peer());
-  return is_open_;
+  return is_open_ ? *size : 0;
 }
 
 void PeerInbox::handle_all() {
@@ -141,16 +137,10 @@ void PeerInbox::refuse(wire::FrameError error) {
 
 // Writes the bytes, then closes the connection if a reason is given. This does not block: these are
 // the first few bytes on the connection, so they fit into the kernel's buffer.
-void PeerInbox::write_then(std::string bytes, const std::string& reason_to_close) {
-  ErrorCode error;
-  if (session_) {
-    session_->send(bytes);
-    bytes = session_->take_output();
-  }
-  asio::write(socket_, asio::buffer(bytes), error);
-  if (error) return close(error.message());
+void PeerInbox::write_then(std::string_view bytes, const std::string& reason_to_close) {
+  if (socket_.write(bytes) != bytes.size()) return close("it does not take an answer");
   if (reason_to_close.empty()) return;
-  socket_.shutdown(tcp::socket::shutdown_send, error);
+  ::shutdown(socket_.fd(), SHUT_WR);
   close(reason_to_close);
 }
 

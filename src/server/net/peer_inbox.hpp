@@ -5,14 +5,14 @@
 #include <string_view>
 
 #include "base/address.hpp"
-#include "server/net/transport.hpp"
+#include "server/net/client_socket.hpp"
+#include "server/net/event_loop.hpp"
 #include "wire/frame.hpp"
 
 namespace holdfast::server {
 
-// A connection that a peer has opened to this node, for receiving the peer's messages. The object
-// keeps itself alive until it is closed.
-class PeerInbox : public std::enable_shared_from_this<PeerInbox> {
+// A connection that a peer has opened to this node, for receiving the peer's messages.
+class PeerInbox final : public std::enable_shared_from_this<PeerInbox>, private Poller::Events {
  public:
   class Events {
    public:
@@ -28,7 +28,7 @@ class PeerInbox : public std::enable_shared_from_this<PeerInbox> {
   };
 
   // `certified` is the node to which the peer's certificate belongs; zero if it has none.
-  PeerInbox(Channel channel, NodeId certified, Events& events);
+  PeerInbox(EventLoop& loop, Channel channel, NodeId certified, Events& events);
 
   void start();
   // Reads the messages that have arrived by now, up to about a megabyte.
@@ -36,26 +36,27 @@ class PeerInbox : public std::enable_shared_from_this<PeerInbox> {
   void close(const std::string& reason);
   NodeId peer() const { return hello_.from; }  // zero before its hello has arrived
   const wire::Hello& hello() const { return hello_; }
-  const std::string& address() const { return address_; }
+  const std::string& address() const { return socket_.address(); }
 
  private:
-  void read();
+  void ready(bool is_broken) override;
+  // Reads until a read returns fewer bytes than `least`.
+  void read(std::size_t least);
   // Reads once, and gives the bytes to `reader_`.
-  void read_into_reader(ErrorCode& error);
-  // Returns false if no more bytes have arrived, or if the connection is closed.
-  bool read_some();
+  std::expected<std::size_t, ClientSocket::Error> read_into_reader();
+  // Returns the number of bytes; zero if no more have arrived, or if the connection is closed.
+  std::size_t read_some();
   void handle_all();
   void handle(wire::FrameReader::Item item);
   void handle_hello(const wire::Hello& hello);
   void refuse(wire::FrameError error);
-  void write_then(std::string bytes, const std::string& reason_to_close);
+  void write_then(std::string_view bytes, const std::string& reason_to_close);
 
-  tcp::socket socket_;
-  std::unique_ptr<tls::Session> session_;  // null: the connection is not encrypted
+  ClientSocket socket_;
+  std::optional<Poller::Watch> watch_;  // until the socket is closed
   NodeId certified_;
   asio::steady_timer hello_timer_;
   Events& events_;
-  std::string address_;
   wire::Hello hello_;
   bool is_open_ = true;
   wire::FrameReader reader_;

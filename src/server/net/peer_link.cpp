@@ -36,7 +36,8 @@ struct PeerLink::Attempt {
     kUp
   };
 
-  Attempt(asio::io_context& io, PeerLink& owner) : link(&owner), socket(io), timer(io) {}
+  Attempt(const asio::any_io_executor& loop, PeerLink& owner)
+      : link(&owner), socket(loop), timer(loop) {}
 
   void give_up() {
     link = nullptr;
@@ -72,15 +73,16 @@ struct PeerLink::Attempt {
   std::vector<wire::Frame> sending;
   std::deque<std::string_view> unsent;  // the parts of `sending` that are not being written yet
   std::string encrypted;
+  std::vector<asio::const_buffer> buffers;  // of write_next(); kept so that it does not allocate
   bool is_sending = false;
 };
 
-PeerLink::PeerLink(asio::io_context& io, Config config, Events& events)
-    : io_(io),
+PeerLink::PeerLink(asio::any_io_executor loop, Config config, Events& events)
+    : loop_(std::move(loop)),
       config_(std::move(config)),
       events_(events),
       prng_(config_.seed),
-      attempt_(std::make_shared<Attempt>(io, *this)),
+      attempt_(std::make_shared<Attempt>(loop_, *this)),
       pause_(kPauseMin) {
   dial();
 }
@@ -98,7 +100,7 @@ bool PeerLink::is_sending() const {
 }
 
 void PeerLink::pause() {
-  attempt_ = std::make_shared<Attempt>(io_, *this);
+  attempt_ = std::make_shared<Attempt>(loop_, *this);
   const auto jitter =
       Duration(static_cast<std::int64_t>(prng_.below(static_cast<std::uint64_t>(pause_.count()))));
   attempt_->timer.expires_after(pause_ / 2 + jitter);
@@ -119,17 +121,17 @@ void PeerLink::redial_if_hung() {
                              attempt_->stage == Attempt::Stage::kAwaitingHello;
   if (!is_connecting || now() - attempt_->connecting_since < kHungAfter) return;
   attempt_->give_up();
-  attempt_ = std::make_shared<Attempt>(io_, *this);
+  attempt_ = std::make_shared<Attempt>(loop_, *this);
   pause_ = kPauseMin;
   dial();
 }
 
 void PeerLink::dial() {
   attempt_->stage = Attempt::Stage::kResolving;
-  asio::use_service<NameLookups>(io_).find(
-      address(), [attempt = attempt_](const ErrorCode& error, const auto& endpoints) {
-        if (attempt->link) attempt->link->resolved(error, endpoints);
-      });
+  NameLookups::of(loop_).find(address(),
+                              [attempt = attempt_](const ErrorCode& error, const auto& endpoints) {
+                                if (attempt->link) attempt->link->resolved(error, endpoints);
+                              });
 }
 
 void PeerLink::resolved(const ErrorCode& error, const std::vector<tcp::endpoint>& endpoints) {
@@ -251,7 +253,7 @@ void PeerLink::send(const wire::PeerMessage& message) {
 
 void PeerLink::flush() {
   if (!is_up() || attempt_->is_sending || queue_.empty()) return;
-  attempt_->sending = std::exchange(queue_, {});
+  attempt_->sending.swap(queue_);
   queue_bytes_ = 0;
   write_frames();
 }
@@ -269,13 +271,13 @@ void PeerLink::write_frames() {
 
 // Writes all of `unsent`, or only its next part if it must be encrypted.
 void PeerLink::write_next() {
-  std::vector<asio::const_buffer> buffers;
+  std::vector<asio::const_buffer>& buffers = attempt_->buffers;
+  buffers.clear();
   if (attempt_->session) {
     buffers.push_back(asio::buffer(attempt_->encrypt_next()));
   } else {
-    for (const std::string_view part : std::exchange(attempt_->unsent, {})) {
-      buffers.push_back(asio::buffer(part));
-    }
+    for (const std::string_view part : attempt_->unsent) buffers.push_back(asio::buffer(part));
+    attempt_->unsent.clear();
   }
   // The socket mostly takes all bytes at once. The next message then needs no turn of the event
   // loop before it. If there is an error, async_write() meets it again and reports it.

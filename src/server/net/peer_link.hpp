@@ -60,7 +60,7 @@ class PeerLink {
     std::string certificate_name = {};
   };
 
-  PeerLink(asio::io_context& io, Config config, Events& events);
+  PeerLink(asio::any_io_executor loop, Config config, Events& events);
   ~PeerLink();
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
@@ -106,7 +106,7 @@ class PeerLink {
     return config_.addresses[failed_attempts_ % config_.addresses.size()];
   }
 
-  asio::io_context& io_;
+  const asio::any_io_executor loop_;
   Config config_;
   Events& events_;
   Prng prng_;

@@ -28,14 +28,14 @@ bool is_bulk(const wire::PeerMessage& message) {
 
 }  // namespace
 
-PeerNetwork::PeerNetwork(asio::io_context& io, tcp::acceptor acceptor, std::uint64_t seed,
+PeerNetwork::PeerNetwork(EventLoop& loop, tcp::acceptor acceptor, std::uint64_t seed,
                          node::PeerEvents& node, std::optional<Security> security,
                          std::string cluster_name)
-    : io_(io),
+    : loop_(loop),
       cluster_name_(std::move(cluster_name)),
       node_(node),
       prng_(seed),
-      transport_(io, std::move(acceptor), "a peer", std::move(security),
+      transport_(loop.executor(), std::move(acceptor), "a peer", std::move(security),
                  [this](Channel channel) { accepted(std::move(channel)); }) {
   transport_.start();
 }
@@ -60,7 +60,7 @@ void PeerNetwork::connect_to(const std::map<NodeId, std::vector<Address>>& peers
 std::unique_ptr<PeerLink> PeerNetwork::make_link(NodeId id, const std::vector<Address>& addresses) {
   PeerLink::Events& events = *this;
   return std::make_unique<PeerLink>(
-      io_,
+      loop_.executor(),
       PeerLink::Config{.peer = id,
                        .addresses = addresses,
                        .seed = prng_.next(),
@@ -132,7 +132,7 @@ void PeerNetwork::accepted(Channel channel) {
   }
   make_room_for_inbox();
   PeerInbox::Events& events = *this;
-  const auto inbox = std::make_shared<PeerInbox>(std::move(channel), certified, events);
+  const auto inbox = std::make_shared<PeerInbox>(loop_, std::move(channel), certified, events);
   inboxes_.push_back(inbox);
   inbox->start();
 }

@@ -24,9 +24,8 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   // Without `security`, nodes don't prove to each other who they are. If they have certificates,
   // the common names are those of node::certificate_name().
   // REQUIRES: `node` outlives this object.
-  PeerNetwork(asio::io_context& io, tcp::acceptor acceptor, std::uint64_t seed,
-              node::PeerEvents& node, std::optional<Security> security = {},
-              std::string cluster_name = {});
+  PeerNetwork(EventLoop& loop, tcp::acceptor acceptor, std::uint64_t seed, node::PeerEvents& node,
+              std::optional<Security> security = {}, std::string cluster_name = {});
 
   // These functions are documented in node::Environment.
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers);
@@ -69,7 +68,7 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   void is_receiving(NodeId from) override;
   void closed(PeerInbox& inbox, const std::string& reason) override;
 
-  asio::io_context& io_;
+  EventLoop& loop_;
   const std::string cluster_name_;
   node::PeerEvents& node_;
   Prng prng_;

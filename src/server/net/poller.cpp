@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <system_error>
+#include <utility>
+
+#include "server/net/asio.hpp"
 
 namespace holdfast::server {
 
@@ -17,59 +21,85 @@ int make_epoll() {
   return fd;
 }
 
+std::uint32_t socket_of(std::uint64_t id) {
+  return static_cast<std::uint32_t>(id);
+}
+
+int milliseconds_until(Instant deadline) {
+  if (deadline == Instant::max()) return -1;
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - now());
+  return static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, INT_MAX));
+}
+
 }  // namespace
 
-Poller::Poller(const asio::any_io_executor& executor, Events& events)
-    : epoll_(executor, make_epoll()), events_(events) {
-  wait();
+Poller::Watch::Watch(Poller& poller, int socket, Events& events, Urgency urgency)
+    : poller_(poller),
+      events_(events),
+      id_(std::uint64_t{++poller.generation_} << 32 | static_cast<std::uint32_t>(socket)) {
+  if (socket_of(id_) >= poller.watches_.size()) poller.watches_.resize(socket_of(id_) + 1);
+  if (urgency == Urgency::kUrgent) poller.urgent_.push_back(id_);
+  poller.watches_[socket_of(id_)] = this;
 }
 
-bool Poller::watch(int socket, std::uint64_t id, Interest interest, bool is_new) {
+Poller::Watch::~Watch() {
+  poller_.watches_[socket_of(id_)] = nullptr;
+  std::erase(poller_.urgent_, id_);
+}
+
+bool Poller::Watch::set(Interest interest) {
+  if (is_registered_ && interest == interest_) return true;
+  interest_ = interest;
   epoll_event event{};
   event.events = static_cast<std::uint32_t>(interest);
-  event.data.u64 = id;
-  const int operation = is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
-  return ::epoll_ctl(epoll_.native_handle(), operation, socket, &event) == 0;
+  event.data.u64 = id_;
+  const int operation = std::exchange(is_registered_, true) ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+  return ::epoll_ctl(poller_.epoll_.get(), operation, static_cast<int>(socket_of(id_)), &event) ==
+         0;
 }
 
-void Poller::end_turn() {
-  if (!is_waiting_) wait();
-}
+Poller::Poller() : epoll_(make_epoll()) {}
 
-void Poller::wait() {
-  is_waiting_ = true;
-  const auto done = [this](const ErrorCode& error = {}) {
-    is_waiting_ = false;
-    if (!error) report();
-  };
-  unreported_.empty() ? epoll_.async_wait(asio::posix::descriptor_base::wait_read, done)
-                      : asio::post(epoll_.get_executor(), done);
-}
-
-void Poller::report() {
-  if (unreported_.empty()) collect();
-  for (const Instant end = now() + kReportTime; !unreported_.empty() && now() < end;) report_next();
+std::size_t Poller::report(Instant deadline) {
+  const bool is_behind = !unreported_.empty();
+  if (!is_behind) collect(milliseconds_until(deadline));
+  std::size_t reported = 0;
+  for (const Instant end = now() + kReportTime; !unreported_.empty();) {
+    report_next();
+    ++reported;
+    if (!unreported_.empty() && now() >= end) break;
+  }
+  if (is_behind || is_crowded_ || !unreported_.empty()) {
+    for (const std::uint64_t id : std::vector(urgent_)) report_to(id, false);
+  }
+  return reported;
 }
 
 // Successive calls of epoll_wait() go round all sockets that are ready; see its manual page.
 void Poller::report_all(std::size_t sockets) {
   while (!unreported_.empty()) report_next();
   for (std::size_t seen = 0; seen < sockets; seen += ready_.size()) {
-    collect();
+    collect(0);
     while (!unreported_.empty()) report_next();
   }
 }
 
-void Poller::collect() {
+void Poller::collect(int timeout_ms) {
   const int count =
-      ::epoll_wait(epoll_.native_handle(), ready_.data(), static_cast<int>(ready_.size()), 0);
+      ::epoll_wait(epoll_.get(), ready_.data(), static_cast<int>(ready_.size()), timeout_ms);
   unreported_ = std::span(ready_).first(static_cast<std::size_t>(std::max(count, 0)));
+  is_crowded_ = unreported_.size() == ready_.size();
 }
 
 void Poller::report_next() {
   const epoll_event event = unreported_.front();
   unreported_ = unreported_.subspan(1);
-  events_.ready(event.data.u64, (event.events & (EPOLLERR | EPOLLHUP)) != 0);
+  report_to(event.data.u64, (event.events & (EPOLLERR | EPOLLHUP)) != 0);
+}
+
+void Poller::report_to(std::uint64_t id, bool is_broken) {
+  const Watch* watch = watches_[socket_of(id)];
+  if (watch != nullptr && watch->id_ == id) watch->events_.ready(is_broken);
 }
 
 }  // namespace holdfast::server

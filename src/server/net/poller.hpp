@@ -5,8 +5,10 @@
 #include <array>
 #include <cstdint>
 #include <span>
+#include <vector>
 
-#include "server/net/asio.hpp"
+#include "base/time.hpp"
+#include "storage/disk/descriptor.hpp"
 
 namespace holdfast::server {
 
@@ -18,40 +20,64 @@ class Poller {
   class Events {
    public:
     virtual ~Events() = default;
-    // When the turn began, the socket with this id was ready for the operation that it is watched
-    // for, or it was broken.
-    virtual void ready(std::uint64_t id, bool is_broken) = 0;
+    // When the turn began, the socket was ready for the operation that it is watched for, or it
+    // was broken.
+    virtual void ready(bool is_broken) = 0;
   };
   enum class Interest : std::uint32_t {
     kNothing = 0,
     kInput = EPOLLIN,
     kOutput = EPOLLOUT,
-    kBoth = EPOLLIN | EPOLLOUT
+    kBoth = EPOLLIN | EPOLLOUT,
+    kNewInput = EPOLLIN | EPOLLET,  // is reported once, even if it is not read
+  };
+  // An urgent socket does not wait behind others. If a turn has no time for all sockets, the urgent
+  // ones are reported whether they are ready or not.
+  enum class Urgency : std::uint8_t { kNormal, kUrgent };
+
+  // Reports one socket, which must be closed when the object is destroyed. That may happen in any
+  // call of Events::ready(). REQUIRES: the poller outlives this object.
+  class Watch {
+   public:
+    Watch(Poller& poller, int socket, Events& events, Urgency urgency = Urgency::kNormal);
+    ~Watch();
+    Watch(const Watch&) = delete;
+    Watch& operator=(const Watch&) = delete;
+
+    // Returns false if the kernel refuses, for example because it has no memory left.
+    [[nodiscard]] bool set(Interest interest);
+    Interest interest() const { return interest_; }
+
+   private:
+    friend class Poller;
+    Poller& poller_;
+    Events& events_;
+    // The socket in the low half. The high half tells it from earlier sockets with that number.
+    std::uint64_t id_;
+    Interest interest_ = Interest::kNothing;
+    bool is_registered_ = false;
   };
 
-  Poller(const asio::any_io_executor& executor, Events& events);
+  Poller();
 
-  // Watches the socket for `interest`, and for nothing else, until the next call or until the
-  // socket is closed. `is_new` is true at the first call for a socket. Returns false if the kernel
-  // refuses to watch the socket, for example because it has no memory left.
-  [[nodiscard]] bool watch(int socket, std::uint64_t id, Interest interest, bool is_new);
-  auto executor() { return epoll_.get_executor(); }
+  // Waits until a socket is ready, at most until `deadline`, and reports sockets for a few
+  // milliseconds. Returns how many were ready.
+  std::size_t report(Instant deadline);
   // Reports the sockets that are ready by now, of which there are at most `sockets`.
   void report_all(std::size_t sockets);
-  // To be called once in each turn, so that the next turn looks for ready sockets again.
-  void end_turn();
 
  private:
-  void wait();
-  void report();
-  void collect();
+  void collect(int timeout_ms);
   void report_next();
+  void report_to(std::uint64_t id, bool is_broken);
 
-  asio::posix::stream_descriptor epoll_;
-  Events& events_;
-  std::array<epoll_event, 256> ready_;
+  storage::Descriptor epoll_;
+  std::vector<Watch*> watches_;        // by socket
+  std::vector<std::uint64_t> urgent_;  // ids
+  std::uint32_t generation_ = 0;
+  bool is_crowded_ = false;            // the last call of epoll_wait() has filled ready_
   std::span<epoll_event> unreported_;  // the events in ready_ that were not reported yet
-  bool is_waiting_ = false;
+  std::array<epoll_event, 256> ready_;
 };
 
 }  // namespace holdfast::server

@@ -24,10 +24,10 @@ constexpr auto kFilesCheckInterval = std::chrono::seconds(1);
 constexpr int kHandshakePriority = 10;  // as for `nice`: the threads that serve clients come first
 
 // Gives the socket to another event loop. The result is closed if the connection is broken.
-tcp::socket move_to(asio::io_context& io, tcp::socket socket) {
+tcp::socket move_to(const asio::any_io_executor& loop, tcp::socket socket) {
   ErrorCode error;
   const auto protocol = socket.local_endpoint(error).protocol();
-  tcp::socket moved(io);
+  tcp::socket moved(loop);
   if (error) return moved;
   const auto descriptor = socket.release(error);
   if (!error) moved.assign(protocol, descriptor, error);
@@ -79,9 +79,9 @@ class Transport::Plain {
 // All functions except the constructor, the destructor and post() run on the thread of this object.
 class Transport::Secure {
  public:
-  Secure(asio::io_context& loop, tcp::acceptor acceptor, const std::string& remote,
+  Secure(asio::any_io_executor loop, tcp::acceptor acceptor, const std::string& remote,
          Security security, Accepted accepted)
-      : loop_(loop),
+      : loop_(std::move(loop)),
         security_(std::move(security)),
         accepted_(std::make_shared<Accepted>(std::move(accepted))),
         refusals_("of " + remote),
@@ -114,7 +114,7 @@ class Transport::Secure {
   void open(tcp::socket socket, Opened opened) {
     auto session = std::make_unique<tls::Session>(tls::Session::connect(context(), {}));
     // `opened` is moved, because what it refers to must be destroyed by the node's thread.
-    begin({move_to(io_, std::move(socket)), std::move(session)}, false,
+    begin({move_to(io_.get_executor(), std::move(socket)), std::move(session)}, false,
           [this, opened = std::move(opened)](std::expected<Channel, std::string> channel) mutable {
             asio::post(loop_, [opened = std::move(opened), channel = std::move(channel)]() mutable {
               opened(std::move(channel));
@@ -185,7 +185,7 @@ class Transport::Secure {
     });
   }
 
-  asio::io_context& loop_;  // of the node
+  const asio::any_io_executor loop_;  // of the node
   Security security_;
   const std::shared_ptr<Accepted> accepted_;  // only the node's loop calls and destroys it
   RefusalLog refusals_;
@@ -200,10 +200,11 @@ class Transport::Secure {
   std::thread thread_;
 };
 
-Transport::Transport(asio::io_context& io, tcp::acceptor acceptor, const std::string& remote,
-                     std::optional<Security> security, Accepted accepted) {
+Transport::Transport(const asio::any_io_executor& loop, tcp::acceptor acceptor,
+                     const std::string& remote, std::optional<Security> security,
+                     Accepted accepted) {
   if (security) {
-    secure_ = std::make_unique<Secure>(io, std::move(acceptor), remote, std::move(*security),
+    secure_ = std::make_unique<Secure>(loop, std::move(acceptor), remote, std::move(*security),
                                        std::move(accepted));
   } else {
     plain_ = std::make_unique<Plain>(std::move(acceptor), remote, std::move(accepted));

@@ -46,9 +46,9 @@ class Transport {
   using Opened = std::function<void(std::expected<Channel, std::string>)>;
 
   // `remote` says in log lines who connects, for example "a client". `accepted` is called in the
-  // event loop `io` for each connection. Without `security`, connections are not encrypted.
-  // REQUIRES: `io` outlives this object.
-  Transport(asio::io_context& io, tcp::acceptor acceptor, const std::string& remote,
+  // event loop of `loop` for each connection. Without `security`, connections are not encrypted.
+  // REQUIRES: that event loop outlives this object.
+  Transport(const asio::any_io_executor& loop, tcp::acceptor acceptor, const std::string& remote,
             std::optional<Security> security, Accepted accepted);
   ~Transport();
   Transport(const Transport&) = delete;

@@ -17,22 +17,14 @@ int make_event() {
 
 }  // namespace
 
-Waker::Waker(const asio::any_io_executor& executor) : event_(executor, make_event()) {
-  listen();
+// The counter is never read, since each write is reported anyway. It has 64 bits.
+Waker::Waker(Poller& poller) : event_(make_event()), watch_(poller, event_.get(), *this) {
+  if (watch_.set(Poller::Interest::kNewInput)) return;
+  throw std::system_error(errno, std::generic_category(), "epoll_ctl");
 }
 
 void Waker::wake() {
-  if (!is_woken_.exchange(true)) ::eventfd_write(event_.native_handle(), 1);
-}
-
-void Waker::listen() {
-  event_.async_wait(asio::posix::descriptor_base::wait_read, [this](const ErrorCode& error) {
-    if (error) return;
-    eventfd_t ignored = 0;
-    ::eventfd_read(event_.native_handle(), &ignored);
-    is_woken_ = false;  // calls of wake() from now on wake the loop again
-    listen();
-  });
+  if (!is_woken_.exchange(true)) ::eventfd_write(event_.get(), 1);
 }
 
 }  // namespace holdfast::server

@@ -2,15 +2,15 @@
 
 #include <atomic>
 
-#include "server/net/asio.hpp"
+#include "server/net/poller.hpp"
 
 namespace holdfast::server {
 
-// Wakes the event loop from other threads. asio::post() wakes the loop while it holds a mutex that
-// the loop needs first, which costs two more context switches if both threads share a processor.
-class Waker {
+// Ends the wait of a Poller from other threads. It takes no lock: a thread that is woken under a
+// lock costs two more context switches if both threads share a processor.
+class Waker final : private Poller::Events {
  public:
-  explicit Waker(const asio::any_io_executor& executor);
+  explicit Waker(Poller& poller);
 
   // May be called on any thread. Several calls before the loop wakes cause one wakeup.
   void wake();
@@ -20,9 +20,10 @@ class Waker {
   void unmute() { is_woken_ = false; }
 
  private:
-  void listen();
+  void ready(bool) override { is_woken_ = false; }
 
-  asio::posix::stream_descriptor event_;
+  storage::Descriptor event_;
+  Poller::Watch watch_;
   std::atomic<bool> is_woken_ = false;
 };
 

@@ -24,7 +24,7 @@ class EncryptedClient : public testing::Test {
     const tls::Files files = certificates_.issue("server");
     const Security security{.context = *tls::Context::from_files(files, tls::Demand::kNone),
                             .files = files};
-    Transport transport(io_, std::move(acceptor), "a client", security,
+    Transport transport(io_.get_executor(), std::move(acceptor), "a client", security,
                         [this](Channel channel) { socket_.emplace(std::move(channel)); });
     transport.start();
     auto client = client::Connection::connect(address, soon(), &client_context_);

@@ -51,7 +51,7 @@ class IoThreadsTest : public testing::Test {
  protected:
   // The kernel's buffers are small, so that a few bytes fill them.
   Visitor& connect() {
-    Visitor& visitor = visitors_.emplace_back(tcp::socket(io_, tcp::v4()));
+    Visitor& visitor = visitors_.emplace_back(tcp::socket(io_.executor(), tcp::v4()));
     visitor.socket.set_option(tcp::socket::receive_buffer_size(16 << 10));
     visitor.socket.connect(acceptor_.local_endpoint());
     tcp::socket accepted = acceptor_.accept();
@@ -71,14 +71,14 @@ class IoThreadsTest : public testing::Test {
     while (!condition()) {
       threads_->hand_over();
       const bool waits = threads_->prepare_wait(false) == Instant::max();
-      if (waits && io_.run_one_for(std::chrono::seconds(30)) == 0) return false;
+      if (waits && io_.run_until(now() + std::chrono::seconds(30)) == 0) return false;
       threads_->deliver();
     }
     return true;
   }
 
-  asio::io_context io_;
-  tcp::acceptor acceptor_{io_, tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
+  EventLoop io_;
+  tcp::acceptor acceptor_{io_.executor(), tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
   std::deque<Visitor> visitors_;
   std::optional<IoThreads> threads_{std::in_place, io_, 2};
 };

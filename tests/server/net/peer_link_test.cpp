@@ -15,7 +15,7 @@ class PeerLinkTest : public testing::Test, private PeerLink::Events {
     config.addresses = {{"127.0.0.1", acceptor.local_endpoint().port()}};
     config.queue_bytes_max = kQueueBytesMax;
     PeerLink::Events& events = *this;
-    link = std::make_unique<PeerLink>(io, config, events);
+    link = std::make_unique<PeerLink>(io.get_executor(), config, events);
   }
 
   void accept() {

@@ -148,8 +148,8 @@ class PeerNetworkTest : public testing::Test {
     const Instant deadline = now() + std::chrono::seconds(20);
     while (!condition()) {
       std::size_t ran = 0;
-      for (const auto& [id, node] : nodes_) ran += node->io.poll();
-      if (ran == 0) nodes_.begin()->second->io.run_one_for(std::chrono::milliseconds(1));
+      for (const auto& [id, node] : nodes_) ran += node->io.run_until(Instant());
+      if (ran == 0) nodes_.begin()->second->io.run_until(now() + std::chrono::milliseconds(1));
       if (now() > deadline) return false;
     }
     return true;

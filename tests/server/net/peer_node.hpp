@@ -11,15 +11,15 @@ namespace holdfast::server {
 // To be used as the first base class, so that the event loop is created before the objects that use
 // it, and destroyed after them.
 struct Loop {
-  asio::io_context io;
+  EventLoop io;
 };
 
 // A PeerNetwork with the parts of a node that it needs, but without a replica.
 class PeerNode : public node::PeerEvents {
  public:
-  PeerNode(asio::io_context& io, std::uint64_t cluster, NodeId self, const Address& client_address,
+  PeerNode(EventLoop& io, std::uint64_t cluster, NodeId self, const Address& client_address,
            std::optional<Security> security = {})
-      : acceptor_(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)),
+      : acceptor_(io.executor(), tcp::endpoint(asio::ip::address_v4::loopback(), 0)),
         address("127.0.0.1", acceptor_.local_endpoint().port()),
         peers({.id = self,
                .directory = 100 + self.value(),
