@@ -97,6 +97,8 @@ class Connection {
 
   std::string take_output();
   bool has_output() const { return !c_.out.bytes.empty(); }
+  // Whether it has received requests that it has not begun to execute.
+  bool has_input() const { return c_.parser.unread_bytes() > 0 || c_.hold != Hold::kNone; }
   bool wants_read() const;
   // Three reasons why wants_read() may stay false for ever: the client does not read its replies,
   // it waits in a command such as BLPOP or for the end of CLIENT PAUSE, or its input is ignored.

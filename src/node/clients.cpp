@@ -111,10 +111,11 @@ void Client::send_output(Instant now) {
     is_sending_ = !stream_.send(std::move(output));
   }
   if (!is_open_ || is_sending_) return;
+  const bool goes_on = had_output && connection_.has_input();
   connection_.resume(now);
   // A client with a long pipeline gets one portion of its replies in a turn, so that it does not
   // delay the others.
-  if (had_output || connection_.has_output()) return touch();
+  if (goes_on || connection_.has_output()) return touch();
   if (connection_.should_close()) end();
 }
 
