@@ -232,6 +232,28 @@ TEST_F(ClientsPort, NewCertificate_IsUsedWithoutARestart) {
   EXPECT_TRUE(is_renewed);
 }
 
+// Kills: connections are accepted in batches, and push the earlier ones out before their first
+// step.
+TEST_F(ClientsPort, BurstOfConnections_AllGetAnAnswer) {
+  tcp::acceptor acceptor(io_, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
+  std::vector<tcp::socket> burst;
+  while (burst.size() < 300) {
+    burst.emplace_back(io_).connect(acceptor.local_endpoint());
+    asio::write(burst.back(), asio::buffer("PING\r\n", 6));
+  }
+  transport_.emplace(
+      io_.get_executor(), std::move(acceptor), "a client",
+      by_certificate(certificates_.issue("node-1"), tls::Demand::kNone), [](const Channel&) {},
+      128);
+  transport_->start();
+  for (tcp::socket& socket : burst) {
+    char first = 0;
+    ErrorCode error;
+    socket.read_some(asio::buffer(&first, 1), error);
+    ASSERT_EQ(first, '-') << error.message();
+  }
+}
+
 // Strangers who open connections and say nothing keep nobody out.
 TEST_F(ClientsPort, SilentConnections_MakeRoom) {
   listen(by_certificate(certificates_.issue("node-1"), tls::Demand::kNone));

@@ -10,6 +10,8 @@ namespace {
 // How many connections above the node's limit are accepted to send them an error reply: this many,
 // but no more than a quarter of the limit, which is low if the process may open few files.
 constexpr std::size_t kRefusedMax = 128;
+// A busy node has few turns in a second, and a pool of connections must not wait for one each.
+constexpr int kAcceptedInTurn = 128;
 
 class DirectEvents final : public ClientSession::Events {
  public:
@@ -35,8 +37,9 @@ ClientSockets::ClientSockets(EventLoop& loop, tcp::acceptor acceptor,
                              IoThreads* threads, Accept accept)
     : sessions_(loop),
       threads_(threads),
-      transport_(loop.executor(), std::move(acceptor), "a client", std::move(security),
-                 [this](Channel channel) { accepted(std::move(channel)); }),
+      transport_(
+          loop.executor(), std::move(acceptor), "a client", std::move(security),
+          [this](Channel channel) { accepted(std::move(channel)); }, kAcceptedInTurn),
       options_(options),
       accept_(std::move(accept)) {}
 

@@ -49,6 +49,8 @@ class EventLoop {
   std::atomic<bool> has_handlers_ = false;
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_{io_.get_executor()};
+  // Asio opens its files for its first object. Later, the process may have none left.
+  asio::steady_timer first_object_{io_};
   std::thread thread_;
 };
 

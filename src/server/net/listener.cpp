@@ -10,7 +10,6 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr int kAcceptsAtOnce = 128;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // Files that are not clients: the log, snapshots, connections to peers and the standard streams,
 // with a margin.
@@ -43,18 +42,22 @@ std::expected<tcp::acceptor, std::string> listen_on(const asio::any_io_executor&
 }
 
 Listener::Listener(tcp::acceptor acceptor, std::string remote,
-                   std::function<void(tcp::socket)> accepted)
+                   std::function<void(tcp::socket)> accepted, int at_once)
     : acceptor_(std::move(acceptor)),
       pause_(acceptor_.get_executor()),
       remote_(std::move(remote)),
-      accepted_(std::move(accepted)) {
+      accepted_(std::move(accepted)),
+      at_once_(at_once) {
   acceptor_.non_blocking(true);
+  // Otherwise accept() would wait for the next connection after an aborted one.
+  acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));
 }
 
 void Listener::start() {
   if (!acceptor_.is_open()) return;
   acceptor_.async_accept([this](const ErrorCode& error, tcp::socket socket) {
     if (error == asio::error::operation_aborted) return;
+    if (error == asio::error::connection_aborted) return start();
     if (error) return pause(error);
     accepted_(std::move(socket));
     accept_waiting();
@@ -62,10 +65,9 @@ void Listener::start() {
   });
 }
 
-// Each async_accept() takes a turn of the event loop, which may be long. If there is an error, the
-// next one meets it again and reports it.
+// If there is an error, the next async_accept() meets it again and reports it.
 void Listener::accept_waiting() {
-  for (int i = 0; i < kAcceptsAtOnce; ++i) {
+  for (int i = 1; i < at_once_; ++i) {
     ErrorCode error;
     tcp::socket socket = acceptor_.accept(error);
     if (error) return;

@@ -18,8 +18,10 @@ namespace holdfast::server {
 // many files are open, it tries again after a pause. Open connections are not affected.
 class Listener {
  public:
-  // `remote` says in log lines who connects, for example "a client".
-  Listener(tcp::acceptor acceptor, std::string remote, std::function<void(tcp::socket)> accepted);
+  // `remote` says in log lines who connects, for example "a client". In one turn of the event loop,
+  // up to `at_once` connections are accepted.
+  Listener(tcp::acceptor acceptor, std::string remote, std::function<void(tcp::socket)> accepted,
+           int at_once = 1);
 
   void start();
   void stop();
@@ -32,6 +34,7 @@ class Listener {
   asio::steady_timer pause_;
   std::string remote_;
   std::function<void(tcp::socket)> accepted_;
+  int at_once_;
 };
 
 // Raises the process's limit of open files, so that `clients_max` clients can connect. Returns how

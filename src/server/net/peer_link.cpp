@@ -2,6 +2,7 @@
 
 #include <array>
 #include <deque>
+#include <ranges>
 #include <utility>
 
 #include "server/net/name_lookups.hpp"
@@ -20,6 +21,8 @@ constexpr Duration kHungAfter = std::chrono::seconds(1);
 constexpr std::size_t kAnswerBytesMax = 8192;
 // So much is encrypted at once, so that a large message does not delay the node's turns.
 constexpr std::size_t kEncryptedMax = 256 << 10;
+constexpr std::size_t kWrittenInTurn = 2 << 20;  // for the same reason
+constexpr std::size_t kBuffersMax = 64;          // Asio takes no more in one write
 
 }  // namespace
 
@@ -46,14 +49,37 @@ struct PeerLink::Attempt {
     socket.close(ignored);
   }
 
+  bool has_unsent() const { return !unsent.empty() || !unsent_encrypted.empty(); }
+
+  // Makes one system call, and returns how many bytes the kernel has taken.
+  std::size_t write_some(ErrorCode& error) {
+    if (session) {
+      if (unsent_encrypted.empty()) unsent_encrypted = encrypt_next();
+      const std::size_t written = socket.write_some(asio::buffer(unsent_encrypted), error);
+      unsent_encrypted.remove_prefix(written);
+      return written;
+    }
+    buffers.clear();
+    for (const auto part : unsent | std::views::take(kBuffersMax))
+      buffers.push_back(asio::buffer(part));
+    const std::size_t written = socket.write_some(buffers, error);
+    for (std::size_t left = written; left > 0;) left -= take_front(left).size();
+    return written;
+  }
+
+  // Removes at most `bytes` of the first part of `unsent`, and returns them.
+  std::string_view take_front(std::size_t bytes) {
+    const auto part = unsent.front().substr(0, bytes);
+    unsent.front().remove_prefix(part.size());
+    if (unsent.front().empty()) unsent.pop_front();
+    return part;
+  }
+
   // Encrypts the next part of `unsent`.
   const std::string& encrypt_next() {
     std::string plain;
     while (!unsent.empty() && plain.size() < kEncryptedMax) {
-      const auto part = unsent.front().substr(0, kEncryptedMax - plain.size());
-      plain += part;
-      unsent.front().remove_prefix(part.size());
-      if (unsent.front().empty()) unsent.pop_front();
+      plain += take_front(kEncryptedMax - plain.size());
     }
     session->send(plain);
     return encrypted = session->take_output();
@@ -71,9 +97,11 @@ struct PeerLink::Attempt {
   wire::FrameReader reader{kAnswerBytesMax};
   std::array<char, 1024> input{};
   std::vector<wire::Frame> sending;
-  std::deque<std::string_view> unsent;  // the parts of `sending` that are not being written yet
+  std::deque<std::string_view>
+      unsent;  // the parts of `sending` that are not written or encrypted yet
   std::string encrypted;
-  std::vector<asio::const_buffer> buffers;  // of write_next(); kept so that it does not allocate
+  std::string_view unsent_encrypted;        // the end of `encrypted`
+  std::vector<asio::const_buffer> buffers;  // of write_some(); kept so that it does not allocate
   bool is_sending = false;
 };
 
@@ -269,38 +297,25 @@ void PeerLink::write_frames() {
   write_next();
 }
 
-// Writes all of `unsent`, or only its next part if it must be encrypted.
+// The socket mostly takes all bytes at once. The next message then needs no turn of the event loop
+// before it. An error is reported in a later turn, because the caller may be another thread.
 void PeerLink::write_next() {
-  std::vector<asio::const_buffer>& buffers = attempt_->buffers;
-  buffers.clear();
-  if (attempt_->session) {
-    buffers.push_back(asio::buffer(attempt_->encrypt_next()));
-  } else {
-    for (const std::string_view part : attempt_->unsent) buffers.push_back(asio::buffer(part));
-    attempt_->unsent.clear();
+  ErrorCode error;
+  for (std::size_t bytes = 0; !error && bytes < kWrittenInTurn && attempt_->has_unsent();) {
+    bytes += attempt_->write_some(error);
   }
-  // The socket mostly takes all bytes at once. The next message then needs no turn of the event
-  // loop before it. If there is an error, async_write() meets it again and reports it.
-  ErrorCode ignored;
-  std::size_t written = attempt_->socket.write_some(buffers, ignored);
-  if (written == asio::buffer_size(buffers) && attempt_->unsent.empty()) return sent({});
-  for (asio::const_buffer& buffer : buffers) {
-    const std::size_t done = std::min(written, buffer.size());
-    buffer += done;
-    written -= done;
+  if (!attempt_->has_unsent()) {
+    attempt_->is_sending = false;
+    attempt_->sending.clear();
+    return flush();
   }
-  asio::async_write(attempt_->socket, buffers,
-                    [attempt = attempt_](const ErrorCode& error, std::size_t) {
-                      if (attempt->link) attempt->link->sent(error);
-                    });
-}
-
-void PeerLink::sent(const ErrorCode& error) {
-  if (error) return fail(error);
-  if (!attempt_->unsent.empty()) return write_next();
-  attempt_->is_sending = false;
-  attempt_->sending.clear();
-  flush();
+  const auto go_on = [attempt = attempt_](const ErrorCode& code) {
+    if (attempt->link) code ? attempt->link->fail(code) : attempt->link->write_next();
+  };
+  if (error && error != asio::error::would_block) {
+    return asio::post(loop_, [go_on, error] { go_on(error); });
+  }
+  attempt_->socket.async_wait(tcp::socket::wait_write, go_on);
 }
 
 // An established connection has failed.

@@ -97,7 +97,6 @@ class PeerLink {
   void received_hello(const wire::Hello& hello);
   void write_frames();
   void write_next();
-  void sent(const ErrorCode& error);
   void fail(const ErrorCode& error);
   void fail(const std::string& reason, bool by_peer = false);
   void drop_queue();

@@ -68,10 +68,13 @@ std::string remote_address(const tcp::socket& socket) {
 
 class Transport::Plain {
  public:
-  Plain(tcp::acceptor acceptor, const std::string& remote, Accepted accepted)
-      : listener(std::move(acceptor), remote, [accepted = std::move(accepted)](tcp::socket socket) {
-          accepted(Channel{.socket = std::move(socket)});
-        }) {}
+  Plain(tcp::acceptor acceptor, const std::string& remote, Accepted accepted, int at_once)
+      : listener(
+            std::move(acceptor), remote,
+            [accepted = std::move(accepted)](tcp::socket socket) {
+              accepted(Channel{.socket = std::move(socket)});
+            },
+            at_once) {}
 
   Listener listener;
 };
@@ -147,6 +150,7 @@ class Transport::Secure {
       }
       Channel secured = handshake.take_channel();
       secured.socket = move_to(loop_, std::move(secured.socket));
+      if (!secured.socket.is_open()) return opened(std::unexpected("its socket can't be watched"));
       opened(std::move(secured));
     };
     const auto handshake = std::make_shared<Handshake>(std::move(channel), is_accepted,
@@ -201,13 +205,14 @@ class Transport::Secure {
 };
 
 Transport::Transport(const asio::any_io_executor& loop, tcp::acceptor acceptor,
-                     const std::string& remote, std::optional<Security> security,
-                     Accepted accepted) {
+                     const std::string& remote, std::optional<Security> security, Accepted accepted,
+                     int plain_at_once) {
   if (security) {
     secure_ = std::make_unique<Secure>(loop, std::move(acceptor), remote, std::move(*security),
                                        std::move(accepted));
   } else {
-    plain_ = std::make_unique<Plain>(std::move(acceptor), remote, std::move(accepted));
+    plain_ =
+        std::make_unique<Plain>(std::move(acceptor), remote, std::move(accepted), plain_at_once);
   }
 }
 

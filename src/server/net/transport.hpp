@@ -47,9 +47,10 @@ class Transport {
 
   // `remote` says in log lines who connects, for example "a client". `accepted` is called in the
   // event loop of `loop` for each connection. Without `security`, connections are not encrypted.
+  // One turn of the loop then accepts up to `plain_at_once` of them.
   // REQUIRES: that event loop outlives this object.
   Transport(const asio::any_io_executor& loop, tcp::acceptor acceptor, const std::string& remote,
-            std::optional<Security> security, Accepted accepted);
+            std::optional<Security> security, Accepted accepted, int plain_at_once = 1);
   ~Transport();
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;

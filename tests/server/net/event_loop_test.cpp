@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 
 #include <deque>
 #include <functional>
@@ -75,6 +76,16 @@ TEST(EventLoop, HandlerThatNeverRan_MayOwnASocket) {
   EXPECT_EQ(owned.use_count(), 1);
 }
 
+TEST(EventLoop, Timer_NeedsNoFurtherFiles) {
+  EventLoop loop;
+  rlimit usual{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+  EXPECT_NO_THROW(asio::steady_timer(loop.executor(), std::chrono::seconds(1)));
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
+}
+
 TEST(EventLoop, EventOfAClosedSocket_DoesNotReachTheNextOneWithItsNumber) {
   EventLoop loop;
   WatchedSource first(loop, true);
@@ -109,7 +120,8 @@ TEST(EventLoop, ConnectionsThatWait_AreAcceptedInOneTurn) {
   while (callers.size() < 50)
     callers.emplace_back(loop.executor()).connect(acceptor->local_endpoint());
   std::size_t accepted = 0;
-  Listener listener(std::move(*acceptor), "a client", [&](const tcp::socket&) { ++accepted; });
+  Listener listener(
+      std::move(*acceptor), "a client", [&](const tcp::socket&) { ++accepted; }, 64);
   listener.start();
   while (accepted == 0) ASSERT_GT(loop.run_until(in_half_a_minute()), 0U);
   EXPECT_GT(accepted, callers.size() / 2);

@@ -82,6 +82,13 @@ TEST_F(PeerLinkTest, MessageOverTheLimitBeingSent_OthersAreQueued) {
   EXPECT_EQ(overflows, 0);
 }
 
+TEST_F(PeerLinkTest, ManySmallMessages_NeedNoTurnOfTheLoop) {
+  bring_up();
+  for (int i = 0; i < 200; ++i) link->send(message(1));
+  link->flush();
+  EXPECT_FALSE(link->is_sending());
+}
+
 TEST_F(PeerLinkTest, QueueOverTheLimit_IsDroppedAndReported) {
   bring_up();
   link->send(message(kQueueBytesMax));
