@@ -112,6 +112,7 @@ target_link_libraries(holdfast-lab PRIVATE holdfast::commands)
 set_target_properties(holdfast holdfast-lab PROPERTIES
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
+include(cmake/Tuning.cmake)
 include(cmake/Install.cmake)
 
 add_subdirectory(bench)

@@ -1,7 +1,7 @@
 # An image with the server and the command line; see docs/install.md.
 
 FROM debian:12-slim AS build
-ARG PRESET=release
+ARG PRESET=tuned
 COPY . /src
 RUN /src/scripts/package "$PRESET"
 

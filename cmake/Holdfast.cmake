@@ -48,6 +48,10 @@ target_compile_options(holdfast_flags INTERFACE
   $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
   # Clang's -Wconversion includes this warning, GCC's does not.
   $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>)
+# GCC would copy and clear memory with `rep` instructions, which are slow to start, or with plain loops.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  target_compile_options(holdfast_flags INTERFACE -mstringop-strategy=libcall)
+endif()
 if(HOLDFAST_SANITIZE)
   add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HOLDFAST_SANITIZE})

@@ -24,6 +24,9 @@
 #include "storage/disk/posix_disk.hpp"
 #include "storage/legacy_formats.hpp"
 
+// Writes the counts of branches. It is null except in the first stage of `scripts/build tuned`.
+extern "C" [[gnu::weak]] void __gcov_dump();
+
 namespace holdfast::cli {
 
 namespace {
@@ -406,6 +409,7 @@ void start_logging(const Options& options) {
     written.set_value();
   }).detach();
   is_written.wait_for(std::chrono::seconds(1));
+  if (__gcov_dump != nullptr) __gcov_dump();
   std::_Exit(exit_code);
 }
 

@@ -1,0 +1,29 @@
+# The two stages of `scripts/build tuned`. Both must use the same folder, where the counts of a
+# source file lie beside its object file.
+
+set(HOLDFAST_TUNING "" CACHE STRING "count: the program counts its branches; use: optimize by these counts")
+if(NOT HOLDFAST_TUNING)
+  return()
+endif()
+if(NOT HOLDFAST_TUNING MATCHES "^(count|use)$" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  message(FATAL_ERROR "HOLDFAST_TUNING must be count or use, and needs GCC")
+endif()
+
+set(tuned_modules resp raft collection storage kv wire replica frontend node server)
+foreach(module IN LISTS tuned_modules)
+  if(HOLDFAST_TUNING STREQUAL count)
+    target_compile_options(holdfast_${module} PRIVATE -fprofile-generate)
+    # See finish_logging_and_exit() in src/cli/server_command.cpp.
+    target_link_options(holdfast_${module} INTERFACE -fprofile-generate LINKER:-u,__gcov_dump)
+    continue()
+  endif()
+  # Threads lose some counts. Code that bench/train does not run is optimized as usual, not for size.
+  target_compile_options(holdfast_${module} PRIVATE
+    -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile)
+  # The client's libraries are installed, and other compilers can't read GCC's intermediate code.
+  if(NOT module IN_LIST client_modules)
+    target_compile_options(holdfast_${module} PRIVATE -flto)
+    # After inlining across files, GCC 12 warns of overflows on paths that can't be taken.
+    target_link_options(holdfast_${module} INTERFACE -flto=auto -Wno-stringop-overflow)
+  endif()
+endforeach()
