@@ -31,7 +31,9 @@ FILES = 16_384  # files that a server may have open; most of them are connection
 EPILOG = """parts: compare, delay, bullmq, threads
        and if named, or with --full: follower, five, tls, nodes, values, keys, clients, open, profile
 systems: holdfast-1, -3, -5, -7, tls-3, etcd-1, -3, -5, -7,
-         valkey-sync, -memory, -tls, -waitaof (a primary with two replicas), the same with redis-,
+         valkey-sync, -memory, -tls, -waitaof (a primary with two replicas),
+         -copies (the same without waiting for replicas), all of these with redis-,
+         diskless-3 (as holdfast-3, with its files in memory),
          floor, floor-thread (only the system calls of a cluster, without and with a log thread),
          io-0, io-2 and so on (as holdfast-3, with that many --io-threads),
          scraped-3 (as holdfast-3, with a scrape of each node every second)
@@ -47,7 +49,7 @@ def parse(arguments):
         epilog=EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter)
     size = parser.add_mutually_exclusive_group()
     size.add_argument("--quick", dest="size", action="store_const", const="quick",
-                      help="take two minutes instead of seven")
+                      help="take three minutes instead of ten")
     size.add_argument("--full", dest="size", action="store_const", const="full",
                       help="measure every combination, which takes many hours")
     parser.add_argument("--parts", help="measure only these parts, separated by commas")
@@ -78,8 +80,8 @@ def parse(arguments):
     parser.add_argument("--note", metavar="TEXT", default="",
                         help="a remark for the page, for example on other work on the machine")
     parser.add_argument("--binary", metavar="FILE",
-                        help="the holdfast to measure (default: build/release/holdfast)",
-                        default=os.path.join(TREE, "build", "release", "holdfast"))
+                        help="the holdfast to measure (default: build/tuned/holdfast)",
+                        default=os.path.join(TREE, "build", "tuned", "holdfast"))
     parser.add_argument("--against", metavar="FILE",
                         help="a second holdfast, which takes turns with the first as other-3")
     parser.add_argument("--valkey", metavar="FILE",

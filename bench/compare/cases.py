@@ -129,13 +129,16 @@ def for_waitaof(cases):
 
 
 def compare(cases, peer, rounds, more=()):
-    """Measures Holdfast, its peer and the floor in all cases, and the others where they matter."""
+    """Measures Holdfast and its peer in all cases, and the others where they matter. Reads that have
+    a goal are also measured by lease."""
     writing = [case for case in cases if case.read_percent < 100]
-    only = {f"{peer}-waitaof": for_waitaof(cases), "floor-thread": writing}
+    leased = [dataclasses.replace(case, lease=True) for case in GOALS if case.kind == "GET"]
+    only = {f"{peer}-waitaof": for_waitaof(cases), f"{peer}-copies": writing, "diskless-3": writing,
+            "floor": cases, "floor-thread": writing}
     if not more:
         only["etcd-3"] = (Case("SET", 1), *BOTH)
-    systems = ("holdfast-3", f"{peer}-sync", f"{peer}-waitaof", "floor", "floor-thread", "etcd-3")
-    return Part("compare", systems + more, cases, rounds, only)
+    systems = ("holdfast-3", f"{peer}-sync", *dict.fromkeys((*only, "etcd-3")))
+    return Part("compare", systems + more, tuple(dict.fromkeys((*cases, *leased))), rounds, only)
 
 
 def parts(size, peer="redis"):
@@ -151,7 +154,7 @@ def parts(size, peer="redis"):
         Part("delay", ("holdfast-3", f"{peer}-waitaof"), DELAYED, rounds,
              {f"{peer}-waitaof": for_waitaof(DELAYED)}),
         Part("bullmq", two, (Case("BullMQ"),), rounds),
-        Part("threads", ("io-0", "io-2"), varied(clients=(50, 500)), rounds),
+        Part("threads", ("io-0", "io-1", "io-2"), varied(clients=(50, 500)), rounds),
     ]
     if size == "quick":
         return usual + [

@@ -1,5 +1,6 @@
 """The tables that compare Holdfast with its goals, and show what bounds it."""
 
+import dataclasses
 from collections.abc import Iterable
 
 from cases import GOALS, Case
@@ -7,6 +8,8 @@ from summary import OURS, Row, Spread, find, ratio_between
 from tables import markdown, number
 
 FLOORS = ("floor", "floor-thread")
+DISKLESS = "diskless-3"
+BUSY_IDLE_MAX = 0.15
 NODE_THREAD_GOAL = 0.4
 
 
@@ -26,27 +29,61 @@ def floor_of(rows: list[Row], case: Case, part: str = "compare") -> Row | None:
     return max(found, key=lambda row: row.rate.median) if found else None
 
 
-def verdict(ratio: float, goal: float, floor: Spread | None) -> str:
-    """Judges the ratios as they are printed. A floor that is slower than Holdfast shows no bound."""
-    if round(ratio, 2) >= goal:
-        return "met"
-    return "out of reach" if floor and ratio <= floor.median and round(floor.median, 2) < goal else "missed"
+def is_reference(system: str) -> bool:
+    """Whether the system is measured only to show a bound."""
+    return system in (*FLOORS, DISKLESS) or system.endswith("-copies")
 
 
-def idle_share(row: Row) -> str:
-    return f"{row.spent['idle_share']:.0%}" if row.spent else ""
+@dataclasses.dataclass(frozen=True)
+class Standing:
+    """A row's rate divided by that of the single server, and its share of idle processors."""
+
+    ratio: Spread
+    idle: float
+
+    def reaches(self, goal: float) -> bool:
+        return round(self.ratio.median, 2) >= goal  # as it is printed
+
+
+def standing(rows: list[Row], row: Row | None, peer: str) -> Standing | None:
+    theirs = find(rows, f"{peer}-sync", row.case) if row else None
+    ratio = ratio_between(row.rounds, theirs.rounds) if row and theirs else None
+    return Standing(ratio, row.spent.get("idle_share", 1)) if row and ratio else None
+
+
+def verdict(case: Case, ours: Standing, floor: Standing | None, unhindered: Standing | None) -> str:
+    """A floor that is slower than Holdfast shows no bound."""
+    goal = GOALS[case]
+    if ours.reaches(goal):
+        return "**met**"
+    bounds = []
+    if floor and ours.ratio.median <= floor.ratio.median and not floor.reaches(goal):
+        bounds.append("system calls")
+    if unhindered and unhindered.reaches(goal):
+        bounds.append("the round trip" if case.kind == "GET" else "the disk")
+    elif round((unhindered or ours).idle, 2) <= BUSY_IDLE_MAX:
+        bounds.append("the processors")
+    return ", ".join(bounds) or "not found"
+
+
+def without_the_wait(rows: list[Row], case: Case) -> Row | None:
+    if case.kind != "GET":
+        return find(rows, DISKLESS, case)
+    return None if case.lease else find(rows, OURS, dataclasses.replace(case, lease=True))
 
 
 def goals(rows: list[Row], peer: str) -> str:
     lines: list[tuple[str, ...]] = []
     for case, goal in GOALS.items():
-        ours, theirs = find(rows, OURS, case), find(rows, f"{peer}-sync", case)
-        if ours and theirs and (ratio := ratio_between(ours.rounds, theirs.rounds)):
-            best = floor_of(rows, case)
-            floor = ratio_between(best.rounds, theirs.rounds) if best else None
-            lines.append((case.name, with_range(ratio), f"{goal:g}", verdict(ratio.median, goal, floor),
-                          number(floor.median) if floor else "", idle_share(ours)))
-    return table(("", f"ratio to `{peer}-sync`", "goal", "the goal is", "floor's ratio", "idle"), lines)
+        ours, floor, unhindered, copies = (standing(rows, row, peer) for row in (
+            find(rows, OURS, case), floor_of(rows, case), without_the_wait(rows, case),
+            find(rows, f"{peer}-copies", case)))
+        if ours:
+            lines.append((case.name, with_range(ours.ratio), f"{goal:g}", verdict(case, ours, floor, unhindered),
+                          *(number(each.ratio.median) if each else "" for each in (floor, unhindered, copies)),
+                          f"{ours.idle:.0%}"))
+    return table(("", f"ratio to `{peer}-sync`", "goal", "bound", "floor", "without the wait", "three copies", "idle"),
+                 lines)
 
 
 def micros(value: float) -> str:
@@ -62,7 +99,7 @@ def user_and_kernel(row: Row | None, role: str) -> str:
 def processor_times(rows: list[Row], peer: str) -> str:
     lines: list[tuple[str, ...]] = []
     for row in rows:
-        if row.system == OURS and row.spent and row.part in ("compare", "bullmq"):
+        if row.system == OURS and row.spent and (row.part == "bullmq" or row.part == "compare" and row.case in GOALS):
             lines.append((row.name, user_and_kernel(row, "leader"),
                           user_and_kernel(find(rows, f"{peer}-sync", row.case, row.part), "leader"),
                           user_and_kernel(floor_of(rows, row.case, row.part), "leader"),
@@ -76,10 +113,10 @@ def node_thread(rows: list[Row]) -> str:
     lines: list[tuple[str, ...]] = []
     for row in rows:
         alone = find(rows, "io-0", row.case, row.part)
-        if row.system != "io-2" or not alone:
+        if not row.system.startswith("io-") or not alone or row is alone:
             continue
         if ratio := ratio_between(row.rounds, alone.rounds, lambda one: one["spent"]["node_thread"]):
-            lines.append((row.name, number(alone.spent["node_thread"]), number(row.spent["node_thread"]),
-                          with_range(ratio), f"at most {NODE_THREAD_GOAL}",
+            lines.append((row.name, row.system.removeprefix("io-"), number(alone.spent["node_thread"]),
+                          number(row.spent["node_thread"]), with_range(ratio),
                           "met" if round(ratio.median, 2) <= NODE_THREAD_GOAL else "missed"))
-    return table(("µs", "`--io-threads 0`", "`--io-threads 2`", "ratio", "goal", "the goal is"), lines)
+    return table(("", "`--io-threads`", "µs without them", "µs with them", "ratio", "the goal is"), lines)

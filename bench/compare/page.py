@@ -16,12 +16,19 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SCALED = ("nodes", "values", "keys", "clients")  # the parts that vary one size
 OPEN_SHARES = (0.5, 0.75, 1, 2)  # the table of the open loop has these; its plot has all
 
-GOALS_TEXT = """## Goals
+GOALS_TEXT = """## Goals and bounds
 
-The *floor* (`bench/floor`) is three processes that make only the system calls which a cluster can't avoid, and send
-fixed replies. Its ratio estimates the most that three nodes can reach on this machine; a goal above it is
-*out of reach*. *Idle* is the unused share of the processors under Holdfast: if it is high, the row waits for syncs and
-wake-ups. `90:10` is 90 % `GET`, and *by lease* is `--read-mode lease`.
+All figures but the last are ratios to the rate of the single server. Three of them show what bounds a row:
+
+- The *floor* (`bench/floor`) is three processes that make only the system calls which a cluster can't avoid, and send
+  fixed replies. If it misses the goal too, this machine's *system calls* are the bound.
+- *Without the wait* is Holdfast with its files in memory, or for `GET` with `--read-mode lease`. If that reaches the
+  goal, the bound is *the disk*, or *the round trip* to a follower. If it does not, and leaves at most 15 % of the
+  processors idle, *the processors* are the bound.
+- *Three copies* is the other server with two replicas that sync too, but for which no write waits. It shows what the
+  same work costs that server here.
+
+*Idle* is the unused share of the processors under Holdfast. `90:10` is 90 % `GET`.
 
 """
 RATES = """## Rates
@@ -37,9 +44,10 @@ Real nodes have a machine each, so the leader's time bounds their rate. The last
 account; *rest* is the kernel's own threads, the hypervisor and other programs.
 
 """
-THREADS = """## I/O threads
+THREADS = f"""## I/O threads
 
 This is the time of the leader's node thread for each operation. It bounds the rate on a machine with many cores.
+The goal is a ratio of at most {goals.NODE_THREAD_GOAL}. Threads beyond the number of cores interrupt the node's thread, which adds to its time.
 
 """
 OPEN = """## Open loop
@@ -121,10 +129,11 @@ def peer_of(result):
 
 
 def compared(rows, peer):
-    """The table leaves out the floor and the ratios that the table of the goals has."""
-    has_goal = lambda row: (row.part, row.system) == ("compare", f"{peer}-sync") and row.case in GOALS
+    """The table leaves out the systems and the ratios that the table of the goals has."""
+    has_goal = lambda row: (row.part, row.system) == ("compare", f"{peer}-sync") and (
+        dataclasses.replace(row.case, lease=False) in GOALS)
     return section([dataclasses.replace(row, ratio=None) if has_goal(row) else row
-                    for row in rows if row.system not in goals.FLOORS], RATES, overview, *COMPARED)
+                    for row in rows if not goals.is_reference(row.system)], RATES, overview, *COMPARED)
 
 
 def scaling(rows):

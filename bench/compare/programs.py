@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 
+MEMORY_FOLDER, MEMORY_FOLDER_BYTES = "/dev/shm", 4 << 30  # for the files of a cluster without a disk
 WAITAOF_SINCE = (7, 2)  # in Redis, and so in every Valkey
 
 
@@ -39,6 +40,10 @@ class Peer:
         return tuple(map(int, self.version.split(".")[:2])) >= WAITAOF_SINCE
 
 
+def free_bytes(folder: str) -> int:
+    return shutil.disk_usage(folder).free if os.path.isdir(folder) else 0
+
+
 def find_peers(valkey: str | None) -> dict[str, Peer]:
     """Returns the servers by their kind. The first is the one to compare with."""
     if valkey and not ((named := Peer.at(valkey)) and named.kind == "valkey"):
@@ -68,8 +73,10 @@ class Programs:
         if kind in ("valkey", "redis"):
             if kind not in self.peers:
                 return f"there is no {kind}-server"
-            if rest == "waitaof" and not self.peers[kind].has_waitaof:
+            if rest in ("waitaof", "copies") and not self.peers[kind].has_waitaof:
                 return f"{self.peers[kind].title} has no WAITAOF"
+        if kind == "diskless" and free_bytes(MEMORY_FOLDER) < MEMORY_FOLDER_BYTES:
+            return f"{MEMORY_FOLDER} has less than {MEMORY_FOLDER_BYTES >> 30} GiB free"
         if kind == "etcd" and not shutil.which("etcd"):
             return "there is no etcd"
         if kind == "io" and "--io-threads" not in printed_by(self.holdfast, "server", "--help"):

@@ -76,7 +76,7 @@ def summarize(found):
 
 
 def in_order(names):
-    kinds = ["holdfast", "other", "io", "counted", "scraped", "tls", "valkey", "redis", "etcd",
+    kinds = ["holdfast", "other", "diskless", "io", "counted", "scraped", "tls", "valkey", "redis", "etcd",
              "floor"]
     return sorted(names, key=lambda name: (kinds.index(name.split("-")[0]),
                                            not name.endswith("-sync"), name))

@@ -17,6 +17,7 @@ TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 sys.path.insert(0, os.path.join(TREE, "tests", "clients"))
 
 import cluster as servers
+from programs import MEMORY_FOLDER
 
 HOST = servers.HOST
 
@@ -114,9 +115,9 @@ class System:
 
 
 class Holdfast(System):
-    def __init__(self, name, binary, nodes):
+    def __init__(self, name, binary, nodes, parent=None):
         super().__init__(name)
-        self.cluster = servers.Cluster(binary, nodes, ("--max-clients=12000",))
+        self.cluster = servers.Cluster(binary, nodes, ("--max-clients=12000",), parent=parent)
 
     def start(self):
         self.cluster.relayed = {node: self.route_to(port) for node, port in self.cluster.peers.items()}
@@ -286,9 +287,12 @@ class Redis(Foreign):
 
 
 class ReplicatedRedis(Redis):
-    """A primary and two replicas, all of which sync. The load waits for two of them by WAITAOF."""
+    """A primary and two replicas, all of which sync. The load waits for two of them by WAITAOF, or
+    only for the primary."""
 
-    load_options = ("--waitaof",)
+    def __init__(self, name: str, program: str, waits: bool) -> None:
+        super().__init__(name, program)
+        self.load_options = ("--waitaof",) * waits
 
     def start(self):
         # A replica that lags must not be dropped, or the primary would have less to do.
@@ -391,12 +395,14 @@ def make_plain(name, programs):
         program = programs.peers[kind].path
         if rest in ("sync", "memory"):
             return Redis(name, program, rest == "sync")
-        if rest == "waitaof":
-            return ReplicatedRedis(name, program)
+        if rest in ("waitaof", "copies"):
+            return ReplicatedRedis(name, program, rest == "waitaof")
         if rest == "tls":
             return EncryptedRedis(name, program, binary)
     if name in ("floor", "floor-thread"):
         return Floor(name, programs.tool("bench_floor"), ("--log-thread",) if rest else ())
+    if name == "diskless-3":
+        return Holdfast(name, binary, 3, MEMORY_FOLDER)
     if kind == "io" and rest.isdigit():
         system = Holdfast(name, binary, 3)
         system.cluster.options += (f"--io-threads={rest}",)

@@ -216,30 +216,42 @@ class Page(unittest.TestCase):
 
 
 class Goals(unittest.TestCase):
-    def line(self, ours, floor, threaded_floor):
-        rows = summarize(measured(OURS, ours) + measured("valkey-sync", [100, 200, 100])
-                         + measured("floor", floor) + measured("floor-thread", threaded_floor))
+    def line(self, ours, floor, threaded_floor, more=()):
+        rows = summarize(measured(OURS, ours, spent=SPENT | {"idle_share": 0.3})
+                         + measured("valkey-sync", [100, 200, 100])
+                         + measured("floor", floor) + measured("floor-thread", threaded_floor) + list(more))
         return goals.goals(rows, "valkey").split("\n")[2]
 
     def test_a_ratio_that_reaches_its_goal_meets_it(self):
-        self.assertEqual(self.line([100, 180, 130], [], []),
-                         "| SET, 50 clients | **1.00** (0.90–1.30) | 1 | met |  | 13% |")
+        self.assertEqual(self.line([100, 180, 130], [], [], measured("valkey-copies", [60])),
+                         "| SET, 50 clients | **1.00** (0.90–1.30) | 1 | **met** |  |  | 0.60 | 30% |")
 
-    def test_the_faster_floor_tells_whether_a_goal_can_be_reached(self):
-        self.assertIn("| 1 | missed | 1.20 |", self.line([70], [90], [120]))
-        self.assertIn("| 1 | out of reach | 0.90 |", self.line([70], [90], [80]))
-        self.assertIn("| 1 | missed | 0.60 |", self.line([70], [60], [50]))
+    def test_the_faster_floor_tells_whether_system_calls_are_the_bound(self):
+        self.assertIn("| 1 | not found | 1.20 |", self.line([70], [90], [120]))
+        self.assertIn("| 1 | system calls | 0.90 |", self.line([70], [90], [80]))
+        self.assertIn("| 1 | not found | 0.60 |", self.line([70], [60], [50]))
+
+    def test_a_cluster_without_a_disk_tells_whether_the_disk_or_the_processors_are_the_bound(self):
+        for rate, idle, bound in ((110, 0.1, "the disk"), (90, 0.1, "the processors"), (90, 0.3, "not found")):
+            diskless = measured("diskless-3", [rate], spent=SPENT | {"idle_share": idle})
+            self.assertIn(f"| 1 | {bound} |  | {rate / 100:.2f} |", self.line([70], [], [], diskless))
+
+    def test_reads_by_lease_tell_whether_the_round_trip_is_the_bound(self):
+        get, leased = Case("GET"), Case("GET", lease=True)
+        rows = summarize(measured(OURS, [80], get) + measured("valkey-sync", [100], get)
+                         + measured(OURS, [220], leased) + measured("valkey-sync", [200], leased))
+        self.assertIn("| GET, 50 clients | **0.80** | 1 | the round trip |  | 1.10 |", goals.goals(rows, "valkey"))
 
     def test_each_goal_has_a_line_on_the_page(self):
         text = page.text_of(result(everything()))
         for case, goal in GOALS.items():
-            self.assertIn(f"| {case.name} | **0.91** | {goal:g} | {'met' if goal < 0.91 else 'missed'} |", text)
+            self.assertIn(f"| {case.name} | **0.91** | {goal:g} | {'**met**' if goal < 0.91 else ''}", text)
 
     def test_the_node_thread_with_io_threads_is_divided_by_that_without(self):
         rows = summarize(measured("io-0", [1], part="threads")
                          + measured("io-2", [1], part="threads", spent=SPENT | {"node_thread": 3}))
         self.assertEqual(goals.node_thread(rows).split("\n")[2],
-                         "| SET, 50 clients | 10.0 | 3.00 | **0.30** | at most 0.4 | met |")
+                         "| SET, 50 clients | 2 | 10.0 | 3.00 | **0.30** | met |")
 
     def test_the_leaders_time_stands_beside_that_of_the_peer(self):
         rows = summarize(measured(OURS, [1]) + measured("valkey-sync", [1], spent=SPENT | {"leader_user": 5}))

@@ -54,11 +54,11 @@ def ask(port, *args):
 
 
 class Cluster:
-    def __init__(self, binary, nodes=3, options=(), environment=None):
+    def __init__(self, binary, nodes=3, options=(), environment=None, parent=None):
         self.binary = binary
         self.environment = {**os.environ, **(environment or {})}
         self.options = options
-        self.folder = tempfile.mkdtemp(prefix="holdfast-clients-")
+        self.folder = tempfile.mkdtemp(prefix="holdfast-clients-", dir=parent)
         ports = free_ports(2 * nodes)
         self.ports = dict(zip(range(1, nodes + 1), ports[:nodes]))
         self.peers = dict(zip(range(1, nodes + 1), ports[nodes:]))
