@@ -67,9 +67,9 @@ def verdict(case: Case, ours: Standing, floor: Standing | None, unhindered: Stan
 
 
 def without_the_wait(rows: list[Row], case: Case) -> Row | None:
-    if case.kind != "GET":
-        return find(rows, DISKLESS, case)
-    return None if case.lease else find(rows, OURS, dataclasses.replace(case, lease=True))
+    leased = dataclasses.replace(case, lease=True)
+    found: Row | None = find(rows, OURS, leased) if case.kind == "GET" else find(rows, DISKLESS, case)
+    return None if case.lease else found
 
 
 def goals(rows: list[Row], peer: str) -> str:
