@@ -402,6 +402,8 @@ void start_logging(const Options& options) {
 // Writes the waiting lines, and ends the process. If that takes longer than a second, nobody reads
 // them. Static objects are not destroyed; see server::ReadThreads.
 [[noreturn]] void finish_logging_and_exit(int exit_code) {
+  // This keeps the logger, so that neither of the threads that use it now destroys it.
+  const auto logger = spdlog::default_logger();
   std::promise<void> written;
   auto is_written = written.get_future();
   std::thread([&written] {
