@@ -77,6 +77,20 @@ void fit_clients_to_open_files(node::Options& options) {
   }
 }
 
+// A pool opens all its connections at once, for example after a failover. Each unfinished handshake
+// takes a file, so the limit is raised only if the process may open that many more.
+void allow_bursts(const node::Options& options, std::optional<Security>& clients,
+                  std::vector<Machine::FurtherPort>& further_ports) {
+  constexpr std::size_t kHandshakesMax = 2048;
+  const std::size_t files = (options.sentinel_listen ? 2 : 1) * options.max_clients +
+                            (1 + further_ports.size()) * kHandshakesMax;
+  if (!clients || make_room_for_clients(files) < files) return;
+  clients->handshakes_max = kHandshakesMax;
+  for (Machine::FurtherPort& further : further_ports) {
+    if (further.security) further.security->handshakes_max = kHandshakesMax;
+  }
+}
+
 // The parts that stay while the node reads its data, and when it starts again to join its cluster.
 struct Monitoring {
   explicit Monitoring(const node::Options& options)
@@ -139,6 +153,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
     spdlog::warn("--allow-plaintext: clients and nodes may connect without TLS and proof");
   }
   fit_clients_to_open_files(options);
+  allow_bursts(options, *client_security, *further_ports);
   warn_of_memory_limits();
   const auto clients_port = clients->local_endpoint().port();
   const auto peers_port = peers->local_endpoint().port();

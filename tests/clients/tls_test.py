@@ -1,7 +1,11 @@
 """Tests clients that connect with TLS, with the certificates of `holdfast certs`."""
 
+import contextlib
 import os
+import resource
 import shutil
+import socket
+import ssl
 import subprocess
 import tempfile
 import unittest
@@ -39,6 +43,18 @@ class Tls(unittest.TestCase):
         done = subprocess.run([*command, str(self.port), f"{self.certs}/ca.crt"],
                               stdout=subprocess.PIPE, text=True, timeout=120)
         return done.stdout.split()
+
+    def test_a_pool_may_open_hundreds_of_connections_before_its_first_handshake(self):
+        if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16_384:
+            self.skipTest("the hard limit of open files is low")
+        context = ssl.create_default_context(cafile=f"{self.certs}/ca.crt")
+        with contextlib.ExitStack() as stack:
+            pool = [stack.enter_context(socket.create_connection((HOST, self.port), 60)) for _ in range(500)]
+            # When the newest connection has its answer, the server has accepted all of them.
+            for connection in (pool[-1], pool[0]):
+                with context.wrap_socket(connection, server_hostname=HOST) as secured:
+                    secured.sendall(b"PING\r\n")
+                    self.assertEqual(secured.recv(100), b"+PONG\r\n")
 
     def test_redis_cli(self):
         command = ["redis-cli", "-h", HOST, "-p", str(self.port), "--tls",

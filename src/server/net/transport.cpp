@@ -19,7 +19,6 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr std::size_t kHandshakesMax = 128;  // with others that have connected, unfinished
 constexpr auto kFilesCheckInterval = std::chrono::seconds(1);
 constexpr int kHandshakePriority = 10;  // as for `nice`: the threads that serve clients come first
 
@@ -156,7 +155,7 @@ class Transport::Secure {
     const auto handshake = std::make_shared<Handshake>(std::move(channel), is_accepted,
                                                        security_.allows_plaintext, std::move(done));
     if (is_accepted) {
-      if (handshakes_.size() >= kHandshakesMax) make_room();
+      if (handshakes_.size() >= security_.handshakes_max) make_room();
       handshakes_.push_back(handshake);
     }
     handshake->start();

@@ -30,6 +30,7 @@ struct Security {
   tls::Use use = {};                        // of the certificate in `files`
   // Also accepts connections without TLS, while a cluster changes from one to the other.
   bool allows_plaintext = false;
+  std::size_t handshakes_max = 128;  // with others that have connected, unfinished
   // If set, is called on another thread when `files` have made a new context.
   std::function<void(const tls::Context&)> renewed = {};
 };
