@@ -74,17 +74,16 @@ class Installed(unittest.TestCase):
         self.run_example(self.build_example("find_package", f"-DCMAKE_PREFIX_PATH={prefix}"))
 
     def test_ClientByFetchContent_SurvivesAFailover(self):
-        if not arguments.fetch:
-            self.skipTest("it compiles the client; see scripts/check-chroot")
-        self.run_example(self.build_example("FetchContent"))
+        from_this_tree = [] if arguments.fetch else [f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={ROOT}"]
+        self.run_example(self.build_example("FetchContent", *from_this_tree))
 
     def build_example(self, way, *options):
         """Makes a project of the lines that docs/install.md shows."""
         blocks = re.findall(r"```cmake\n(.*?)```", (ROOT / "docs/install.md").read_text(), re.DOTALL)
         text = blocks[0]
         if way == "FetchContent":
-            fetch = re.sub(r"GIT_REPOSITORY \S+ GIT_TAG \w+", "GIT_REPOSITORY {} GIT_TAG {}".format(*arguments.fetch),
-                           blocks[1])
+            url, branch = arguments.fetch or (ROOT, "main")
+            fetch = re.sub(r"GIT_REPOSITORY \S+ GIT_TAG \w+", f"GIT_REPOSITORY {url} GIT_TAG {branch}", blocks[1])
             text = re.sub(r"find_package.*\n", fetch, text)
         project = scratch / way
         project.mkdir()
@@ -118,7 +117,7 @@ if __name__ == "__main__":
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("--build", help="install this build folder into a temporary one")
     source.add_argument("--prefix", type=pathlib.Path, help="Holdfast is installed here")
-    parser.add_argument("--fetch", nargs=2, metavar=("URL", "BRANCH"), help="also try FetchContent")
+    parser.add_argument("--fetch", nargs=2, metavar=("URL", "BRANCH"), help="the source for FetchContent (default: this tree)")
     arguments = parser.parse_args()
     with contextlib.ExitStack() as stack:
         scratch = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
