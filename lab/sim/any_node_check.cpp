@@ -120,8 +120,11 @@ void AnyNodeCheck::return_token(Worker& worker) {
 }
 
 // Two workers use the leader, so that one of them always waits there.
+//
+// A worker does not wait for the token while its node lags, after a reordered message or during a
+// sync that a fault has left behind. So only an unfairness that lasts is a violation.
 void AnyNodeCheck::check_waiters() {
-  constexpr int kRounds = 8;
+  constexpr int kRounds = 8, kTrials = 8;
   if (!is_steady() || !cluster_.leader()) return;
   std::list<Worker> workers;
   for (const NodeId node : members_) take_token(workers.emplace_back(cluster_, node));
@@ -129,14 +132,19 @@ void AnyNodeCheck::check_waiters() {
   cluster_.run_for(kAskPause);
   has_lost_token_ |= last_number(call(members_.front(), {"RPUSH", "token", "t"})) != 1;
   const int turns = kRounds * static_cast<int>(workers.size());
-  cluster_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
-  if (has_lost_token_ || !is_steady()) return;
-  for (const Worker& worker : workers) {
-    if (worker.turns >= kRounds / 2) continue;
-    throw Monitor::Violation(fmt::format("a worker at node {} starves: it had {} of {} turns",
-                                         worker.node.value(), worker.turns, turns_));
+  for (int trial = 1;; ++trial) {
+    cluster_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
+    if (has_lost_token_ || !is_steady()) return;
+    const Worker& last = *std::ranges::min_element(workers, {}, &Worker::turns);
+    if (last.turns >= kRounds / 2) return counters_.add("checks of waiters' turns");
+    if (trial == kTrials) {
+      throw Monitor::Violation(fmt::format("a worker at node {} starves: it had {} of {} turns",
+                                           last.node.value(), last.turns, turns_));
+    }
+    cluster_.run_for(std::chrono::seconds(1));
+    turns_ = 0;
+    for (Worker& worker : workers) worker.turns = 0;
   }
-  counters_.add("checks of waiters' turns");
 }
 
 }  // namespace holdfast::sim
