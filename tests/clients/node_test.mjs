@@ -90,10 +90,10 @@ test("node-redis with maintNotifications goes where MOVING says, and no request 
   await operator.sendCommand(["RAFT", "TRANSFER"]);
   let increments = 0;
   const deadline = Date.now() + 60_000;
-  while ((await node()) === first && Date.now() < deadline) {
+  do {
     const sent = Array.from({ length: 20 }, () => client.incr("moving"));
     increments += (await Promise.all(sent)).length;
-  }
+  } while ((await node()) === first && Date.now() < deadline);
   assert.notEqual(await node(), first);
   assert.equal(await client.get("moving"), String(increments));
   assert.deepEqual(errors, []);
