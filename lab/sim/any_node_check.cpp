@@ -122,7 +122,8 @@ void AnyNodeCheck::return_token(Worker& worker) {
 // Two workers use the leader, so that one of them always waits there.
 //
 // A worker does not wait for the token while its node lags, after a reordered message or during a
-// sync that a fault has left behind. So only an unfairness that lasts is a violation.
+// sync that a fault has left behind. So a bad trial is repeated. Then one must be nearly
+// even, because chance alone would pass one of many.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
   if (!is_steady() || !cluster_.leader()) return;
@@ -136,7 +137,8 @@ void AnyNodeCheck::check_waiters() {
     cluster_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
     if (has_lost_token_ || !is_steady()) return;
     const Worker& last = *std::ranges::min_element(workers, {}, &Worker::turns);
-    if (last.turns >= kRounds / 2) return counters_.add("checks of waiters' turns");
+    const int least = trial == 1 ? kRounds / 2 : kRounds - 1;
+    if (last.turns >= least) return counters_.add("checks of waiters' turns");
     if (trial == kTrials) {
       throw Monitor::Violation(fmt::format("a worker at node {} starves: it had {} of {} turns",
                                            last.node.value(), last.turns, turns_));

@@ -36,7 +36,7 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
 // node that was removed while it joined. The checks did not expect two membership changes in one
 // turn, or a majority of wrong clocks.
 TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {320, 497, 844, 1031, 3065, 6948, 11731}) {
+  for (const std::uint64_t seed : {320, 497, 844, 1031, 3065, 5454, 6948, 11731}) {
     const RunResult result = run(Plan::draw(seed));
     EXPECT_FALSE(result.violation)
         << "holdfast-lab sim --seed " << seed << ": " << *result.violation;
