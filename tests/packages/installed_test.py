@@ -117,7 +117,7 @@ if __name__ == "__main__":
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("--build", help="install this build folder into a temporary one")
     source.add_argument("--prefix", type=pathlib.Path, help="Holdfast is installed here")
-    parser.add_argument("--fetch", nargs=2, metavar=("URL", "BRANCH"), help="the source for FetchContent (default: this tree)")
+    parser.add_argument("--fetch", nargs=2, metavar=("URL", "BRANCH"), help="for FetchContent, instead of this tree")
     arguments = parser.parse_args()
     with contextlib.ExitStack() as stack:
         scratch = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
