@@ -122,8 +122,8 @@ void AnyNodeCheck::return_token(Worker& worker) {
 // Two workers use the leader, so that one of them always waits there.
 //
 // A worker does not wait for the token while its node lags, after a reordered message or during a
-// sync that a fault has left behind. So a bad trial is repeated. Then one must be nearly
-// even, because chance alone would pass one of many.
+// stalled sync. So a bad trial is repeated. A later one must be nearly even, because chance alone
+// would pass one of many.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
   if (!is_steady() || !cluster_.leader()) return;
