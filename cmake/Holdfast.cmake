@@ -28,11 +28,8 @@ if(PROJECT_IS_TOP_LEVEL)
         CCACHE_SLOPPINESS=pch_defines,time_macros ${HOLDFAST_CCACHE})
     add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
   endif()
-  find_program(HOLDFAST_MOLD mold)
-  # A cross compiler does not find mold.
-  if(HOLDFAST_MOLD AND NOT CMAKE_CROSSCOMPILING)
-    add_link_options(-fuse-ld=mold)
-  endif()
+  # The linker stays the compiler's own. mold saves a second for each program, but before 2.4 it now
+  # and then writes one that the loader refuses, depending on the size of the code (its issue 1151).
 endif()
 
 add_library(holdfast_flags INTERFACE)
