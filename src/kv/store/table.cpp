@@ -41,9 +41,9 @@ inline unsigned Table::Bucket::matches(Tag tag) const {
 }
 
 Table::Iterator Table::Iterator::first_from(Bucket* bucket, int index) {
-  constexpr unsigned kAll = (1U << kBucketEntries) - 1;
+  constexpr unsigned kAllEntries = (1U << kBucketEntries) - 1;
   for (;; ++bucket, index = 0) {
-    const unsigned used = (bucket->matches(kFree) ^ kAll) >> index;
+    const unsigned used = (bucket->matches(kFree) ^ kAllEntries) >> index;
     if (used != 0) return {bucket, index + std::countr_zero(used)};
     if (bucket->is_last) return {};
   }
