@@ -24,7 +24,7 @@ StreamConditions unreliable_streams() {
 }
 
 StartProgram start_servers(const KvSetting& setting) {
-  return start_node([setting](NodeId) {
+  return start_node([setting](NodeId id) {
     node::Options options;
     for (std::uint64_t n = 1; n <= setting.servers; ++n) {
       options.cluster.emplace(NodeId(n), address_of(NodeId(n)));
@@ -32,6 +32,7 @@ StartProgram start_servers(const KvSetting& setting) {
     options.replica.snapshot_log_bytes = setting.max_raft_state.value_or(SIZE_MAX);
     options.replica.snapshot_log_states = 0;
     options.replica.raft.log_tail_bytes = 0;
+    if (setting.configure) setting.configure(id, options);
     return options;
   });
 }

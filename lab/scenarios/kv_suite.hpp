@@ -26,6 +26,7 @@ struct KvSetting {
   DiskSpeed disk_speed = {.sync_min = std::chrono::milliseconds(2),
                           .sync_max = std::chrono::milliseconds(20)};
   Duration time_limit = std::chrono::seconds(120);
+  std::function<void(NodeId, node::Options&)> configure = {};  // is called at each start
 };
 
 // The functions of the MIT 6.5840 key/value test suite (its `config`), with the times and counts of
@@ -129,5 +130,6 @@ std::span<const Scenario> kv_4a();
 std::span<const Scenario> kv_4b();
 std::span<const Scenario> kv_lab2();
 std::span<const Scenario> kv_slow_disk();
+std::span<const Scenario> kv_eviction();
 
 }  // namespace holdfast::sim

@@ -111,7 +111,7 @@ void CacheClient::later(Duration at_most, std::function<void()> then) {
 
 void CacheClient::ask(const Commands& commands, Then then) {
   checker_->ask(commands, [this, then = std::move(then)](const auto& reply) {
-    if (!reply || checker_->errors() > 0) {
+    if (!reply || !checker_->error().empty()) {
       return later(std::chrono::milliseconds(500), [this] { begin_round(); });
     }
     const auto* number = std::get_if<std::int64_t>(&reply->value);

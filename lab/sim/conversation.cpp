@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "resp/reply_writer.hpp"
+#include "sim/recorder.hpp"
 
 namespace holdfast::sim {
 
@@ -37,7 +38,8 @@ void Conversation::stream_received(StreamId /*id*/, std::string_view bytes) {
   parser_.feed(bytes);
   while (replies_awaited_ > 0 && parser_.next() == resp::ReplyParser::Event::kReply) {
     resp::Value reply = parser_.take();
-    if (reply.is_error()) ++errors_;
+    const std::string* error = error_text(reply);
+    if (error != nullptr && error_.empty()) error_ = *error;
     if (--replies_awaited_ == 0) return finish(std::move(reply));
   }
 }

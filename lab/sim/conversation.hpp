@@ -27,7 +27,8 @@ class Conversation final : private StreamEnd {
   // REQUIRES: the callback of the last call was called.
   void ask(const Commands& commands, Callback callback);
   bool is_open() const { return stream_ != 0; }
-  std::size_t errors() const { return errors_; }  // among all replies so far
+  // The first error among all replies so far; empty if there was none.
+  const std::string& error() const { return error_; }
 
  private:
   void finish(std::optional<resp::Value> reply);
@@ -40,7 +41,7 @@ class Conversation final : private StreamEnd {
   bool is_connected_ = false;
   std::string unsent_;
   std::size_t replies_awaited_ = 0;
-  std::size_t errors_ = 0;
+  std::string error_;
   Callback callback_;
   resp::ReplyParser parser_;
 };

@@ -70,11 +70,13 @@ enum class Bug : std::uint8_t {
   kRightsOnlyAtArrival,
   kCacheInAllDatabases,
   kLateEvictionApplied,
+  kFeedCountsAsEvictable,
   // replica
   kReadBeforeApplied,
   kUnknownCalledFailed,
   kRefusedButKept,
   kOwnClockTrusted,
+  kShrinkingHoldsWrites,
   // frontend
   kReadOvertakesWrite,
   kRivalsIgnored,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.hpp"
+
 namespace holdfast::replica {
 
 namespace {
@@ -30,13 +32,22 @@ void Evictor::end_turn(Instant now, const raft::Core& core, std::vector<Outgoing
   eviction.index_more();
   if (now < reported_at_ + kReadsPause) return;
   std::string reads = eviction.take_reads();
-  const bool tells_limit = eviction.settings().has_policy() && now >= reported_at_ + kLimitPause;
-  if (reads.empty() && !tells_limit) return;
+  if (reads.empty() && !must_tell_limit(now)) return;
   reported_at_ = now;
-  const wire::CacheReport report{limit_.own_bytes(), Payload(std::move(reads))};
+  reported_limit_ = limit_.own_bytes();
+  const wire::CacheReport report{reported_limit_, Payload(std::move(reads))};
   for (const raft::Member& member : core.membership().members) {
     if (member.id != core.id()) messages.push_back({member.id, report});
   }
+}
+
+// A limit that is new or much lower is told at once. Until the leader evicts by it, the clients of
+// this node may get OOM.
+bool Evictor::must_tell_limit(Instant now) const {
+  if (!machine_.eviction().settings().has_policy()) return false;
+  const std::uint64_t limit = limit_.own_bytes();
+  const bool is_lower = reported_limit_ == 0 || limit < reported_limit_ - reported_limit_ / 20;
+  return (limit != 0 && is_lower) || now >= reported_at_ + kLimitPause;
 }
 
 std::vector<CacheStatus> Evictor::describe() const {
@@ -123,7 +134,8 @@ std::size_t Evictor::write_room() {
     const auto [bytes, budget] = fill_of(cache);
     if (budget == 0) continue;
     const auto before = bytes_before_.find(cache.number);
-    const bool has_grown = before != bytes_before_.end() && bytes >= before->second;
+    const bool has_grown = before == bytes_before_.end() ? planted(Bug::kShrinkingHoldsWrites)
+                                                         : bytes >= before->second;
     if (bytes >= budget && has_grown && bytes_being_evicted(cache) > 0) return 0;
     const std::uint64_t free = budget - std::min(bytes, budget);
     room = std::min(room, std::max(free / kGrowthPerLogByte, kWriteRoomMin));

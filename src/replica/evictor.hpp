@@ -57,6 +57,7 @@ class Evictor {
     std::uint64_t bytes = 0;
   };
 
+  bool must_tell_limit(Instant now) const;
   Fill fill_of(const kv::Cache& cache) const;
   std::uint64_t bytes_being_evicted(const kv::Cache& cache) const;
   std::uint64_t bytes_to_evict(const kv::Cache& cache) const;
@@ -71,6 +72,7 @@ class Evictor {
   std::size_t last_cache_ = 0;                         // the caches take turns
   bool found_none_ = false;                            // in the last call of next_batch()
   Instant reported_at_;
+  std::uint64_t reported_limit_ = 0;
 };
 
 }  // namespace holdfast::replica

@@ -85,24 +85,38 @@ constexpr auto kHunts = std::to_array<Hunt>({
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
-// The events of Raft figure 8 are too rare for a swarm.
-TEST(PlantedCommitOldTerm, IsFoundByFigure8Slow) {
-  const auto all = raft_scenarios();
-  const auto slow = std::ranges::find(all, "Figure8Slow", &Scenario::name);
-  ASSERT_NE(slow, all.end());
-  plant(Bug::kCommitOldTerm);
+// Returns why the scenario fails with one of the first seeds, or an empty text.
+std::string failure_with(Bug bug, std::span<const Scenario> suite, std::string_view name,
+                         std::uint64_t seeds) {
+  const auto scenario = std::ranges::find(suite, name, &Scenario::name);
+  if (scenario == suite.end()) return {};
+  plant(bug);
   std::string failure;
-  for (std::uint64_t seed = 1; seed <= 50 && failure.empty(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds && failure.empty(); ++seed) {
     try {
       ScenarioRun run;
       run.seed = seed;
-      slow->run(run);
+      scenario->run(run);
     } catch (const std::exception& failed) {
       failure = failed.what();
     }
   }
   plant(Bug::kNone);
-  EXPECT_NE(failure, "");
+  return failure;
+}
+
+// The events of Raft figure 8 are too rare for a swarm.
+TEST(PlantedCommitOldTerm, IsFoundByFigure8Slow) {
+  EXPECT_NE(failure_with(Bug::kCommitOldTerm, raft_scenarios(), "Figure8Slow", 50), "");
+}
+
+// These bugs need more data than a swarm writes.
+TEST(PlantedInEviction, Bugs_AreFoundByScenarios) {
+  EXPECT_EQ(failure_with(Bug::kFeedCountsAsEvictable, kv_scenarios(), "FeedFillsTheMemory", 3),
+            "a feed has outgrown maxmemory");
+  EXPECT_EQ(
+      failure_with(Bug::kShrinkingHoldsWrites, kv_scenarios(), "WritesPassAShrinkingCache", 3),
+      "a write waited until the cache had shrunk");
 }
 
 // A node must restart within a lease, while another one can't reach the leader. Fewer than one seed

@@ -69,6 +69,7 @@ bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
 }
 
 std::uint64_t Eviction::feed_bytes(const Cache& cache) const {
+  if (planted(Bug::kFeedCountsAsEvictable)) return 0;
   std::uint64_t bytes = 0;
   for (const Feed& feed : feeds_) {
     const Keyspace& keyspace = std::as_const(databases_)[feed.database];
