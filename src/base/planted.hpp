@@ -91,6 +91,14 @@ enum class Bug : std::uint8_t {
   kDeadSubscribersCounted,
   // client
   kRetryUnderNewNumber,
+  kForeignNodeAccepted,
+  kHungNodeAwaited,
+  // tools
+  kBackupOfStaleNode,
+  kArchiveClaimsTooMuch,
+  kSwitchOverBeforeLastWrite,
+  kReplaceAfterSwitchOver,
+  kWatchIgnoresGap,
 };
 
 struct PlantedBug {
