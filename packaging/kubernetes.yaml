@@ -75,7 +75,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.3.0  # build it from the Dockerfile, and name your registry here
+          image: holdfast:0.4.0  # build it from the Dockerfile, and name your registry here
           # The pod holdfast-0 is node 1.
           command:
             - /bin/sh
