@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/bootstrap.hpp"
+#include "replica/restored_cluster.hpp"
 
 namespace holdfast::node {
 
@@ -36,7 +37,14 @@ void Birth::maybe_begin_cluster() {
     return;
   }
   if (bootstrap.founder() != node_.options.id) return;
-  const raft::Membership membership = bootstrap.membership(prng_.next() | 1);
+  if (bootstrap.has_backup() && !bootstrap.can_renumber()) {
+    node_.log(LogLevel::kWarning,
+              "a node runs a version of Holdfast before 0.4.0, so revisions and the numbers of feeds "
+              "go on at those of the backup, and may repeat. To avoid that, upgrade all nodes and "
+              "restore them again");
+  }
+  const raft::Membership membership = bootstrap.membership(
+      replica::new_cluster_id(prng_.next(), bootstrap.has_backup() && bootstrap.can_renumber()));
   node_.log(LogLevel::kInfo, "a new cluster begins: {}", raft::to_string(membership));
   first_nodes_.clear();
   node_.replica.begin_cluster(now, membership);

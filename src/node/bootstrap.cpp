@@ -1,6 +1,9 @@
 #include "node/bootstrap.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "kv/core/rules.hpp"
 
 namespace holdfast::node {
 
@@ -26,6 +29,11 @@ std::vector<NodeId> Bootstrap::restored() const {
 
 bool Bootstrap::has_restored_majority() const {
   return 2 * restored().size() > first_nodes_.size();
+}
+
+bool Bootstrap::can_renumber() const {
+  return std::ranges::all_of(
+      hellos_, [](const auto& node) { return node.second.rules >= kv::kRulesOfSafeTools; });
 }
 
 NodeId Bootstrap::founder() const {

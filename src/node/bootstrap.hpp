@@ -27,6 +27,9 @@ class Bootstrap {
   bool is_complete() const { return hellos_.size() == first_nodes_.size(); }
   // Whether the cluster may begin although nodes are missing.
   bool has_restored_majority() const;
+  // Whether the cluster begins with a backup, and whether all nodes with a hello know kv::Renumber.
+  bool has_backup() const { return !restored().empty(); }
+  bool can_renumber() const;
   // The node that begins the cluster: the one with the lowest id among those with the backup's
   // data, if there are any, otherwise among all.
   NodeId founder() const;

@@ -7,6 +7,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "kv/machine/transaction.hpp"
+#include "replica/restored_cluster.hpp"
 
 namespace holdfast::replica {
 
@@ -55,6 +56,7 @@ void Proposer::receive(NodeId from, const wire::Forward& forward, std::vector<st
   const auto source = [](const kv::Batch& b) {
     return std::visit(Overload{[](const kv::RaiseRules&) { return NodeId(); },
                                [](const kv::Evict&) { return NodeId(); },
+                               [](const kv::Renumber&) { return NodeId(); },
                                [](const auto& sent) { return sent.source; }},
                       b);
   };
@@ -70,6 +72,7 @@ void Proposer::step(Instant now) {
   if (core_.is_leader()) {
     if (is_gathering(now)) return;
     if (!core_.is_transferring() && !core_.is_disk_behind()) {
+      maybe_renumber(now);
       propose_victims(now);
       return propose_writes(now);
     }
@@ -126,6 +129,26 @@ std::string Proposer::entry_header(Instant now) {
   Writer writer(header);
   kv::put_entry_header({cluster_time_ms(now), clock_.take_leaderless_ms()}, writer);
   return header;
+}
+
+// Each leader of a restored cluster begins with this batch, until one of them has committed it. The
+// founder has made sure that the members know it. These entries leave the time as it is, so that no
+// key expires while the feeds still have their old numbers.
+void Proposer::maybe_renumber(Instant now) {
+  const std::uint64_t cluster = core_.membership().cluster;
+  if (last_proposed_ || !is_restored_cluster(cluster) || machine_.renumbered_cluster() == cluster) {
+    return;
+  }
+  if (config_.rules < kv::kRulesOfSafeTools) return;
+  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{kv::kRulesOfSafeTools}),
+                                 kv::Batch(kv::Renumber{cluster, cluster_time_ms(now)})}) {
+    std::string payload;
+    Writer writer(payload);
+    kv::put_entry_header({.cluster_ms = machine_.cluster_time_ms()}, writer);
+    kv::put_batch(batch, writer);
+    propose(now, std::move(payload));
+  }
+  rules_proposed_at_ = last_proposed_;
 }
 
 // The victims come before the writes of this step, which might change them.

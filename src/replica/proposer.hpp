@@ -50,6 +50,7 @@ class Proposer {
   bool is_awaited() const { return is_awaited_; }
 
  private:
+  void maybe_renumber(Instant now);
   void propose_victims(Instant now);
   void propose_writes(Instant now);
   std::string entry_header(Instant now);

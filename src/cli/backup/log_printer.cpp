@@ -95,7 +95,11 @@ Content describe_batch(std::string_view payload) {
                        fmt::format("\n           the rules become version {}", raise.version);
                    commands.push_back(boost::json::object{{"raises_rules_to", raise.version}});
                  },
-                 [&](const kv::Evict& evict) { add_victims(evict, content, commands); }},
+                 [&](const kv::Evict& evict) { add_victims(evict, content, commands); },
+                 [&](const kv::Renumber&) {
+                   content.text += "\n           the numbers go on above those before the restore";
+                   commands.push_back(boost::json::object{{"renumbers", true}});
+                 }},
         *batch);
   }
   content.json["commands"] = std::move(commands);

@@ -13,7 +13,8 @@ enum class BatchKind : std::uint8_t {
   kOpen = 2,
   kRules = 3,
   kCommandsWithBudget = 4,
-  kEvict = 5
+  kEvict = 5,
+  kRenumber = 6
 };
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
@@ -59,6 +60,12 @@ std::optional<Batch> get_evict(Reader& in) {
   Reader victims(batch.victims);
   while (victims.ok() && !victims.at_end()) get_victim(victims);
   if (!victims.ok()) in.fail();
+  if (!in.ok()) return std::nullopt;
+  return batch;
+}
+
+std::optional<Batch> get_renumber(Reader& in) {
+  const Renumber batch{.cluster = in.u64(), .cluster_ms = in.u64()};
   if (!in.ok()) return std::nullopt;
   return batch;
 }
@@ -143,6 +150,11 @@ void put_batch(const Batch& batch, Writer& out) {
                    out.put(static_cast<std::uint8_t>(BatchKind::kEvict));
                    out.put_bytes(b.victims);
                  },
+                 [&](const Renumber& b) {
+                   out.put(static_cast<std::uint8_t>(BatchKind::kRenumber));
+                   out.put(b.cluster);
+                   out.put(b.cluster_ms);
+                 },
              },
              batch);
 }
@@ -159,6 +171,8 @@ std::optional<Batch> get_validated_batch(Reader& in) {
       return get_raise_rules(in);
     case BatchKind::kEvict:
       return get_evict(in);
+    case BatchKind::kRenumber:
+      return get_renumber(in);
   }
   in.fail();
   return std::nullopt;

@@ -62,7 +62,15 @@ struct Victim {
 void put_victim(const Victim& victim, Writer& out);
 Victim get_victim(Reader& in);
 
-using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules, Evict>;
+// Precedes all writes of a cluster that began with a backup. Revisions, the numbers of feeds and the
+// ids of sessions go on above those that the lost cluster can have given out, and all feeds get
+// `reset`. It has an effect only once for each cluster. From kRulesOfSafeTools on.
+struct Renumber {
+  std::uint64_t cluster = 0;     // the id of the new cluster
+  std::uint64_t cluster_ms = 0;  // the new numbers are derived from this time
+};
+
+using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules, Evict, Renumber>;
 
 // How far the commands of a source node have been applied. The epoch is zero if the node has never
 // opened one.

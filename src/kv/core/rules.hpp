@@ -40,7 +40,11 @@ inline constexpr std::uint32_t kRulesBeyondStrings = 4;
 //  - Caches (see CacheSettings), the batch Evict, and the peer message wire::CacheReport.
 inline constexpr std::uint32_t kRulesAtRealSize = 5;
 
-inline constexpr std::uint32_t kRules = kRulesAtRealSize;  // the newest that this version knows
+// Version 6 adds:
+//  - The batch Renumber and its state.
+inline constexpr std::uint32_t kRulesOfSafeTools = 6;
+
+inline constexpr std::uint32_t kRules = kRulesOfSafeTools;  // the newest that this version knows
 
 constexpr bool are_unreleased_rules(std::uint32_t rules) {
   return rules > kFirstRules && rules < kRulesBeyondStrings;

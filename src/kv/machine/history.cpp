@@ -46,6 +46,10 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
       out.put_bytes(caches.policy());
     }
   }
+  if (rules >= kRulesOfSafeTools) {
+    out.put(renumbered_cluster);
+    out.put(databases.revision_floor());
+  }
   for (const auto& [id, source] : sources) {
     out.put(id);
     out.put(source.epoch);

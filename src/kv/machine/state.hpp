@@ -32,6 +32,7 @@ struct State {
   void apply(const OpenEpoch& batch, ApplyEvents& events);
   void apply(const RaiseRules& batch, ApplyEvents& events);
   void apply(const Evict& batch, ApplyEvents& events);
+  void apply(const Renumber& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
   // Appends the changes of a request or of advance() to the feeds, and prepares for the next ones.
   void update_feeds();
@@ -60,6 +61,7 @@ struct State {
   FeedWriter feed_writer{feeds, databases};
   Eviction eviction{databases, feeds};
   Sources sources;
+  std::uint64_t renumbered_cluster = 0;  // of the last Renumber
   Journal journal{databases, scripts, libraries, notifier};
 
   std::uint64_t cluster_time_ms = 0;

@@ -31,6 +31,9 @@ bool StateBuilder::load(StateHeader header) {
     if (revisions.last > Entry::kRevisionMax / 2) return false;
     state_->databases[number++].restore_revisions(revisions);
   }
+  if (header.revision_floor > Entry::kRevisionMax / 2) return false;
+  state_->databases.set_revision_floor(header.revision_floor);
+  state_->renumbered_cluster = header.renumbered_cluster;
   state_->sessions.restore_last_id(header.last_session_id);
   state_->sources = std::move(header.sources);
   state_->rules = header.rules;

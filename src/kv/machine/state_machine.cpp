@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "base/check.hpp"
@@ -30,6 +31,19 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
     if (auto refusal = refuse_newer(parse_logged_call(words), rules)) return refusal;
   }
   return std::nullopt;
+}
+
+// Returns a number above all that any cluster has given out until this time. A backup does not tell
+// how far its cluster has come, or whether it was restored before, so only the time can tell. The
+// result grows faster than a database can change, and stays below 2^53, up to which Lua and
+// JavaScript count exactly. It grows from January 2024 until 2092.
+std::uint64_t floor_at(std::uint64_t cluster_ms) {
+  constexpr std::uint64_t kZeroMs = 1'704'067'200'000;
+  constexpr std::uint64_t kPerMs = 4096;
+  constexpr std::uint64_t kFloorMin = std::uint64_t{1} << 40;
+  constexpr std::uint64_t kFloorMax = (std::uint64_t{1} << 53) - (std::uint64_t{1} << 47);
+  const std::uint64_t ms = std::max(cluster_ms, kZeroMs) - kZeroMs;
+  return std::clamp(ms, kFloorMin / kPerMs, kFloorMax / kPerMs) * kPerMs;
 }
 
 }  // namespace
@@ -192,6 +206,20 @@ void State::apply(const Evict& batch, ApplyEvents&) {
   update_feeds();
 }
 
+void State::apply(const Renumber& batch, ApplyEvents&) {
+  if (rules < kRulesOfSafeTools) return;
+  if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
+  const std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
+  databases.set_revision_floor(floor);
+  sessions.restore_last_id(std::max(sessions.last_id(), floor));
+  feeds.skip_to(floor);
+  std::set<std::uint32_t> with_feeds;
+  for (const Feed& feed : feeds) with_feeds.insert(feed.database);
+  for (const std::uint32_t number : with_feeds) {
+    feed_writer.note_change(number, std::nullopt, KeyChange::kWritten);
+  }
+}
+
 StateMachine::StateMachine(Limits limits) : state_(std::make_unique<State>(limits)) {}
 StateMachine::StateMachine(std::unique_ptr<State> state) : state_(std::move(state)) {}
 StateMachine::~StateMachine() = default;
@@ -338,6 +366,10 @@ const Subscribers& StateMachine::subscribers() const {
 
 std::uint32_t StateMachine::rules() const {
   return state_->rules;
+}
+
+std::uint64_t StateMachine::renumbered_cluster() const {
+  return state_->renumbered_cluster;
 }
 
 std::uint64_t StateMachine::digest() {

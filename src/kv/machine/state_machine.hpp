@@ -106,6 +106,7 @@ class StateMachine {
   // The rules in force; see kRules. If this version does not know them, it must apply no further
   // entry.
   std::uint32_t rules() const;
+  std::uint64_t renumbered_cluster() const;  // of the last Renumber; zero if there was none
   // The setting notify-keyspace-events, which is the same on all nodes.
   const EventSetting& key_events() const;
   const RequestLimits& request_limits() const;

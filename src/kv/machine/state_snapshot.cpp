@@ -92,7 +92,9 @@ void StateMachine::begin_snapshot() {
               .subscribers = state.subscribers.encoded(),
               .import = state.import,
               .feeds = state.feeds.encoded(),
-              .caches = state.databases.cache_settings()},
+              .caches = state.databases.cache_settings(),
+              .renumbered_cluster = state.renumbered_cluster,
+              .revision_floor = state.databases.revision_floor()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

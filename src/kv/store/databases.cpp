@@ -17,6 +17,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     Keyspace& keyspace = keyspaces_.emplace_back();
     keyspace.advance(now_ms, 0);
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
+    keyspace.set_revision_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
     keyspace.follow_caches(caches_);
     if (is_in_step_) keyspace.begin_step();
@@ -41,6 +42,11 @@ void Databases::advance(std::uint64_t now_ms, std::size_t count) {
 
 void Databases::hold_expiry(bool holds) {
   for (Keyspace& keyspace : keyspaces_) keyspace.hold_expiry(holds);
+}
+
+void Databases::set_revision_floor(std::uint64_t floor) {
+  revision_floor_ = floor;
+  for (Keyspace& keyspace : keyspaces_) keyspace.set_revision_floor(floor);
 }
 
 void Databases::declare(CacheSettings settings) {
@@ -76,7 +82,7 @@ void Databases::swap(std::uint32_t first, std::uint32_t second) {
   if (is_in_step_) swaps_.emplace_back(first, second);
   Keyspace& one = (*this)[first];
   Keyspace& other = (*this)[second];
-  const std::uint64_t revision = std::max(one.revision(), other.revision()) + 1;
+  const std::uint64_t revision = std::max({one.revision(), other.revision(), revision_floor_}) + 1;
   one.change_all(revision);
   other.change_all(revision);
 }

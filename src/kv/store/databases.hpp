@@ -39,6 +39,9 @@ class Databases {
   // REQUIRES: the time does not go back.
   void advance(std::uint64_t now_ms, std::size_t count);
   void hold_expiry(bool holds);  // see Keyspace::expired_until_ms()
+  // All further revisions are above `floor`, also in databases that are not in use yet.
+  void set_revision_floor(std::uint64_t floor);
+  std::uint64_t revision_floor() const { return revision_floor_; }
   // Declares the caches. If only their budgets or policies change, they keep what they know about
   // their keys. Otherwise they begin empty; see Keyspace::index_caches().
   void declare(CacheSettings settings);
@@ -78,6 +81,7 @@ class Databases {
 
   std::deque<Keyspace> keyspaces_;  // never empty
   const Notifier* notifier_ = nullptr;
+  std::uint64_t revision_floor_ = 0;
   CacheSettings cache_settings_;
   std::vector<Cache> caches_;  // the keyspaces point to them
   bool is_in_step_ = false;

@@ -70,6 +70,11 @@ void Feeds::keep_streams(std::uint32_t first, std::uint32_t second, Databases& d
   }
 }
 
+void Feeds::skip_to(std::uint64_t floor) {
+  above_dropped_ = std::max(above_dropped_, floor);
+  for (Feed& feed : feeds_) feed.last = std::max(feed.last, floor);
+}
+
 std::string Feeds::encoded() const {
   std::string bytes;
   if (feeds_.empty() && above_dropped_ == 0) return bytes;

@@ -63,6 +63,8 @@ class Feeds {
   void drop_expired(std::uint64_t session_time_ms, Databases& databases);
   // A feed belongs to the number of its database. So after SWAPDB, this moves the streams back.
   void keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const;
+  // All further entries, also those of new feeds, get numbers above `floor`.
+  void skip_to(std::uint64_t floor);
 
   // For snapshots and digests; empty if there has never been a feed. restore() returns false if the
   // bytes are malformed.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -20,7 +21,13 @@ struct Revisions {
 class KeyRevisions {
  public:
   const Revisions& get() const { return revisions_; }
-  std::uint64_t next() { return ++revisions_.last; }
+  std::uint64_t next() { return revisions_.last = std::max(revisions_.last, floor_) + 1; }
+  // All further revisions are above `floor`. A keyspace that was never changed keeps revision zero.
+  void set_floor(std::uint64_t floor) {
+    floor_ = floor;
+    if (revisions_.last != 0) revisions_.last = std::max(revisions_.last, floor);
+  }
+  std::uint64_t floor() const { return floor_; }
   void set(std::uint64_t last, std::uint64_t all_changed) {
     revisions_.last = last;
     revisions_.all_changed = all_changed;
@@ -44,6 +51,7 @@ class KeyRevisions {
 
  private:
   Revisions revisions_;
+  std::uint64_t floor_ = 0;
   std::uint64_t removals_sum_ = 0;  // sum of the digests of all removals; zero if there are none
 };
 

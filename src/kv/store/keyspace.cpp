@@ -333,8 +333,10 @@ std::size_t Keyspace::index_caches(std::size_t count) {
     if (size_of_slot(slot) > 0) step = add_keys(slot, position, count, keys);
     for (const PositionedKey& key : keys) {
       const Entry& entry = *keys_.find(slot, key.key);
-      const std::uint64_t age = (revision() - entry.revision()) * UsageClock::kTicksPerRound;
-      cached_.add_old(entry, static_cast<std::uint32_t>(age / revision()));
+      // The revisions up to the floor were skipped, so they don't stand for any time.
+      const std::uint64_t changes = std::max<std::uint64_t>(revision() - revisions_.floor(), 1);
+      const std::uint64_t age = std::min(revision() - entry.revision(), changes);
+      cached_.add_old(entry, static_cast<std::uint32_t>(age * UsageClock::kTicksPerRound / changes));
     }
     done += step.count;
     position = step.next.value_or(0);

@@ -182,6 +182,7 @@ class Keyspace {
 
   const Revisions& revisions() const { return revisions_.get(); }
   std::uint64_t revision() const { return revisions().last; }
+  void set_revision_floor(std::uint64_t floor) { revisions_.set_floor(floor); }
   // The revision of the last change of an entry in this keyspace.
   std::uint64_t revision_of(const Entry& entry) const {
     return std::max(entry.revision(), revisions().all_changed);

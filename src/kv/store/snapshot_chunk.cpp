@@ -127,6 +127,9 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put_bytes(header.feeds);
   out.put_bytes(header.caches.caches());
   out.put_bytes(header.caches.policy());
+  if (header.rules < kRulesOfSafeTools) return;
+  out.put(header.renumbered_cluster);
+  out.put(header.revision_floor);
 }
 
 StateHeader get_header(Reader& in) {
@@ -169,6 +172,9 @@ StateHeader get_header(Reader& in) {
   header.import = get_import_state(in);
   header.feeds = in.bytes();
   if (!header.caches.set_caches(in.bytes()) || !header.caches.set_policy(in.bytes())) in.fail();
+  if (header.rules < kRulesOfSafeTools) return header;
+  header.renumbered_cluster = in.u64();
+  header.revision_floor = in.u64();
   return header;
 }
 

@@ -52,6 +52,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
 //                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its renewal
 //               bytes for each of the settings caches and maxmemory-policy
+//             Only if version 6 of the rules or a newer one is in force:
+//               u64 id of the cluster of the last Renumber, u64 floor of revisions; zero if none
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -107,6 +109,8 @@ struct StateHeader {
   ImportState import = {};
   std::string feeds = {};  // see Feeds::encoded()
   CacheSettings caches = {};
+  std::uint64_t renumbered_cluster = 0;
+  std::uint64_t revision_floor = 0;
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer
