@@ -45,13 +45,13 @@ holdfast_lua_library(bitop liblua5.1-bitop.a)
 holdfast_lua_library(cjson liblua5.1-cjson.a ${PROJECT_SOURCE_DIR}/src/script/cjson_symbols.txt)
 holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
-holdfast_module(kv       DEPENDS base script collection
+holdfast_module(kv       DEPENDS base resp script collection
                          LINK Boost::boost absl::btree absl::int128 fmt::fmt)
 holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
-holdfast_module(replica  DEPENDS base raft kv storage wire)
+holdfast_module(replica  DEPENDS base raft kv storage resp wire)
 holdfast_module(frontend DEPENDS base kv resp replica health LINK OpenSSL::Crypto fmt::fmt)
-holdfast_module(node     DEPENDS base raft kv storage wire replica frontend tls health
+holdfast_module(node     DEPENDS base raft kv storage resp wire replica frontend tls health
                          LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                                  health
@@ -102,7 +102,7 @@ holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
 holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
-holdfast_module(scenarios LAB DEPENDS base raft kv storage lincheck sim)
+holdfast_module(scenarios LAB DEPENDS base raft kv storage resp lincheck sim)
 holdfast_module(commands LAB DEPENDS base lincheck explore sim scenarios LINK fmt::fmt CLI11::CLI11)
 target_compile_definitions(holdfast_commands PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 

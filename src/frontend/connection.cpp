@@ -10,6 +10,7 @@
 #include "frontend/reporting.hpp"
 #include "frontend/text.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -28,8 +29,7 @@ bool is_http(std::string_view name) {
 // executed as well, or never will be.
 void note_outcome(ClientState& client, Path path, const kv::Reply& reply,
                   const replica::Timings& timings) {
-  const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
-  if (error != nullptr && error->text.starts_with("UNKNOWN ")) {
+  if (reply.is_error(resp::ErrorCode::kUnknownOutcome)) {
     client.has_unknown_write = true;
   } else if (path == Path::kLog && timings.committed > Instant()) {
     client.has_unknown_write = false;
@@ -366,7 +366,7 @@ Hold Connection::run_command(ClientCall& call) {
   if (c_.changes_context) return Hold::kUntilAllAnswered;
   subscriber_.forget_changes();
   if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
-    return c_.fail(kTooManyClients), Hold::kNone;
+    return c_.fail(resp::error_text(resp::ErrorCode::kTooManyClients)), Hold::kNone;
   }
   if (is_paused(c_, call)) {
     c_.services.shared.pause->clients.insert(c_.client.id);

@@ -10,8 +10,6 @@
 
 namespace holdfast::frontend {
 
-inline constexpr const char* kTooManyClients = "ERR max number of clients reached";
-
 // The protocol logic of one client connection. It parses the client's bytes, submits requests to
 // NodeServices, and produces the bytes of the replies. It does no I/O and has no clock and no
 // thread.
@@ -44,7 +42,7 @@ class Connection {
   void set_local_address(std::string address) { c_.client.local_address = std::move(address); }
   void show_true_role() { c_.client.sees_true_role = true; }
   // The client got a place that is kept free for operators. They need no data, so the client is
-  // refused with kTooManyClients when it wants any.
+  // refused with resp::ErrorCode::kTooManyClients when it wants any.
   void serve_operator_only() { is_for_operator_ = true; }
   // Whether protected mode refuses the client; see Settings::protected_mode.
   bool is_denied() const;

@@ -7,6 +7,7 @@
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
 #include "kv/machine/rights.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -15,8 +16,7 @@ using kv::Denial;
 using kv::Reply;
 
 kv::Reply longer_than(const char* what, std::size_t bytes_max) {
-  return kv::Reply::error(std::string("ERR ") + what + " is longer than the limit of " +
-                          std::to_string(bytes_max) + " bytes");
+  return kv::Reply::error(resp::ErrorCode::kTooLong, {what, std::to_string(bytes_max) + " bytes"});
 }
 
 // Returns "-MOVED slot host:port" if another node is the client's master. The master owns all
@@ -27,8 +27,8 @@ std::optional<kv::Reply> moved(std::string_view key, const ClientState& client,
                                const Settings& settings, const NodeServices& services) {
   const auto address = master_elsewhere(client, services, settings);
   if (!address) return std::nullopt;
-  return kv::Reply::error("MOVED " + std::to_string(kv::key_slot(key)) + " " +
-                          address->to_string());
+  return kv::Reply::error(resp::ErrorCode::kMoved,
+                          {std::to_string(kv::key_slot(key)), address->to_string()});
 }
 
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
@@ -66,7 +66,7 @@ std::optional<Reply> refuse_any(const Conversation& c, const kv::Call& call) {
   const kv::Command& spec = *call.outer();
   if (!spec.accepts(call.words.size())) return kv::wrong_arity(spec.name);
   if (!c.client.authenticated && !spec.has(kv::flag::kNoAuth)) {
-    return Reply::error("NOAUTH Authentication required.");
+    return Reply::error(resp::ErrorCode::kNoAuth, {"Authentication required."});
   }
   if (auto refusal = refuse_access(c, call)) return refusal;
   // RESP2 has no pushes. So after SUBSCRIBE, a client could not tell replies from messages.
@@ -180,9 +180,10 @@ bool has_recorded_reply(const kv::Call& call, const NodeServices& services) {
 
 kv::Reply transaction_too_large(const Settings& settings) {
   return kv::Reply::error(
-      "ERR the transaction is longer than the limit of " +
-      std::to_string(settings.transaction_bytes_max) +
-      " bytes. Nothing of it is executed. --max-pending-bytes raises the limit");
+      resp::ErrorCode::kTooLong,
+      {"the transaction",
+       std::to_string(settings.transaction_bytes_max) +
+           " bytes. Nothing of it is executed. --max-pending-bytes raises the limit"});
 }
 
 kv::Reply too_large(resp::RequestParser::Excess excess, const Settings& settings) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 
@@ -110,8 +111,9 @@ kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& se
 }
 
 kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand) {
-  return kv::Reply::error("ERR unknown subcommand " + quoted(subcommand) + ". Try " +
-                          shown_name(container.spec.name) + " HELP.");
+  return kv::Reply::error(
+      resp::ErrorCode::kUnknownSubcommand,
+      {quoted(subcommand) + ". Try " + shown_name(container.spec.name) + " HELP."});
 }
 
 }  // namespace holdfast::frontend

@@ -4,6 +4,7 @@
 
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 
@@ -42,7 +43,8 @@ void LoginGuard::ask_for_users(bool confirms) {
 // checks the login again. Other commands, such as INFO, must work without a majority.
 LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
   if (!would_log_in_again(c_.client, c_.services)) {
-    c_.fail("NOAUTH the password or the user of this connection is no longer valid");
+    c_.fail(resp::error_text(resp::ErrorCode::kNoAuth,
+                             {"the password or the user of this connection is no longer valid"}));
     return Verdict::kRefused;
   }
   const bool is_open_to_all = c_.settings.password.empty() && !c_.client.certificate_user &&
@@ -110,7 +112,8 @@ std::optional<kv::Reply> LoginGuard::check_again(std::uint64_t request,
     return std::nullopt;
   // The replicas have checked what the script does, unless its user had all rights before.
   if (call.has(kv::flag::kRunsScript) && !call.limits.user) {
-    return kv::Reply::error("NOPERM the rights of this user have changed; send the script again");
+    return kv::Reply::error(resp::ErrorCode::kNoPermission,
+                            {"the rights of this user have changed; send the script again"});
   }
   return refuse_access(c_, call);
 }

@@ -9,6 +9,7 @@
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -59,14 +60,14 @@ std::optional<Reply> refuse_exec(const Conversation& c, const Transaction& trans
                                  const kv::Call& exec) {
   const bool is_answered = has_recorded_reply(exec, c.services);
   if (transaction.has_failed() || (transaction.was_out_of_memory() && !is_answered)) {
-    return Reply::error("EXECABORT Transaction discarded because of previous errors.");
+    return Reply::error(resp::ErrorCode::kExecAbort, {"of previous errors."});
   }
   if (transaction.has_failed_watch()) {
-    return Reply::error("EXECABORT Transaction discarded because WATCH failed.");
+    return Reply::error(resp::ErrorCode::kExecAbort, {"WATCH failed."});
   }
   // A recorded reply may be of any age, so messages since the transaction could be lost.
   if (exec.once && std::ranges::any_of(transaction.commands(), changes_subscriptions)) {
-    return Reply::error("EXECABORT Transaction discarded because ONCE can't change subscriptions.");
+    return Reply::error(resp::ErrorCode::kExecAbort, {"ONCE can't change subscriptions."});
   }
   for (const Transaction::Queued& queued : transaction.commands()) {
     const auto words = views(queued.words);

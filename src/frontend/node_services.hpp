@@ -87,9 +87,6 @@ struct NodeState {
   std::optional<Address> replica_address = {};  // see ClientState::sees_true_role
 };
 
-inline constexpr const char* kTransferInProgress =
-    "ERR a leadership transfer is already in progress";
-
 // The nodes of the cluster, as this one knows them.
 class Cluster {
  public:

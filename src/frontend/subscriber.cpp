@@ -5,6 +5,7 @@
 
 #include "frontend/reply_writer.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -56,8 +57,8 @@ std::optional<Reply> Subscriber::refuse_long_pattern(const LocalCommand& command
   const auto is_long = [](std::string_view word) { return word.size() > kv::Glob::kBytesMax; };
   if (command.spec.channels != kv::Channels::kAllArePatterns || std::ranges::none_of(args, is_long))
     return std::nullopt;
-  return Reply::error("ERR pattern is longer than the limit of " +
-                      std::to_string(kv::Glob::kBytesMax) + " bytes");
+  return Reply::error(resp::ErrorCode::kTooLong,
+                      {"pattern", std::to_string(kv::Glob::kBytesMax) + " bytes"});
 }
 
 // Replies and messages reach a connection in the order of the log. So the subscriptions change

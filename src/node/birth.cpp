@@ -38,10 +38,11 @@ void Birth::maybe_begin_cluster() {
   }
   if (bootstrap.founder() != node_.options.id) return;
   if (bootstrap.has_backup() && !bootstrap.can_renumber()) {
-    node_.log(LogLevel::kWarning,
-              "a node runs a version of Holdfast before 0.4.0, so revisions and the numbers of feeds "
-              "go on at those of the backup, and may repeat. To avoid that, upgrade all nodes and "
-              "restore them again");
+    node_.log(
+        LogLevel::kWarning,
+        "a node runs a version of Holdfast before 0.4.0, so revisions and the numbers of feeds "
+        "go on at those of the backup, and may repeat. To avoid that, upgrade all nodes and "
+        "restore them again");
   }
   const raft::Membership membership = bootstrap.membership(
       replica::new_cluster_id(prng_.next(), bootstrap.has_backup() && bootstrap.can_renumber()));

@@ -1,5 +1,7 @@
 #include "node/clients.hpp"
 
+#include "resp/errors.hpp"
+
 #include <algorithm>
 #include <array>
 #include <ranges>
@@ -199,7 +201,7 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
   if (is_full(clients_max_) && !make_room()) {
     if (!is_local || is_full(clients_max_ + kReservedPlaces)) {
       ++refused_;
-      refuse(stream, frontend::kTooManyClients);
+      refuse(stream, resp::error_text(resp::ErrorCode::kTooManyClients));
       return nullptr;
     }
     client->connection_.serve_operator_only();

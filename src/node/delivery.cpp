@@ -3,6 +3,7 @@
 #include "base/overload.hpp"
 #include "base/planted.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::node {
 
@@ -85,7 +86,8 @@ void Delivery::serve_waiting_clients() {
   }
   if (now < waiting_ends_at_) return;
   waiting_ends_at_ = Instant::max();
-  const auto reply = kv::Reply::error("CLUSTERDOWN this node has not found a leader in time");
+  const auto reply =
+      kv::Reply::error(resp::ErrorCode::kClusterDown, {"this node has not found a leader in time"});
   for (const std::uint64_t client : shared_.waiters.clients())
     clients_.end_wait(now, client, reply);
 }

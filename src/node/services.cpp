@@ -2,6 +2,7 @@
 
 #include "base/overload.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::node {
 
@@ -87,9 +88,9 @@ std::vector<std::pair<std::string, std::string>> Services::process_info() const 
 
 Reply Services::transfer_leadership(NodeId target) {
   if (!node_.raft().is_leader())
-    return Reply::error("ERR this node is not the leader; RAFT STATUS names it");
+    return Reply::error(resp::ErrorCode::kNotLeader, {"RAFT STATUS names it"});
   if (!node_.replica.transfer_leadership(node_.now(), target)) {
-    if (node_.raft().is_transferring()) return Reply::error(frontend::kTransferInProgress);
+    if (node_.raft().is_transferring()) return Reply::error(resp::ErrorCode::kTransferInProgress);
     if (!target) return Reply::error("ERR there is no other voter");
     return Reply::error("ERR node " + std::to_string(target.value()) + " does not answer");
   }

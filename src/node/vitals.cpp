@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "frontend/login.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::node {
 
@@ -14,18 +15,17 @@ namespace {
 constexpr Duration kFactsInterval = std::chrono::milliseconds(500);
 constexpr Duration kLoadInterval = std::chrono::seconds(1);
 
-// The first words of error replies, and the causes that they stand for. Scripts can make up other
-// words, which must not become labels.
-constexpr std::array<std::pair<const char*, std::string_view>, 9> kRefusalCauses{
-    {{"OOM", "memory"},
-     {"MISCONF", "disk"},
-     {"CLUSTERDOWN", "no_majority"},
-     {"UNKNOWN", "unknown_outcome"},
-     {"TRYAGAIN", "overload"},
-     {"LOADING", "loading"},
-     {"NOAUTH", "login"},
-     {"WRONGPASS", "password"},
-     {"NOPERM", "rights"}}};
+// The errors that have a label of their own, and the causes that they stand for.
+constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 9> kRefusalCauses{
+    {{resp::ErrorCode::kOutOfMemory, "memory"},
+     {resp::ErrorCode::kDiskFull, "disk"},
+     {resp::ErrorCode::kClusterDown, "no_majority"},
+     {resp::ErrorCode::kUnknownOutcome, "unknown_outcome"},
+     {resp::ErrorCode::kTryAgain, "overload"},
+     {resp::ErrorCode::kLoading, "loading"},
+     {resp::ErrorCode::kNoAuth, "login"},
+     {resp::ErrorCode::kWrongPassword, "password"},
+     {resp::ErrorCode::kNoPermission, "rights"}}};
 
 std::uint64_t whole_ms(Duration time) {
   return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::milliseconds(1));
@@ -58,8 +58,10 @@ health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients
     if (command.calls == 0) continue;
     traffic.commands.emplace_back(name, health::Buckets::of(command.times, command.microseconds));
   }
-  for (const auto& [word, cause] : kRefusalCauses) {
-    const auto counted = statistics.errors().find(word);
+  for (const auto& [code, cause] : kRefusalCauses) {
+    // As in Redis, errors are counted by their first word.
+    const std::string_view text = resp::row_of(code).text;
+    const auto counted = statistics.errors().find(std::string(text.substr(0, text.find(' '))));
     traffic.refusals.emplace_back(cause,
                                   counted == statistics.errors().end() ? 0 : counted->second);
   }

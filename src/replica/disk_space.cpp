@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -32,8 +33,9 @@ std::optional<kv::Reply> DiskSpace::refuse(const kv::Call& write,
   const auto has_room = [this](NodeId node) { return !full_peers_.contains(node); };
   if (membership.members.empty() || membership.has_quorum(has_room)) return std::nullopt;
   return kv::Reply::error(
-      "MISCONF the disks of too many nodes are full: until there is free space, the cluster "
-      "accepts only commands that delete keys");
+      resp::ErrorCode::kDiskFull,
+      {"the disks of too many nodes are full: until there is free space, the cluster "
+       "accepts only commands that delete keys"});
 }
 
 void DiskSpace::step(Instant now, raft::Core& core, std::vector<Outgoing>& messages) {
@@ -66,8 +68,9 @@ void DiskSpace::maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) con
 }
 
 kv::Reply DiskSpace::refusal(const char* consequence) const {
-  return kv::Reply::error("MISCONF the disk of node " + std::to_string(config_.raft.id.value()) +
-                          " is full: " + consequence);
+  return kv::Reply::error(
+      resp::ErrorCode::kDiskFull,
+      {"the disk of node " + std::to_string(config_.raft.id.value()) + " is full: " + consequence});
 }
 
 }  // namespace holdfast::replica

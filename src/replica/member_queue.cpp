@@ -4,6 +4,7 @@
 #include <expected>
 
 #include "base/planted.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -171,16 +172,16 @@ kv::Reply join_reply(const raft::Core& core) {
 }
 
 kv::Reply leadership_lost(bool is_begun) {
-  return is_begun ? kv::Reply::error(
-                        "UNKNOWN this node is no longer the leader, and the change may or may not "
-                        "be made; RAFT MEMBERS shows the membership")
-                  : error("this node is not the leader; RAFT STATUS shows which node is");
+  return is_begun
+             ? kv::Reply::error(resp::ErrorCode::kUnknownOutcome,
+                                {"this node is no longer the leader, and the change may or may not "
+                                 "be made; RAFT MEMBERS shows the membership"})
+             : kv::Reply::error(resp::ErrorCode::kNotLeader, {"RAFT STATUS shows which node is"});
 }
 
 kv::Reply loses_quorum(const Membership& target) {
   const auto voters = std::ranges::count_if(target.members, &Member::votes);
-  return error("no majority answers among the " + std::to_string(voters) +
-               " voters after this change; the membership was not changed");
+  return kv::Reply::error(resp::ErrorCode::kLosesQuorum, {std::to_string(voters)});
 }
 
 }  // namespace
@@ -259,7 +260,8 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
   may_change = false;
   if (changed || changed.error() != raft::Refusal::kLosesQuorum) return std::nullopt;
   if (waiting.request.kind != Kind::kJoin) return loses_quorum(*target);
-  return kv::Reply::error("TRYAGAIN no majority answers among the other voters");
+  return kv::Reply::error(resp::ErrorCode::kTryAgain,
+                          {"no majority answers among the other voters"});
 }
 
 kv::Reply MemberQueue::timeout_reply(const raft::Core& core, const Waiting& waiting) const {
@@ -270,16 +272,18 @@ kv::Reply MemberQueue::timeout_reply(const raft::Core& core, const Waiting& wait
   }
   if (member == nullptr || !member->joins) {
     return kv::Reply::error(
-        "UNKNOWN the change is not committed yet, but may still be; RAFT MEMBERS shows the "
-        "membership");
+        resp::ErrorCode::kUnknownOutcome,
+        {"the change is not committed yet, but may still be; RAFT MEMBERS shows the "
+         "membership"});
   }
   const auto matches = core.matches();
   const auto match = matches.find(member->id);
   const std::uint64_t has = match == matches.end() ? 0 : match->second.value();
-  return kv::Reply::error("TRYAGAIN " + name_of(member->id) + " is a learner and has " +
-                          std::to_string(has) + " of " +
-                          std::to_string(core.log().last_index().value()) +
-                          " entries; it becomes a voter by itself when it has caught up");
+  return kv::Reply::error(
+      resp::ErrorCode::kStillLearner,
+      {name_of(member->id), std::to_string(has) + " of " +
+                                std::to_string(core.log().last_index().value()) +
+                                " entries; it becomes a voter by itself when it has caught up"});
 }
 
 void MemberQueue::forget_client(std::uint64_t client) {

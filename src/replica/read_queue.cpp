@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "kv/core/call.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -30,7 +31,7 @@ std::size_t long_read_bytes(const Completion& completion) {
 std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                         Duration max_stale, ReplyEncoder encode) {
   if (bytes_ >= config_.pending_bytes_max) {
-    return kv::Reply::error("TRYAGAIN too many reads are waiting");
+    return kv::Reply::error(resp::ErrorCode::kTryAgain, {"too many reads are waiting"});
   }
   const bool is_fresh_enough = fresh_at_ && now - *fresh_at_ < max_stale;
   // A group has about as many reads as the one before it.
@@ -187,8 +188,8 @@ void ReadQueue::tick(Instant now) {
   const auto expire = [&](const Read& read) {
     if (extension_.end_of(read.deadline) > now) return false;
     completions_.push_back(
-        {read.key,
-         kv::Reply::error("CLUSTERDOWN no majority confirmed the read in time; try again")});
+        {read.key, kv::Reply::error(resp::ErrorCode::kClusterDown,
+                                    {"no majority confirmed the read in time; try again"})});
     return true;
   };
   for (Group& group : groups_) drop_if(group.reads, expire);

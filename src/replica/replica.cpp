@@ -8,6 +8,7 @@
 #include "base/planted.hpp"
 #include "kv/machine/eviction.hpp"
 #include "replica/replica_state.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -360,7 +361,8 @@ Output Replica::take_output(Instant now) {
   if (s.snapshots.has_keys()) {
     s.reads.answer(s.machine, s.interest.changes);
   } else {
-    s.reads.refuse_ready(kv::Reply::error("LOADING this node is installing a snapshot"));
+    s.reads.refuse_ready(
+        kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
   s.evictor.end_turn(now, s.core, s.output.messages);
   s.output.long_reads = s.reads.take_long_reads();
@@ -446,10 +448,11 @@ bool Replica::State::find_out_whether_joining() const {
 // The reply to every request while this node can't serve clients.
 std::optional<kv::Reply> Replica::State::refuse_all() const {
   if (is_joining) {
-    return kv::Reply::error("LOADING this node is receiving the data from the other nodes");
+    return kv::Reply::error(resp::ErrorCode::kLoading,
+                            {"this node is receiving the data from the other nodes"});
   }
   if (!state_check.is_damaged()) return std::nullopt;
-  return kv::Reply::error("LOADING the data of this node is damaged; ask another node");
+  return kv::Reply::error(resp::ErrorCode::kDamaged);
 }
 
 void Replica::State::gather_completions() {

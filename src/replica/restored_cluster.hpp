@@ -3,8 +3,8 @@
 #include <cstdint>
 
 // The id of a cluster tells whether it began with a backup. So every leader knows whether it must
-// propose kv::Renumber, whatever has happened since the cluster's first entry, and whichever version
-// of Holdfast has made or restored the backup.
+// propose kv::Renumber, whatever has happened since the cluster's first entry, and whichever
+// version of Holdfast has made or restored the backup.
 //
 // The id of such a cluster ends with 24 zero bits. All other ids are odd, except for those of the
 // first release, which are checksums.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -177,7 +178,8 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
   };
   const storage::SnapshotId& id = fetched.id;
   if (!id.last.index) {
-    return answer(Reply::error("SNAPSHOTGONE this snapshot was deleted, or none was made yet"));
+    return answer(Reply::error(resp::ErrorCode::kSnapshotGone,
+                               {"this snapshot was deleted, or none was made yet"}));
   }
   if (!fetched.bytes) return answer(Reply::error("ERR " + fetched.bytes.error().message()));
   const auto number = [](std::uint64_t value) {

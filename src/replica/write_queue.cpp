@@ -8,6 +8,7 @@
 #include "base/planted.hpp"
 #include "base/reserve.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 
@@ -19,13 +20,15 @@ constexpr int kResendGrowthMax = 16;
 constexpr std::size_t kBatchHeadBytesMax = 64;
 
 kv::Reply not_executed() {
-  return kv::Reply::error("CLUSTERDOWN no leader was found in time; the command was not executed");
+  return kv::Reply::error(resp::ErrorCode::kClusterDown,
+                          {"no leader was found in time; the command was not executed"});
 }
 
 kv::Reply unknown_outcome() {
   return kv::Reply::error(
-      "UNKNOWN the command was sent but not confirmed in time; it may have been executed, or may "
-      "still be");
+      resp::ErrorCode::kUnknownOutcome,
+      {"the command was sent but not confirmed in time; it may have been executed, or may "
+       "still be"});
 }
 
 // A command that changes nothing and replies with null.
@@ -47,11 +50,12 @@ std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::
   std::size_t size = 0;
   for (const std::string_view arg : args) size += arg.size();
   if (size > config_.command_bytes_max) {
-    return kv::Reply::error("ERR command is longer than the limit of " +
-                            std::to_string(config_.command_bytes_max) + " bytes");
+    return kv::Reply::error(resp::ErrorCode::kTooLong,
+                            {"command", std::to_string(config_.command_bytes_max) + " bytes"});
   }
   if (bytes_ + size + kRequestOverheadBytes > config_.pending_bytes_max) {
-    return kv::Reply::error("TRYAGAIN too many writes are waiting; the command was not executed");
+    return kv::Reply::error(resp::ErrorCode::kTryAgain,
+                            {"too many writes are waiting; the command was not executed"});
   }
   Write& write = waiting_.emplace_back();
   write.key = key;

@@ -14,6 +14,7 @@
 #include "frontend/redis_commands.hpp"
 #include "frontend/text.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -21,8 +22,9 @@ namespace {
 using kv::RuleError;
 
 Reply wrong_arguments(const char* subcommand) {
-  return Reply::error("ERR unknown subcommand or wrong number of arguments for '" +
-                      std::string(subcommand) + "'. Try ACL HELP.");
+  return Reply::error(
+      resp::ErrorCode::kUnknownSubcommand,
+      {"or wrong number of arguments for '" + std::string(subcommand) + "'. Try ACL HELP."});
 }
 
 std::string joined(const std::vector<std::string>& words) {

@@ -2,6 +2,7 @@
 #include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -35,7 +36,7 @@ Reply do_cluster_slots(LocalCall& call) {
   const ClusterView view = view_for_aware_client(call);
   // After an error, clients ask another node.
   if (call.services.cluster.link() == Link::kCutOff) {
-    return Reply::error("CLUSTERDOWN this node is cut off from the majority");
+    return Reply::error(resp::ErrorCode::kClusterDown, {"this node is cut off from the majority"});
   }
   if (view.nodes.empty()) return Reply::array({});
   Reply::Array range = {Reply::integer(0), Reply::integer(kLastSlot)};

@@ -4,6 +4,7 @@
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/call.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -25,7 +26,8 @@ Reply wrong_password(LocalCall& call, std::string_view user) {
   if (++call.client.wrong_passwords >= call.settings.wrong_passwords_max) {
     call.client.closing = true;
   }
-  return Reply::error("WRONGPASS invalid username-password pair or user is disabled.");
+  return Reply::error(resp::ErrorCode::kWrongPassword,
+                      {"invalid username-password pair or user is disabled."});
 }
 
 // At the sentinel port, the password of a user of the data is as good as the port's own. A user
@@ -113,9 +115,10 @@ Reply do_hello(LocalCall& call) {
   }
   if (!call.client.authenticated) {
     return Reply::error(
-        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
-        "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
-        "RESP protocol version at the same time");
+        resp::ErrorCode::kNoAuth,
+        {"HELLO must be called with the client already authenticated, otherwise the HELLO "
+         "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
+         "RESP protocol version at the same time"});
   }
   if (options.name) call.client.name = *options.name;
   if (protocol) call.client.protocol = *protocol;
@@ -127,8 +130,9 @@ Reply do_auth(LocalCall& call) {
   if (!credentials) return syntax_error();
   if (call.args.size() == 2 && !has_default_password(call.settings, call.services)) {
     return Reply::error(
-        "ERR AUTH <password> called without any password configured for the default user. Are you "
-        "sure your configuration is correct?");
+        resp::ErrorCode::kNoPasswordSet,
+        {"<password> called without any password configured for the default user. Are you "
+         "sure your configuration is correct?"});
   }
   auto refusal = log_in(call, *credentials);
   return refusal ? std::move(*refusal) : Reply::ok();
@@ -138,7 +142,8 @@ Reply do_ping(LocalCall& call) {
   if (call.args.size() > 2) return kv::wrong_arity("ping");
   // Probes of liveness that are made for Redis know this error, and don't restart the server.
   if (call.services.cluster.link() == Link::kCutOff) {
-    return Reply::error("MASTERDOWN this node is cut off from the majority; use another one");
+    return Reply::error(resp::ErrorCode::kMasterDown,
+                        {"this node is cut off from the majority; use another one"});
   }
   // RESP2 clients that have subscribed take every reply for a message, which is an array.
   if (call.client.protocol == resp::Protocol::kResp2 &&

@@ -4,6 +4,7 @@
 #include "base/integer.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -52,11 +53,13 @@ Reply describe_member(const raft::Member& member, const replica::Status& status,
 std::optional<Reply> refuse_unless_leader(const LocalCall& call) {
   const NodeId leader = call.services.cluster.leader();
   if (leader == call.settings.node) return std::nullopt;
-  if (!leader) return Reply::error("CLUSTERDOWN this node knows of no leader; nothing was changed");
+  if (!leader)
+    return Reply::error(resp::ErrorCode::kClusterDown,
+                        {"this node knows of no leader; nothing was changed"});
   const auto address = call.services.cluster.client_address(leader);
   const std::string name = "node " + std::to_string(leader.value());
-  return Reply::error("ERR this node is not the leader; " +
-                      (address ? name + " at " + address->to_string() : name) + " is");
+  return Reply::error(resp::ErrorCode::kNotLeader,
+                      {(address ? name + " at " + address->to_string() : name) + " is"});
 }
 
 Reply no_node_id(std::string_view text) {

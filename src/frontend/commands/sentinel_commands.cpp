@@ -11,6 +11,7 @@
 #include "frontend/login.hpp"
 #include "frontend/sentinel_view.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -167,21 +168,21 @@ Reply do_sentinel_ckquorum(LocalCall& call) {
 Reply failover_reply(std::vector<Reply> replies) {
   if (replies.empty())
     return Reply::error("ERR the leader has not answered; it may still fail over");
-  const auto* error = std::get_if<Reply::Error>(&replies.back().value);
-  if (error == nullptr) return Reply::ok();
-  if (error->text == kTransferInProgress)
+  if (replies.back().is_error(resp::ErrorCode::kTransferInProgress))
     return Reply::error("INPROG Failover already in progress");
-  return replies.back();
+  return replies.back().is_error() ? replies.back() : Reply::ok();
 }
 
 std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t request) {
   static constexpr std::array<std::string_view, 2> kTransfer{"RAFT", "TRANSFER"};
   const auto user = user_of_data(call.client, *call.services.data);
   if (!user) {
-    return Reply::error("NOAUTH SENTINEL FAILOVER needs AUTH as an administrator of the data");
+    return Reply::error(resp::ErrorCode::kNoAuth,
+                        {"SENTINEL FAILOVER needs AUTH as an administrator of the data"});
   }
   if (user->check(find_local(kTransfer[0], kTransfer[1])->spec, kTransfer)) {
-    return Reply::error("NOPERM SENTINEL FAILOVER needs the right to run RAFT TRANSFER");
+    return Reply::error(resp::ErrorCode::kNoPermission,
+                        {"SENTINEL FAILOVER needs the right to run RAFT TRANSFER"});
   }
   const SentinelView view = view_as_sentinel(call.services);
   if (auto refusal = refuse_without_master(call, view)) return refusal;

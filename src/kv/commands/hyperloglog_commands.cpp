@@ -4,6 +4,7 @@
 #include "kv/commands/hyperloglog.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/store/typed.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -17,7 +18,8 @@ std::expected<const Entry*, Reply> find_hyperloglog(const Keyspace& keyspace,
                                                     std::string_view key) {
   const auto entry = find_string(keyspace, key);
   if (entry && *entry != nullptr && !is_hyperloglog((*entry)->view())) {
-    return std::unexpected(Reply::error("WRONGTYPE Key is not a valid HyperLogLog string value."));
+    return std::unexpected(Reply::error(resp::ErrorCode::kWrongType,
+                                        {"Key is not a valid HyperLogLog string value."}));
   }
   return entry;
 }

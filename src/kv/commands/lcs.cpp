@@ -7,6 +7,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
+#include "resp/errors.hpp"
 
 // LCS: the longest common subsequence of two values.
 
@@ -124,8 +125,7 @@ Reply do_lcs(const Keyspace& keyspace, Args args) {
   const std::string_view a = view_or_empty(*first);
   const std::string_view b = view_or_empty(*second);
   if ((a.size() + 1) * (b.size() + 1) > kTableBytesMax / sizeof(std::uint32_t)) {
-    return Reply::error("ERR LCS would need more memory than " + std::to_string(kTableBytesMax) +
-                        " bytes");
+    return Reply::error(resp::ErrorCode::kLcsTooLarge, {std::to_string(kTableBytesMax)});
   }
   const CommonSubsequence common(a, b);
   if (options.matches) return list_matches(common, options);

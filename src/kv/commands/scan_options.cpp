@@ -7,6 +7,7 @@
 
 #include "base/integer.hpp"
 #include "kv/core/option_reader.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 
@@ -49,8 +50,7 @@ Reply invalid_cursor() {
 }
 
 Reply pattern_too_long() {
-  return Reply::error("ERR pattern exceeds maximum allowed size (" +
-                      std::to_string(Glob::kBytesMax) + " bytes)");
+  return Reply::error(resp::ErrorCode::kPatternTooLong, {std::to_string(Glob::kBytesMax)});
 }
 
 Reply scan_reply(std::uint64_t next_cursor, Reply elements) {

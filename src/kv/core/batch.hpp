@@ -62,8 +62,8 @@ struct Victim {
 void put_victim(const Victim& victim, Writer& out);
 Victim get_victim(Reader& in);
 
-// Precedes all writes of a cluster that began with a backup. Revisions, the numbers of feeds and the
-// ids of sessions go on above those that the lost cluster can have given out, and all feeds get
+// Precedes all writes of a cluster that began with a backup. Revisions, the numbers of feeds and
+// the ids of sessions go on above those that the lost cluster can have given out, and all feeds get
 // `reset`. It has an effect only once for each cluster. From kRulesOfSafeTools on.
 struct Renumber {
   std::uint64_t cluster = 0;     // the id of the new cluster

@@ -1,5 +1,7 @@
 #include "kv/core/command.hpp"
 
+#include "resp/errors.hpp"
+
 namespace holdfast::kv {
 
 Categories categories_of(const Command& row) {
@@ -33,13 +35,12 @@ Reply unknown_command(Args args) {
     if (shown.size() >= kShownMax) break;
     shown += "'" + printable(arg, kShownMax - shown.size()) + "' ";
   }
-  return Reply::error("ERR unknown command '" + printable(args[0], kShownMax) +
-                      "', with args beginning with: " + shown);
+  return Reply::error(resp::ErrorCode::kUnknownCommand, {"'" + printable(args[0], kShownMax) +
+                                                         "', with args beginning with: " + shown});
 }
 
 Reply not_in_force(std::string_view first_word) {
-  return Reply::error("ERR '" + printable(first_word, 128) +
-                      "' can be used as soon as all nodes run a version of Holdfast that has it");
+  return Reply::error(resp::ErrorCode::kNotInForce, {printable(first_word, 128)});
 }
 
 }  // namespace holdfast::kv

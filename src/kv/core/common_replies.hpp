@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "kv/core/reply.hpp"
 
@@ -20,9 +21,7 @@ inline constexpr std::size_t kTransactionReplyBytesMax = 64 << 20;
 inline Reply syntax_error() {
   return Reply::error("ERR syntax error");
 }
-inline Reply wrong_type() {
-  return Reply::error("WRONGTYPE Operation against a key holding the wrong kind of value");
-}
+Reply wrong_type();
 inline Reply not_an_integer() {
   return Reply::error("ERR value is not an integer or out of range");
 }
@@ -44,17 +43,12 @@ inline Reply no_such_database() {
 inline Reply no_such_key() {
   return Reply::error("ERR no such key");
 }
-inline Reply out_of_memory() {
-  return Reply::error("OOM command not allowed when used memory > 'maxmemory'.");
-}
+inline constexpr std::string_view kOutOfMemoryCause =
+    "command not allowed when used memory > 'maxmemory'.";
+Reply out_of_memory();
 // The reply to EXEC if nothing was executed because of this error.
-inline Reply discarded_because_of(const std::string& error) {
-  return Reply::error("EXECABORT Transaction discarded because of: " + error);
-}
-inline Reply reply_too_long() {
-  return Reply::error("ERR reply exceeds maximum allowed size (" + std::to_string(kReplyBytesMax) +
-                      " bytes)");
-}
+Reply discarded_because_of(const std::string& error);
+Reply reply_too_long();
 inline Reply transaction_replies_too_long() {
   return Reply::error("ERR the replies of the transaction would exceed " +
                       std::to_string(kTransactionReplyBytesMax) +

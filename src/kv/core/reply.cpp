@@ -4,6 +4,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -110,8 +111,10 @@ Reply decode_nested(Reader& in, int depth_left) {
       return Reply::null();
     case Tag::kStatus:
       return Reply::status(std::string(in.bytes()));
-    case Tag::kError:
-      return Reply::error(std::string(in.bytes()));
+    case Tag::kError: {
+      const std::string_view text = in.bytes();
+      return {Reply::Error{std::string(text), resp::classify_error(text).code}};
+    }
     case Tag::kInteger:
       return Reply::integer(in.i64());
     case Tag::kBulk:
@@ -151,6 +154,10 @@ Reply decode_nested(Reader& in, int depth_left) {
 }
 
 }  // namespace
+
+Reply Reply::error(resp::ErrorCode code, std::initializer_list<std::string_view> details) {
+  return {Error{resp::error_text(code, details), code}};
+}
 
 void encode(const Reply& reply, Writer& out) {
   encode_nested(reply, 0, out);

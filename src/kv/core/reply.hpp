@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,10 @@
 
 #include "base/codec.hpp"
 #include "kv/core/value.hpp"
+
+namespace holdfast::resp {
+enum class ErrorCode : std::uint8_t;  // see resp/errors.hpp
+}
 
 namespace holdfast::kv {
 
@@ -28,7 +33,8 @@ struct Reply {
   };
   struct Error {  // "-ERR …": an upper-case prefix, a space, a text
     std::string text;
-    bool operator==(const Error&) const = default;
+    resp::ErrorCode code = {};  // encode() leaves it out, and decode_reply() finds it by the text
+    bool operator==(const Error& other) const { return text == other.text; }
   };
   struct Bulk {
     Value bytes;
@@ -93,6 +99,8 @@ struct Reply {
   static Reply ok() { return {Status{"OK"}}; }
   static Reply status(std::string text) { return {Status{std::move(text)}}; }
   static Reply error(std::string text) { return {Error{std::move(text)}}; }
+  // An error on which a program acts; see resp::error_text().
+  static Reply error(resp::ErrorCode code, std::initializer_list<std::string_view> details = {});
   static Reply integer(std::int64_t n) { return {n}; }
   static Reply bulk(std::string bytes) { return bulk(Value(std::move(bytes))); }
   // The same with a copy of the bytes, which is made in place.
@@ -119,6 +127,10 @@ struct Reply {
   static Reply verbatim(std::string text) { return {Verbatim{std::move(text)}}; }
 
   bool is_error() const { return std::holds_alternative<Error>(value); }
+  bool is_error(resp::ErrorCode code) const {
+    const auto* error = std::get_if<Error>(&value);
+    return error != nullptr && error->code == code;
+  }
   bool is_null() const {
     return std::holds_alternative<Null>(value) || std::holds_alternative<NullArray>(value);
   }

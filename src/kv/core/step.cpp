@@ -4,6 +4,7 @@
 #include <string>
 
 #include "kv/core/common_replies.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -33,40 +34,43 @@ Reply Step::refusal(Limit limit, bool is_transaction) const {
   std::string cause, remedy = how_to_raise(kReplySetting);
   switch (limit) {
     case Limit::kWork:
-      cause = "ERR " + it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
+      cause = it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
       remedy = how_to_raise(kWorkSetting);
       break;
     case Limit::kReplies:
-      cause = "ERR the replies of " + it + " exceed " + reply_bytes;
+      cause = "the replies of " + it + " exceed " + reply_bytes;
       break;
     case Limit::kOneReply:
-      cause = "ERR a reply of " + it + " exceeds " + std::to_string(kReplyBytesMax) + " bytes.";
+      cause = "a reply of " + it + " exceeds " + std::to_string(kReplyBytesMax) + " bytes.";
       remedy = "No setting raises this limit: read the data in parts";
       break;
     case Limit::kMessages:
-      cause = "ERR the messages of " + it + " exceed " + reply_bytes;
+      cause = "the messages of " + it + " exceed " + reply_bytes;
       break;
     case Limit::kScriptMemory:
-      cause = "ERR " + it + " needs more than " + std::to_string(script_memory_bytes_) +
+      cause = it + " needs more than " + std::to_string(script_memory_bytes_) +
               " bytes of memory in Lua.";
       remedy = how_to_raise(
           script_memory_bytes_ < limits_.script_memory_bytes ? "maxmemory" : kScriptMemorySetting);
       break;
     case Limit::kValueSize:
-      cause = "ERR string exceeds maximum allowed size in " + it + ".";
+      cause = "string exceeds maximum allowed size in " + it + ".";
       remedy = "--max-value-bytes raises the limit";
       break;
     case Limit::kOfCommand:
-      cause = error_ + ", in " + it + ".";
+      cause = error_.substr(error_.find(' ') + 1) + ", in " + it + ".";
       remedy = "No setting raises this limit";
       break;
     case Limit::kMemory:
-      cause = std::get<Reply::Error>(out_of_memory().value).text;
+      cause = kOutOfMemoryCause;
       remedy = how_to_raise("maxmemory");
       break;
   }
-  const std::string text = cause + " Nothing of it was executed. " + remedy;
-  return is_transaction ? discarded_because_of(text) : Reply::error(text);
+  const Reply error = limit == Limit::kMemory
+                          ? Reply::error(resp::ErrorCode::kOutOfMemory,
+                                         {cause + " Nothing of it was executed. " + remedy})
+                          : Reply::error(resp::ErrorCode::kStepUndone, {cause, remedy});
+  return is_transaction ? discarded_because_of(std::get<Reply::Error>(error.value).text) : error;
 }
 
 }  // namespace holdfast::kv

@@ -6,6 +6,7 @@
 #include "kv/core/text.hpp"
 #include "kv/machine/script_calls.hpp"
 #include "kv/rdb/dump.hpp"
+#include "resp/errors.hpp"
 
 // FUNCTION; see docs/scripts.md.
 
@@ -28,8 +29,9 @@ std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
 }
 
 Reply too_many_args(Args args) {
-  return Reply::error("ERR unknown subcommand or wrong number of arguments for '" +
-                      printable(args[1], 128) + "'. Try FUNCTION HELP.");
+  return Reply::error(
+      resp::ErrorCode::kUnknownSubcommand,
+      {"or wrong number of arguments for '" + printable(args[1], 128) + "'. Try FUNCTION HELP."});
 }
 
 Reply describe(const script::Function& function) {

@@ -12,6 +12,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/machine/request.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -45,7 +46,8 @@ Reply do_import_begin(Execution& execution, Args args) {
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
   if (!state.is_active()) {
     const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
-    if (!is_empty && !replaces) return Reply::error("NOTEMPTY the cluster has keys or functions");
+    if (!is_empty && !replaces)
+      return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {.phase = Phase::kCopying};
     execution.databases.hold_expiry(true);
   }
@@ -72,10 +74,12 @@ Reply do_import_step(Execution& execution, Args args) {
   if (auto error = in.finish()) return std::move(*error);
 
   const ImportState& state = execution.import;
-  if (!state.is_active()) return Reply::error("IMPORTENDED no import is active");
-  if (owner != state.owner) return Reply::error("IMPORTTAKEN another process has taken over");
+  if (!state.is_active())
+    return Reply::error(resp::ErrorCode::kImportEnded, {"no import is active"});
+  if (owner != state.owner)
+    return Reply::error(resp::ErrorCode::kImportTaken, {"another process has taken over"});
   if (first != state.writes + 1) {
-    return Reply::error("IMPORTAT " + std::to_string(state.writes) + " is the last write so far");
+    return Reply::error(resp::ErrorCode::kImportAt, {std::to_string(state.writes)});
   }
   execution.aborts_at_error = !is_lenient;
   execution.import_after = {.phase = replication_id.empty() ? Phase::kCopying : Phase::kFollowing,
@@ -99,7 +103,8 @@ Reply do_import_end(Execution& execution, Args args) {
     const auto offset = parse_unsigned<std::uint64_t>(args.back());
     if (args.size() != 4 || !offset) return syntax_error();
     if (state.replication_id.empty() || state.replication_id != args[2] || state.offset < *offset) {
-      return Reply::error("IMPORTBEHIND the import has not reached this position");
+      return Reply::error(resp::ErrorCode::kImportBehind,
+                          {"the import has not reached this position"});
     }
     state.phase = Phase::kSwitched;
   }
@@ -121,9 +126,10 @@ bool is_refused_by_import(const Command& command, Args args) {
 }
 
 Reply import_refusal(const ImportState& state) {
-  return Reply::error("READONLY this cluster follows " + state.source +
-                      ", and takes no other writes until `holdfast import " + state.source +
-                      " --switch-over` or `holdfast import --end`");
+  return Reply::error(resp::ErrorCode::kReadOnly,
+                      {"this cluster follows " + state.source +
+                       ", and takes no other writes until `holdfast import " + state.source +
+                       " --switch-over` or `holdfast import --end`"});
 }
 
 // clang-format off

@@ -3,7 +3,6 @@
 #include "kv/machine/request.hpp"
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "kv/commands/estimates.hpp"
 #include "kv/machine/first_release.hpp"
 #include "kv/store/feed_writer.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -28,22 +28,17 @@ ReadContext next_context(Execution& execution) {
 }
 
 Reply too_much_work(const Command& command, std::uint32_t rules) {
-  std::string text =
-      "ERR '" + std::string(command.name) +
-      "' would take too much work, and keep other clients waiting for seconds. It was not "
-      "executed. Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
+  std::string remedy = "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
   if (rules >= kRulesAtRealSize) {
-    text += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
+    remedy += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
   }
-  return Reply::error(std::move(text));
+  return Reply::error(resp::ErrorCode::kTooMuchWork, {command.name, remedy});
 }
 
 // With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
 Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
   if (execution.rules < kRulesBeyondStrings) return execute(command, execution, args);
-  if (execution.work_done >= kEntryWorkMax) {
-    return Reply::error("BUSY earlier requests took too long; this one was not executed");
-  }
+  if (execution.work_done >= kEntryWorkMax) return Reply::error(resp::ErrorCode::kEntryTooLong);
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > kWorkMax) return too_much_work(command, execution.rules);
   const std::uint64_t weight = execution.databases.weight(execution.rules);
@@ -140,11 +135,6 @@ Reply execute_step(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
-// The beginnings of the errors with which commands refuse what Redis would do.
-constexpr std::array<std::string_view, 4> kErrorsOfFixedLimits{
-    "ERR reply exceeds maximum allowed size", "ERR pattern exceeds maximum allowed size",
-    "ERR LCS would need more memory", "ERR the name of a consumer can have"};
-
 // Counts the work of a command in a transaction or script, which `run` executes.
 template <class Run>
 Reply count_part(const Command& command, const Keyspace& keyspace, Args args, Step& step,
@@ -156,10 +146,8 @@ Reply count_part(const Command& command, const Keyspace& keyspace, Args args, St
   if (is_script(command)) return reply;  // its commands have come here one by one
   const auto noted = keyspace.take_noted_work();
   if (noted && *noted < work.on_data) step.give_back(work.on_data - *noted);
-  if (const auto* error = std::get_if<Reply::Error>(&reply.value)) {
-    const auto matches = [&](std::string_view text) { return error->text.starts_with(text); };
-    if (std::ranges::any_of(kErrorsOfFixedLimits, matches)) step.stop_for(error->text);
-  }
+  const auto* error = std::get_if<Reply::Error>(&reply.value);
+  if (error != nullptr && resp::row_of(error->code).is_fixed_limit) step.stop_for(error->text);
   step.spend(full_bytes(reply));
   return reply;
 }

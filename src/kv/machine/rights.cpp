@@ -4,6 +4,7 @@
 
 #include "kv/core/common_replies.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -18,23 +19,21 @@ std::optional<Denial> check_transaction(const User& user, const Transaction& tra
 }  // namespace
 
 Reply no_permission(const Denial& denial) {
-  const std::string text = "NOPERM this user has no permissions to ";
-  switch (denial.reason) {
-    case Denial::Reason::kCommand:
-      return Reply::error(text + "run the '" + std::string(denial.object) + "' command");
-    case Denial::Reason::kKey:
-      return Reply::error(text + "access one of the keys used as arguments");
-    case Denial::Reason::kChannel:
-      break;
-  }
-  return Reply::error(text + "access one of the channels used as arguments");
+  const std::string action = denial.reason == Denial::Reason::kCommand
+                                 ? "run the '" + std::string(denial.object) + "' command"
+                             : denial.reason == Denial::Reason::kKey
+                                 ? "access one of the keys used as arguments"
+                                 : "access one of the channels used as arguments";
+  return Reply::error(resp::ErrorCode::kNoPermission,
+                      {"this user has no permissions to " + action});
 }
 
 std::expected<const User*, Reply> check_rights(const Users& users, const Call& request) {
   const auto& sender = request.sender;
   const User* user = users.find(sender ? sender->name : kDefaultUser);
   if (sender && (user == nullptr || user->created_at != sender->created_at)) {
-    return std::unexpected(Reply::error("NOPERM the user of this connection was deleted"));
+    return std::unexpected(
+        Reply::error(resp::ErrorCode::kNoPermission, {"the user of this connection was deleted"}));
   }
   if (user == nullptr || user->has_all_rights()) return nullptr;
   if (const auto denial = user->check(request)) {

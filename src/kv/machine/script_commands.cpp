@@ -10,6 +10,7 @@
 #include "kv/machine/script_calls.hpp"
 #include "kv/machine/script_replies.hpp"
 #include "kv/machine/state.hpp"
+#include "resp/errors.hpp"
 #include "script/sha1.hpp"
 
 // EVAL, FCALL and SCRIPT; see docs/scripts.md.
@@ -92,7 +93,8 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
   const User* user = name                   ? reading.users.find(*name)
                      : execution != nullptr ? execution->user
                                             : nullptr;
-  if (name && user == nullptr) return Reply::error("NOPERM the user of this script was deleted");
+  if (name && user == nullptr)
+    return Reply::error(resp::ErrorCode::kNoPermission, {"the user of this script was deleted"});
   const auto has = [&](script::Flag flag) { return flags && flags->test(flag); };
   const bool only_reads = has(script::kNoWrites);
   if (flags && !only_reads && access == Access::kReadOnly) {

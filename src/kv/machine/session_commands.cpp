@@ -9,6 +9,7 @@
 #include "kv/machine/request.hpp"
 #include "kv/machine/sessions.hpp"
 #include "kv/machine/transaction.hpp"
+#include "resp/errors.hpp"
 
 // SESSION and ONCE, see docs/exactly-once.md.
 
@@ -24,25 +25,28 @@ std::optional<std::uint64_t> parse_positive(std::string_view text) {
 Reply no_session(const Sessions& sessions, std::uint64_t id) {
   const std::string number = std::to_string(id);
   return id > sessions.last_id()
-             ? Reply::error("NOSESSION there never was a session " + number)
-             : Reply::error("NOSESSION session " + number +
-                            " is not open: it has expired, was closed, or never was");
+             ? Reply::error(resp::ErrorCode::kNoSession, {"there never was a session " + number})
+             : Reply::error(resp::ErrorCode::kNoSession,
+                            {"session " + number +
+                             " is not open: it has expired, was closed, or never was"});
 }
 
 Reply stale_request(const Once& once, const Session& session) {
-  return Reply::error("STALEREQUEST request " + std::to_string(once.request) +
-                      " is below the lowest awaited " + std::to_string(session.lowest_awaited) +
-                      "; it is not executed and its reply is not kept");
+  return Reply::error(
+      resp::ErrorCode::kStaleRequest,
+      {"request " + std::to_string(once.request) + " is below the lowest awaited " +
+       std::to_string(session.lowest_awaited) + "; it is not executed and its reply is not kept"});
 }
 
 Reply session_full(const Session& session) {
-  return Reply::error("SESSIONFULL " + std::to_string(session.replies.size()) +
-                      " replies are kept; send ACK <lowest still awaited>");
+  return Reply::error(resp::ErrorCode::kSessionFull,
+                      {std::to_string(session.replies.size()) +
+                       " replies are kept; send ACK <lowest still awaited>"});
 }
 
 Reply request_reused(const Once& once) {
-  return Reply::error("REQUESTREUSED request " + std::to_string(once.request) +
-                      " of this session was another command");
+  return Reply::error(resp::ErrorCode::kRequestReused, {"request " + std::to_string(once.request) +
+                                                        " of this session was another command"});
 }
 
 // Covers the database, the command's name, regardless of case, and its arguments.
@@ -127,8 +131,9 @@ Reply do_session(Execution& execution, Args args) {
   }
   const bool close = same_word(args[1], "close");
   if (!close && !same_word(args[1], "info")) {
-    return Reply::error("ERR unknown subcommand '" + printable(args[1], 128) +
-                        "'. Try SESSION OPEN, SESSION CLOSE <id> or SESSION INFO <id>.");
+    return Reply::error(resp::ErrorCode::kUnknownSubcommand,
+                        {"'" + printable(args[1], 128) +
+                         "'. Try SESSION OPEN, SESSION CLOSE <id> or SESSION INFO <id>."});
   }
   if (args.size() != 3) return wrong_arity(close ? "session|close" : "session|info");
   const auto id = parse_positive(args[2]);

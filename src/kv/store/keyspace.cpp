@@ -336,7 +336,8 @@ std::size_t Keyspace::index_caches(std::size_t count) {
       // The revisions up to the floor were skipped, so they don't stand for any time.
       const std::uint64_t changes = std::max<std::uint64_t>(revision() - revisions_.floor(), 1);
       const std::uint64_t age = std::min(revision() - entry.revision(), changes);
-      cached_.add_old(entry, static_cast<std::uint32_t>(age * UsageClock::kTicksPerRound / changes));
+      cached_.add_old(entry,
+                      static_cast<std::uint32_t>(age * UsageClock::kTicksPerRound / changes));
     }
     done += step.count;
     position = step.next.value_or(0);

@@ -9,6 +9,7 @@
 #include "collection/stream.hpp"
 #include "kv/commands/execution.hpp"
 #include "kv/store/stream_count.hpp"
+#include "resp/errors.hpp"
 
 // Consumer groups, as several commands use them.
 
@@ -44,7 +45,7 @@ inline std::uint64_t ms_since(std::uint64_t past_ms, std::uint64_t now_ms) {
 // Each pending entry contains the name of its consumer, so a long name would multiply.
 inline std::optional<Reply> refuse_consumer_name(std::string_view name) {
   if (name.size() <= 1024) return std::nullopt;
-  return Reply::error("ERR the name of a consumer can have at most 1024 bytes");
+  return Reply::error(resp::ErrorCode::kConsumerNameTooLong, {"1024"});
 }
 
 // Moves the group on to an entry that is delivered, if it is a new one.

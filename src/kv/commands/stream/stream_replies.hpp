@@ -8,6 +8,7 @@
 #include "kv/core/range.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
+#include "resp/errors.hpp"
 
 // Parts of replies that several stream commands have.
 
@@ -43,8 +44,9 @@ inline Reply entries_reply(const collection::Stream& stream, Range range,
 
 // For arguments that XGROUP or XINFO does not have. `container` is its name.
 inline Reply wrong_subcommand(const char* container, std::string_view subcommand) {
-  return Reply::error("ERR unknown subcommand or wrong number of arguments for '" +
-                      printable(subcommand, 128) + "'. Try " + container + " HELP.");
+  return Reply::error(resp::ErrorCode::kUnknownSubcommand,
+                      {"or wrong number of arguments for '" + printable(subcommand, 128) +
+                       "'. Try " + container + " HELP."});
 }
 
 // `end` is the end of the text, which depends on the command.
