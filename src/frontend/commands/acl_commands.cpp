@@ -9,17 +9,15 @@
 
 #include "base/check.hpp"
 #include "base/integer.hpp"
+#include "frontend/commands/acl_rules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
-#include "frontend/redis_commands.hpp"
 #include "frontend/text.hpp"
 #include "kv/machine/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
-
-using kv::RuleError;
 
 Reply wrong_arguments(const char* subcommand) {
   return Reply::error(
@@ -49,68 +47,6 @@ std::vector<std::string> user_names(const kv::Users& users) {
   return names;
 }
 
-// Rules that come from a Redis may name commands that Holdfast does not have. They have no effect
-// until it has them.
-bool is_known_command(std::string_view name) {
-  if (find_spec(name) != nullptr) return true;
-  const std::size_t bar = name.find('|');
-  if (bar == std::string_view::npos) return !find_redis_command(name).empty();
-  return !find_redis_command(name.substr(0, bar), name.substr(bar + 1)).empty();
-}
-
-bool has_subcommands(std::string_view name) {
-  if (const kv::Command* spec = find_spec(name)) return !subcommands(*spec).empty();
-  static const std::vector<std::string_view> kMissing = missing_redis_commands();
-  const std::string prefix = std::string(name) + '|';
-  return std::ranges::any_of(kMissing,
-                             [&](std::string_view known) { return known.starts_with(prefix); });
-}
-
-// See kv::CommandNameCheck.
-std::optional<RuleError> check_name(bool allows, std::string_view name) {
-  if (is_known_command(name)) return std::nullopt;
-  const std::size_t bar = name.rfind('|');
-  const std::string_view command = name.substr(0, bar);
-  if (!is_known_command(command)) return RuleError::kUnknownCommand;
-  const bool is_container = has_subcommands(command);
-  if (is_container && name.ends_with("|help")) return std::nullopt;
-  if (!allows) return RuleError::kUnknownCommand;
-  if (command.contains('|')) return RuleError::kArgumentOfSubcommand;
-  if (name.ends_with('|')) return RuleError::kSyntax;
-  return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
-}
-
-// kv::Selector also asks about the categories of Redis that Holdfast does not have, such as @json.
-// Replicas refuse those before kv::kRulesAtRealSize, whereas they accept the name of any command.
-std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
-  return name.starts_with('@') ? std::nullopt : check_name(allows, name);
-}
-
-// A selector such as "(+get ~a)" may come in several arguments: "(+get" and "~a)".
-std::expected<std::vector<std::string>, Reply> join_selectors(kv::Args args) {
-  std::vector<std::string> rules;
-  std::optional<std::string_view> open;  // the first argument of an incomplete selector
-  for (const std::string_view arg : args) {
-    if (open) {
-      rules.back() += " " + std::string(arg);
-    } else {
-      rules.emplace_back(arg);
-      if (arg.starts_with('(')) open = arg;
-    }
-    if (arg.ends_with(')')) open.reset();
-  }
-  if (!open) return rules;
-  return std::unexpected(
-      Reply::error("ERR Unmatched parenthesis in acl selector starting at " + quoted(*open) + "."));
-}
-
-// The log and the state have only the hashes of passwords.
-std::string with_hash(const std::string& rule) {
-  const bool adds = rule.starts_with('>');
-  if (!adds && !rule.starts_with('<')) return rule;
-  return (adds ? "#" : "!") + password_hash(std::string_view(rule).substr(1));
-}
-
 std::vector<Reply> describe_rights(const kv::Selector& selector) {
   return {Reply::bulk("commands"), Reply::bulk(joined(selector.commands())),
           Reply::bulk("keys"),     Reply::bulk(joined(selector.keys())),
@@ -136,23 +72,13 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
     return Reply::error("ERR Usernames can't contain spaces or null characters");
   }
   if (auto refusal = refuse_without_rules(call)) return refusal;
-  const auto rules = join_selectors(call.args.subspan(3));
+  const auto rules = rules_for_log(
+      call.args.subspan(3), find_user(name, call.settings, call.services).value_or(kv::User()),
+      call.services.replica.status().rules_for_writes);
   if (!rules) return rules.error();
-  // The replicas don't check the names of commands, because they may know different ones.
-  kv::User user = find_user(name, call.settings, call.services).value_or(kv::User());
   const std::string default_password = default_password_rule(call.settings);
-  const bool has_new_rules =
-      call.services.replica.status().rules_for_writes >= kv::kRulesAtRealSize;
-  const kv::CommandNameCheck check = has_new_rules ? check_name_or_category : check_name;
-  std::vector<std::string> hashed;
-  for (const std::string& rule : *rules) {
-    hashed.push_back(with_hash(rule));
-    if (const auto error = user.apply(hashed.back(), check)) {
-      return kv::refused_rule(rule, *error);
-    }
-  }
   std::vector<std::string_view> write{kv::kSetUser, name, default_password};
-  write.insert(write.end(), hashed.begin(), hashed.end());
+  write.insert(write.end(), rules->begin(), rules->end());
   call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
   return std::nullopt;
 }

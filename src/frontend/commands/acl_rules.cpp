@@ -1,0 +1,141 @@
+#include "frontend/commands/acl_rules.hpp"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <ranges>
+
+#include "frontend/commands/rows.hpp"
+#include "frontend/login.hpp"
+#include "frontend/redis_commands.hpp"
+#include "frontend/text.hpp"
+#include "kv/acl/users.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+using kv::RuleError;
+
+// Rules that come from a Redis may name commands that Holdfast does not have. They have no effect
+// until it has them. Only the commands of modules have a dot in their names.
+bool is_known_command(std::string_view name) {
+  const std::size_t bar = name.find('|');
+  if (find_spec(name) != nullptr || name.substr(0, bar).contains('.')) return true;
+  if (bar == std::string_view::npos) return !find_redis_command(name).empty();
+  return !find_redis_command(name.substr(0, bar), name.substr(bar + 1)).empty();
+}
+
+// Redis has no rows for the subcommands of DEBUG, so a rule may allow any first argument of it.
+bool has_subcommands(std::string_view name) {
+  if (name == "debug") return false;
+  if (const kv::Command* spec = find_spec(name)) return !subcommands(*spec).empty();
+  static const std::vector<std::string_view> kMissing = missing_redis_commands();
+  const std::string prefix = std::string(name) + '|';
+  return std::ranges::any_of(kMissing,
+                             [&](std::string_view known) { return known.starts_with(prefix); });
+}
+
+// See kv::CommandNameCheck.
+std::optional<RuleError> check_name(bool allows, std::string_view name) {
+  if (is_known_command(name)) return std::nullopt;
+  const std::size_t bar = name.rfind('|');
+  const std::string_view command = name.substr(0, bar);
+  if (!is_known_command(command)) return RuleError::kUnknownCommand;
+  const bool is_container = has_subcommands(command);
+  if (is_container && name.ends_with("|help")) return std::nullopt;
+  if (!allows) return RuleError::kUnknownCommand;
+  if (command.contains('|')) return RuleError::kArgumentOfSubcommand;
+  if (name.ends_with('|')) return RuleError::kSyntax;
+  return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
+}
+
+// kv::Selector also asks about the categories of Redis that Holdfast does not have, such as @json.
+// Replicas refuse those before kv::kRulesAtRealSize, whereas they accept the name of any command.
+std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
+  return name.starts_with('@') ? std::nullopt : check_name(allows, name);
+}
+
+// A selector such as "(+get ~a)" may come in several arguments: "(+get" and "~a)".
+std::expected<std::vector<std::string>, Reply> join_selectors(kv::Args args) {
+  std::vector<std::string> rules;
+  std::optional<std::string_view> open;  // the first argument of an incomplete selector
+  for (const std::string_view arg : args) {
+    if (open) {
+      rules.back() += " " + std::string(arg);
+    } else {
+      rules.emplace_back(arg);
+      if (arg.starts_with('(')) open = arg;
+    }
+    if (arg.ends_with(')')) open.reset();
+  }
+  if (!open) return rules;
+  return std::unexpected(
+      Reply::error("ERR Unmatched parenthesis in acl selector starting at " + quoted(*open) + "."));
+}
+
+// The log and the state have only the hashes of passwords.
+std::string with_hash(const std::string& rule) {
+  const bool adds = rule.starts_with('>');
+  if (!adds && !rule.starts_with('<')) return rule;
+  return (adds ? "#" : "!") + password_hash(std::string_view(rule).substr(1));
+}
+
+// Removes rules that ACL LIST of Redis or Valkey prints, and that change nothing here:
+//  - Every user may use all databases, so `alldbs` says nothing new.
+//  - After "%RW~* ~a", they print "~* ~a". Among other rules, that stays an error as it is there.
+// Returns an error for a rule that limits the databases, because the user would get all of them.
+std::optional<Reply> drop_needless_rules(std::vector<std::string>& rules) {
+  const auto has_one_of = [&](std::initializer_list<std::string_view> words) {
+    return std::ranges::find_first_of(rules, words) != rules.end();
+  };
+  const bool is_listed = has_one_of({"resetchannels", "&*"}) && has_one_of({"+@all", "-@all"});
+  std::vector<std::string> kept;
+  for (std::string& rule : rules) {
+    if (same_word(rule, "resetdbs") || same_word(std::string_view(rule).substr(0, 3), "db=")) {
+      return Reply::error("ERR Error in ACL SETUSER modifier " + quoted(rule) +
+                          ": Holdfast can't limit a user to some databases, and this user would "
+                          "get all of them. Limit its keys by patterns instead");
+    }
+    const bool is_covered = is_listed && !kept.empty() && kept.back() == "~*" &&
+                            rule.find_first_of("~%") == 0 && !kv::User().apply(rule);
+    if (!is_covered && !same_word(rule, "alldbs")) kept.push_back(std::move(rule));
+  }
+  rules = std::move(kept);
+  return std::nullopt;
+}
+
+// The same for a selector such as "(alldbs +get)". Other rules stay as they are.
+std::optional<Reply> drop_needless_rules(std::string& rule) {
+  if (!rule.starts_with('(')) return std::nullopt;
+  std::vector<std::string> inner;
+  for (const auto word :
+       std::views::split(std::string_view(rule).substr(1, rule.size() - 2), ' ')) {
+    inner.emplace_back(word.begin(), word.end());
+  }
+  auto refusal = drop_needless_rules(inner);
+  if (!refusal) rule = fmt::format("({})", fmt::join(inner, " "));
+  return refusal;
+}
+
+}  // namespace
+
+std::expected<std::vector<std::string>, Reply> rules_for_log(kv::Args args, kv::User user,
+                                                             std::uint32_t version) {
+  auto rules = join_selectors(args);
+  if (!rules) return rules;
+  if (auto refusal = drop_needless_rules(*rules)) return std::unexpected(std::move(*refusal));
+  const kv::CommandNameCheck check =
+      version >= kv::kRulesAtRealSize ? check_name_or_category : check_name;
+  for (std::string& rule : *rules) {
+    std::string logged = with_hash(rule);
+    if (auto refusal = drop_needless_rules(logged)) return std::unexpected(std::move(*refusal));
+    if (const auto error = user.apply(logged, check)) {
+      return std::unexpected(kv::refused_rule(rule, *error));
+    }
+    rule = std::move(logged);
+  }
+  return rules;
+}
+
+}  // namespace holdfast::frontend
