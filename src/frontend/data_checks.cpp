@@ -141,8 +141,16 @@ std::optional<Reply> refuse_local(const Conversation& c, const ClientCall& call)
   if (call.local != nullptr)
     return refuse_any(c, {.words = args, .row = &call.local->spec, .args = args});
   if (call.first == nullptr) {
-    report_missing(c, find_redis_command(args[0]));
-    return kv::unknown_command(args);
+    const std::string_view name = find_redis_command(args[0]);
+    report_missing(c, name);
+    Reply reply = kv::unknown_command(args);
+    // `redis-cli --rdb` and other tools for backups send these commands, and print the error.
+    if (name == "sync" || name == "psync" || name == "replconf") {
+      std::get<Reply::Error>(reply.value).text +=
+          "(Holdfast sends no RDB file. `holdfast backup` saves the data, and `holdfast export "
+          "--format rdb` makes an RDB file of a backup)";
+    }
+    return reply;
   }
   report_missing(c, find_redis_command(args[0], args[1]));
   return unknown_subcommand(*call.first, args[1]);
