@@ -73,6 +73,10 @@ set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)
 add_test(NAME backup/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup/run $<TARGET_FILE:holdfast>)
 set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
 
+# Tests of the administrative commands: beside another cluster or a node that hangs, and run twice.
+add_test(NAME admin/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admin/run $<TARGET_FILE:holdfast>)
+set_tests_properties(admin/all PROPERTIES LABELS e2e TIMEOUT 600)
+
 # Tests of the HTTP port and the doctor, also with Prometheus and Chromium.
 add_test(NAME monitoring/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/run $<TARGET_FILE:holdfast>)
 set_tests_properties(monitoring/all PROPERTIES LABELS monitoring TIMEOUT 600)

@@ -86,7 +86,13 @@ std::expected<std::optional<Address>, LeaderCall::Error> LeaderCall::find_leader
   std::string reasons;
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
     const Address address = endpoints_[i];
-    const auto status = ask_status(address, access_);
+    auto status = ask_status(address, access_);
+    if (status && cluster_.find_first_not_of('0') == std::string::npos) {
+      cluster_ = status->text("cluster");
+    }
+    if (status && status->text("cluster") != cluster_) {
+      status = std::unexpected("it belongs to another cluster");
+    }
     if (!status && is_about_password(status.error())) {
       return std::unexpected(Error{Error::Kind::kRefused, status.error()});
     }

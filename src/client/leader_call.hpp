@@ -74,6 +74,7 @@ class LeaderCall {
 
   std::vector<Address> endpoints_;
   Access access_;
+  std::string cluster_;  // the id that the first node has named
   Clock::time_point deadline_;
   WaitCallback wait_callback_;
   // The last reply came over this connection. It is shared so that the class stays copyable.

@@ -205,6 +205,10 @@ class Formats(Files):
         self.assertRegex(output, r"command 6 at offset 48: ERR value is not an integer")
         self.assertEqual(self.node.do_all(["SELECT 1", "GET b"])[1], b"2")
 
+    def test_CountOfWordsIsTooSmall_TheRestIsNotTakenForCommands(self):
+        damaged = encoded("SET a 1", "SADD words del dbsize").replace(b"*4", b"*3")
+        self.assertIn("malformed", self.refused(damaged, "--skip-unsupported"))
+
     def test_FolderWithAMissingOrCutFile_ImportsNothing(self):
         files = {"a.manifest": b'file old seq 1 type h\nfile "the base" seq 2 type b\n'
                                b'file more seq 2 type i startoffset 0\n',

@@ -178,6 +178,10 @@ std::vector<Source> find_sources(const Endpoints& endpoints) {
       std::cerr << "holdfast: " << address.to_string() << ": " << status.error() << "\n";
       continue;
     }
+    if (!by_id.empty() && status->text("cluster") != by_id.begin()->second.status.text("cluster")) {
+      std::cerr << "holdfast: " << address.to_string() << ": it belongs to another cluster\n";
+      continue;
+    }
     const std::uint64_t id = status->number("id");
     by_id.try_emplace(id, Source{address, std::move(*status)});
     if (std::exchange(has_members, true)) continue;

@@ -34,6 +34,11 @@ void CommandReader::feed(std::string_view bytes,
   fed_ += bytes.size();
   for (Event event = parser_.next(); event != Event::kNeedMore; event = parser_.next()) {
     if (event != Event::kCommand) throw Failure(next_.text() + " is malformed: " + parser_.error());
+    if (next_.number == 1) is_typed_ = parser_.is_inline();
+    // The words that a damaged count leaves over would pass for typed commands.
+    if (parser_.is_inline() && !is_typed_) {
+      throw Failure(next_.text() + " is malformed: it does not begin with '*' like the others");
+    }
     take(parser_.args());
     ++next_.number;
     next_.offset = fed_ - parser_.unread_bytes();

@@ -37,6 +37,7 @@ class CommandReader {
   resp::RequestParser parser_;
   Place next_;
   std::uint64_t fed_;                // the offset after the last byte that was fed
+  bool is_typed_ = false;            // the first command was a line of text
   std::vector<Queued> transaction_;  // from its MULTI on
 };
 

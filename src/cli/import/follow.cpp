@@ -64,6 +64,7 @@ class SourceFollower {
   Target target_;
   std::optional<StepWriter> writer_;  // once the cluster is in import mode
   bool has_caught_up_ = false;
+  bool replaces_other_source_ = false;
   std::string last_trouble_;
   std::future<int> switch_;
 };
@@ -84,18 +85,20 @@ void SourceFollower::examine_both_sides() {
   const Fields replication = Fields::of_info(source.call({"INFO", "replication"}));
   const Fields status = cluster_.import_status();
   const std::string id = status.text("replication-id");
-  if (status.text("phase") != "copying" && status.text("phase") != "following") {
-    if (!options_.replaces && !node.databases().empty()) throw cluster_is_not_empty();
-    return;
-  }
   // A replica of the source continues the same stream under another address.
   const bool is_same = status.text("source") == source_.url() ||
                        (!id.empty() && (id == replication.text("master_replid") ||
                                         id == replication.text("master_replid2")));
+  if (status.text("phase") == "switched" && is_same) throw ImportEnded("it was switched over");
+  if (status.text("phase") != "copying" && status.text("phase") != "following") {
+    if (!options_.replaces && !node.databases().empty()) throw cluster_is_not_empty();
+    return;
+  }
   if (!is_same && !options_.replaces) {
     throw Failure("the cluster follows " + status.text("source") +
                   ". Add --replace to delete its data and follow this server instead");
   }
+  replaces_other_source_ = !is_same;
   begin();
 }
 
@@ -149,10 +152,16 @@ void SourceFollower::follow_one_connection() {
     notice(fmt::format("resuming at offset {} of {}", stored.offset, source_.url()));
     replica.start(stored.offset);
   } else {
+    const bool is_same_history =
+        answer.position.id == stored.id ||
+        Link(source_).info("replication").text("master_replid2") == stored.id;
+    if (!std::exchange(replaces_other_source_, false) && !stored.id.empty() && !is_same_history) {
+      throw Failure("the source was restarted with other data, so the cluster keeps its copy");
+    }
     notice(
         stored.id.empty()
             ? "copying a snapshot of " + source_.url()
-            : fmt::format("the source's backlog has run out, or the source was restarted: it can't "
+            : fmt::format("the source's backlog has run out: it can't "
                           "resume at offset {}, so all data is copied afresh. A larger "
                           "repl-backlog-size there bridges longer breaks",
                           stored.offset));
