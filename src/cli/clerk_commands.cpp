@@ -39,7 +39,7 @@ struct Call {
   std::shared_ptr<Endpoints> endpoints;
 
   Clerk clerk() const {
-    client::ClerkOptions options{.access = endpoints->access};
+    client::ClerkOptions options{.access = endpoints->access, .follows_restore = false};
     options.deadline = Duration(static_cast<std::int64_t>(timeout_seconds * 1e6));
     return Clerk(endpoints->addresses, options, DelayNotice());
   }

@@ -37,7 +37,7 @@ int run(int argc, char** argv) {
   add_server_command(app, exit_code);
   add_local_command(app, exit_code);
   add_clerk_commands(app, exit_code);
-  add_watch_command(app);
+  add_watch_command(app, exit_code);
   add_doctor_command(app, exit_code);
   add_status_command(app, exit_code);
   add_member_command(app, exit_code);

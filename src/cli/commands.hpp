@@ -16,11 +16,10 @@ namespace holdfast::cli {
 void add_server_command(CLI::App& app, int& exit_code);
 void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
-void add_watch_command(CLI::App& app);
+void add_watch_command(CLI::App& app, int& exit_code);
 void add_status_command(CLI::App& app, int& exit_code);
 void add_doctor_command(CLI::App& app, int& exit_code);
 void add_member_command(CLI::App& app, int& exit_code);
-void add_member_list(CLI::App& member_command, int& exit_code);  // member list
 void add_transfer_command(CLI::App& app, int& exit_code);
 void add_wait_command(CLI::App& app, int& exit_code);
 void add_snapshot_command(CLI::App& app, int& exit_code);

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/settings/addresses.hpp"
+#include "cli/settings/arguments.hpp"
 #include "cli/settings/settings.hpp"
 
 namespace holdfast::cli {
@@ -67,6 +68,20 @@ std::shared_ptr<Endpoints> add_endpoints(CLI::App& command) {
   add_tls(*client);
   command.parse_complete_callback([client, endpoints] { read_endpoints(*client, *endpoints); });
   return endpoints;
+}
+
+void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout,
+                      ClusterTool tool, tools::Signals signals) {
+  const auto endpoints = add_endpoints(command);
+  const auto seconds = std::make_shared<double>(timeout.seconds);
+  add_timeout(command, *seconds, timeout.help);
+  command.callback([endpoints, seconds, tool = std::move(tool), signals, &exit_code] {
+    const auto run = [&](tools::Environment& environment) {
+      client::Cluster cluster(environment, *endpoints);
+      return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
+    };
+    exit_code = tools::run_in_process(run, signals);
+  });
 }
 
 }  // namespace holdfast::cli

@@ -1,10 +1,10 @@
 #pragma once
 
+#include <functional>
 #include <memory>
-#include <vector>
+#include <string>
 
-#include "base/address.hpp"
-#include "client/access.hpp"
+#include "tools/common/process.hpp"
 
 namespace CLI {
 class App;
@@ -12,13 +12,19 @@ class App;
 
 namespace holdfast::cli {
 
-// How a command connects to a cluster as a client.
-struct Endpoints {
-  std::vector<Address> addresses{{"127.0.0.1", 6379}};
-  client::Access access;
-};
+using client::Endpoints;
 
 // Adds --endpoints, and the options for the user, the password and TLS, to a command.
 std::shared_ptr<Endpoints> add_endpoints(CLI::App& command);
+
+struct TimeoutOption {
+  double seconds = 0;  // the default
+  std::string help = "Give up after this time: seconds, or with a unit";
+};
+using ClusterTool = std::function<int(tools::Environment&, client::Cluster&, Duration timeout)>;
+
+// Adds these options and --timeout, and makes the command run the tool.
+void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout,
+                      ClusterTool tool, tools::Signals signals = tools::Signals::kEndProcess);
 
 }  // namespace holdfast::cli

@@ -15,11 +15,7 @@ using Action = ClerkCore::Action;
 constexpr auto kCloseTimeout = std::chrono::milliseconds(200);
 
 Instant now() {
-  return Instant(std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()));
-}
-
-Clock::time_point to_clock(Instant instant) {
-  return Clock::time_point(instant.time_since_epoch());
+  return instant_of(Clock::now());
 }
 
 ClerkOptions with_seed(ClerkOptions options) {
@@ -86,20 +82,21 @@ ClerkResult Clerk::run(ClerkCore::Kind kind, std::vector<std::string> args) {
 }
 
 Action Clerk::disconnected(const std::string& reason) {
-  if (report_) report_(reason);
+  if (report_) report_(address_.to_string() + ": " + reason);
   return core_.disconnected(now(), reason);
 }
 
 Action Clerk::carry_out(const ClerkCore::Connect& connect) {
   connection_.reset();
-  auto connection = Connection::connect(connect.address, to_clock(connect.until), tls_.get());
-  if (!connection) return disconnected(connect.address.to_string() + ": " + connection.error());
+  address_ = connect.address;
+  auto connection = Connection::connect(connect.address, time_point_of(connect.until), tls_.get());
+  if (!connection) return disconnected(connection.error());
   connection_ = std::move(*connection);
   return core_.connected(now());
 }
 
 Action Clerk::carry_out(const ClerkCore::Send& send) {
-  const auto until = to_clock(send.until);
+  const auto until = time_point_of(send.until);
   const auto sent = connection_->send(send.args, until);
   if (!sent) return disconnected(sent.error());
   auto reply = connection_->receive(until);
@@ -108,7 +105,7 @@ Action Clerk::carry_out(const ClerkCore::Send& send) {
 }
 
 Action Clerk::carry_out(const ClerkCore::Pause& pause) {
-  std::this_thread::sleep_until(to_clock(pause.until));
+  std::this_thread::sleep_until(time_point_of(pause.until));
   return core_.timed_out(now());
 }
 

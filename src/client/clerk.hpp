@@ -56,6 +56,7 @@ class Clerk {
   std::shared_ptr<const tls::Context> tls_;
   ClerkCore core_;
   Report report_;
+  Address address_;
   std::optional<Connection> connection_;
 };
 

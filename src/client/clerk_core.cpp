@@ -1,7 +1,6 @@
 #include "client/clerk_core.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/check.hpp"
@@ -15,59 +14,26 @@ namespace {
 // might lead back to the node that failed.
 constexpr Duration kAvoidRedirectsTime = std::chrono::seconds(10);
 
-bool has_prefix(const std::string& error, std::string_view prefix) {
-  return error.starts_with(prefix) && error.size() > prefix.size() && error[prefix.size()] == ' ';
-}
-
-// Whether the node refused the command for a temporary reason. The command was not executed, so
-// another node, or a later attempt, may succeed.
-bool is_temporary(const std::string& error) {
-  constexpr std::array<std::string_view, 5> kPrefixes{"CLUSTERDOWN", "TRYAGAIN", "LOADING",
-                                                      "MASTERDOWN", "MISCONF"};
-  return std::ranges::any_of(kPrefixes, [&](auto prefix) { return has_prefix(error, prefix); }) ||
-         error == "ERR max number of clients reached";
-}
-
-// Whether the node refused the command because of its own memory, settings or version. This does
-// not tell whether an earlier attempt was executed by another node.
-bool is_about_node(const std::string& error) {
-  return has_prefix(error, "OOM") ||
-         error.find(" is longer than the limit of ") != std::string::npos ||
-         error.find(" as soon as all nodes run a version ") != std::string::npos;
-}
-
-// "MOVED slot host:port"
-std::optional<Address> moved_to(const std::string& error) {
-  return Address::parse(std::string_view(error).substr(error.rfind(' ') + 1));
-}
-
-const std::string* error_text(const resp::Value& reply) {
-  const auto* error = std::get_if<resp::Value::Error>(&reply.value);
-  return error == nullptr ? nullptr : &error->text;
-}
-
 }  // namespace
 
+using resp::ErrorCode;
+
 ClerkCore::ClerkCore(std::vector<Address> endpoints, ClerkOptions options)
-    : endpoints_(std::move(endpoints)),
-      options_(std::move(options)),
-      prng_(options_.seed),
-      endpoint_(0),
-      pause_(options_.pause_min) {
-  CHECK(!endpoints_.empty());
+    : options_(std::move(options)),
+      group_(endpoints, {.pause_min = options_.pause_min,
+                         .pause_max = options_.pause_max,
+                         .seed = options_.seed,
+                         .begins_anywhere = true,
+                         .follows_restore = options_.follows_restore}) {
   if (options_.access.password.empty()) options_.access.password = options_.password;
-  endpoint_ = prng_.below(endpoints_.size());
 }
 
 ClerkCore::Action ClerkCore::start(Instant now, Kind kind, std::vector<std::string> args) {
   CHECK(stage_ == Stage::kIdle);
   kind_ = kind;
   args_ = std::move(args);
-  awaits_reply_ = may_be_executed_ = false;
   deadline_ = now + options_.deadline;
-  failures_ = 0;
-  pause_ = options_.pause_min;
-  last_reason_ = "no attempt was made";
+  group_.begin_request();
   ++request_;
   return next(now);
 }
@@ -76,7 +42,7 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   if (now >= deadline_) return give_up();
   if (!is_connected_) {
     stage_ = Stage::kConnecting;
-    return Connect{target(), std::min(deadline_, now + options_.try_timeout)};
+    return Connect{group_.target(), std::min(deadline_, now + options_.try_timeout)};
   }
   if (!is_authenticated_ && !options_.access.password.empty()) {
     return send(now, Stage::kAuth, options_.access.auth_command());
@@ -96,8 +62,8 @@ ClerkCore::Action ClerkCore::send(Instant now, Stage stage, std::vector<std::str
 // The ACK lets the cluster forget the replies of all earlier requests. They are no longer needed,
 // because a clerk runs one command at a time.
 ClerkCore::Action ClerkCore::send_request(Instant now) {
-  awaits_reply_ = true;
-  if (planted(Bug::kRetryUnderNewNumber) && may_be_executed_) ++request_;
+  if (planted(Bug::kRetryUnderNewNumber) && group_.may_be_executed()) ++request_;
+  group_.sent();
   std::vector<std::string> args;
   if (kind_ == Kind::kWrite) {
     const std::string number = std::to_string(request_);
@@ -109,15 +75,23 @@ ClerkCore::Action ClerkCore::send_request(Instant now) {
 
 ClerkCore::Action ClerkCore::connected(Instant now) {
   CHECK(stage_ == Stage::kConnecting);
-  is_connected_ = true;
   is_authenticated_ = has_sent_slots_ = false;
-  return next(now);
+  return send(now, Stage::kRaftId, {"RAFT", "ID"});
+}
+
+// Before 0.4.0, a node replies with an error. It is trusted only at the given endpoints.
+ClerkCore::Action ClerkCore::identified(Instant now, const resp::Value& reply) {
+  const Group::Verdict verdict = group_.admit(group_.target(), cluster_id_in(reply));
+  if (verdict != Group::Verdict::kMember) return try_next_node(now, Group::describe(verdict));
+  is_connected_ = true;
+  const std::uint64_t before = std::exchange(session_cluster_, group_.cluster());
+  if (!session_ || before == 0 || before == group_.cluster()) return next(now);
+  return session_gone(now, "another cluster has taken the place of the one with the session");
 }
 
 ClerkCore::Action ClerkCore::disconnected(Instant now, const std::string& reason) {
   CHECK(stage_ != Stage::kIdle);
-  if (std::exchange(awaits_reply_, false)) may_be_executed_ = true;
-  return try_next_node(now, target().to_string() + ": " + reason);
+  return try_next_node(now, reason);
 }
 
 ClerkCore::Action ClerkCore::timed_out(Instant now) {
@@ -126,12 +100,16 @@ ClerkCore::Action ClerkCore::timed_out(Instant now) {
 }
 
 ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
-  const std::string* error = error_text(reply);
-  if (error != nullptr && is_temporary(*error)) {
-    awaits_reply_ = false;
-    return try_next_node(now, target().to_string() + ": " + *error);
+  const std::string* error = error_in(reply);
+  if (error != nullptr) {
+    const resp::ErrorRow& row = resp::classify_error(*error);
+    if (stage_ == Stage::kRequest) return request_error(now, row, *error);
+    // If a session was opened all the same, it stays unused and expires.
+    if (row.is_passing()) return try_next_node(now, *error);
   }
   switch (stage_) {
+    case Stage::kRaftId:
+      return identified(now, reply);
     case Stage::kAuth:
       if (error != nullptr) return fail_authentication(*error);
       is_authenticated_ = true;
@@ -143,7 +121,6 @@ ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
     case Stage::kSessionOpen:
       return session_opened(now, reply);
     case Stage::kRequest:
-      if (error != nullptr) return request_error(now, *error);
       return finish(std::move(reply));
     default:
       return fail(ClerkError::Kind::kProtocol, "the server sent a reply without a request");
@@ -151,11 +128,7 @@ ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
 }
 
 ClerkCore::Action ClerkCore::session_opened(Instant now, const resp::Value& reply) {
-  if (const std::string* error = error_text(reply)) {
-    // If the lost session was opened, it stays unused and expires.
-    if (has_prefix(*error, "UNKNOWN")) return next(now);
-    return fail(ClerkError::Kind::kRefused, *error);
-  }
+  if (const std::string* error = error_in(reply)) return fail(ClerkError::Kind::kRefused, *error);
   const auto* id = std::get_if<std::int64_t>(&reply.value);
   if (id == nullptr) return fail(ClerkError::Kind::kProtocol, "SESSION OPEN returned no number");
   session_ = *id;
@@ -163,20 +136,19 @@ ClerkCore::Action ClerkCore::session_opened(Instant now, const resp::Value& repl
   return next(now);
 }
 
-ClerkCore::Action ClerkCore::request_error(Instant now, const std::string& text) {
-  awaits_reply_ = false;
-  if (has_prefix(text, "MOVED")) return follow_redirect(now, text);
-  if (has_prefix(text, "UNKNOWN")) {
-    may_be_executed_ = true;
-    return try_next_node(now, text);
-  }
-  if (has_prefix(text, "NOSESSION")) return session_gone(now, text);
-  if (has_prefix(text, "NOAUTH")) return fail_authentication(text);
-  if (has_prefix(text, "STALEREQUEST") || has_prefix(text, "REQUESTREUSED")) {
+ClerkCore::Action ClerkCore::request_error(Instant now, const resp::ErrorRow& error,
+                                           const std::string& text) {
+  group_.answered(error);
+  if (error.code == ErrorCode::kMoved) return follow_redirect(now, text);
+  if (error.is_passing()) return try_next_node(now, text);
+  if (error.code == ErrorCode::kNoSession) return session_gone(now, text);
+  if (error.code == ErrorCode::kNoAuth) return fail_authentication(text);
+  if (error.code == ErrorCode::kStaleRequest || error.code == ErrorCode::kRequestReused) {
     return fail(ClerkError::Kind::kProtocol, text);
   }
   // Another node, or this one a little later, may return the recorded reply to an earlier attempt.
-  if (may_be_executed() && is_about_node(text)) return try_next_node(now, text);
+  const bool is_about_node = error.repeat == resp::ErrorRow::Repeat::kElsewhere;
+  if (may_be_executed() && is_about_node) return try_next_node(now, text);
   return fail(ClerkError::Kind::kRefused, text);
 }
 
@@ -184,7 +156,7 @@ ClerkCore::Action ClerkCore::request_error(Instant now, const std::string& text)
 // a new session. On a later attempt, the outcome of the earlier ones can no longer be found out.
 ClerkCore::Action ClerkCore::session_gone(Instant now, const std::string& text) {
   session_.reset();
-  if (may_be_executed_) return fail(ClerkError::Kind::kSessionExpired, text);
+  if (may_be_executed()) return fail(ClerkError::Kind::kSessionExpired, text);
   return next(now);
 }
 
@@ -194,47 +166,32 @@ ClerkCore::Action ClerkCore::fail_authentication(const std::string& text) {
 }
 
 ClerkCore::Action ClerkCore::follow_redirect(Instant now, const std::string& moved) {
-  const auto address = moved_to(moved);
+  const auto address = Address::parse(resp::error_detail(moved, 1));
   if (!address) return fail(ClerkError::Kind::kProtocol, moved);
   is_connected_ = false;
-  const auto known = std::ranges::find(endpoints_, *address);
   // Nodes that redirect us in a circle do not know the new leader yet. Treat this as a failure, so
   // that the clerk pauses.
-  if (++failures_ > endpoints_.size()) return try_next_node(now, moved);
-  if (known == endpoints_.end()) {
-    hint_ = address;
-  } else {
-    endpoint_ = static_cast<std::size_t>(known - endpoints_.begin());
-    hint_.reset();
-  }
-  return next(now);
+  return group_.follow_redirect(*address) ? next(now) : try_next_node(now, moved);
 }
 
 // Tries the next node immediately, but pauses after each round over all nodes.
 ClerkCore::Action ClerkCore::try_next_node(Instant now, const std::string& reason) {
-  last_reason_ = reason;
   is_connected_ = false;
   // Other nodes may still take the failed node for the leader and would redirect us to it.
   avoid_redirects_until_ = now + kAvoidRedirectsTime;
-  hint_.reset();
-  endpoint_ = (endpoint_ + 1) % endpoints_.size();
-  if (now >= deadline_) return give_up();
-  if (++failures_ % endpoints_.size() != 0) return next(now);
-  const auto spread = static_cast<std::uint64_t>(pause_.count());
-  const auto pause = pause_ / 2 + Duration(static_cast<std::int64_t>(prng_.below(spread + 1)));
-  pause_ = std::min(pause_ * 2, options_.pause_max);
+  const auto pause = group_.failed(reason);
+  if (!pause || now >= deadline_) return next(now);
   stage_ = Stage::kPausing;
-  return Pause{std::min(deadline_, now + pause)};
+  return Pause{std::min(deadline_, now + *pause)};
 }
 
 ClerkCore::Action ClerkCore::give_up() {
   return fail(may_be_executed() ? ClerkError::Kind::kUnknown : ClerkError::Kind::kNotExecuted,
-              "no answer within the deadline; the last attempt: " + last_reason_);
+              "no answer within the deadline: " + group_.reasons());
 }
 
 ClerkCore::Action ClerkCore::finish(ClerkResult result) {
   stage_ = Stage::kIdle;
-  awaits_reply_ = false;
   return Done{std::move(result)};
 }
 

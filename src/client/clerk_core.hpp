@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/address.hpp"
-#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "client/access.hpp"
+#include "client/group.hpp"
 #include "resp/value.hpp"
 
 namespace holdfast::client {
@@ -26,6 +26,9 @@ struct ClerkOptions {
   std::string password = {};  // short for `access.password`, and used if that is empty
   // Random seed for the pauses and for the first node to try. Clerk replaces 0 by a random seed.
   std::uint64_t seed = 0;
+  // A clerk keeps to the cluster that answers first. If no node of it is left at the endpoints, it
+  // accepts another one there, such as a cluster that was restored from a backup.
+  bool follows_restore = true;
 };
 
 struct ClerkError {
@@ -95,6 +98,7 @@ class ClerkCore {
     kIdle,
     kPausing,
     kConnecting,
+    kRaftId,
     kAuth,
     kClusterSlots,
     kSessionOpen,
@@ -104,7 +108,8 @@ class ClerkCore {
   Action next(Instant now);
   Action send(Instant now, Stage stage, std::vector<std::string> args);
   Action send_request(Instant now);
-  Action request_error(Instant now, const std::string& text);
+  Action identified(Instant now, const resp::Value& reply);
+  Action request_error(Instant now, const resp::ErrorRow& error, const std::string& text);
   Action session_gone(Instant now, const std::string& text);
   // Handles the reply to SESSION OPEN.
   Action session_opened(Instant now, const resp::Value& reply);
@@ -114,33 +119,25 @@ class ClerkCore {
   Action give_up();
   Action finish(ClerkResult result);
   Action fail(ClerkError::Kind kind, std::string text);
-  bool may_be_executed() const { return kind_ == Kind::kWrite && may_be_executed_; }
-  const Address& target() const { return hint_ ? *hint_ : endpoints_[endpoint_]; }
+  bool may_be_executed() const { return kind_ == Kind::kWrite && group_.may_be_executed(); }
 
-  std::vector<Address> endpoints_;
   ClerkOptions options_;
-  Prng prng_;
+  Group group_;
 
   Stage stage_ = Stage::kIdle;
   bool is_connected_ = false;
   bool is_authenticated_ = false;
   // CLUSTER SLOTS was sent on this connection, so a node that does not lead replies -MOVED.
   bool has_sent_slots_ = false;
-  std::size_t endpoint_;           // index of the endpoint in use
-  std::optional<Address> hint_;    // the leader, if -MOVED named an address outside `endpoints_`
   Instant avoid_redirects_until_;  // until then, nodes forward commands instead of sending -MOVED
-  std::size_t failures_ = 0;       // failed and redirected attempts of this command
-  Duration pause_;
 
   std::optional<std::int64_t> session_;
-  std::uint64_t request_ = 0;  // the last request number used in the session
+  std::uint64_t session_cluster_ = 0;  // the id of the cluster that has the session, if known
+  std::uint64_t request_ = 0;          // the last request number used in the session
 
   Kind kind_ = Kind::kRead;
   std::vector<std::string> args_;
-  bool awaits_reply_ = false;     // the command was sent, and no reply has come yet
-  bool may_be_executed_ = false;  // an earlier attempt had no reply, so its outcome is unknown
   Instant deadline_;
-  std::string last_reason_;
 };
 
 }  // namespace holdfast::client

@@ -118,14 +118,14 @@ Connection::Result<void> Connection::send(const std::vector<std::string>& args,
 }
 
 Connection::Result<void> Connection::send_bytes(std::string_view bytes, Clock::time_point until) {
-  if (!tls_) return write(bytes, until);
-  std::string encrypted;
-  {
-    const std::lock_guard lock(tls_->mutex);
-    tls_->session.send(bytes);
-    encrypted = tls_->session.take_output();
-  }
-  return write(encrypted, until);
+  return tls_ ? write(encode(bytes), until) : write(bytes, until);
+}
+
+std::string Connection::encode(std::string_view bytes) {
+  if (!tls_) return std::string(bytes);
+  const std::lock_guard lock(tls_->mutex);
+  tls_->session.send(bytes);
+  return tls_->session.take_output();
 }
 
 Connection::Result<void> Connection::write(std::string_view bytes, Clock::time_point until) {

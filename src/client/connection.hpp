@@ -9,12 +9,20 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "base/time.hpp"
 #include "resp/reply_parser.hpp"
 #include "tls/session.hpp"
 
 namespace holdfast::client {
 
 using Clock = std::chrono::steady_clock;
+
+inline Instant instant_of(Clock::time_point time) {
+  return Instant(std::chrono::duration_cast<Duration>(time.time_since_epoch()));
+}
+inline Clock::time_point time_point_of(Instant instant) {
+  return Clock::time_point(instant.time_since_epoch());
+}
 
 // A blocking connection to one server, which speaks RESP2. Errors are human-readable texts. After
 // an error the connection must not be used any more. Not thread-safe.
@@ -44,6 +52,8 @@ class Connection {
                                          Clock::duration timeout = std::chrono::seconds(10));
 
   int socket() const { return socket_; }
+  // Returns what must be written to the socket to send these bytes.
+  std::string encode(std::string_view bytes);
 
  private:
   explicit Connection(int socket) : socket_(socket) {}

@@ -9,14 +9,15 @@
 #include <vector>
 
 #include "base/address.hpp"
-#include "client/access.hpp"
+#include "client/cluster.hpp"
 #include "client/connection.hpp"
 #include "client/node_status.hpp"
 
 namespace holdfast::client {
 
 // Sends commands to the leader of a cluster. It asks the known nodes which of them leads, and asks
-// again when the leader changes. Not thread-safe.
+// again when the leader changes. It keeps to the cluster of the first node that answers. Not
+// thread-safe.
 //
 // REQUIRES: every command is idempotent, because it may be executed more than once.
 class LeaderCall {
@@ -60,27 +61,16 @@ class LeaderCall {
   void watch_with(Watch watch) { set_wait_callback(std::move(watch)); }
 
  private:
-  std::optional<std::expected<resp::Value, Error>> attempt(const std::vector<std::string>& args);
-  std::expected<std::optional<Address>, Error> find_leader_once();
-  void add_endpoint(const Address& address);
-  std::expected<resp::Value, std::string> ask(const Address& leader,
-                                              const std::vector<std::string>& args);
-  // Returns false if the leader stopped answering, the deadline passed, or `wait_callback_`
-  // returned false.
-  bool wait_for_reply(Connection& connection, const Address& leader);
-  // Calls `wait_callback_`, and sleeps if `leader` is null. Returns false if the call must end.
-  bool pause(const Address* leader);
-  Error give_up() const;
+  // Calls `work` with a Cluster and the attempts that are left, and turns a Failure into an Error.
+  template <class T, class Work>
+  std::expected<T, Error> with_cluster(const Work& work);
 
-  std::vector<Address> endpoints_;
+  Group group_;
   Access access_;
-  std::string cluster_;  // the id that the first node has named
   Clock::time_point deadline_;
   WaitCallback wait_callback_;
   // The last reply came over this connection. It is shared so that the class stays copyable.
-  std::shared_ptr<Connection> answered_;
-  bool is_told_to_stop_ = false;
-  bool may_be_executed_ = false;  // the command was sent, and its outcome is unknown
+  std::shared_ptr<Link> answered_;
   std::string last_reason_ = "no attempt was made";
 };
 

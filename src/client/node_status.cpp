@@ -16,35 +16,7 @@ std::expected<Value, std::string> call(Connection& connection, const std::vector
   return std::move(*reply);
 }
 
-// RESP2 has no maps: names and values alternate in an array.
-NodeStatus status_of(Value::Array& items) {
-  NodeStatus status;
-  for (std::size_t i = 0; i + 1 < items.items.size(); i += 2) {
-    const auto* name = std::get_if<Value::Bulk>(&items.items[i].value);
-    if (name != nullptr) status.fields[name->bytes] = std::move(items.items[i + 1]);
-  }
-  return status;
-}
-
 }  // namespace
-
-std::optional<std::uint64_t> NodeStatus::maybe_number(const std::string& name) const {
-  const auto found = fields.find(name);
-  if (found == fields.end()) return std::nullopt;
-  const auto* number = std::get_if<std::int64_t>(&found->second.value);
-  return number == nullptr ? std::nullopt : std::optional(static_cast<std::uint64_t>(*number));
-}
-
-std::uint64_t NodeStatus::number(const std::string& name) const {
-  return maybe_number(name).value_or(0);
-}
-
-std::string NodeStatus::text(const std::string& name) const {
-  const auto found = fields.find(name);
-  if (found == fields.end()) return {};
-  const auto* text = std::get_if<Value::Bulk>(&found->second.value);
-  return text == nullptr ? std::string() : text->bytes;
-}
 
 std::expected<Connection, std::string> connect(const Address& address, const Access& access,
                                                std::chrono::milliseconds timeout) {
@@ -69,9 +41,8 @@ namespace {
 
 std::expected<NodeStatus, std::string> as_status(std::expected<Value, std::string> reply) {
   if (!reply) return std::unexpected(reply.error());
-  auto* items = std::get_if<Value::Array>(&reply->value);
-  if (items == nullptr) return std::unexpected("the reply to RAFT STATUS is not a list");
-  return status_of(*items);
+  if (items_in(*reply).empty()) return std::unexpected("the reply to RAFT STATUS is not a list");
+  return NodeStatus::of_pairs(*reply);
 }
 
 std::expected<NodeStatus, std::string> ask_for_status(const Address& address, const Access& access,
@@ -102,13 +73,7 @@ std::expected<std::vector<NodeStatus>, std::string> ask_members(const Address& a
                                                                 const Access& access) {
   auto reply = ask_node(address, access, {"RAFT", "MEMBERS"});
   if (!reply) return std::unexpected(reply.error());
-  auto* rows = std::get_if<Value::Array>(&reply->value);
-  if (rows == nullptr) return std::unexpected("the reply to RAFT MEMBERS is not a list");
-  std::vector<NodeStatus> members;
-  for (Value& row : rows->items) {
-    if (auto* items = std::get_if<Value::Array>(&row.value)) members.push_back(status_of(*items));
-  }
-  return members;
+  return NodeStatus::of_rows(*reply);
 }
 
 }  // namespace holdfast::client

@@ -1,29 +1,16 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <expected>
-#include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/address.hpp"
 #include "client/access.hpp"
 #include "client/connection.hpp"
-#include "resp/value.hpp"
+#include "client/replies.hpp"
 
 namespace holdfast::client {
-
-// Named fields from a node's reply: those of RAFT STATUS, or those of one member in RAFT MEMBERS.
-struct NodeStatus {
-  std::map<std::string, resp::Value> fields;
-
-  std::uint64_t number(const std::string& name) const;  // zero if the field is missing
-  std::optional<std::uint64_t> maybe_number(const std::string& name) const;
-  std::string text(const std::string& name) const;
-  bool leads() const { return text("role") == "leader"; }
-};
 
 // Connects to a node and sends the password. An error reply is returned as an error. The timeout
 // holds for each of the two steps.

@@ -39,7 +39,11 @@ class Script : public testing::Test {
   std::string start(Kind kind, std::vector<std::string> args) {
     return describe(core.start(now, kind, std::move(args)));
   }
-  std::string connected() { return describe(core.connected(now)); }
+  // The node answers the question for its cluster.
+  std::string connected(Value cluster = {Value::Bulk{"a1"}}) {
+    EXPECT_EQ(describe(core.connected(now)), "send RAFT ID");
+    return received(std::move(cluster));
+  }
   std::string disconnected() { return describe(core.disconnected(now, "broken")); }
   std::string received(Value reply) { return describe(core.received(now, std::move(reply))); }
   std::string timed_out() {
@@ -138,6 +142,42 @@ TEST_F(Clerk, Moved_GoesThereWithTheSameRequest) {
 TEST_F(Clerk, MovedToAnUnlistedNode_GoesThere) {
   reach_send(Kind::kWrite, kAppend);
   EXPECT_EQ(received(error("MOVED 7629 other:9")), "connect 9");
+}
+
+TEST_F(Clerk, MovedToAnotherCluster_AnotherNodeForwardsTheCommand) {
+  for (const Value& answer : {Value{Value::Bulk{"b2"}}, error("ERR unknown subcommand 'ID'")}) {
+    Script::core = ClerkCore(kNodes, {});
+    reach_send(Kind::kWrite, kAppend);
+    received(error("MOVED 7629 other:9"));
+    EXPECT_EQ(connected(answer).substr(0, 7), "connect");
+    EXPECT_EQ(connected(), "send ONCE 1024 1 ACK 1 APPEND k x");
+  }
+}
+
+TEST_F(Clerk, NodeOfAnEarlierRelease_IsUsed) {
+  start(Kind::kRead, {"GET", "k"});
+  EXPECT_EQ(connected(error("ERR unknown subcommand 'ID'")), "send CLUSTER SLOTS");
+}
+
+TEST_F(Clerk, RestoredClusterAtTheEndpoints_GetsANewSession) {
+  reach_send(Kind::kWrite, kAppend);
+  received(integer(1));
+  start(Kind::kWrite, kAppend);
+  std::string step = received(error("CLUSTERDOWN no leader"));
+  for (int left = 20; left > 0 && !step.starts_with("send"); --left) {
+    step = step == "pause" ? timed_out() : connected({Value::Bulk{"b2"}});
+  }
+  EXPECT_EQ(step, "send SESSION OPEN");
+}
+
+TEST_F(Clerk, RestoredClusterAfterALostReply_DoesNotGetTheWrite) {
+  reach_send(Kind::kWrite, kAppend);
+  std::string step = disconnected();
+  for (int left = 20; left > 0 && !result; --left) {
+    step = step == "pause" ? timed_out() : connected({Value::Bulk{"b2"}});
+  }
+  ASSERT_TRUE(result);
+  EXPECT_EQ(failure(), ClerkError::Kind::kSessionExpired);
 }
 
 TEST_F(Clerk, MovedToADeadNode_AnotherNodeForwardsTheCommand) {

@@ -73,8 +73,9 @@ bool Supervisor::serves(int id) const {
   const auto status = client::ask_status(servers_.client_address(id), access_);
   if (status) return status->number("leader") != 0;
   // With other users or with TLS, this process may not ask. It is enough that the node answers.
-  return std::ranges::any_of(std::array{"NOAUTH", "WRONGPASS", "NOPERM", "TLS"},
-                             [&](const char* word) { return status.error().contains(word); });
+  const resp::ErrorRow& error = resp::classify_error(status.error());
+  return error.refuses_login() || error.code == resp::ErrorCode::kNoPermission ||
+         status.error().contains("TLS");
 }
 
 void Supervisor::start(int id) {

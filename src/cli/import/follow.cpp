@@ -158,13 +158,12 @@ void SourceFollower::follow_one_connection() {
     if (!std::exchange(replaces_other_source_, false) && !stored.id.empty() && !is_same_history) {
       throw Failure("the source was restarted with other data, so the cluster keeps its copy");
     }
-    notice(
-        stored.id.empty()
-            ? "copying a snapshot of " + source_.url()
-            : fmt::format("the source's backlog has run out: it can't "
-                          "resume at offset {}, so all data is copied afresh. A larger "
-                          "repl-backlog-size there bridges longer breaks",
-                          stored.offset));
+    notice(stored.id.empty()
+               ? "copying a snapshot of " + source_.url()
+               : fmt::format("the source's backlog has run out: it can't "
+                             "resume at offset {}, so all data is copied afresh. A larger "
+                             "repl-backlog-size there bridges longer breaks",
+                             stored.offset));
     copy(replica, answer.position);
   }
   writer_->use_stream(answer.position.id);

@@ -98,6 +98,12 @@ Reply do_raft_status(LocalCall& call) {
   return fields.take();
 }
 
+// A client asks this before it sends its password, to be sure that it has reached the right
+// cluster.
+Reply do_raft_id(LocalCall& call) {
+  return Reply::bulk(fmt::format("{:016x}", call.services.replica.status().membership.cluster));
+}
+
 // RAFT TRANSFER [id]
 Reply do_raft_transfer(LocalCall& call) {
   if (call.args.size() > 3) return syntax_error();
@@ -202,6 +208,9 @@ constexpr LocalCommand kRaftTable[] = {
     {.spec = {.name = "raft|heal", .arity = 2, .flags = kAdmin, .since = "7.2.0",
      .summary = "Ends the effect of RAFT CUT."}, .run = do_raft_heal},
     help_of("raft|help", group::kRaft, "7.2.0"),
+    {.spec = {.name = "raft|id", .arity = 2, .flags = kFast | flag::kNoAuth, .since = "7.2.0",
+     .summary = "Returns the id of the cluster, or zeros if this node belongs to none yet."},
+     .run = do_raft_id},
     {.spec = {.name = "raft|status", .arity = -2, .flags = kAdmin, .since = "7.2.0",
      .syntax = "[DIGEST]", .summary = "Returns the state of this replica."}, .run = do_raft_status},
     {.spec = {.name = "raft|transfer", .arity = -2, .flags = kAdmin | kLogged, .since = "7.2.0",

@@ -1,23 +1,15 @@
-#include "cli/commands.hpp"
+#include "tools/admin/doctor.hpp"
 
 #include <fmt/format.h>
 
 #include <CLI/App.hpp>
 #include <algorithm>
-#include <future>
-#include <iostream>
-#include <memory>
 #include <ranges>
 #include <sstream>
-#include <thread>
 
-#include "cli/endpoints.hpp"
-#include "client/node_status.hpp"
-#include "health/checks.hpp"
 #include "health/text.hpp"
-#include "server/monitoring/documents.hpp"
 
-namespace holdfast::cli {
+namespace holdfast::tools {
 
 namespace {
 
@@ -26,32 +18,38 @@ using Testimony = std::expected<health::View, std::string>;
 
 constexpr int kHasOnlyWarnings = 3;
 
-Testimony ask_for_view(const Address& address, const client::Access& access) {
-  const auto reply = client::ask_node(address, access, {"RAFT", "HEALTH", "RAW"});
-  if (!reply && reply.error().contains("unknown subcommand")) {
-    return std::unexpected("it runs an earlier version, which only `holdfast status` can ask");
+Testimony ask_for_view(Cluster& cluster, const Address& address) {
+  try {
+    Link link = cluster.open(address, false).link;
+    const resp::Value reply = link.demand({"RAFT", "HEALTH", "RAW"}, std::chrono::seconds(2));
+    auto view = health::decode_view(text_in(reply));
+    if (!view) return std::unexpected("its reply to RAFT HEALTH is malformed");
+    return std::move(*view);
+  } catch (const Failure& failure) {
+    if (failure.error().code == resp::ErrorCode::kUnknownSubcommand) {
+      return std::unexpected("it runs an earlier version, which only `holdfast status` can ask");
+    }
+    return std::unexpected(failure.cause_at(address));
   }
-  if (!reply) return std::unexpected(reply.error());
-  const auto* bytes = std::get_if<resp::Value::Bulk>(&reply->value);
-  auto view = bytes == nullptr ? std::nullopt : health::decode_view(bytes->bytes);
-  if (!view) return std::unexpected("its reply to RAFT HEALTH is malformed");
-  return std::move(*view);
 }
 
 // One round of questions: to the endpoints, and then to the other members that those know.
 class Round {
  public:
-  explicit Round(const Endpoints& endpoints) : endpoints_(endpoints) {
-    ask(endpoints.addresses);
+  Round(Environment& environment, const Endpoints& endpoints)
+      : endpoints_(endpoints), group_(endpoints.addresses) {
+    ask(environment, group_.addresses());
     if (views_.empty()) return;
+    const health::View first = health::merge(views_);
+    group_.pin(first.cluster);
     std::vector<Address> others;
-    for (const health::Member& member : health::merge(views_).members) {
-      const auto address = Address::parse(member.address);
-      if (address && !has_answered(member.id) && !failures_.contains(member.address)) {
+    for (const health::Member& member : first.members) {
+      group_.learn_member(member.id.value(), member.address);
+      const auto address = group_.address_of(member.id.value());
+      if (address && !has_answered(member.id) && !group_.is_given(*address))
         others.push_back(*address);
-      }
     }
-    ask(others);
+    ask(environment, others);
     view_ = health::merge(views_);
   }
 
@@ -105,22 +103,27 @@ class Round {
   }
 
   // Asks all at once, so that frozen nodes cost one timeout together.
-  void ask(const std::vector<Address>& addresses) {
-    std::map<std::string, std::future<Testimony>> answers;
-    for (const Address& address : addresses) {
-      answers[address.to_string()] =
-          std::async(std::launch::async, ask_for_view, address, endpoints_.access);
+  void ask(Environment& environment, const std::vector<Address>& addresses) {
+    std::vector<Testimony> answers(addresses.size());
+    std::vector<std::unique_ptr<Task>> tasks(addresses.size());
+    for (std::size_t i = 0; i < addresses.size(); ++i) {
+      tasks[i] = environment.spawn([&, i](Environment& own) {
+        Cluster cluster(own, group_, endpoints_.access);
+        answers[i] = ask_for_view(cluster, addresses[i]);
+      });
     }
-    for (auto& [address, answer] : answers) {
-      if (Testimony view = answer.get()) {
-        views_.push_back(std::move(*view));
+    for (std::size_t i = 0; i < addresses.size(); ++i) {
+      tasks[i]->join();
+      if (answers[i]) {
+        views_.push_back(std::move(*answers[i]));
       } else {
-        failures_[address] = view.error();
+        failures_[addresses[i].to_string()] = answers[i].error();
       }
     }
   }
 
   const Endpoints& endpoints_;
+  client::Group group_;
   std::vector<health::View> views_;
   std::map<std::string, std::string> failures_;  // by address
   health::View view_;
@@ -128,7 +131,7 @@ class Round {
 
 // Nodes that have only just started need a moment to elect a leader and to catch up. And while one
 // round waits for a frozen node, the others notice that it is silent.
-std::unique_ptr<Round> settled_round(const Endpoints& endpoints) {
+std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& endpoints) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
     const health::Facts* facts = member.current();
@@ -136,76 +139,60 @@ std::unique_ptr<Round> settled_round(const Endpoints& endpoints) {
            std::chrono::seconds(facts->uptime_seconds) < std::chrono::seconds(5) &&
            (!facts->raft.is_caught_up || facts->raft.rules < facts->raft.rules_known);
   };
-  const auto end = std::chrono::steady_clock::now() + kTimeToSettle;
+  const auto end = environment.now() + kTimeToSettle;
   for (bool is_first = true;; is_first = false) {
-    auto round = std::make_unique<Round>(endpoints);
+    auto round = std::make_unique<Round>(environment, endpoints);
     const bool is_in_doubt = (is_first && !round->hearsay().empty()) ||
                              std::ranges::any_of(round->view().members, is_starting);
-    if (!is_in_doubt || std::chrono::steady_clock::now() >= end) return round;
-    std::this_thread::sleep_for(std::chrono::milliseconds(300));
+    if (!is_in_doubt || environment.now() >= end) return round;
+    environment.pause(std::chrono::milliseconds(300));
   }
 }
 
-// Prints the text in lines of at most 100 columns, with a label before the first one.
-void print_labelled(std::string_view label, const std::string& text) {
+// Returns the text in lines of at most 100 columns, with a label before the first one.
+std::string labelled(std::string_view label, const std::string& text) {
   constexpr std::size_t kLabelColumns = 9;
   constexpr std::size_t kColumns = 100;
+  std::string lines;
   std::string line = fmt::format("{:<{}}", label, kLabelColumns);
   std::istringstream words(health::as_text(text));
   for (std::string word; words >> word; line += " " + word) {
     if (line.size() == kLabelColumns || line.size() + word.size() < kColumns) continue;
-    std::cout << std::exchange(line, std::string(kLabelColumns, ' ')) << "\n";
+    lines += std::exchange(line, std::string(kLabelColumns, ' ')) + "\n";
   }
-  std::cout << line << "\n";
-}
-
-void print_diagnosis(const Round& round, const std::vector<Problem>& problems) {
-  const health::View& view = round.view();
-  std::cout << (view.members.empty() ? "No node answers." : health::survival(view)) << "\n";
-  for (const Problem& problem : problems) {
-    std::cout << "\n";
-    print_labelled(problem.severity_name(), problem.text);
-    print_labelled("to do", problem.advice);
-  }
-  for (const health::Member& member : round.hearsay()) {
-    std::cout << "\n";
-    print_labelled("note",
-                   fmt::format("Node {} can't be asked from here at {} ({}). The others hear "
-                               "it, and have {}.",
-                               member.id.value(), member.address, round.failure_at(member.address),
-                               member.facts ? "told its state" : "no report of it"));
-  }
-  if (!problems.empty()) return;
-  std::cout << "No problem was found in replication, disks, memory, clocks, certificates, ports, "
-               "settings or builds.\n";
-}
-
-int diagnose(const Endpoints& endpoints, bool is_json) {
-  const auto round = settled_round(endpoints);
-  const std::vector<Problem> problems = round->problems();
-  if (is_json) {
-    std::cout << server::status_json(round->view(), problems);
-  } else {
-    print_diagnosis(*round, problems);
-  }
-  if (problems.empty()) return 0;
-  return problems.front().severity == Problem::Severity::kCritical ? 1 : kHasOnlyWarnings;
+  return lines + line + "\n";
 }
 
 }  // namespace
 
-void add_doctor_command(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand("doctor",
-                                         "Ask every member, and say what is wrong and what to\n"
-                                         "do. One node in --endpoints is enough.\n"
-                                         "Exit code 1: clients are affected, a voter is\n"
-                                         "missing, or no node answers\n"
-                                         "Exit code 3: there are only warnings");
-  const auto endpoints = add_endpoints(*command);
-  const auto is_json = std::make_shared<bool>(false);
-  command->add_flag("--json", *is_json, "One JSON object, for programs");
-  command->callback(
-      [endpoints, is_json, &exit_code] { exit_code = diagnose(*endpoints, *is_json); });
+std::string Diagnosis::text() const {
+  std::string all = (view.members.empty() ? "No node answers." : health::survival(view)) + "\n";
+  for (const Problem& problem : problems) {
+    all +=
+        "\n" + labelled(problem.severity_name(), problem.text) + labelled("to do", problem.advice);
+  }
+  for (const std::string& note : notes) all += "\n" + labelled("note", note);
+  if (!problems.empty()) return all;
+  return all +
+         "No problem was found in replication, disks, memory, clocks, certificates, ports, "
+         "settings or builds.\n";
 }
 
-}  // namespace holdfast::cli
+int Diagnosis::exit_code() const {
+  if (problems.empty()) return 0;
+  return problems.front().severity == Problem::Severity::kCritical ? 1 : kHasOnlyWarnings;
+}
+
+Diagnosis diagnose(Environment& environment, const Endpoints& endpoints) {
+  const auto round = settled_round(environment, endpoints);
+  Diagnosis diagnosis{round->view(), round->problems(), {}};
+  for (const health::Member& member : round->hearsay()) {
+    diagnosis.notes.push_back(
+        fmt::format("Node {} can't be asked from here at {} ({}). The others hear it, and have {}.",
+                    member.id.value(), member.address, round->failure_at(member.address),
+                    member.facts ? "told its state" : "no report of it"));
+  }
+  return diagnosis;
+}
+
+}  // namespace holdfast::tools

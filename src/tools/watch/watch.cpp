@@ -1,18 +1,14 @@
-#include "cli/watch.hpp"
+#include "tools/watch/watch.hpp"
 
-#include <csignal>
 #include <map>
 #include <span>
 #include <utility>
 
-#include "cli/import/terminal.hpp"
-#include "cli/watch/feed_reader.hpp"
+#include "tools/common/terminal.hpp"
+#include "tools/watch/feed_reader.hpp"
 
-namespace holdfast::cli::watching {
+namespace holdfast::tools::watching {
 namespace {
-
-using importing::items_in;
-using importing::text_in;
 
 constexpr std::size_t kElementsMax = 100;  // larger collections are shown without their elements
 constexpr std::size_t kKeysAtOnce = 500;
@@ -49,15 +45,14 @@ std::optional<Words> value_in(const resp::Value& reply, const std::string& type)
   return elements.size() <= most ? std::optional(std::move(elements)) : std::nullopt;
 }
 
-std::uint64_t revision_in(const resp::Value& reply) {
-  const auto* number = std::get_if<std::int64_t>(&reply.value);
-  return number == nullptr ? 0 : static_cast<std::uint64_t>(*number);
-}
-
 class Watch {
  public:
-  explicit Watch(const WatchOptions& options)
-      : options_(options), node_(options), feed_(node_, options), printer_(options.json) {}
+  Watch(Environment& environment, Nodes& node, const WatchOptions& options)
+      : environment_(environment),
+        options_(options),
+        node_(node),
+        feed_(environment, node, options),
+        printer_(environment, options.json) {}
 
   [[noreturn]] void run();
 
@@ -71,8 +66,9 @@ class Watch {
   void fetch_some_values(std::span<Change* const> changes);
   void print_changes();
 
+  Environment& environment_;
   const WatchOptions& options_;
-  AnyNode node_;
+  Nodes& node_;
   FeedReader feed_;
   Printer printer_;
 };
@@ -84,7 +80,7 @@ void Watch::run() {
       has_printed = true;
       while (true) print_changes();
     } catch (const TrackLost& lost) {
-      importing::notice(std::string(lost.what()) + "; reading the state again");
+      environment_.notice(std::string(lost.what()) + "; reading the state again");
       if (std::exchange(has_printed, false)) printer_.print_mark("reset");
       printer_.flush();
     }
@@ -118,7 +114,7 @@ void Watch::print_state() {
 
 Watch::Keys Watch::scan() {
   Keys keys;
-  importing::StatusLine status;
+  StatusLine status(environment_);
   const std::string pattern = pattern_for(options_.prefix);
   for (std::string cursor; cursor != "0";) {
     feed_.keep_alive();
@@ -149,8 +145,10 @@ void Watch::add_keys(const Words& names, Keys& keys) {
   for (std::size_t i = 0; i < names.size(); ++i) {
     const auto* type = std::get_if<resp::Value::Status>(&replies[2 * i + 1].value);
     if (type == nullptr || type->text == "none") continue;
-    keys[names[i]] = {
-        .event = {}, .key = names[i], .revision = revision_in(replies[2 * i]), .type = type->text};
+    keys[names[i]] = {.event = {},
+                      .key = names[i],
+                      .revision = number_in(replies[2 * i]).value_or(0),
+                      .type = type->text};
     added.push_back(&keys[names[i]]);
   }
   fetch_values(added);
@@ -178,7 +176,8 @@ void Watch::fetch_some_values(std::span<Change* const> changes) {
   const auto replies = node_.call_all(commands);
   for (std::size_t i = 0; i < changes.size(); ++i) {
     Change& change = *changes[i];
-    if (revision_in(replies[2 * i + 1]) == change.revision && !replies[2 * i].is_error()) {
+    if (number_in(replies[2 * i + 1]).value_or(0) == change.revision &&
+        !replies[2 * i].is_error()) {
       change.value = value_in(replies[2 * i], change.type);
     }
   }
@@ -197,16 +196,16 @@ void Watch::print_changes() {
 }
 
 }  // namespace
-}  // namespace holdfast::cli::watching
+}  // namespace holdfast::tools::watching
 
-void holdfast::cli::watch_prefix(const WatchOptions& options) {
-  static_cast<void>(std::signal(SIGPIPE, SIG_IGN));  // so that the feed is dropped
-  importing::catch_interruptions();
+int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,
+                                  const WatchOptions& options, Duration timeout) {
+  watching::Nodes nodes(cluster, options.database, timeout);
   try {
-    watching::Watch(options).run();
-  } catch (const importing::Interrupted&) {
-    return;
-  } catch (const watching::OutputClosed&) {
-    return;
+    watching::Watch(environment, nodes, options).run();
+  } catch (const Interrupted&) {
+    return 0;
+  } catch (const OutputClosed&) {
+    return 0;
   }
 }

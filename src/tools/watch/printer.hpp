@@ -5,9 +5,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-namespace holdfast::cli::watching {
+#include "tools/common/environment.hpp"
+
+namespace holdfast::tools::watching {
 
 // A key as a change has left it, or as a scan has found it.
 struct Change {
@@ -20,23 +23,21 @@ struct Change {
   std::uint64_t more = 0;  // further changes by the same request
 };
 
-// Nobody reads the output any more.
-struct OutputClosed : std::exception {};
-
 // Writes the lines of `holdfast watch` to stdout. They are valid UTF-8 without control characters,
 // whatever the keys and values are.
 class Printer {
  public:
-  explicit Printer(bool json) : json_(json) {}
+  Printer(Environment& environment, bool json) : environment_(environment), json_(json) {}
 
   void print(const Change& change);
   void print_mark(std::string_view event);
   // Throws OutputClosed if the reader has gone, even if there is nothing to write.
-  void flush();
+  void flush() { environment_.print(std::exchange(lines_, {})); }
 
  private:
+  Environment& environment_;
   bool json_;
   std::string lines_;
 };
 
-}  // namespace holdfast::cli::watching
+}  // namespace holdfast::tools::watching

@@ -5,20 +5,16 @@
 #include <string>
 #include <vector>
 
-#include "cli/watch/any_node.hpp"
-#include "cli/watch/printer.hpp"
+#include "tools/watch/nodes.hpp"
+#include "tools/watch/printer.hpp"
+#include "tools/watch/watch.hpp"
 
-namespace holdfast::cli::watching {
-
-// The feed does not tell all that has happened, so the reader must begin again with the state.
-struct TrackLost : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
+namespace holdfast::tools::watching {
 
 // Reads the feed of --feed, or one that it creates and drops itself.
 class FeedReader {
  public:
-  FeedReader(AnyNode& node, const WatchOptions& options);
+  FeedReader(Environment& environment, Nodes& node, const WatchOptions& options);
   ~FeedReader();
   FeedReader(const FeedReader&) = delete;
   FeedReader& operator=(const FeedReader&) = delete;
@@ -40,19 +36,20 @@ class FeedReader {
   bool is_stream(const std::string& key) const;
 
  private:
-  std::vector<importing::Fields> list_feeds();
+  std::vector<Fields> list_feeds();
   std::uint64_t create_feed();
   std::uint64_t find_feed();
 
-  AnyNode& node_;
+  Environment& environment_;
+  Nodes& node_;
   const WatchOptions& options_;
   std::string key_;
   bool is_created_ = false;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
   std::uint64_t end_ = 0;
-  Clock::time_point renewed_;
+  Instant renewed_;
   std::vector<Change> unfinished_;  // of a request whose last entry has not been read
   std::set<std::string> streams_;
 };
 
-}  // namespace holdfast::cli::watching
+}  // namespace holdfast::tools::watching

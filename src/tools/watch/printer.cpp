@@ -1,18 +1,10 @@
-#include "cli/watch/printer.hpp"
+#include "tools/watch/printer.hpp"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <unistd.h>
 
-#include <algorithm>
 #include <boost/locale/utf.hpp>
-#include <cerrno>
-#include <climits>
-#include <system_error>
 
-#include "cli/import/terminal.hpp"
-
-namespace holdfast::cli::watching {
+namespace holdfast::tools::watching {
 namespace {
 
 namespace utf = boost::locale::utf;
@@ -87,31 +79,4 @@ void Printer::print_mark(std::string_view event) {
   lines_ += json_ ? fmt::format("{{\"event\":\"{}\"}}\n", event) : std::string(event) + "\n";
 }
 
-// It writes no more than a pipe takes at once, so that a reader that has stopped does not keep
-// Ctrl-C from working.
-void Printer::flush() {
-  constexpr int kWaitMs = 200;
-  std::string_view rest = lines_;
-  while (true) {
-    pollfd out{STDOUT_FILENO, POLLOUT, 0};
-    ::poll(&out, 1, rest.empty() ? 0 : kWaitMs);
-    if ((out.revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) throw OutputClosed();
-    if (rest.empty()) break;
-    if (out.revents == 0) {
-      importing::stop_if_interrupted();
-      continue;
-    }
-    const ssize_t size =
-        ::write(STDOUT_FILENO, rest.data(), std::min<std::size_t>(rest.size(), PIPE_BUF));
-    if (size >= 0) {
-      rest.remove_prefix(static_cast<std::size_t>(size));
-    } else if (errno == EPIPE) {
-      throw OutputClosed();
-    } else if (errno != EINTR && errno != EAGAIN) {
-      throw std::system_error(errno, std::generic_category(), "can't write the output");
-    }
-  }
-  lines_.clear();
-}
-
-}  // namespace holdfast::cli::watching
+}  // namespace holdfast::tools::watching

@@ -1,47 +1,38 @@
-#include "cli/watch/feed_reader.hpp"
+#include "tools/watch/feed_reader.hpp"
 
 #include <fmt/format.h>
 
-#include <random>
 #include <utility>
 
-#include "base/integer.hpp"
-#include "cli/import/terminal.hpp"
+#include "base/planted.hpp"
+#include "tools/common/terminal.hpp"
 
-namespace holdfast::cli::watching {
+namespace holdfast::tools::watching {
 namespace {
-
-using importing::Failure;
-using importing::Fields;
-using importing::in_quotes;
-using importing::items_in;
-using importing::text_in;
 
 constexpr std::string_view kOwnFeeds = "holdfast:watch:";
 constexpr auto kRenewalPause = std::chrono::seconds(5);
-
-std::string new_feed_key() {
-  std::random_device random;
-  return fmt::format("{}{:08x}{:08x}", kOwnFeeds, random(), random());
-}
 
 Change change_of(const Fields& entry) {
   Change change{.event = entry.text("event"),
                 .key = entry.text("key"),
                 .revision = entry.number("revision"),
                 .type = entry.text("type")};
-  if (entry.texts.contains("value")) change.value = Words{entry.text("value")};
+  if (entry.fields.contains("value")) change.value = Words{entry.text("value")};
   return change;
 }
 
 }  // namespace
 
-FeedReader::FeedReader(AnyNode& node, const WatchOptions& options)
-    : node_(node), options_(options), key_(options.feed.empty() ? new_feed_key() : options.feed) {}
+FeedReader::FeedReader(Environment& environment, Nodes& node, const WatchOptions& options)
+    : environment_(environment), node_(node), options_(options), key_(options.feed) {
+  if (key_.empty()) key_ = fmt::format("{}{:016x}", kOwnFeeds, environment.random());
+}
 
 FeedReader::~FeedReader() {
+  environment_.forget_interruption();
   if (!is_created_ || node_.try_call({"FEED", "DROP", key_})) return;
-  importing::notice("can't drop the feed " + key_ + "; the cluster does that after a minute");
+  environment_.notice("can't drop the feed " + key_ + "; the cluster does that after a minute");
 }
 
 std::vector<Fields> FeedReader::list_feeds() {
@@ -60,9 +51,9 @@ std::uint64_t FeedReader::create_feed() {
     const resp::Value last = node_.call({"FEED", "CREATE", key_, options_.prefix, "MAXLEN",
                                          "100000", "VALUES", "1024", "TTL", "60"});
     is_created_ = true;
-    return parse_unsigned<std::uint64_t>(text_in(last)).value_or(0);
+    return number_in(last).value_or(0);
   } catch (const Failure& failure) {
-    if (!std::string_view(failure.what()).contains("NOPERM")) throw;
+    if (failure.error().code != resp::ErrorCode::kNoPermission) throw;
     throw Failure(fmt::format(
         "{}. A watch must be allowed to read {} and to use the keys '{}*', or needs --feed",
         failure.what(), in_quotes(options_.prefix + "*"), kOwnFeeds));
@@ -82,7 +73,7 @@ std::uint64_t FeedReader::find_feed() {
 
 void FeedReader::note_end() {
   end_ = options_.feed.empty() ? create_feed() : find_feed();
-  renewed_ = Clock::now();
+  renewed_ = environment_.now();
 }
 
 void FeedReader::begin_now() {
@@ -94,7 +85,7 @@ void FeedReader::begin_now() {
 }
 
 void FeedReader::keep_alive() {
-  if (Clock::now() >= renewed_ + kRenewalPause) note_end();
+  if (environment_.now() >= renewed_ + kRenewalPause) note_end();
 }
 
 bool FeedReader::is_stream(const std::string& key) const {
@@ -114,12 +105,14 @@ std::vector<Change> FeedReader::read() {
   std::vector<Change> changes;
   if (streams.empty()) return changes;
   for (const resp::Value& item : items_in(items_in(streams[0]).at(1))) {
-    if (text_in(items_in(item).at(0)) != std::to_string(++position_) + "-0") {
+    const std::uint64_t number = number_in(items_in(item).at(0)).value_or(0);
+    if (std::exchange(position_, number) + 1 != number && !planted(Bug::kWatchIgnoresGap)) {
       throw TrackLost("changes are missing in the feed");
     }
     end_ = std::max(end_, position_);
     const Fields entry = Fields::of_pairs(items_in(item).at(1));
-    if (entry.text("event") == "reset") throw TrackLost("the database was flushed or swapped");
+    if (entry.text("event") == "reset")
+      throw TrackLost("the database was flushed, swapped or restored");
     if (entry.text("key").starts_with(options_.prefix)) unfinished_.push_back(change_of(entry));
     if (entry.number("more") > 0) continue;
     for (std::size_t more = unfinished_.size(); Change & change : unfinished_) {
@@ -131,4 +124,4 @@ std::vector<Change> FeedReader::read() {
   return changes;
 }
 
-}  // namespace holdfast::cli::watching
+}  // namespace holdfast::tools::watching

@@ -1,0 +1,135 @@
+// The flags and the help of the commands that show or change the nodes, and of `watch`.
+#include <CLI/CLI.hpp>
+#include <memory>
+
+#include "cli/commands.hpp"
+#include "cli/endpoints.hpp"
+#include "cli/settings/arguments.hpp"
+#include "frontend/settings.hpp"
+#include "server/monitoring/documents.hpp"
+#include "tools/admin/admin.hpp"
+#include "tools/admin/doctor.hpp"
+#include "tools/watch/watch.hpp"
+
+namespace holdfast::cli {
+namespace {
+
+using tools::Cluster;
+using tools::Environment;
+
+std::shared_ptr<bool> add_switch(CLI::App& command, const std::string& name,
+                                 const std::string& help) {
+  auto is_set = std::make_shared<bool>(false);
+  command.add_flag(name, *is_set, help);
+  return is_set;
+}
+
+}  // namespace
+
+void add_watch_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("watch",
+                                         "Print the keys that begin with a prefix, and then\n"
+                                         "each of their changes, until Ctrl-C");
+  command->footer(
+      "Prints a line `state KEY VALUE` for each key, then `ready`, and then a line\n"
+      "`EVENT KEY [VALUE]` for each change. After a line `reset`, forget all keys: the\n"
+      "state follows again. It goes on when nodes fail.\n"
+      "\n"
+      "Without --feed, it creates a feed `holdfast:watch:…`, and drops it at its end.\n"
+      "If it is killed, the cluster drops that feed after a minute.");
+  const auto options = std::make_shared<tools::WatchOptions>();
+  command->add_option("PREFIX", options->prefix, "Any text, not a pattern; '' for all keys")
+      ->required();
+  command->add_option("--database", options->database, "Number of the database")
+      ->type_name("N")
+      ->capture_default_str();
+  command
+      ->add_option("--feed", options->feed,
+                   "Read this feed (FEED CREATE), which needs no right\nto write")
+      ->type_name("KEY");
+  command->add_flag("--json", options->json, "Print each line as a JSON object");
+  add_cluster_tool(
+      *command, exit_code,
+      {30, "Give up if no node serves within this time after\nthe start: seconds, or with a unit"},
+      [options](Environment& environment, Cluster& cluster, Duration timeout) {
+        return tools::watch_prefix(environment, cluster, *options, timeout);
+      },
+      tools::Signals::kInterrupt);
+}
+
+void add_doctor_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("doctor",
+                                         "Ask every member, and say what is wrong and what to\n"
+                                         "do. One node in --endpoints is enough.\n"
+                                         "Exit code 1: clients are affected, a voter is\n"
+                                         "missing, or no node answers\n"
+                                         "Exit code 3: there are only warnings");
+  const auto endpoints = add_endpoints(*command);
+  const auto is_json = add_switch(*command, "--json", "One JSON object, for programs");
+  command->callback([endpoints, is_json, &exit_code] {
+    exit_code = tools::run_in_process([&](Environment& environment) {
+      const tools::Diagnosis diagnosis = tools::diagnose(environment, *endpoints);
+      environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.problems)
+                                 : diagnosis.text());
+      return diagnosis.exit_code();
+    });
+  });
+}
+
+void add_status_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("status",
+                                         "Show the role, term and log indexes of each node\n"
+                                         "in --endpoints.\n"
+                                         "Exit code 1: a node does not answer, or none knows\n"
+                                         "a leader");
+  const auto endpoints = add_endpoints(*command);
+  const auto json = add_switch(*command, "--json", "One JSON array, for programs");
+  const auto digest = add_switch(*command, "--digest",
+                                 "Also show a digest of the data. Nodes that have\n"
+                                 "applied the same log entries have equal digests.\n"
+                                 "This takes time: a node has to read all data that\n"
+                                 "changed since its last digest");
+  command->callback([endpoints, json, digest, &exit_code] {
+    exit_code = tools::run_in_process([&](Environment& environment) {
+      return tools::show_status(environment, *endpoints, *json, *digest);
+    });
+  });
+}
+
+void add_transfer_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("transfer",
+                                         "Make another node the leader: the given one, or\n"
+                                         "the most up-to-date follower. Requests wait for a\n"
+                                         "moment, but do not fail");
+  const auto target = std::make_shared<std::uint64_t>(0);
+  as_number(command->add_option("ID", *target, "The node that is to become the leader"), 1,
+            frontend::kNodeIdMax)
+      ->type_name("");
+  add_cluster_tool(*command, exit_code, {30},
+                   [target](Environment& environment, Cluster& cluster, Duration timeout) {
+                     return tools::transfer_leadership(environment, cluster, *target, timeout);
+                   });
+}
+
+void add_wait_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("wait",
+                                         "Wait until the cluster can lose a node: more than a\n"
+                                         "majority is up and has applied the log.\n"
+                                         "Exit code 1: that was not so before --timeout");
+  const auto for_all = add_switch(*command, "--all", "Wait until every member is ready");
+  add_cluster_tool(*command, exit_code, {600},
+                   [for_all](Environment& environment, Cluster& cluster, Duration timeout) {
+                     return tools::wait_for_members(environment, cluster, *for_all, timeout);
+                   });
+}
+
+void add_snapshot_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("snapshot",
+                                         "Make each node in --endpoints write a snapshot of\n"
+                                         "its data now, so that it can drop old log entries");
+  add_cluster_tool(*command, exit_code,
+                   {600, "Time to wait for each node: seconds, or with a unit"},
+                   tools::make_snapshots);
+}
+
+}  // namespace holdfast::cli

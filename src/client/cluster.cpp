@@ -1,0 +1,154 @@
+#include "client/cluster.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::client {
+namespace {
+
+using resp::ErrorCode;
+
+// The time for a sign of life doubles while no node gives one, because the line may be slow, or all
+// nodes may be executing a long command.
+constexpr Duration kHangTimeMax = std::chrono::seconds(16);
+constexpr Duration kQuietTime = std::chrono::seconds(2);  // a failover needs no notice
+constexpr Duration kNoticeInterval = std::chrono::seconds(30);
+constexpr Duration kMembersInterval = std::chrono::minutes(1);
+
+}  // namespace
+
+void Cluster::admit(Node& node, std::optional<std::uint64_t> cluster) {
+  const Address& address = node.link.address();
+  const Group::Verdict verdict = group_.admit(address, cluster);
+  node.is_unborn = verdict == Group::Verdict::kUnborn;
+  if (verdict == Group::Verdict::kMember || (node.is_unborn && group_.is_given(address))) return;
+  throw LinkLost(node.link.name() + ": " + Group::describe(verdict));
+}
+
+// A question that was refused is not asked again, because each refusal is recorded in ACL LOG.
+void Cluster::ask_about_cluster(Node& node) {
+  for (const std::string& question : std::vector(questions_)) {
+    const resp::Value reply = node.link.call({"RAFT", question});
+    if (is_error(reply, ErrorCode::kNoPermission)) {
+      std::erase(questions_, question);
+      continue;
+    }
+    node.link.throw_if_error(reply, "RAFT " + question);
+    if (question == "STATUS") node.status = NodeStatus::of_pairs(reply);
+    if (question == "MEMBERS") node.members = NodeStatus::of_rows(reply);
+  }
+  members_due_ = environment_.now() + kMembersInterval;
+}
+
+Cluster::Node Cluster::open(const Address& address, bool asks) {
+  Node node{Link(environment_, {address, {.tls = access_.tls}}, hang_time_)};
+  const resp::Value reply = node.link.call({"RAFT", "ID"}, hang_time_);
+  if (is_error(reply, ErrorCode::kUnknownCommand)) {
+    throw LinkLost(node.link.name() + ": it is not the client port of a Holdfast node");
+  }
+  if (is_error(reply, ErrorCode::kTooManyClients)) node.link.throw_if_error(reply, "RAFT ID");
+  std::optional<std::uint64_t> cluster = cluster_id_in(reply);
+  if (cluster) admit(node, cluster);
+  node.link.notice_hangs(hang_time_, {});
+  try {
+    node.link.log_in(access_);
+    if (asks || !cluster) ask_about_cluster(node);
+  } catch (const Failure& failure) {
+    const bool may_be_foreign = !cluster && !group_.is_given(address);
+    if (may_be_foreign && failure.error().refuses_login()) throw LinkLost(failure.what());
+    throw;
+  }
+  // Before 0.4.0, a node names its cluster only in its status.
+  if (node.status.fields.contains("cluster"))
+    cluster = cluster_id_in(node.status.fields["cluster"]);
+  admit(node, cluster);
+  if (node.is_unborn) return node;
+  if (!node.members.empty()) group_.learn_members(node.members);
+  if (!node.status.fields.empty()) group_.learn_status(address, node.status);
+  return node;
+}
+
+Cluster::Search Cluster::begin_search(Attempts attempts) {
+  group_.begin_request();
+  hang_time_ = kHangTimeMin;
+  const Instant now = environment_.now();
+  deadline_ = attempts.is_deadline ? now + attempts.patience : Instant::max();
+  return {.begin = now, .patience = attempts.patience, .next_notice = now + kQuietTime};
+}
+
+Cluster::Node& Cluster::find_node(Choice choice) {
+  if (node_ && choice == Choice::kLeader && !node_->status.leads()) node_.reset();
+  // A connection may last longer than all members that were known when it was opened.
+  if (node_ && environment_.now() >= members_due_) {
+    members_due_ = environment_.now() + kMembersInterval;
+    open(node_->link.address());
+  }
+  while (!node_) {
+    const Address address = group_.target();
+    Node node = open(address);
+    if (node.is_unborn) {
+      throw LinkLost(node.link.name() + ": " + Group::describe(Group::Verdict::kUnborn));
+    }
+    if (choice == Choice::kLeader && node.status.fields.empty())
+      node.link.demand({"RAFT", "STATUS"});
+    if (node.status.fields.empty() || group_.accepts(choice, node.status)) {
+      node.link.notice_hangs(hang_time_, [this, address] {
+        if (while_waiting_) while_waiting_(&address);
+        if (environment_.now() >= deadline_) throw LinkLost("no reply in time");
+      });
+      return node_.emplace(std::move(node));
+    }
+    if (group_.target() == address) throw LinkLost(node.link.name() + ": not the leader");
+  }
+  return *node_;
+}
+
+void Cluster::leave_node(const LinkLost& lost, Search& search) {
+  node_.reset();
+  const auto pause = group_.failed(lost.cause_at(group_.target()));
+  const Instant now = environment_.now();
+  search.met_silence = search.met_silence || lost.is_silence;
+  if (pause && group_.is_gone()) throw Failure(group_.reasons());
+  if (now >= deadline_ || (pause && now - search.begin >= search.patience)) {
+    throw LinkLost(group_.reasons(), lost.reply);
+  }
+  if (now >= search.next_notice) {
+    environment_.notice("waiting for the cluster: " + group_.reasons());
+    search.next_notice = now + kNoticeInterval;
+  }
+  if (!pause) return;
+  search.pause = *pause;
+  if (std::exchange(search.met_silence, false)) hang_time_ = std::min(2 * hang_time_, kHangTimeMax);
+}
+
+void Cluster::pause(Search& search) {
+  if (search.pause == Duration()) return;
+  if (while_waiting_) while_waiting_(nullptr);
+  environment_.pause(std::exchange(search.pause, {}));
+}
+
+std::optional<Cluster::Node> Cluster::take_node() {
+  if (node_) node_->link.notice_hangs(hang_time_, {});
+  return std::exchange(node_, std::nullopt);
+}
+
+resp::Value Cluster::call(const Words& words, Attempts attempts) {
+  return run(attempts, [&](Node& node) {
+    group_.sent();
+    resp::Value reply = node.link.call(words);
+    if (const std::string* error = error_in(reply)) {
+      const resp::ErrorRow& row = resp::classify_error(*error);
+      group_.answered(row);
+      if (row.is_passing()) node.link.throw_if_error(reply, words[0]);
+    }
+    return reply;
+  });
+}
+
+resp::Value Cluster::demand(const Words& words, Attempts attempts) {
+  resp::Value reply = call(words, attempts);
+  node_.value().link.throw_if_error(reply, words[0]);
+  return reply;
+}
+
+}  // namespace holdfast::client

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include "base/address.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::client {
+
+// Ends a piece of work of Link, Cluster or a tool. The text is for the user. Clerk and LeaderCall
+// never throw it.
+struct Failure : std::runtime_error {
+  // These are the exit codes of the tools.
+  enum class Kind : std::uint8_t {
+    kFailed = 1,
+    kUsage = 2,    // the command line is wrong
+    kDamaged = 3,  // a file is truncated or damaged
+    kUnknown = 4,  // the work may or may not have been done
+  };
+
+  explicit Failure(const std::string& text, Kind failure_kind = Kind::kFailed)
+      : runtime_error(text), kind(failure_kind) {}
+  Failure(const std::string& text, std::string error_reply)
+      : runtime_error(text), reply(std::move(error_reply)) {}
+
+  const resp::ErrorRow& error() const { return resp::classify_error(reply); }
+  // The cause alone, for a line that names the server anyway.
+  std::string cause_at(const Address& server) const {
+    const std::string name = server.to_string() + ": ";
+    const std::string text = what();
+    return !reply.empty() ? reply : text.substr(text.starts_with(name) ? name.size() : 0);
+  }
+
+  Kind kind = Kind::kFailed;
+  std::string reply;  // the error with which a server has replied, if that is the cause
+};
+
+// A server can't be reached, or can't serve at the moment. Trying again may help.
+struct LinkLost : Failure {
+  using Failure::Failure;
+  bool is_silence = false;  // the server did not answer in time
+};
+
+// The user, or the owner of this task, wants the work to end.
+struct Interrupted : Failure {
+  Interrupted() : Failure("it was interrupted") {}
+};
+
+}  // namespace holdfast::client

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "resp/errors.hpp"
+#include "resp/value.hpp"
+
+// Takes replies apart. Each function returns nothing, or an empty result, for another type.
+namespace holdfast::client {
+
+using Words = std::vector<std::string>;
+
+const std::string* error_in(const resp::Value& reply);
+// Whether the reply is an error with this code.
+bool is_error(const resp::Value& reply, resp::ErrorCode code);
+std::string text_in(const resp::Value& reply);  // also of a status or a number
+std::optional<std::uint64_t> number_in(const resp::Value& reply);
+const std::vector<resp::Value>& items_in(const resp::Value& reply);
+// The reply to RAFT ID, or the field `cluster` of RAFT STATUS.
+std::optional<std::uint64_t> cluster_id_in(const resp::Value& reply);
+
+// Named fields from a server's reply, such as those of RAFT STATUS, of one member in RAFT MEMBERS,
+// or of INFO.
+struct NodeStatus {
+  std::map<std::string, resp::Value> fields;
+
+  // RESP2 has no maps: names and values alternate in an array.
+  static NodeStatus of_pairs(const resp::Value& reply);
+  static std::vector<NodeStatus> of_rows(const resp::Value& reply);
+  static NodeStatus of_info(const resp::Value& reply);
+
+  // These two also read the first digits of a text.
+  std::uint64_t number(const std::string& name) const;  // zero if the field is missing
+  std::optional<std::uint64_t> maybe_number(const std::string& name) const;
+  std::string text(const std::string& name) const;
+  bool leads() const { return text("role") == "leader"; }
+};
+using Fields = NodeStatus;
+
+}  // namespace holdfast::client

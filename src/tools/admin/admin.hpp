@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/common/environment.hpp"
+
+// The commands that show and change the nodes of a cluster. Each prints its result, and returns its
+// exit code or throws Failure. `timeout` is the time for the whole command.
+namespace holdfast::tools {
+
+struct MemberChange {
+  enum class Kind : std::uint8_t { kAdd, kAddLearner, kRemove, kPromote, kReplace, kMove };
+
+  Kind kind = Kind::kAdd;
+  std::uint64_t node = 0;
+  std::uint64_t replaced = 0;  // with kReplace
+  std::string address = {};    // at which the other nodes reach `node`
+};
+
+// Waits until the change is done, and meanwhile prints how far a new voter has caught up.
+int change_members(Environment& environment, Cluster& cluster, const MemberChange& change,
+                   Duration timeout);
+int list_members(Environment& environment, Cluster& cluster, bool json, Duration timeout);
+// Makes `target` the leader, or any other node if it is zero.
+int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
+                        Duration timeout);
+// Waits until the cluster can lose a voter, or with `for_all` until every member is ready.
+int wait_for_members(Environment& environment, Cluster& cluster, bool for_all, Duration timeout);
+
+// These two ask only the nodes that the user has named. Here `timeout` is for each node.
+int make_snapshots(Environment& environment, Cluster& cluster, Duration timeout);
+int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
+
+}  // namespace holdfast::tools

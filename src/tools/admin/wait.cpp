@@ -1,0 +1,128 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <CLI/App.hpp>
+#include <map>
+
+#include "tools/admin/admin.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+constexpr auto kWaitPause = std::chrono::milliseconds(100);
+constexpr auto kWaitProgressPause = std::chrono::seconds(2);
+
+// Finds out which members have caught up. It asks each member itself, so that it works with every
+// version of the servers, and is never told about a process that has ended since.
+class Readiness {
+ public:
+  struct Result {
+    std::size_t voters = 0;
+    std::size_t ready_voters = 0;
+    std::vector<std::string> troubles;
+  };
+
+  explicit Readiness(Cluster& cluster) : cluster_(cluster) {}
+
+  // Throws LinkLost if the answer must wait.
+  Result examine() {
+    // A new leader knows what is committed only after it has answered a read.
+    const auto [leader, members] = cluster_.run({Choice::kLeader, {}}, [](Cluster::Node& node) {
+      const resp::Value read = node.link.call({"DBSIZE"}, std::chrono::seconds(2));
+      if (!is_error(read, resp::ErrorCode::kNoPermission)) node.link.throw_if_error(read, "DBSIZE");
+      Fields status = Fields::of_pairs(node.link.demand({"RAFT", "STATUS"}));
+      if (!status.leads()) throw LinkLost("not the leader");
+      return std::pair(std::move(status), Fields::of_rows(node.link.demand({"RAFT", "MEMBERS"})));
+    });
+    if (leader.number("membership_settled") == 0) throw LinkLost("the members are being changed");
+    answers_.clear();
+    for (const Address& address : cluster_.group().addresses()) {
+      if (cluster_.group().is_given(address)) ask(address);
+    }
+    // Under load, a follower is always a little behind. So it must only have what was committed at
+    // the last look.
+    const std::uint64_t committed = leader.number("commit_index");
+    const std::uint64_t term = leader.number("term");
+    const std::uint64_t wanted = term == term_ ? committed_ : UINT64_MAX;
+    term_ = term;
+    committed_ = committed;
+    Result result;
+    for (const Fields& member : members) {
+      const bool votes = member.text("standing") == "voter";
+      const std::string trouble = trouble_of(member, std::min(wanted, committed));
+      result.voters += votes ? 1 : 0;
+      result.ready_voters += votes && trouble.empty() ? 1 : 0;
+      if (trouble.empty()) continue;
+      result.troubles.push_back(fmt::format("node {} {}", member.number("id"), trouble));
+    }
+    return result;
+  }
+
+ private:
+  void ask(const Address& address) {
+    try {
+      Fields status = cluster_.open(address).status;
+      const std::uint64_t id = status.number("id");
+      answers_.insert_or_assign(id, std::move(status));
+    } catch (const LinkLost& lost) {
+      last_error_ = lost.what();
+    }
+  }
+
+  // Empty if the member is ready.
+  std::string trouble_of(const Fields& member, std::uint64_t wanted) {
+    const std::uint64_t id = member.number("id");
+    if (member.number("connected") == 0) return "is down, or the leader can't reach it";
+    const auto address = cluster_.group().address_of(id);
+    if (!answers_.contains(id) && address) ask(*address);
+    if (!answers_.contains(id)) return "does not answer (" + last_error_ + ")";
+    const Fields& status = answers_.at(id);
+    if (status.number("storage_stalled") != 0) return "has a full disk";
+    if (status.number("leader") == 0 || status.number("term") != term_) {
+      return "does not follow the leader yet";
+    }
+    const std::uint64_t applied = status.number("applied_index");
+    if (applied >= wanted) return {};
+    return fmt::format("has applied {} of {} log entries", applied, committed_);
+  }
+
+  Cluster& cluster_;
+  std::map<std::uint64_t, Fields> answers_;  // by node
+  std::string last_error_;
+  std::uint64_t term_ = 0;  // of the leader at the last look
+  std::uint64_t committed_ = 0;
+};
+
+}  // namespace
+
+int wait_for_members(Environment& environment, Cluster& cluster, bool for_all, Duration timeout) {
+  const Instant begin = environment.now();
+  Readiness readiness(cluster);
+  for (Instant progress_at = begin + kWaitProgressPause;; environment.pause(kWaitPause)) {
+    std::string reason;
+    try {
+      const Readiness::Result found = readiness.examine();
+      if (found.voters < 3 && !for_all) {
+        throw Failure(
+            fmt::format("a cluster needs three voters to lose one, and this one has {}. "
+                        "With --all, this command waits until all are ready",
+                        found.voters));
+      }
+      if (for_all ? found.troubles.empty() : found.ready_voters > found.voters / 2 + 1) {
+        environment.print(fmt::format("{} of {} voters are ready{}\n", found.ready_voters,
+                                      found.voters, for_all ? "" : ": the cluster can lose one"));
+        return 0;
+      }
+      reason = fmt::to_string(fmt::join(found.troubles, "; "));
+    } catch (const LinkLost& lost) {
+      reason = lost.what();
+    }
+    if (environment.now() - begin >= timeout) throw Failure("not ready in time: " + reason);
+    if (environment.now() < progress_at) continue;
+    progress_at = environment.now() + kWaitProgressPause;
+    environment.notice("waiting: " + reason);
+  }
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cluster.hpp"
+#include "storage/disk/disk.hpp"
+
+namespace holdfast::tools {
+
+using client::Attempts;
+using client::Choice;
+using client::Cluster;
+using client::Endpoints;
+using client::error_in;
+using client::Failure;
+using client::Fields;
+using client::Interrupted;
+using client::is_error;
+using client::items_in;
+using client::Link;
+using client::LinkLost;
+using client::number_in;
+using client::text_in;
+using client::Words;
+
+// Work that runs beside the tool's own. The destructor interrupts it, and waits for its end.
+class Task {
+ public:
+  virtual ~Task() = default;
+  virtual bool is_done() const = 0;
+  // Waits for the end of the work, and throws what it has thrown.
+  virtual void join() = 0;
+};
+
+// Nobody reads the standard output any more.
+struct OutputClosed : Failure {
+  OutputClosed() : Failure("the output was closed") {}
+};
+
+// All that a tool gets from outside: time, sockets, files, threads and its terminal. The program
+// gives it the operating system's, and the simulator its own. Each task has its own object.
+//
+// The simulator runs one task at a time, and changes to another one only where a task waits. So a
+// task must wait through this class or a Link, and must hold no mutex meanwhile.
+class Environment : public client::Environment {
+ public:
+  virtual std::uint64_t unix_ms() = 0;
+  virtual std::uint64_t random() = 0;
+  virtual storage::Disk& disk() = 0;
+  // The folders for temporary files, the best one first.
+  virtual std::vector<std::string> temporary_folders() = 0;
+
+  // Writes to the standard output. Throws OutputClosed, even if the text is empty.
+  virtual void print(std::string_view text) = 0;
+  virtual void print_error(std::string_view text) = 0;
+  virtual bool has_terminal() = 0;  // as its standard error
+  // Prints "holdfast: TEXT" to the standard error. Control characters other than line breaks are
+  // shown as escapes.
+  void notice(const std::string& text) final;
+
+  // An interruption lasts until this is called, so that the tool can use the network to clean up.
+  virtual void forget_interruption() = 0;
+  [[nodiscard]] virtual std::unique_ptr<Task> spawn(std::function<void(Environment&)> work) = 0;
+  // Ends the present or the next sleep() of this object's task. Any task may call it. A task wakes
+  // the one that has spawned it when it ends.
+  virtual void wake() = 0;
+};
+
+}  // namespace holdfast::tools

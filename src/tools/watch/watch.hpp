@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/common/environment.hpp"
+
+namespace holdfast::tools {
+
+struct WatchOptions {
+  std::string prefix;
+  std::uint32_t database = 0;
+  std::string feed;  // the key of an existing feed; empty: the watch creates its own
+  bool json = false;
+};
+
+// Prints the keys with a prefix, and then their changes, until it is interrupted or the output is
+// closed. `timeout` is for the first answer.
+int watch_prefix(Environment& environment, Cluster& cluster, const WatchOptions& options,
+                 Duration timeout);
+
+}  // namespace holdfast::tools
