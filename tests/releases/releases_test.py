@@ -1,4 +1,4 @@
-"""Tests with the stored folders, backups and names of the releases. tests/releases/record describes them."""
+"""Tests with the stored folders, backups, archives and names of the releases. tests/releases/record describes them."""
 
 import contextlib
 import functools
@@ -14,7 +14,7 @@ import corpus
 import offers
 import workload
 from cluster import HOST, Cluster, ask, wait_until
-from wire import Connection
+from wire import Connection, parse
 
 binary = None  # set by tests/releases/run
 
@@ -179,6 +179,80 @@ class EachRelease(WithStoredData):
                 cluster.kill_all()
                 self.assertEqual(before + list(map(clusters, folders)), [before[0]] * 2 * nodes)
                 self.assertEqual(len(before[0] - {0}), 1)
+
+
+class SinceThirdRelease(WithStoredData):
+    """It brought archives, feeds, caches and imports that follow a Redis."""
+
+    maxDiff = None
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.archive = shutil.copytree(self.stored("archive"), self.folder / "archive")
+        self.moment = self.answers("moment")
+
+    @contextlib.contextmanager
+    def restored(self, *source):
+        with self.stopped() as cluster:
+            restored = holdfast("restore", *source, "--id=1", f"--data={cluster.folder}/node-1")
+            self.assertEqual(restored.returncode, 0, restored.stderr)
+            self.start(cluster, 1)
+            yield cluster
+
+    def expect_whole_archive(self):
+        verified = holdfast("verify", self.archive, "--json")
+        self.assertEqual(verified.returncode, 0, verified.stderr)
+        summary = json.loads(verified.stdout)
+        self.assertFalse(summary["gaps"])
+        self.assertEqual(len(summary["ranges"]), 1)
+
+    def expect_feed_and_import(self, cluster):
+        with Connection(cluster.ports[1]) as node:
+            fields = parse(node.ask("IMPORT", "STATUS"))
+            state = dict(zip(fields[::2], fields[1::2]))
+            self.assertEqual((state[b"phase"], len(state[b"replication-id"])), (b"switched", 40))
+            workload.send(node, workload.split("SELECT 1", "SET config:later value"))
+            [(number, entry)] = parse(node.ask("XREVRANGE", "changes", "+", "-", "COUNT", "1"))
+            self.assertGreater(int(number.split(b"-")[0]), 3)
+            self.assertLessEqual({b"config:later", b"value"}, set(entry[1::2]))
+
+    def test_feed_goes_on_and_import_stays_switched_over(self):
+        with self.stopped("three", nodes=3) as cluster:
+            self.start(cluster, 1, 2, 3)
+            self.expect_feed_and_import(cluster)
+        with self.restored(self.stored("backup")) as cluster:
+            self.expect_feed_and_import(cluster)
+
+    def test_archive_is_verified_and_searched_and_stays_as_it_is(self):
+        before = files_in(self.archive)
+        self.expect_whole_archive()
+        self.assertIn(f"--until {self.moment['index']} ", holdfast("log", self.archive, "--command=FLUSHALL").stdout)
+        self.assertEqual(files_in(self.archive), before)
+
+    def test_archive_is_restored_to_an_index_and_to_a_time(self):
+        for until in (self.moment["index"], f"@{self.moment['unix_ms']}"):
+            with self.restored(self.archive, f"--until={until}") as cluster:
+                self.expect_answers(cluster, self.answers("archived"))
+                self.expect_feed_and_import(cluster)
+
+    def test_archive_is_continued_without_a_gap_and_keeps_its_moments(self):
+        with self.stopped("archived") as cluster:
+            self.start(cluster, 1)
+            follow = [binary, "backup", "--follow", self.archive, f"--endpoints={HOST}:{cluster.ports[1]}"]
+            with subprocess.Popen(follow, stderr=subprocess.PIPE, text=True) as archiver:
+                try:
+                    self.assertEqual(ask(cluster.ports[1], "SET", "upgraded", "v"), b"+OK\r\n")
+                    wait_until("the write is archived", lambda: archiver.poll() is not None
+                               or holdfast("log", self.archive, "--key=upgraded").returncode == 0)
+                finally:
+                    archiver.terminate()
+                said = archiver.stderr.read()
+            self.assertEqual(archiver.returncode, 0, said)
+        self.expect_whole_archive()
+        with self.restored(self.archive) as cluster, Connection(cluster.ports[1]) as node:
+            self.assertEqual(sorted(parse(node.ask("KEYS", "*"))), [b"unarchived", b"upgraded"])
+        with self.restored(self.archive, f"--until={self.moment['index']}") as cluster:
+            self.expect_answers(cluster, self.answers("archived"))
 
 
 class FirstRelease(WithStoredData):

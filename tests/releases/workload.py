@@ -1,5 +1,6 @@
 """The data that tests/releases/record stores, and the questions by which it is recognized."""
 
+from cluster import wait_until
 from wire import Connection, parse
 
 Command = list[str]  # each character stands for one byte
@@ -69,6 +70,22 @@ def write_other_types(node: Connection) -> list[Command]:
     return split("LRANGE list 0 -1", "HGETALL hash", "HPEXPIRETIME hash FIELDS 2 f g", "SMEMBERS set",
                  "ZRANGE sorted 0 -1 WITHSCORES", "XRANGE stream - +", "XPENDING stream group",
                  "SELECT 1", "GET other", "SELECT 0", "ACL LIST", f"EVALSHA {script} 0", "FCALL f 0")
+
+
+def write_feed_and_cache(node: Connection) -> list[Command]:
+    """Returns the questions about them. They came with the third release."""
+    if not knows(node, "feed"):
+        return []
+    pages = [f"page:{number}" for number in range(12)]
+    send(node, split("SELECT 1", "FEED CREATE changes config: VALUES 100", "SET config:color blue",
+                     "HSET config:sizes small 1", "DEL config:color"))
+    send(node, [["CONFIG", "SET", "caches", "db=1 prefix=page: budget=2kb policy=lfu"],
+                *(["SET", page, "text " * 60] for page in pages)])
+    wait_until("an eviction", lambda: parse(node.ask("EXISTS", *pages)) < len(pages))
+    # With this budget, no version has a reason to evict the remaining pages.
+    send(node, [["CONFIG", "SET", "caches", "db=1 prefix=page: budget=1mb policy=lfu"], ["SELECT", "0"]])
+    return split("CONFIG GET caches", "SELECT 1", "XRANGE changes 1 3", *(f"STRLEN {page}" for page in pages),
+                 "SELECT 0")
 
 
 def questions_about_keys(node: Connection, left_out: str) -> list[Command]:
