@@ -15,11 +15,13 @@ foreach(module IN LISTS tuned_modules)
     target_compile_options(holdfast_${module} PRIVATE -fprofile-generate)
     # See finish_logging_and_exit() in src/cli/server_command.cpp.
     target_link_options(holdfast_${module} INTERFACE -fprofile-generate LINKER:-u,__gcov_dump)
-    continue()
+  else()
+    # Threads lose some counts. Code that bench/train does not run is optimized as usual, not for size.
+    # If counts don't fit a function, GCC warns and ignores them, which must not stop an installation.
+    target_compile_options(holdfast_${module} PRIVATE -fprofile-use -fprofile-correction
+      -fprofile-partial-training -Wno-missing-profile -Wno-error=coverage-mismatch)
   endif()
-  # Threads lose some counts. Code that bench/train does not run is optimized as usual, not for size.
-  target_compile_options(holdfast_${module} PRIVATE
-    -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile)
+  # Both stages need -flto, because it can change the branches of a function before they are counted.
   # The client's libraries are installed, and other compilers can't read GCC's intermediate code.
   if(NOT module IN_LIST client_modules)
     target_compile_options(holdfast_${module} PRIVATE -flto)
