@@ -185,7 +185,9 @@ function(holdfast_test name)
     target_compile_options(test_${name} PRIVATE -fno-sanitize=null,alignment,object-size,vptr)
   endif()
   # The own code of most tests takes much longer to optimize than to run.
-  target_compile_options(test_${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O$<BOOL:${ARG_OPTIMIZED}>>)
+  if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR HOLDFAST_SANITIZE)
+    target_compile_options(test_${name} PRIVATE -O$<BOOL:${ARG_OPTIMIZED}>)
+  endif()
   target_link_libraries(test_${name} PRIVATE ${modules} holdfast_flags
     GTest::gtest GTest::gmock GTest::gtest_main)
   # A precompiled header only fits the optimization with which it was made.

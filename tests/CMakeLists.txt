@@ -52,6 +52,9 @@ if(NOT HOLDFAST_SANITIZE)
   set_tests_properties(packages/installed PROPERTIES LABELS cli TIMEOUT 300)
 endif()
 
+add_test(NAME packages/check_release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check_release_test.py)
+set_tests_properties(packages/check_release PROPERTIES LABELS packages TIMEOUT 300)
+
 add_test(NAME lint/selection COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/selection_test.py)
 set_tests_properties(lint/selection PROPERTIES LABELS lint)
 

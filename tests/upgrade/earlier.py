@@ -1,11 +1,14 @@
-"""Builds earlier versions of Holdfast: the one that tests/upgrade/COMMIT names, and the first release."""
+"""Builds earlier versions of Holdfast: the one that tests/upgrade/COMMIT names, and those before it."""
 
 import os
+import shutil
 import subprocess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "..", "..")
 FIRST_RELEASE = "4d25288"
+SECOND_RELEASE = "89c4b18"
+CLANG = "clang++-19"
 
 
 class Missing(Exception):
@@ -20,7 +23,9 @@ def last_release():
 def binary(commit):
     """Returns the path of the program. Raises Missing if there is no source to build it from."""
     folder = os.path.join(os.path.abspath(ROOT), "build", "upgrade", commit)
-    program = os.path.join(folder, "build", "release", "holdfast")
+    # The preset demo compiles fastest, but the first release does not have it.
+    preset = "release" if commit == FIRST_RELEASE else "demo"
+    program = os.path.join(folder, "build", preset, "holdfast")
     if os.path.exists(program):
         return program
     found = subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"],
@@ -30,5 +35,8 @@ def binary(commit):
     os.makedirs(folder, exist_ok=True)
     source = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True)
     subprocess.run(["tar", "-x", "-C", folder], input=source.stdout, check=True)
-    subprocess.run([os.path.join(folder, "scripts", "build"), "release", "holdfast"], check=True)
+    # Clang compiles faster than GCC, and can build the releases from the third one on.
+    uses_clang = commit not in (FIRST_RELEASE, SECOND_RELEASE) and shutil.which(CLANG)
+    subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], check=True,
+                   env=os.environ | ({"CXX": CLANG} if uses_clang else {}))
     return program

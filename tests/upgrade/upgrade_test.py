@@ -1,4 +1,4 @@
-"""Tests with an earlier version of Holdfast, whose program is `old`, and this one, `new`."""
+"""Tests with earlier versions of Holdfast, and this one, whose program is `new`."""
 
 import functools
 import os
@@ -12,7 +12,7 @@ import load
 from cluster import Cluster, ask, wait_until
 from wire import Connection, parse
 
-first = old = new = None  # set by tests/upgrade/run; `first` is the program of the first release
+first = second = new = None  # set by tests/upgrade/run; `first` and `second` are the programs of these releases
 
 OTHER_PROTOCOL = "another version of the peer protocol"
 STATE_DIFFERS = "the data of this node differs"
@@ -60,7 +60,7 @@ class Mixed(Cluster):
 
 
 @functools.cache
-def can_work_together():
+def can_work_together(old):
     """Whether the two versions can form a cluster."""
     with Mixed(old, nodes=2) as cluster:
         cluster.stop(2)
@@ -72,8 +72,10 @@ def can_work_together():
 
 
 class Upgrade(unittest.TestCase):
+    old = None  # the earlier program; tests/upgrade/run makes a class for each
+
     def setUp(self):
-        if not can_work_together():
+        if not can_work_together(self.old):
             self.skipTest("the versions speak different peer protocols")
 
     def check(self, cluster, writers):
@@ -83,7 +85,7 @@ class Upgrade(unittest.TestCase):
         self.assertGreater(min(writers.acknowledged), 0)
 
     def test_rolling_upgrade_under_load_loses_no_write_and_gives_no_error(self):
-        with Mixed(old) as cluster:
+        with Mixed(self.old) as cluster:
             with load.Load(cluster.ports.values()) as writers:
                 for node in cluster.ports:
                     cluster.change_version(node, new)
@@ -92,7 +94,7 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(writers.errors, [])
 
     def test_downgrade_while_an_old_node_is_left_loses_no_write(self):
-        with Mixed(old) as cluster:
+        with Mixed(self.old) as cluster:
             cluster.wait_for_newest_rules()
             before = cluster.rules()
             with load.Load(cluster.ports.values()) as writers:
@@ -100,14 +102,14 @@ class Upgrade(unittest.TestCase):
                     cluster.change_version(node, new)
                 self.assertEqual(cluster.rules(), before)
                 for node in (1, 2):
-                    cluster.change_version(node, old)
+                    cluster.change_version(node, self.old)
             self.check(cluster, writers)
 
     def test_downgrade_after_new_rules_are_in_force_is_refused(self):
         with Mixed(new) as cluster:
             cluster.wait_for_newest_rules()
             cluster.stop(1)
-            cluster.binary = old
+            cluster.binary = self.old
             cluster.start(1)
             process = cluster.processes[1]
             wait_until("node 1 serves or ends",
@@ -124,7 +126,7 @@ class Upgrade(unittest.TestCase):
 
     def test_both_versions_execute_commands_alike(self):
         """If this fails, a command has changed without a new version of the rules: see CONTRIBUTING.md."""
-        with Mixed(old, nodes=2, options=["--max-value-bytes=1048576"]) as cluster:
+        with Mixed(self.old, nodes=2, options=["--max-value-bytes=1048576"]) as cluster:
             cluster.wait_for_newest_rules()
             released_rules = cluster.rules()
             cluster.change_version(2, new)
@@ -206,7 +208,7 @@ class FirstRelease(unittest.TestCase):
         with Mixed(first, nodes=1) as cluster:
             self.upgrade(cluster)
             cluster.stop(1)
-            for cluster.binary in (first, old):
+            for cluster.binary in (first, second):
                 cluster.start(1)
                 self.assertEqual(cluster.processes.pop(1).wait(timeout=60), 1)
             self.assertEqual(cluster.log(1).count("has format version 4"), 2)
