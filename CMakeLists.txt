@@ -58,6 +58,7 @@ holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls script collection health
+                                 frontend
                          LINK Boost::boost Boost::json fmt::fmt Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "base/check.hpp"
-#include "cli/import/snapshot_reader.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
+#include "tools/import/snapshot_reader.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -36,18 +36,18 @@ void restore(std::string body) {
 }
 
 // Splits values into tiny parts, and loads each.
-struct PartLoader : cli::importing::SnapshotSink {
+struct PartLoader : tools::importing::SnapshotSink {
   std::size_t part_bytes() const override { return 16; }
-  void add_command(const cli::importing::Place&, Args) override {}
-  void add_part(const cli::importing::StoredKey& key,
-                const cli::importing::ValuePart& part) override {
+  void add_command(const tools::importing::Place&, Args) override {}
+  void add_part(const tools::importing::StoredKey& key,
+                const tools::importing::ValuePart& part) override {
     static_cast<void>(load_rdb_value(key.name, part.bytes, key.version, kStringBytesMax));
   }
-  void end_key(const cli::importing::StoredKey&) override {}
+  void end_key(const tools::importing::StoredKey&) override {}
 };
 
 void import_file(std::string_view file) {
-  using namespace cli::importing;
+  using namespace tools::importing;
   Input input(file);
   if (!is_snapshot(input)) return;
   const LeaveOut skip = [](const Place&, const std::string&) { return true; };
@@ -55,7 +55,7 @@ void import_file(std::string_view file) {
   Extremes extremes;
   try {
     SnapshotReader(input, &loader, skip, extremes).read({});
-  } catch (const Failure&) {
+  } catch (const client::Failure&) {
     return;  // a refusal is a right answer
   }
 }

@@ -40,6 +40,7 @@ class Cluster {
     // These are from the time of connecting. They are empty if the user may not ask for them.
     NodeStatus status = {};
     std::vector<NodeStatus> members = {};
+    bool is_used = false;  // the work of run() may set this, to recognize a new connection
   };
 
   Cluster(Environment& environment, const Endpoints& endpoints)

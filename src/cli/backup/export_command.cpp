@@ -13,11 +13,11 @@
 
 #include "cli/backup/backup_fetch.hpp"
 #include "cli/backup/backup_streams.hpp"
-#include "cli/backup/rebuild_commands.hpp"
 #include "cli/settings/arguments.hpp"
 #include "kv/acl/users.hpp"
 #include "resp/reply_writer.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "tools/import/rebuild_commands.hpp"
 
 namespace holdfast::cli {
 
@@ -74,7 +74,7 @@ class Output {
 
   const BackupOutput& destination_;
   std::optional<storage::SnapshotDraft> draft_;
-  RebuildCommands keys_;
+  tools::importing::RebuildCommands keys_;
   std::string buffer_;
   std::uint32_t database_ = 0;
 };

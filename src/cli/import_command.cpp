@@ -1,0 +1,169 @@
+#include "cli/commands.hpp"
+
+#include <CLI/CLI.hpp>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cli/endpoints.hpp"
+#include "cli/settings/addresses.hpp"
+#include "cli/settings/settings.hpp"
+#include "tools/import/server_import.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+namespace importing = tools::importing;
+
+// The Redis server from which data comes.
+struct SourceSettings {
+  explicit SourceSettings(CLI::App& command) : settings(command) {
+    settings.add_text("source-user", "User to log in as at the source", access.user);
+    settings.add_secret("source-password", SecretKind::kPassword, "",
+                        "File that contains the source's password. The\n"
+                        "variable HOLDFAST_SOURCE_PASSWORD can have it too",
+                        access.password);
+    settings.add_path(
+        "source-tls-ca-cert-file", "FILE",
+        "Certificates of the authorities by which the\nsource's certificate is checked",
+        files.authorities);
+    settings.add_path("source-tls-cert-file", "FILE",
+                      "Certificate by which this client proves to the\nsource who it is",
+                      files.certificate);
+    settings.add_path("source-tls-key-file", "FILE", "Private key of that certificate", files.key);
+  }
+
+  importing::Server read(const std::string& url) {
+    settings.collect();
+    settings.read();
+    print_warnings(settings);
+    ServerList servers;
+    try {
+      servers = read_servers(url);
+    } catch (const BadValue& error) {
+      throw CLI::ValidationError("the source", error.what());
+    }
+    if (servers.addresses.size() != 1) throw CLI::ValidationError("the source is one server");
+    take_login(servers, Source::kFlag, {access.user, settings.source_of("source-user")},
+               {access.password, settings.source_of("source-password")});
+    if (servers.uses_tls || !files.authorities.empty() || !files.certificate.empty()) {
+      auto context = tls::Context::from_files(files, tls::Demand::kRequired);
+      if (!context) throw CLI::ValidationError(context.error());
+      access.tls = std::make_shared<const tls::Context>(std::move(*context));
+    }
+    return {servers.addresses.front(), access};
+  }
+
+  Settings settings;
+  client::Access access;
+  tls::Files files;
+};
+
+struct ImportSettings {
+  std::string input = "-";
+  importing::Options options;
+  bool follows = false;
+  bool switches = false;
+  bool ends = false;
+  std::shared_ptr<Endpoints> endpoints;
+  std::optional<SourceSettings> source;
+};
+
+client::Link connect_before_sending(client::Cluster& cluster) {
+  try {
+    return importing::connect(cluster);
+  } catch (const client::Failure& failure) {
+    throw client::Failure(std::string(failure.what()) + "; nothing was sent");
+  }
+}
+
+int run_import(tools::Environment& environment, ImportSettings& settings) {
+  client::Cluster cluster(environment, *settings.endpoints);
+  const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
+  if (!is_server && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError("--follow and --switch-over need a server: redis://HOST:PORT");
+  }
+  if (!is_server && !settings.ends) {
+    auto files = importing::open_input_files(environment, settings.input);
+    return importing::import_files(environment, std::move(files), connect_before_sending(cluster),
+                                   settings.options);
+  }
+  const auto source = settings.ends ? importing::Server() : settings.source->read(settings.input);
+  connect_before_sending(cluster);
+  if (settings.ends) return importing::end_import(environment, cluster);
+  if (settings.follows)
+    return importing::follow(environment, source, cluster, settings.options, settings.switches);
+  if (settings.switches) return importing::switch_over(environment, source, cluster);
+  return importing::copy_server(environment, source, cluster, settings.options);
+}
+
+void add_compare_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("compare",
+                                         "Compare the keys, values, expiries and functions of\n"
+                                         "a Redis or Valkey server with those of a cluster.\n"
+                                         "Exit code 1: they differ, or could not be compared");
+  const auto settings = std::make_shared<ImportSettings>();
+  command
+      ->add_option("SOURCE", settings->input,
+                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
+      ->required();
+  settings->source.emplace(*command);
+  settings->endpoints = add_endpoints(*command);
+  command->callback([settings, &exit_code] {
+    exit_code = tools::run_in_process([&](tools::Environment& environment) {
+      client::Cluster cluster(environment, *settings->endpoints);
+      return importing::compare(environment, settings->source->read(settings->input), cluster);
+    });
+  });
+}
+
+}  // namespace
+
+void add_import_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("import",
+                                         "Bring data into a cluster: from a running Redis or\n"
+                                         "Valkey, from its snapshot (RDB) or append-only file\n"
+                                         "or folder, or from commands, as `holdfast export`\n"
+                                         "writes them. Files may be compressed.\n"
+                                         "Exit code 1: a command or the whole import failed\n"
+                                         "Exit code 4: some commands may or may not have\n"
+                                         "been executed");
+  const auto settings = std::make_shared<ImportSettings>();
+  importing::Options& options = settings->options;
+  command
+      ->add_option("FILE", settings->input,
+                   "A file, a folder, - for stdin, or a server:\n"
+                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
+      ->capture_default_str();
+  command->add_flag("--allow-truncated", options.allows_truncated,
+                    "Import a file that is cut off, up to the cut");
+  command->add_flag("--skip-unsupported", options.skips_unsupported,
+                    "Skip and list what Holdfast can't store, such as the\ndata of modules");
+  auto* follow = command->add_flag("--follow", settings->follows,
+                                   "Copy the server, and then apply its writes until the\n"
+                                   "switch-over. The cluster refuses other writers");
+  command
+      ->add_flag("--replace", options.replaces,
+                 "With --follow: delete the keys that the cluster has")
+      ->needs(follow);
+  auto* switch_over = command->add_flag("--switch-over", settings->switches,
+                                        "Make the server refuse writes, wait for its last\n"
+                                        "ones, and open the cluster for writes");
+  command
+      ->add_flag(
+          "--end", settings->ends,
+          "End an import whose process is gone: the cluster\ntakes writes, and keys expire again")
+      ->excludes(follow, switch_over);
+  settings->source.emplace(*command);
+  settings->endpoints = add_endpoints(*command);
+  command->callback([settings, &exit_code] {
+    exit_code = tools::run_in_process(
+        [&](tools::Environment& environment) { return run_import(environment, *settings); },
+        tools::Signals::kInterrupt);
+  });
+  add_compare_command(app, exit_code);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+
+#include "kv/core/call.hpp"
+#include "tools/common/environment.hpp"
+
+// The parts of an import form a pipeline:
+//
+//   Input ─┬─► SnapshotReader ─┬─► Translator ─┬─► HeldDeadlines ─► Importer   files
+//          └─► CommandReader  ─┘               └─► StepWriter                  --follow
+namespace holdfast::tools::importing {
+
+using kv::Args;
+
+// The input ends in the middle of something.
+struct CutOff : Failure {
+  using Failure::Failure;
+};
+
+// A position in the input.
+struct Place {
+  std::string_view file = {};  // empty if there is only one
+  std::uint64_t number = 0;    // of the command, from one; zero in a snapshot
+  std::uint64_t offset = 0;
+  std::uint32_t count = 0;  // of the input's commands and keys that end here
+
+  // The same place for a command that the import adds by itself.
+  Place uncounted() const { return {file, number, offset}; }
+  std::string text() const {
+    return (file.empty() ? "" : std::string(file) + ", ") +
+           (number == 0 ? "" : "command " + std::to_string(number) + " at ") + "offset " +
+           std::to_string(offset);
+  }
+};
+
+// Is told about data that Holdfast can't store. Returns true if the import goes on without it.
+// If it returns false, a command is sent as it is, so that the cluster refuses it.
+using LeaveOut = std::function<bool(const Place&, const std::string& what)>;
+
+// Takes the commands of an import in their order. MULTI is always followed by its EXEC.
+class Destination {
+ public:
+  virtual ~Destination() = default;
+  virtual void add(const Place& place, Args args) = 0;
+
+  void add_words(const Place& place, std::initializer_list<std::string_view> words) {
+    add(place, Args(words.begin(), words.size()));
+  }
+};
+
+// The limits and abilities of the cluster that gets the commands.
+struct Target {
+  std::size_t value_bytes_max = 64 << 20;
+  std::uint32_t databases = kv::kDatabasesMax;
+  bool takes_import_commands = true;  // false under older rules, and if the user lacks the rights
+};
+
+}  // namespace holdfast::tools::importing

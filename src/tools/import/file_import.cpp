@@ -1,0 +1,315 @@
+#include "tools/import/file_import.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/integer.hpp"
+#include "base/text_file.hpp"
+#include "kv/machine/command_table.hpp"
+#include "tools/import/command_reader.hpp"
+#include "tools/import/deadlines.hpp"
+#include "tools/import/decompression.hpp"
+#include "tools/import/importer.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+// One pass over the bytes of a file, without their compression. It shows its progress.
+class Pass : ByteSource {
+ public:
+  Pass(Environment& environment, const File& file, std::string activity)
+      : environment_(environment),
+        activity_(std::move(activity)),
+        total_(file.size()),
+        source_(file),
+        stored_(*this) {
+    decompressor_ = decompressed(stored_);
+    if (decompressor_) plain_.emplace(*decompressor_);
+  }
+
+  Input& input() { return plain_ ? *plain_ : stored_; }
+  bool is_compressed() const { return plain_.has_value(); }
+  // Copies the rest of a pipe. REQUIRES: nothing was read from input() if it is compressed.
+  File spool() {
+    File copy = File::temporary(environment_);
+    for (std::string_view bytes; !(bytes = stored_.peek()).empty(); stored_.skip(bytes.size())) {
+      copy.append(bytes);
+    }
+    return copy;
+  }
+
+ private:
+  std::size_t read(std::span<char> bytes) override {
+    line_.show_progress(activity_, source_.offset(), total_);
+    return source_.read(bytes);
+  }
+
+  Environment& environment_;
+  std::string activity_;
+  std::uint64_t total_;
+  StatusLine line_{environment_};
+  FileSource source_;
+  Input stored_;
+  std::unique_ptr<ByteSource> decompressor_;
+  std::optional<Input> plain_;
+};
+
+bool begins_like_append_only_file(Input& input) {
+  return input.starts_with("*") || input.starts_with("#TS:");
+}
+
+// Redis ignores all that follows the snapshot in dump.rdb, such as the mark of 40 characters with
+// which the output of `redis-cli --rdb -` ends.
+bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
+                        bool tells) {
+  constexpr std::size_t kMarkBytes = 40;
+  const std::string_view rest = input.peek(kMarkBytes + 1);
+  if (rest.empty()) return false;
+  if (rest[0] == '*' || rest[0] == '#' || snapshot.precedes_commands()) return true;
+  if (tells && rest.size() != kMarkBytes) {
+    environment.notice("the snapshot ends at offset " + std::to_string(input.offset()) +
+                       ". The bytes after it are no commands, and are ignored, as Redis does");
+  }
+  // A decompressor verifies its checksum at the end.
+  while (!input.peek().empty()) input.skip(input.peek().size());
+  return false;
+}
+
+// The first pass over the files.
+class Survey : Destination {
+ public:
+  Survey(Environment& environment, const Target& target, const Options& options)
+      : environment_(environment), target_(target), options_(options) {}
+
+  void read(Input& input, std::string_view name) {
+    const LeaveOut note = [this](const Place& place, const std::string& what) {
+      constexpr std::uint64_t kListedMax = 10;
+      if (!options_.skips_unsupported && ++unsupported_ <= kListedMax) {
+        environment_.notice(place.text() + ": Holdfast can't store " + what);
+      }
+      return true;
+    };
+    if (is_snapshot(input)) {
+      SnapshotReader snapshot(input, nullptr, note, extremes_);
+      snapshot.read(name);
+      if (!has_commands_after(environment_, snapshot, input, true)) return;
+    }
+    Translator translator(environment_, *this, target_, note);
+    CommandReader commands(name, input.offset(), translator);
+    for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
+      commands.feed(bytes);
+    }
+    commands.finish(true);
+  }
+
+  // Throws Failure if the files can't be imported.
+  void judge(Link& node) const {
+    if (unsupported_ > 0) {
+      throw Failure("the input has " + std::to_string(unsupported_) +
+                    " keys, commands or other things that Holdfast can't store. --skip-unsupported "
+                    "imports the rest, and lists them");
+    }
+    check_limits(node, target_, extremes_);
+  }
+  bool has_commands() const { return has_commands_; }
+
+ private:
+  void add(const Place& place, Args args) override {
+    has_commands_ = true;
+    if (args.size() == 2 && kv::same_word(args[0], "select")) {
+      const std::uint64_t database = parse_unsigned<std::uint64_t>(args[1]).value_or(0);
+      extremes_.highest_database = std::max(extremes_.highest_database, database);
+    }
+    const kv::Call call = kv::parse_call(args);
+    if (!call.is_valid()) return;
+    kv::for_each_key(call.row->keys, call.args,
+                     [&](std::size_t at) { extremes_.note_key(call.args[at]); });
+    const std::size_t longest = std::ranges::max(args, {}, &std::string_view::size).size();
+    if (longest <= extremes_.longest_value) return;
+    extremes_.longest_value = longest;
+    extremes_.place_of_longest_value = place.text();
+  }
+
+  Environment& environment_;
+  const Target& target_;
+  const Options& options_;
+  Extremes extremes_;
+  std::uint64_t unsupported_ = 0;
+  bool has_commands_ = false;
+};
+
+// The import of files after they were opened.
+class FileImport {
+ public:
+  FileImport(Environment& environment, std::vector<InputFile> files, const Target& target,
+             const Options& options)
+      : environment_(environment), files_(std::move(files)), target_(target), options_(options) {}
+
+  // Throws Failure if the files can't be imported.
+  void check(Link& node);
+  Importer::Outcome send(Link node);
+
+ private:
+  void send_file(const InputFile& file, Importer& importer, Translator& translator);
+  // Calls `read`, and names the file in its errors. Returns false if it is cut off and may be.
+  bool read_whole(const InputFile& file, bool tells, const std::function<void()>& read) const;
+
+  Environment& environment_;
+  std::vector<InputFile> files_;
+  const Target& target_;
+  const Options& options_;
+  std::optional<Pass> pipe_;  // a pipe with commands, whose beginning was read
+  bool is_typed_ = false;
+  bool has_commands_ = true;
+};
+
+bool FileImport::read_whole(const InputFile& file, bool tells,
+                            const std::function<void()>& read) const {
+  const auto with_name = [&](const std::string& text) {
+    return file.name.empty() || text.contains(file.name) ? text : file.name + ": " + text;
+  };
+  try {
+    read();
+    return true;
+  } catch (const CutOff& cut) {
+    const std::string text = with_name(cut.what());
+    if (&file != &files_.back()) throw Failure(text + ", and later files build on it");
+    if (!options_.allows_truncated) {
+      throw Failure(text + ". --allow-truncated accepts what comes before the cut");
+    }
+    if (tells) environment_.notice(text + ". All that comes before the cut is imported");
+    return false;
+  } catch (const Failure& failure) {
+    throw Failure(with_name(failure.what()));
+  }
+}
+
+void FileImport::check(Link& node) {
+  if (File& first = files_.front().file; first.is_pipe()) {
+    pipe_.emplace(environment_, first, "reading");
+    if (!pipe_->is_compressed() && !is_snapshot(pipe_->input())) {
+      refuse_other_formats(pipe_->input());
+      is_typed_ = !begins_like_append_only_file(pipe_->input());
+      return;
+    }
+    first = pipe_->spool();
+    pipe_.reset();
+  }
+  Survey survey(environment_, target_, options_);
+  for (const InputFile& file : files_) {
+    read_whole(file, false, [&] {
+      Pass pass(environment_, file.file, "checking");
+      Input& input = pass.input();
+      refuse_other_formats(input);
+      is_typed_ = file.name.empty() && !is_snapshot(input) && !begins_like_append_only_file(input);
+      if (!is_typed_) survey.read(input, file.name);
+    });
+  }
+  survey.judge(node);
+  has_commands_ = is_typed_ || survey.has_commands();
+}
+
+void FileImport::send_file(const InputFile& file, Importer& importer, Translator& translator) {
+  std::optional<Pass> own;
+  Input& input = (pipe_ ? *pipe_ : own.emplace(environment_, file.file, "importing")).input();
+  // Redis reads the commands of each file with a new client.
+  const auto select_first = [&] { translator.add_words({}, {"SELECT", "0"}); };
+  if (&file != &files_.front()) select_first();
+  if (is_snapshot(input)) {
+    const LeaveOut leave_out = leave_out_if_allowed(environment_, options_);
+    Extremes unused;
+    SnapshotReader snapshot(input, &translator, leave_out, unused);
+    snapshot.read(file.name);
+    if (!has_commands_after(environment_, snapshot, input, false)) return;
+    select_first();
+  }
+  if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
+  CommandReader commands(file.name, input.offset(), translator);
+  for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
+    commands.feed(bytes);
+    if (!file.file.is_readable(0)) importer.wait_for_all();
+  }
+  commands.finish(!is_typed_ && !pipe_);
+}
+
+Importer::Outcome FileImport::send(Link node) {
+  Importer importer(environment_, std::move(node));
+  HeldDeadlines held(environment_, importer, target_);
+  held.holds_relative = !pipe_;
+  held.is_typed = is_typed_;
+  // A snapshot alone writes each key only once, so its keys may expire at once.
+  Translator translator(environment_, has_commands_ ? static_cast<Destination&>(held) : importer,
+                        target_, leave_out_if_allowed(environment_, options_));
+  std::optional<std::string> failure;
+  Importer::Outcome outcome = importer.run([&] {
+    try {
+      for (const InputFile& file : files_) {
+        read_whole(file, true, [&] { send_file(file, importer, translator); });
+      }
+    } catch (const Failure& error) {
+      failure = error.what();
+      environment_.forget_interruption();
+      importer.discard_transaction();
+    }
+    translator.flush();
+    held.release();
+  });
+  if (outcome.stopped && held.has_held()) {
+    environment_.notice("the imported keys do not expire until you run `holdfast import --end`");
+  }
+  if (failure) outcome.stopped = failure;
+  if (held.count_unheld() > 0) {
+    ++outcome.errors;
+    environment_.notice(
+        std::to_string(held.count_unheld()) +
+        " expiries had passed and took effect at once, so keys that were renewed later are "
+        "missing. To hold expiries back, all nodes must be upgraded, and the user needs +import");
+  }
+  return outcome;
+}
+
+}  // namespace
+
+LeaveOut leave_out_if_allowed(Environment& environment, const Options& options) {
+  return [&environment, skips = options.skips_unsupported](const Place& place,
+                                                           const std::string& what) {
+    if (skips) environment.notice(place.text() + ": skipped " + what);
+    return skips;
+  };
+}
+
+int import_files(Environment& environment, std::vector<InputFile> files, Link node,
+                 const Options& options) {
+  const auto begin = environment.now();
+  const Target target = examine_target(environment, node);
+  FileImport job(environment, std::move(files), target, options);
+  try {
+    job.check(node);
+  } catch (const Failure& failure) {
+    throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported");
+  }
+  return report_outcome(environment, job.send(std::move(node)), begin);
+}
+
+void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,
+                    const Options& options) {
+  Pass pass(environment, file, "checking");
+  if (!is_snapshot(pass.input()))
+    throw Failure("the source has sent no snapshot in the RDB format");
+  Survey survey(environment, target, options);
+  survey.read(pass.input(), {});
+  survey.judge(node);
+}
+
+void load_snapshot(Environment& environment, const File& file, Translator& translator,
+                   const Options& options) {
+  Pass pass(environment, file, "copying");
+  const LeaveOut leave_out = leave_out_if_allowed(environment, options);
+  Extremes unused;
+  SnapshotReader snapshot(pass.input(), &translator, leave_out, unused);
+  snapshot.read({});
+  translator.add_words({}, {"SELECT", snapshot.stream_database()});
+}
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,102 @@
+#pragma once
+
+#include <cstdint>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "tools/common/files.hpp"
+
+// Reads bytes from files, pipes and memory. Errors are thrown as Failure.
+namespace holdfast::tools::importing {
+
+// A file or pipe that the user has named, or a temporary file.
+class File {
+ public:
+  static File open(Environment& environment, const std::string& path);  // "-": the standard input
+  static File temporary(Environment& environment);                      // see make_spool()
+
+  bool is_pipe() const { return is_pipe_; }     // it can be read only once, in order
+  std::uint64_t size() const { return size_; }  // zero for a pipe
+  // Whether read() would return within this time.
+  bool is_readable(int wait_ms) const;
+  // Returns the number of bytes read, which is zero only at the end. A pipe ignores `offset`.
+  std::size_t read(std::uint64_t offset, std::span<char> bytes) const;
+  // REQUIRES: the file is temporary.
+  void append(std::string_view bytes);
+
+ private:
+  struct Close {
+    void operator()(std::FILE* file) const { static_cast<void>(std::fclose(file)); }
+  };
+  explicit File(Environment& environment) : environment_(&environment) {}
+
+  Environment* environment_;
+  std::unique_ptr<std::FILE, Close> named_;  // only its descriptor is used
+  std::unique_ptr<storage::SnapshotDraft> spool_;
+  std::uint64_t size_ = 0;
+  bool is_pipe_ = false;
+};
+
+class ByteSource {
+ public:
+  virtual ~ByteSource() = default;
+  // Returns the number of bytes read, which is zero only at the end.
+  virtual std::size_t read(std::span<char> bytes) = 0;
+};
+
+class FileSource : public ByteSource {
+ public:
+  explicit FileSource(const File& file) : file_(file) {}
+  std::size_t read(std::span<char> bytes) override;
+  std::uint64_t offset() const { return offset_; }
+
+ private:
+  const File& file_;
+  std::uint64_t offset_ = 0;
+};
+
+// A buffer in front of a source. The views that it returns are valid until it reads again.
+class Input {
+ public:
+  explicit Input(ByteSource& source) : source_(&source) {}
+  explicit Input(std::string_view bytes) : unread_(bytes) {}  // they must outlive the object
+  Input(const Input&) = delete;
+  Input& operator=(const Input&) = delete;
+
+  // Returns at least `size` bytes, or all that are left.
+  std::string_view peek(std::size_t size = 1) {
+    while (unread_.size() < size && read_more()) {
+    }
+    return unread_;
+  }
+  // Reads no more than is needed for the answer, so it does not wait for a slow pipe.
+  bool starts_with(std::string_view bytes);
+  // REQUIRES: peek() has returned so many bytes.
+  void skip(std::size_t size) {
+    unread_.remove_prefix(size);
+    offset_ += size;
+  }
+  std::uint64_t offset() const { return offset_; }
+
+  // end_checksum() returns the RDB checksum of all bytes that were skipped between the two calls.
+  void begin_checksum();
+  std::uint64_t end_checksum();
+
+ private:
+  bool read_more();
+  void update_checksum();
+
+  ByteSource* source_ = nullptr;
+  std::string buffer_;
+  std::string_view unread_;
+  std::uint64_t offset_ = 0;
+  std::optional<std::uint64_t> checksum_;
+  std::uint64_t checksum_offset_ = 0;  // checksum_ covers the bytes before it
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tools/import/servers.hpp"
+
+namespace holdfast::tools::importing {
+
+// A key as a server has dumped it.
+struct DumpedKey {
+  std::optional<std::string> payload = {};  // nullopt: there is no such key
+  std::uint64_t expires_ms = 0;             // Unix time; zero: never
+  std::string error = {};                   // why the server has not dumped it
+};
+
+// Fetches keys with DUMP, many at a time, but holds only one in memory.
+class KeyReader {
+ public:
+  explicit KeyReader(Link& link)
+      : link_(link), is_exact_(!link.call({"PEXPIRETIME", ""}).is_error()) {}
+
+  void request(const Words& keys);
+  // Returns the next one of the requested keys.
+  DumpedKey next();
+  // Servers before Redis 7 tell only the time to live, so their expiries are approximate.
+  bool is_exact() const { return is_exact_; }
+
+ private:
+  Link& link_;
+  bool is_exact_;
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,108 @@
+#include <utility>
+
+#include "tools/import/importer.hpp"
+#include "tools/import/key_reader.hpp"
+#include "tools/import/replica_link.hpp"
+#include "tools/import/server_import.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+// The count of changes begins again when the server saves a snapshot.
+bool has_changed(const Fields& before, const Fields& after) {
+  constexpr const char* kChanges = "rdb_changes_since_last_save";
+  const bool has_saved = before.text("rdb_last_save_time") != after.text("rdb_last_save_time");
+  return after.number(kChanges) > (has_saved ? 0 : before.number(kChanges));
+}
+
+void copy_functions(Link& source, Translator& translator, const LeaveOut& leave_out) {
+  constexpr std::size_t kEmptyPayloadBytes = 10;
+  const resp::Value reply = source.call({"FUNCTION", "DUMP"});
+  if (const std::string* error = error_in(reply)) {
+    if (error->contains("unknown") || leave_out({}, "the functions (" + *error + ")")) return;
+    throw Failure("the source refuses FUNCTION DUMP: " + *error +
+                  ". --skip-unsupported goes on without its functions");
+  }
+  const std::string payload = text_in(reply);
+  if (payload.size() <= kEmptyPayloadBytes) return;
+  translator.add_words({.count = 1}, {"FUNCTION", "RESTORE", payload, "REPLACE"});
+}
+
+void copy_keys(Environment& environment, Link& source, Translator& translator) {
+  KeyReader reader(source);
+  StatusLine line(environment);
+  std::uint64_t count = 0;
+  for (const std::uint32_t database : databases_of(source)) {
+    const std::string place = "database " + std::to_string(database);
+    translator.add_words({}, {"SELECT", std::to_string(database)});
+    scan(source, database, [&](const Words& keys) {
+      reader.request(keys);
+      for (const std::string& name : keys) {
+        const DumpedKey key = reader.next();
+        if (!key.error.empty())
+          throw Failure("the source refuses " + in_quotes(name) + ": " + key.error);
+        if (key.payload &&
+            !translator.add_dumped({{.count = 1}, name, key.expires_ms}, *key.payload)) {
+          throw Failure("the dump of " + in_quotes(name) + " in " + place +
+                        " has a wrong checksum");
+        }
+      }
+      count += keys.size();
+      if (line.is_due()) line.show("copying, " + std::to_string(count) + " keys so far");
+    });
+  }
+  translator.flush();
+}
+
+}  // namespace
+
+int copy_by_scanning(Environment& environment, const Server& source, Cluster& cluster,
+                     const Options& options, const std::string& refusal) {
+  environment.notice(
+      "the source refuses PSYNC (" + refusal +
+      "), so it can't be followed, and its keys are copied with SCAN and DUMP. Its writers must "
+      "stop: what they write during or after the copy is missing here");
+  const auto begin = environment.now();
+  Link from(environment, source);
+  Link node = connect(cluster);
+  const Target target = examine_target(environment, node);
+  const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
+  Importer importer(environment, std::move(node));
+  const LeaveOut leave_out = leave_out_if_allowed(environment, options);
+  Translator translator(environment, importer, target, leave_out);
+  const auto copy_all = [&] {
+    copy_functions(from, translator, leave_out);
+    copy_keys(environment, from, translator);
+    if (has_changed(before, Fields::of_info(from.call({"INFO", "persistence"})))) {
+      throw Failure(
+          "the source was written to during the copy, so some of these writes may be missing. Stop "
+          "its writers, empty the cluster, and copy again");
+    }
+  };
+  return report_outcome(environment, importer.run(copy_all), begin);
+}
+
+int copy_server(Environment& environment, const Server& source, Cluster& cluster,
+                const Options& options) {
+  static_cast<void>(connect(cluster));  // before the source is put to work
+  Link link(environment, source);
+  link.demand({"PING"});
+  if (Fields::of_info(link.call({"CLUSTER", "INFO"})).number("cluster_size") > 1) {
+    environment.notice(link.name() +
+                       " has only a part of the keys of a Redis Cluster: import each master");
+  }
+  std::vector<InputFile> files;
+  {
+    ReplicaLink replica(environment, source);
+    const ReplicaLink::Answer answer = replica.attach({});
+    if (answer.kind != ReplicaLink::Answer::Kind::kSendsSnapshot) {
+      return copy_by_scanning(environment, source, cluster, options, answer.error);
+    }
+    environment.notice("copying a snapshot of " + source.url() +
+                       ". Only --follow also copies later writes");
+    files.push_back({"", replica.receive_snapshot()});
+  }
+  return import_files(environment, std::move(files), connect(cluster), options);
+}
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,132 @@
+#include "tools/import/servers.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/integer.hpp"
+#include "tools/import/snapshot_reader.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+// A node checks a command when it is queued in a transaction, so nothing needs to be executed.
+std::string refusal_of(Link& node, const Words& words) {
+  if (node.call({"MULTI"}).is_error()) return {};
+  const resp::Value reply = node.call(words);
+  node.call({"DISCARD"});
+  return reply.is_error() ? *error_in(reply) : "";
+}
+
+// A new cluster puts its newest rules in force shortly after its first election.
+bool has_rules_for_imports(Environment& environment, Link& node) {
+  const auto end = environment.now() + std::chrono::seconds(5);
+  for (;;) {
+    const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
+    if (status.number("rules") >= kv::kRulesAtRealSize) return true;
+    if (status.number("rules_known") < kv::kRulesAtRealSize || environment.now() > end)
+      return false;
+    environment.pause(std::chrono::milliseconds(20));
+  }
+}
+
+}  // namespace
+
+Fields info_of(Link& link, const std::string& section) {
+  return Fields::of_info(link.demand({"INFO", section}));
+}
+
+std::optional<std::string> setting_of(Link& link, const std::string& name) {
+  const resp::Value reply = link.call({"CONFIG", "GET", name});
+  return items_in(reply).size() == 2 ? std::optional(text_in(items_in(reply)[1])) : std::nullopt;
+}
+
+std::vector<std::uint32_t> databases_of(Link& link) {
+  std::vector<std::uint32_t> numbers;
+  const Fields keyspace = info_of(link, "keyspace");
+  for (const auto& [name, counts] : keyspace.fields) {
+    const auto number =
+        name.starts_with("db") ? parse_unsigned<std::uint32_t>(name.substr(2)) : std::nullopt;
+    if (number) numbers.push_back(*number);
+  }
+  std::ranges::sort(numbers);
+  return numbers;
+}
+
+void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take) {
+  link.demand({"SELECT", std::to_string(database)});
+  std::string cursor = "0";
+  do {
+    const resp::Value reply = link.demand({"SCAN", cursor, "COUNT", "500"});
+    if (items_in(reply).size() != 2)
+      throw Failure(link.name() + " has sent a malformed reply to SCAN");
+    cursor = text_in(items_in(reply)[0]);
+    Words keys;
+    for (const resp::Value& key : items_in(items_in(reply)[1])) keys.push_back(text_in(key));
+    if (!keys.empty()) take(keys);
+  } while (cursor != "0");
+}
+
+Link connect(Cluster& cluster) {
+  cluster.take_node();
+  cluster.run({.patience = {}}, [](Cluster::Node&) {});
+  return std::move(cluster.take_node().value().link);
+}
+
+Fields import_status(Cluster& cluster) {
+  return Fields::of_pairs(cluster.demand({"IMPORT", "STATUS"}));
+}
+
+Target examine_target(Environment& environment, Link& node) {
+  Target target;
+  const auto number_of = [&](const std::string& name) {
+    return parse_unsigned<std::uint32_t>(setting_of(node, name).value_or(""));
+  };
+  if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
+  target.databases = number_of("databases").value_or(target.databases);
+  target.takes_import_commands =
+      has_rules_for_imports(environment, node) &&
+      !refusal_of(node, {"IMPORT", "RESTORE", "0", "key", "0", ""}).contains("to run the");
+  return target;
+}
+
+void check_limits(Link& node, const Target& target, const Extremes& extremes) {
+  if (extremes.highest_database >= target.databases) {
+    throw Failure("the input uses database " + std::to_string(extremes.highest_database) +
+                  ", and the cluster has " + std::to_string(target.databases) +
+                  ". The servers' option --databases sets how many there are");
+  }
+  // A user who may not read settings has only the default of the limit.
+  if (extremes.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
+    throw Failure(extremes.place_of_longest_value + " has a value of " +
+                  std::to_string(extremes.longest_value) + " bytes, and the cluster takes " +
+                  std::to_string(target.value_bytes_max) +
+                  ". The servers' option --max-value-bytes sets the limit");
+  }
+  if (refusal_of(node, {"EXISTS", extremes.longest_key}).contains("longer than")) {
+    throw Failure("the key " + in_quotes(extremes.longest_key) + " has " +
+                  std::to_string(extremes.longest_key.size()) +
+                  " bytes, which is too long. The servers' option --max-key-bytes sets the limit");
+  }
+}
+
+std::string with_remedy(const std::string& error) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kSettings{{
+      {"ERR key is longer", "--max-key-bytes"},
+      {"ERR value is longer", "--max-value-bytes"},
+      {"ERR command is longer", "--max-value-bytes"},
+      {"ERR string exceeds", "--max-value-bytes"},
+      {"ERR bit offset is not", "--max-value-bytes"},
+      {"ERR DB index is out", "--databases"},
+  }};
+  for (const auto& [beginning, setting] : kSettings) {
+    if (error.contains(beginning) && !error.contains(setting)) {
+      return fmt::format("{} (the servers' option {} sets the limit)", error, setting);
+    }
+  }
+  return error;
+}
+
+}  // namespace holdfast::tools::importing

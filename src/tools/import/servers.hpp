@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/common/terminal.hpp"
+#include "tools/import/destination.hpp"
+
+// The questions that an import asks its source and the cluster.
+namespace holdfast::tools::importing {
+
+using client::Server;
+
+Fields info_of(Link& link, const std::string& section);
+// Returns nullopt if the server does not show the setting.
+std::optional<std::string> setting_of(Link& link, const std::string& name);
+std::vector<std::uint32_t> databases_of(Link& link);  // those that have keys
+// Selects the database, and passes all its keys in groups. Some may come twice.
+void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take);
+
+// Tries each node once, and prefers the leader, which need not forward commands.
+Link connect(Cluster& cluster);
+Fields import_status(Cluster& cluster);  // see IMPORT STATUS
+
+// Asks a node for its limits. It needs no leader for that.
+Target examine_target(Environment& environment, Link& node);
+// Throws Failure if the input has something above the node's limits.
+struct Extremes;
+void check_limits(Link& node, const Target& target, const Extremes& extremes);
+// Adds the name of the setting to an error of the cluster that comes from a limit.
+std::string with_remedy(const std::string& error);
+
+}  // namespace holdfast::tools::importing

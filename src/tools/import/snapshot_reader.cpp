@@ -1,0 +1,186 @@
+#include "tools/import/snapshot_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/integer.hpp"
+#include "kv/rdb/rdb_value.hpp"
+#include "tools/common/terminal.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+constexpr std::size_t kSnapshotHeaderBytes = 9;  // the name of the server, and the version
+
+// The first byte of each part of an RDB file. Any other number is the type of a value.
+enum Opcode : std::uint8_t {
+  kKeyMetadata = 243,  // in Valkey: a migration of slots
+  kSlotInfo = 244,
+  kFunction = 245,
+  kModuleData = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kAuxiliary = 250,
+  kTableSizes = 251,
+  kExpiryMs = 252,
+  kExpirySeconds = 253,
+  kDatabase = 254,
+  kEndOfSnapshot = 255
+};
+
+// Redis reads -1 as no expiry, and any other time up to zero as one that has passed.
+std::uint64_t expiry_of(std::int64_t ms) {
+  return ms == -1 ? 0 : static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 1));
+}
+
+std::optional<unsigned> snapshot_version(std::string_view header) {
+  return parse_unsigned<unsigned>(header.substr(header.starts_with("REDIS") ? 5 : 6));
+}
+
+}  // namespace
+
+bool is_snapshot(Input& input) {
+  return input.starts_with("REDIS0") || input.starts_with("VALKEY0");
+}
+
+SnapshotReader::SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out,
+                               Extremes& extremes)
+    : input_(input),
+      in_(input),
+      sink_(sink),
+      leave_out_(leave_out),
+      extremes_(extremes),
+      values_(
+          in_, sink == nullptr ? 0 : sink->part_bytes(),
+          sink == nullptr ? ValueReader::TakePart()
+                          : [this](const ValuePart& part) { sink_->add_part(key_, part); }) {}
+
+void SnapshotReader::read(std::string_view file) {
+  constexpr unsigned kFirstWithChecksum = 5;
+  if (sink_ == nullptr) input_.begin_checksum();
+  key_.version = snapshot_version(in_.take(kSnapshotHeaderBytes)).value_or(0);
+  if (key_.version == 0) in_.fail();
+  for (;;) {
+    key_.place = {.file = file, .offset = in_.offset(), .count = 1};
+    const unsigned opcode = in_.byte();
+    if (opcode == kEndOfSnapshot) break;
+    if (read_opcode(opcode)) continue;
+    key_.name = in_.string();
+    read_value(opcode);
+  }
+  const std::uint64_t computed = input_.end_checksum();
+  if (key_.version < kFirstWithChecksum) return;
+  // With `rdbchecksum no`, Redis writes zero.
+  const std::uint64_t stored = in_.little(8);
+  if (sink_ == nullptr && stored != 0 && stored != computed) {
+    throw Failure("the snapshot is damaged: its checksum, before offset " +
+                  std::to_string(in_.offset()) + ", is wrong");
+  }
+}
+
+void SnapshotReader::read_dumped(StoredKey key) {
+  key_ = std::move(key);
+  unsigned type = in_.byte();
+  if (type == kKeyMetadata) {
+    metadata_ = read_key_metadata();
+    type = in_.byte();
+  }
+  read_value(type);
+}
+
+bool SnapshotReader::read_opcode(unsigned opcode) {
+  switch (opcode) {
+    case kDatabase: {
+      const std::uint64_t database = in_.length();
+      extremes_.highest_database = std::max(extremes_.highest_database, database);
+      key_.place.count = 0;
+      give_command({"SELECT", std::to_string(database)});
+      break;
+    }
+    case kExpiryMs:
+      key_.expires_ms = expiry_of(static_cast<std::int64_t>(in_.little(8)));
+      break;
+    case kExpirySeconds:
+      key_.expires_ms = expiry_of(std::int64_t{1000} * static_cast<std::int32_t>(in_.little(4)));
+      break;
+    case kFunction:
+      give_command({"FUNCTION", "LOAD", "REPLACE", in_.string()});
+      break;
+    case kAuxiliary:
+      read_auxiliary();
+      break;
+    case kModuleData: {
+      const std::string name = module_name(in_.length() >> 10, 9);
+      in_.pass_module_data();
+      leave_out("data of the module " + name + " that belongs to no key");
+      break;
+    }
+    case kKeyMetadata:
+      if (key_.version < kv::rdb::kValkeyVersion) {
+        metadata_ = read_key_metadata();
+        break;
+      }
+      in_.pass_string();
+      for (std::uint64_t ranges = in_.length(); ranges > 0; --ranges) in_.length(), in_.length();
+      leave_out("the rest of the slots that were being moved to this server");
+      break;
+    case kSlotInfo:
+    case kTableSizes:
+    case kIdleTime:
+      for (int i = opcode == kSlotInfo ? 3 : opcode == kTableSizes ? 2 : 1; i > 0; --i)
+        in_.length();
+      break;
+    case kFrequency:
+      in_.byte();
+      break;
+    default:
+      return false;
+  }
+  return true;
+}
+
+void SnapshotReader::read_auxiliary() {
+  const std::string name = in_.string();
+  const std::string value = in_.string();
+  // Redis 5 and 6 store their scripts, because EVALSHA may follow in the replication stream.
+  if (name == "lua") give_command({"SCRIPT", "LOAD", value});
+  if (name == "aof-preamble" || name == "aof-base") precedes_commands_ = value != "0";
+  if (name == "repl-stream-db" && !value.starts_with('-')) stream_database_ = value;
+}
+
+std::string SnapshotReader::read_key_metadata() {
+  std::string names;
+  for (std::uint64_t classes = in_.length(); classes > 0; --classes) {
+    names += " " + module_name(in_.little(4) >> 8, 4);
+    in_.pass_module_data();
+  }
+  return names;
+}
+
+void SnapshotReader::read_value(unsigned type) {
+  const ValueReader::Outcome outcome = values_.read(type, key_.version);
+  if (sink_ != nullptr) sink_->end_key(key_);
+  key_.expires_ms = 0;
+  extremes_.note_key(key_.name);
+  if (outcome.longest > extremes_.longest_value) {
+    extremes_.longest_value = outcome.longest;
+    extremes_.place_of_longest_value = key_.place.text() + ", the key " + in_quotes(key_.name);
+  }
+  if (!outcome.left_out.empty())
+    leave_out(outcome.left_out + " in the key " + in_quotes(key_.name));
+  if (metadata_.empty()) return;
+  leave_out("data of the module" + std::exchange(metadata_, {}) + " at the key " +
+            in_quotes(key_.name));
+}
+
+void SnapshotReader::give_command(std::initializer_list<std::string_view> words) {
+  if (sink_ != nullptr) sink_->add_command(key_.place, Args(words.begin(), words.size()));
+}
+
+void SnapshotReader::leave_out(const std::string& what) {
+  if (leave_out_(key_.place, what)) return;
+  throw Failure(key_.place.text() + ": Holdfast can't store " + what +
+                ". --skip-unsupported goes on without it");
+}
+
+}  // namespace holdfast::tools::importing

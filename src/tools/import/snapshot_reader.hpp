@@ -1,0 +1,84 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "tools/import/destination.hpp"
+#include "tools/import/value_reader.hpp"
+
+namespace holdfast::tools::importing {
+
+// A key of a snapshot, or one whose value comes from DUMP.
+struct StoredKey {
+  Place place = {};
+  std::string name = {};
+  std::uint64_t expires_ms = 0;  // Unix time; zero: never
+  unsigned version = 0;          // of the RDB format
+};
+
+// The parts of an input that come closest to the limits of a cluster.
+struct Extremes {
+  std::string longest_key;
+  std::uint64_t longest_value = 0;  // bytes of a string or an element
+  std::string place_of_longest_value;
+  std::uint64_t highest_database = 0;
+
+  void note_key(std::string_view key) {
+    if (key.size() > longest_key.size()) longest_key = key;
+  }
+};
+
+// Takes the contents of a snapshot.
+class SnapshotSink {
+ public:
+  virtual ~SnapshotSink() = default;
+  virtual std::size_t part_bytes() const = 0;  // see ValueReader
+  // For SELECT, and for the commands that load functions and scripts.
+  virtual void add_command(const Place& place, Args args) = 0;
+  // end_key() follows the last part.
+  virtual void add_part(const StoredKey& key, const ValuePart& part) = 0;
+  virtual void end_key(const StoredKey& key) = 0;
+};
+
+// Whether the input begins like an RDB file, a snapshot of Redis or Valkey.
+bool is_snapshot(Input& input);
+
+// Reads a snapshot in the RDB format. Throws CutOff, or Failure if it is damaged.
+class SnapshotReader {
+ public:
+  // Without a sink, the reader skips the values, and verifies the checksum instead.
+  SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out, Extremes& extremes);
+
+  // Reads up to the end of the checksum. REQUIRES: is_snapshot(input).
+  void read(std::string_view file);
+  // Reads a type and a value, as they are in the payload of DUMP.
+  void read_dumped(StoredKey key);
+
+  // The snapshot says that it is the beginning of an append-only file.
+  bool precedes_commands() const { return precedes_commands_; }
+  // The database that the replication stream after the snapshot has selected.
+  const std::string& stream_database() const { return stream_database_; }
+
+ private:
+  // Returns false if the byte is the type of a value.
+  bool read_opcode(unsigned opcode);
+  void read_auxiliary();
+  std::string read_key_metadata();
+  void read_value(unsigned type);
+  void give_command(std::initializer_list<std::string_view> words);
+  void leave_out(const std::string& what);
+
+  Input& input_;
+  RdbInput in_;
+  SnapshotSink* sink_;
+  const LeaveOut& leave_out_;
+  Extremes& extremes_;
+  ValueReader values_;
+  StoredKey key_;         // the next one, as far as it is known
+  std::string metadata_;  // the modules that have attached data to that key
+  bool precedes_commands_ = false;
+  std::string stream_database_ = "0";
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/import/destination.hpp"
+#include "tools/import/snapshot_reader.hpp"
+
+namespace holdfast::tools::importing {
+
+// Turns the keys of snapshots and the commands that Redis logs into commands that Holdfast takes.
+// It rewrites the forms that only Redis itself writes, and splits what is too large for a command.
+class Translator : public Destination, public SnapshotSink {
+ public:
+  Translator(Environment& environment, Destination& next, const Target& target, LeaveOut leave_out)
+      : environment_(environment), next_(next), target_(target), leave_out_(std::move(leave_out)) {}
+
+  void add(const Place& place, Args args) override;
+  // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
+  bool add_dumped(StoredKey key, std::string_view payload);
+  // Passes on the keys that wait for others. Deletes a key of which only a part has arrived.
+  void flush();
+
+  std::size_t part_bytes() const override;
+  void add_command(const Place& place, Args args) override { add(place, args); }
+  void add_part(const StoredKey& key, const ValuePart& part) override;
+  void end_key(const StoredKey& key) override;
+
+ private:
+  void send_keys();
+  void add_as_plain_commands(const StoredKey& key, const ValuePart& part);
+  void add_unknown(const Place& place, Args args);
+  void add_trimming(const Place& place, Args args);
+  void add_field_expiry(const Place& place, const kv::Call& call);
+  bool add_restore(const Place& place, const kv::Call& call);
+  bool add_in_parts(const Place& place, const kv::Call& call);
+
+  Environment& environment_;
+  Destination& next_;
+  Target target_;
+  LeaveOut leave_out_;
+  // The keys for the next IMPORT RESTORE, each as three strings in the format of base/codec.hpp.
+  struct WaitingKeys {
+    Place place = {};
+    unsigned version = 0;
+    std::string words = {};
+    std::uint64_t bytes = 0;  // without compression
+  } keys_;
+  std::optional<std::string> unfinished_key_;  // some of its parts were passed on
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,150 @@
+#include "tools/import/value_difference.hpp"
+
+#include <algorithm>
+
+#include "base/codec.hpp"
+#include "kv/commands/hyperloglog.hpp"
+#include "kv/core/import_state.hpp"
+#include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_value.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+using collection::Direction;
+
+// Redis caches the estimate of a HyperLogLog in its string, and has two encodings for it.
+bool is_same_value(std::string_view one, std::string_view other) {
+  if (one == other) return true;
+  if (!kv::is_hyperloglog(one) || !kv::is_hyperloglog(other)) return false;
+  kv::Registers first{};
+  kv::Registers second{};
+  return kv::merge_registers(one, first) && kv::merge_registers(other, second) && first == second;
+}
+
+bool is_same_value(const collection::List& one, const collection::List& other) {
+  const auto bytes_of = [](const collection::List& list) {
+    std::string bytes;
+    list.visit(0, list.count(), Direction::kForward,
+               [&](std::string_view element) { Writer(bytes).put_bytes(element); });
+    return bytes;
+  };
+  return bytes_of(one) == bytes_of(other);
+}
+
+bool is_same_value(const collection::Set& one, const collection::Set& other) {
+  bool is_same = one.count() == other.count();
+  one.visit(0, one.count(),
+            [&](std::string_view member) { return is_same &= other.contains(member); });
+  return is_same;
+}
+
+bool is_same_value(const collection::SortedSet& one, const collection::SortedSet& other) {
+  bool is_same = one.count() == other.count();
+  one.visit(0, one.count(), Direction::kForward, [&](const collection::SortedSet::Member& member) {
+    return is_same &= other.score(member.name) == member.score;
+  });
+  return is_same;
+}
+
+// A server may still dump fields that have expired. An import changes expiries of fields that are
+// thousands of years away.
+bool is_same_value(const collection::Hash& one, const collection::Hash& other,
+                   std::uint64_t now_ms) {
+  using Field = collection::Hash::Field;
+  const auto expiry_of = [](const Field& field) {
+    return std::min(field.expires_ms, kv::kFieldShift.added_ms);
+  };
+  const auto is_part_of = [&](const collection::Hash& part, const collection::Hash& whole) {
+    bool has_all = true;
+    part.visit(0, part.count(), [&](const Field& field) {
+      if (field.expires_ms != 0 && field.expires_ms <= now_ms) return true;
+      const auto found = whole.find(field.name);
+      return has_all = found && found->value.view() == field.value.view() &&
+                       expiry_of(*found) == expiry_of(field);
+    });
+    return has_all;
+  };
+  return is_part_of(one, other) && is_part_of(other, one);
+}
+
+bool is_same_value(const collection::Stream& one, const collection::Stream& other) {
+  const auto bytes_of = [](const collection::Stream& stream) {
+    std::string bytes;
+    Writer out(bytes);
+    const auto put_id = [&](collection::StreamId id) { out.put(id.ms), out.put(id.seq); };
+    put_id(stream.last_id);
+    out.put(stream.count());
+    stream.visit(0, stream.count(), Direction::kForward,
+                 [&](const collection::Stream::Entry& entry) {
+                   put_id(entry.id);
+                   entry.fields.visit([&](std::string_view name, std::string_view value) {
+                     out.put_bytes(name);
+                     out.put_bytes(value);
+                   });
+                 });
+    for (const auto& [name, group] : stream.groups) {
+      out.put_bytes(name);
+      put_id(group.last_delivered);
+      out.put(group.pending());
+      group.visit_pending(0, group.pending(),
+                          [&](const collection::ConsumerGroup::Pending& pending) {
+                            put_id(pending.id);
+                            out.put_bytes(pending.consumer);
+                          });
+    }
+    return bytes;
+  };
+  return bytes_of(one) == bytes_of(other);
+}
+
+std::string difference_of_values(std::string_view source, std::string_view cluster,
+                                 std::uint64_t now_ms) {
+  constexpr std::size_t kBytesMax = INT32_MAX;
+  if (source == cluster) return {};
+  const auto one = kv::load_dump({}, source, kBytesMax);
+  const auto other = kv::load_dump({}, cluster, kBytesMax);
+  if (!one || !other) return "has a value that Holdfast can't read";
+  const kv::Type type = (*one)->type();
+  if (type != (*other)->type()) {
+    return "is a " + std::string(kv::name_of(type)) + " at the source, and a " +
+           std::string(kv::name_of((*other)->type())) + " in the cluster";
+  }
+  const auto is_same_collection = [&]<class T>(const T& value) {
+    const T& copy = *kv::find_in<T>((*other)->content());
+    if constexpr (std::is_same_v<T, collection::Hash>) {
+      return is_same_value(value, copy, now_ms);
+    } else {
+      return is_same_value(value, copy);
+    }
+  };
+  const bool is_same = type == kv::Type::kString
+                           ? is_same_value((*one)->view(), (*other)->view())
+                           : kv::with_collection((*one)->content(), is_same_collection);
+  return is_same ? "" : "has another value";
+}
+
+}  // namespace
+
+std::string difference_of(const DumpedKey& source, const DumpedKey& cluster,
+                          std::uint64_t tolerance_ms, std::uint64_t now_ms) {
+  if (!source.error.empty()) return "can't be read at the source: " + source.error;
+  if (!cluster.error.empty()) return "can't be read in the cluster: " + cluster.error;
+  if (!source.payload || !cluster.payload) {
+    // The two sides don't let a key expire in the same instant.
+    constexpr std::uint64_t kSoonMs = 1000;
+    const std::uint64_t expires_ms = std::max(source.expires_ms, cluster.expires_ms);
+    if (expires_ms != 0 && expires_ms <= now_ms + kSoonMs) return {};
+    return source.payload    ? "is missing in the cluster"
+           : cluster.payload ? "is only in the cluster"
+                             : "";
+  }
+  std::string difference = difference_of_values(*source.payload, *cluster.payload, now_ms);
+  const auto [earlier_ms, later_ms] = std::minmax(source.expires_ms, cluster.expires_ms);
+  if (!difference.empty() || later_ms - earlier_ms <= tolerance_ms) return difference;
+  const auto when = [](std::uint64_t ms) { return ms == 0 ? "never" : "at " + std::to_string(ms); };
+  return "expires " + when(source.expires_ms) + " at the source, and " + when(cluster.expires_ms) +
+         " in the cluster";
+}
+
+}  // namespace holdfast::tools::importing
