@@ -60,7 +60,7 @@ holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls script collection health
                                  frontend
                          LINK Boost::boost Boost::json fmt::fmt Threads::Threads PkgConfig::zstd
-                              PkgConfig::codecs BZip2::BZip2)
+                              PkgConfig::codecs BZip2::BZip2 absl::time)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
                                  tls script collection health tools
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11

@@ -44,7 +44,9 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   Node node{Link(environment_, {address, {.tls = access_.tls}}, hang_time_)};
   const resp::Value reply = node.link.call({"RAFT", "ID"}, hang_time_);
   if (is_error(reply, ErrorCode::kUnknownCommand)) {
-    throw LinkLost(node.link.name() + ": it is not the client port of a Holdfast node");
+    const std::string cause = resp::error_text(
+        ErrorCode::kUnknownCommand, {"'RAFT': it is not the client port of a Holdfast node"});
+    throw LinkLost(node.link.name() + ": " + cause, cause);
   }
   if (is_error(reply, ErrorCode::kTooManyClients)) node.link.throw_if_error(reply, "RAFT ID");
   std::optional<std::uint64_t> cluster = cluster_id_in(reply);

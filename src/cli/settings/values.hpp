@@ -1,46 +1,20 @@
 #pragma once
 
-#include <cstdint>
-#include <stdexcept>
-#include <string>
-#include <string_view>
-#include <vector>
+#include "tools/common/values.hpp"
 
-#include "base/time.hpp"
-
-// Reads numbers, sizes, times and words as people type them. Each function throws BadValue, or
-// returns the value and adds a remark if somebody might have meant another one.
 namespace holdfast::cli {
 
-// The text says what is wrong with a value, and shows a form that works. The caller adds where the
-// value comes from.
-struct BadValue : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-using Remarks = std::vector<std::string>;
-
-// Returns the text in quotes for a message, or "this value" if it may contain a secret.
-std::string shown(std::string_view text);
-std::string in_lower_case(std::string_view text);
-
-// A whole number. As in C, "0x10" is 16 and "010" is 8.
-std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
-                          Remarks& remarks);
-// Bytes: "4096", "64mb", "1.5 GiB". All units are powers of 1024.
-std::uint64_t read_size(std::string_view text, Remarks& remarks);
-
-// A duration without a unit is refused or read as seconds. Zero needs no unit.
-enum class BareTime : std::uint8_t { kRefused, kSeconds };
-// "250ms", "1.5s", "1h30m", "5 minutes".
-Duration read_time(std::string_view text, BareTime bare, Remarks& remarks);
-
-// "yes", "true", "on", "1", and their opposites.
-bool read_switch(std::string_view text);
-// Returns the one of `choices` that the text names, in any case, or by another usual name.
-std::string read_choice(std::string_view text, const std::vector<std::string>& choices);
-
-// These return texts that the functions above accept, with the largest unit that fits.
-std::string size_as_text(std::uint64_t bytes);
-std::string time_as_text(Duration time);
+using tools::BadValue;
+using tools::BareTime;
+using tools::in_lower_case;
+using tools::read_choice;
+using tools::read_number;
+using tools::read_size;
+using tools::read_switch;
+using tools::read_time;
+using tools::Remarks;
+using tools::shown;
+using tools::size_as_text;
+using tools::time_as_text;
 
 }  // namespace holdfast::cli

@@ -1,0 +1,242 @@
+#include "cli/commands.hpp"
+
+#include <CLI/CLI.hpp>
+#include <iostream>
+#include <memory>
+#include <string>
+
+#include "cli/endpoints.hpp"
+#include "cli/settings/arguments.hpp"
+#include "cli/settings/values.hpp"
+#include "server/entry_watch.hpp"
+#include "tools/backup/backup.hpp"
+
+namespace holdfast::cli {
+
+namespace {
+
+// Runs a tool that may apply log entries. An entry that ends the process is named.
+int run_replaying(tools::ReplayOptions& replay,
+                  const std::function<int(tools::Environment&)>& tool) {
+  const server::EntryWatch watch([](const std::string& line) { std::cerr << line + "\n"; });
+  replay.executing = &server::EntryWatch::entry();
+  try {
+    return tools::run_in_process(tool);
+  } catch (const std::exception& error) {
+    server::EntryWatch::exit_if_executing(error);
+    throw;
+  }
+}
+
+Duration read_keep(const std::string& text) {
+  try {
+    Remarks remarks;
+    const Duration keep = read_time(text, BareTime::kRefused, remarks);
+    if (keep < std::chrono::seconds(1)) throw BadValue("it must be at least 1s");
+    for (const auto& remark : remarks) std::cerr << "holdfast: --keep: " << remark << "\n";
+    return keep;
+  } catch (const BadValue& error) {
+    throw CLI::ValidationError("--keep", error.what());
+  }
+}
+
+void add_target_options(CLI::App& command, tools::ReplayOptions& target,
+                        const std::string& until_help) {
+  // An empty variable in a script must not restore the mistake, too.
+  const auto set_until = [&target](const std::string& text) {
+    if (text.empty()) throw CLI::ValidationError("--until", "the value is empty");
+    target.until = text;
+  };
+  command.add_option_function<std::string>("--until", set_until, until_help)
+      ->type_name("INDEX|TIME");
+  command.add_flag(
+      "--stop-at-damage", target.stops_at_damage,
+      "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
+}
+
+void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
+                         node::Options& options) {
+  command
+      .add_option("FILE", settings.file, "The backup, - for stdin, or the folder of an\narchive")
+      ->required();
+  add_target_options(command, settings.replay,
+                     "For an archive: leave out this log entry and all\n"
+                     "later ones, or those from this time on, such as\n"
+                     "'2026-03-01 14:05' (local), 2026-03-01T13:05:09Z,\n"
+                     "14:05, '10m ago' or @UNIXTIME");
+  as_path(command.add_option("--data", options.data,
+                             "The data folder to create. It must be empty if it\nexists"))
+      ->type_name("DIR")
+      ->required();
+  const auto set_id = [&options](std::uint64_t id) { options.id = NodeId(id); };
+  as_number(command.add_option_function<std::uint64_t>("--id", set_id,
+                                                       "The id of the node in the new cluster"),
+            1, node::kNodeIdMax)
+      ->type_name("N")
+      ->required();
+  add_cluster_option(command, options,
+                     "The list that `holdfast server` will get. This\ncommand only checks it, and "
+                     "does not store it");
+  command.add_option("--cluster-name", options.cluster_name,
+                     "The name that `holdfast server` will get. This\ncommand only checks it, and "
+                     "does not store it");
+}
+
+}  // namespace
+
+void add_backup_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("backup",
+                                         "Save the data of a running cluster to a file. It\n"
+                                         "has every write that was acknowledged before the\n"
+                                         "command started. With --follow, keep an archive\n"
+                                         "from which any moment can be restored");
+  const auto settings = std::make_shared<tools::BackupOptions>();
+  const auto archive = std::make_shared<tools::ArchiveOptions>();
+  const auto follows = std::make_shared<bool>();
+  command
+      ->add_option(
+          "FILE", settings->file,
+          "The backup file to write, or - for stdout. With\n--follow, the folder of the archive")
+      ->required();
+  const auto endpoints = add_endpoints(*command);
+  as_path(command->add_option(
+              "--data", settings->data,
+              "Save the data folder of a stopped node instead.\nUse this if a majority of the "
+              "nodes is lost for\ngood. DIR may also be an archive"))
+      ->type_name("DIR");
+  add_target_options(
+      *command, settings->replay,
+      "With --data: leave out this log entry and all later\nones. Use this if the entry ends "
+      "every node. For an\narchive it may be a time, as for `holdfast restore`");
+  for (const char* name : {"--until", "--stop-at-damage"})
+    command->get_option(name)->needs("--data");
+  command->add_flag("--force", settings->force,
+                    "If FILE exists, replace it once the new backup is\ncomplete");
+  command
+      ->add_flag("--follow", *follows,
+                 "Add each committed log entry to an archive, with a\nnew base backup from time to "
+                 "time, until stopped")
+      ->excludes("--data");
+  command
+      ->add_option_function<std::string>(
+          "--keep", [archive](const std::string& text) { archive->keep = read_keep(text); },
+          "With --follow: how far back the archive reaches.\nThe default is its last setting, at "
+          "first 7d")
+      ->type_name("TIME")
+      ->needs("--follow");
+  command->callback([follows, settings, archive, endpoints, &exit_code] {
+    const auto save = [&](tools::Environment& environment) {
+      return tools::back_up(environment, *endpoints, *settings);
+    };
+    const auto follow = [&](tools::Environment& environment) {
+      return tools::keep_archive(environment, *endpoints, *archive);
+    };
+    archive->dir = settings->file;
+    exit_code = *follows ? tools::run_in_process(follow, tools::Signals::kInterrupt)
+                         : run_replaying(settings->replay, save);
+  });
+}
+
+void add_verify_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("verify",
+                                         "Check a whole backup or archive, and show what is\n"
+                                         "in it.\n"
+                                         "Exit code 3: it is damaged or incomplete");
+  const auto file = std::make_shared<std::string>();
+  const auto json = std::make_shared<bool>();
+  command
+      ->add_option(
+          "FILE", *file,
+          "A backup, - for stdin, the folder of an archive, or\na snapshot file in a data folder")
+      ->required();
+  command->add_flag("--json", *json, "One JSON object, for programs");
+  command->callback([file, json, &exit_code] {
+    exit_code = tools::run_in_process(
+        [&](tools::Environment& environment) { return tools::verify(environment, *file, *json); });
+  });
+}
+
+void add_restore_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("restore",
+                                         "Create the data folder of a node of a new cluster\n"
+                                         "from a backup, or from a moment in an archive. Run\n"
+                                         "this for each node of the new cluster, with the\n"
+                                         "same backup.\n"
+                                         "Exit code 3: the backup is damaged");
+  const auto settings = std::make_shared<tools::RestoreOptions>();
+  const auto server = std::make_shared<node::Options>();
+  add_restore_options(*command, *settings, *server);
+  command->callback([settings, server, &exit_code] {
+    if (const auto error = node::check(*server)) throw CLI::ValidationError(*error);
+    settings->data = server->data;
+    settings->id = server->id;
+    exit_code = run_replaying(settings->replay, [&](tools::Environment& environment) {
+      return tools::restore(environment, *settings);
+    });
+  });
+}
+
+void add_export_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("export",
+                                         "Write the keys and values of a running cluster, or\n"
+                                         "of a backup, as commands for `holdfast import` and\n"
+                                         "`redis-cli --pipe`.\n"
+                                         "Exit code 3: the backup is damaged");
+  const auto settings = std::make_shared<tools::ExportOptions>();
+  command->add_option("FILE", settings->file,
+                      "A backup, or - for stdin. Without it, the running\ncluster is exported");
+  const auto endpoints = add_endpoints(*command);
+  as_path(
+      command->add_option("-o,--output", settings->output, "Write to this file instead of stdout"))
+      ->type_name("FILE");
+  command->callback([command, settings, endpoints, &exit_code] {
+    settings->has_endpoints = command->count("--endpoints") > 0;
+    exit_code = tools::run_in_process([&](tools::Environment& environment) {
+      return tools::export_data(environment, *endpoints, *settings);
+    });
+  });
+}
+
+void add_log_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("log",
+                                         "Print or search the Raft log in a server's data\n"
+                                         "folder or in an archive, also while it is written.\n"
+                                         "Exit code 1: a search has found nothing\n"
+                                         "Exit code 3: the log is damaged");
+  const auto settings = std::make_shared<tools::LogOptions>();
+  command
+      ->add_option(
+          "DIR", settings->dir,
+          "The data folder of a server (its --data), or an\narchive of `holdfast backup --follow`")
+      ->required();
+  command->add_flag("--json", settings->json, "One JSON object per line, for programs");
+  command
+      ->add_option(
+          "--command", settings->commands,
+          "Find this command, also in transactions, and\nscripts that name it. May be repeated")
+      ->type_name("NAME")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--key", settings->keys,
+          "Find the writes to this key, or to those that match\nthis pattern. May be repeated")
+      ->type_name("KEY")
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--from", settings->from,
+          "The first entry to print: its index, or a time such\nas '2026-03-01 14:05' or '10m ago'")
+      ->type_name("INDEX|TIME");
+  command->add_option("--until", settings->until, "Leave out this entry and all later ones")
+      ->type_name("INDEX|TIME");
+  as_number(command->add_option("--limit", settings->limit, "Print at most this many entries"), 0,
+            INT64_MAX)
+      ->type_name("N");
+  command->callback([settings, &exit_code] {
+    exit_code = tools::run_in_process(
+        [&](tools::Environment& environment) { return tools::print_log(environment, *settings); });
+  });
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/backup/archive_format.hpp"
+#include "tools/backup/backup_file.hpp"
+#include "tools/backup/moment.hpp"
+
+namespace holdfast::tools {
+
+struct ArchivedEntry {
+  Index index;
+  std::uint64_t time_ms = 0;  // the cluster time after the entry
+  replica::EntryView entry;
+};
+
+// The moments that can be restored from a base backup and the entries that follow it without a gap.
+struct ArchiveSpan {
+  BaseFile base;
+  Index last;
+  std::uint64_t until_ms = 0;
+
+  bool ends_before(const Moment& moment) const {
+    return moment.index ? moment.index > last.next() : moment.unix_ms > until_ms;
+  }
+  bool contains(const Moment& moment) const {
+    return !moment.is_reached_by(base.index, base.time_ms) && !ends_before(moment);
+  }
+};
+
+// Reads an archive as it was when this object was made. It needs no lock, so `backup --follow` may
+// go on meanwhile. Errors are thrown as Failure.
+class Archive {
+ public:
+  // Returns false to end the reading.
+  using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
+  using DamageVisitor = std::function<void(const Failure&)>;
+
+  Archive(storage::Disk& disk, std::string dir);
+
+  const std::string& dir() const { return dir_; }
+  // If the head is damaged, its `last` and `complete_ms` are beyond all others.
+  const ArchiveHead& head() const { return head_; }
+  const std::optional<Failure>& head_damage() const { return head_damage_; }
+  Index last_known() const { return head_damage_ ? Index() : head_.last; }
+  const std::vector<BaseFile>& bases() const { return bases_; }
+  // The headers of the log files that follow a gap. The beginning of the archive is a gap, too,
+  // whose `previous` is zero.
+  const std::vector<ArchiveLogHeader>& gaps() const { return gaps_; }
+
+  ArchiveSpan span_of(const BaseFile& base) const;
+  std::vector<ArchiveSpan> spans() const;  // the longest ones
+  // Says in a line for each span and each gap what can be restored.
+  std::string describe() const;
+
+  // Visits the entries from `first` on, across gaps. After damage, the reading continues with the
+  // next file, unless `damaged` throws.
+  void read(Index first, const EntryVisitor& visit, const DamageVisitor& damaged) const;
+  // Throws if the backup that was read from the file does not belong here.
+  void check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
+                  std::uint64_t time_ms) const;
+
+ private:
+  struct Log {
+    LogFile file;
+    Index last;
+  };
+  void add_log(const LogFile& file);
+  bool read_log(const Log& log, Index first, const EntryVisitor& visit) const;
+
+  storage::Disk* disk_;
+  std::string dir_;
+  ArchiveHead head_;
+  std::optional<Failure> head_damage_;
+  std::vector<BaseFile> bases_;
+  std::vector<Log> logs_;
+  std::vector<ArchiveLogHeader> gaps_;
+};
+
+// Returns a sentence without a full stop. REQUIRES: the header follows a gap.
+std::string describe_gap(const ArchiveLogHeader& header);
+
+}  // namespace holdfast::tools

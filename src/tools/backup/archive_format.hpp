@@ -1,0 +1,98 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replica/entry_reads.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/snapshot/compression.hpp"
+
+// The files of an archive; docs/snapshot-format.md describes them. Errors are thrown as
+// Failure.
+namespace holdfast::tools {
+
+inline constexpr std::uint32_t kArchiveVersion = 1;
+
+// The file `archive`. It is replaced when new entries are durable, and only the entries up to
+// `last` count. So readers can tell a write in progress from an archive that was cut off.
+struct ArchiveHead {
+  std::uint64_t cluster = 0;  // zero until a node has answered
+  Index last;
+  std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if entry `last` is in a gap
+  std::uint64_t last_ms = 0;        // the cluster time after entry `last`
+  std::uint64_t complete_ms = 0;    // no entry before this time comes after `last`
+  Index log;                        // the first entry of the newest log file; zero: there is none
+  std::uint64_t log_bytes = 0;      // of that file, up to entry `last`
+  std::uint64_t keep_ms = 0;        // the setting --keep
+};
+std::string archive_head_path(const std::string& dir);
+std::string encode(const ArchiveHead& head);
+ArchiveHead read_archive_head(storage::Disk& disk, const std::string& dir);
+
+// The beginning of a log file.
+struct ArchiveLogHeader {
+  std::uint64_t cluster = 0;
+  Index first;
+  // ArchiveHead::last and ArchiveHead::complete_ms when the file was created.
+  Index previous;
+  std::uint64_t previous_ms = 0;
+
+  bool follows_gap() const { return previous.next() != first; }
+};
+inline constexpr std::uint64_t kArchiveLogHeaderBytes = 52;
+std::string encode(const ArchiveLogHeader& header);
+ArchiveLogHeader read_archive_log_header(storage::File& file, const std::string& path);
+
+// A block of a log file is this head, and compressed entries in the form of replica::EntryView.
+struct ArchiveBlock {
+  Index first;
+  std::uint32_t count = 0;
+  std::uint64_t before_ms = 0;  // the cluster time before the first entry
+  std::uint32_t entries_bytes = 0;
+  std::uint32_t stored_bytes = 0;
+  std::uint64_t stored_checksum = 0;
+};
+inline constexpr std::uint64_t kArchiveBlockHeadBytes = 44;
+// Takes the first three fields from `block`, and computes the others.
+std::string encode_archive_block(ArchiveBlock block, std::string_view entries,
+                                 std::uint64_t cluster, storage::Compressor& compressor);
+// These read the head and the entries of the block at `offset`.
+ArchiveBlock read_archive_block(storage::File& file, const std::string& path, std::uint64_t offset,
+                                std::uint64_t cluster);
+std::string read_archive_entries(storage::File& file, const std::string& path, std::uint64_t offset,
+                                 const ArchiveBlock& block);
+
+std::uint64_t entry_checksum(const replica::EntryView& entry);  // never zero
+// The cluster time after the entry, if it was `before_ms` before it.
+std::uint64_t cluster_time_after(const replica::EntryView& entry, std::uint64_t before_ms);
+
+// A backup in an archive. Its name has the index and the cluster time of its last entry.
+struct BaseFile {
+  Index index;
+  std::uint64_t time_ms = 0;
+  std::string path = {};
+};
+struct LogFile {
+  Index first;
+  std::string path;
+};
+std::string base_file_path(const std::string& dir, Index index, std::uint64_t time_ms);
+std::string log_file_path(const std::string& dir, Index first);
+
+// The contents of a folder, the oldest files first.
+struct ArchiveFiles {
+  bool has_head = false;
+  std::vector<BaseFile> bases;
+  std::vector<LogFile> logs;
+  std::vector<std::string> others;  // names
+
+  bool is_archive() const { return has_head || !bases.empty() || !logs.empty(); }
+};
+ArchiveFiles list_archive(storage::Disk& disk, const std::string& dir);
+// False also if the path is no folder, or can't be read.
+bool is_archive(storage::Disk& disk, const std::string& path);
+
+}  // namespace holdfast::tools

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "tools/backup/backup_file.hpp"
+
+namespace holdfast::tools {
+
+// A backup that is verified, and does not have its name yet.
+struct DraftedBackup {
+  std::string source;  // for people
+  BackupSummary summary;
+  storage::SnapshotDraft draft;
+};
+
+// Returns an empty draft. It is called for each attempt.
+using DraftMaker = std::function<storage::SnapshotDraft()>;
+
+// Saves a cluster's data to a draft, with every write that was acknowledged before the call. It
+// tries the followers first, and the leader last.
+DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
+                           const DraftMaker& make_draft);
+
+}  // namespace holdfast::tools

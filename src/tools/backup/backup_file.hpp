@@ -1,0 +1,40 @@
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "kv/machine/state_reader.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
+#include "tools/common/files.hpp"
+
+namespace holdfast::tools {
+
+inline Failure damage(const std::string& text) {
+  return Failure(text, Failure::Kind::kDamaged);
+}
+inline bool is_damage(const Failure& failure) {
+  return failure.kind == Failure::Kind::kDamaged;
+}
+
+bool exists(storage::Disk& disk, const std::string& path);
+
+// Describes a backup, the file that `holdfast backup` writes.
+struct BackupSummary {
+  storage::SnapshotHeader file;
+  kv::StateHeader state;
+  std::uint64_t file_bytes = 0;
+};
+
+using PairVisitor = std::function<void(std::uint32_t database, const kv::Pair& pair)>;
+using ScriptVisitor = std::function<void(const kv::ScriptSource& script)>;
+
+// Reads a whole backup and verifies it, with one block in memory at a time. `visit` is called for
+// each key and its value, and `visit_script` for each script and library of functions. An error may
+// follow later, so what they get is valid only if there is none.
+std::expected<BackupSummary, storage::StorageError> read_backup(
+    storage::File& file, const std::string& path,
+    const PairVisitor& visit = [](std::uint32_t, const kv::Pair&) {},
+    const ScriptVisitor& visit_script = [](const kv::ScriptSource&) {});
+
+}  // namespace holdfast::tools

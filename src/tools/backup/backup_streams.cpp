@@ -1,0 +1,148 @@
+#include "tools/backup/backup_streams.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+
+#include "tools/backup/backup_file.hpp"
+#include "tools/common/terminal.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+constexpr std::size_t kCopiedAtOnce = 1 << 20;
+
+[[noreturn]] void fail_with_errno(std::string_view action, const std::string& name) {
+  throw Failure(fmt::format("can't {} {}: {}", action, name, std::strerror(errno)));
+}
+
+std::filesystem::file_type type_of_path(const std::string& path) {
+  std::error_code unknown;
+  return std::filesystem::status(path, unknown).type();
+}
+
+bool is_pipe_or_device(const std::string& path) {
+  using enum std::filesystem::file_type;
+  const auto type = type_of_path(path);
+  return type == fifo || type == character || type == socket;
+}
+
+// These are links, which must not be replaced even if they lead to an ordinary file.
+bool names_a_descriptor(const std::string& path) {
+  return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
+         path.starts_with("/proc/self/fd/");
+}
+
+// Returns whether a failed read() or write() may be repeated. Waits if the stream does not block.
+bool may_repeat(int stream, short event) {
+  pollfd waited{.fd = stream, .events = event, .revents = 0};
+  if (errno == EAGAIN && ::poll(&waited, 1, -1) >= 0) return true;
+  return errno == EINTR;
+}
+
+}  // namespace
+
+BackupOutput::BackupOutput(Environment& environment, const std::string& path)
+    : environment_(environment), name_(path) {
+  if (path == "-" || path == "/dev/stdout") {
+    name_ = "stdout";
+    // An inherited descriptor never has this flag. main() has put /dev/null in its place.
+    if ((::fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC) != 0) throw Failure("stdout is closed");
+    stream_.emplace(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+  } else if (is_pipe_or_device(path) || names_a_descriptor(path)) {
+    stream_.emplace(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY));
+  } else if (type_of_path(path) == std::filesystem::file_type::block) {
+    throw Failure(path + " is a block device; name a file, or - for stdout");
+  }
+  if (!stream_) return;
+  if (!stream_->ok()) fail_with_errno("write to", name_);
+  std::signal(SIGPIPE, SIG_IGN);  // so that a closed pipe gives a message
+}
+
+bool BackupOutput::is_terminal() const {
+  return stream_ && ::isatty(stream_->get()) != 0;
+}
+
+storage::SnapshotDraft BackupOutput::draft() const {
+  if (stream_) return make_spool(environment_);
+  return or_throw(storage::SnapshotDraft::create(environment_.disk(), name_ + ".part"));
+}
+
+void BackupOutput::deliver(storage::SnapshotDraft& draft) const {
+  if (!stream_) return or_throw(draft.publish(name_));
+  StatusLine line(environment_);
+  for (std::uint64_t done = 0; done < draft.size();) {
+    const std::string bytes = or_throw(draft.file().read(done, kCopiedAtOnce));
+    if (bytes.empty()) throw Failure(draft.path() + " has lost its end");
+    write(bytes);
+    done += bytes.size();
+    line.show_progress("writing", done, draft.size());
+  }
+  finish();
+}
+
+void BackupOutput::write(std::string_view bytes) const {
+  while (!bytes.empty()) {
+    const ssize_t size = ::write(stream_->get(), bytes.data(), bytes.size());
+    if (size >= 0) {
+      bytes.remove_prefix(static_cast<std::size_t>(size));
+    } else if (!may_repeat(stream_->get(), POLLOUT)) {
+      fail_with_errno("write to", name_);
+    }
+  }
+}
+
+// The stream may be a file, whose errors only a sync reveals. Other streams can't be synced.
+void BackupOutput::finish() const {
+  if (::fsync(stream_->get()) == 0) return;
+  if (errno == EIO || errno == ENOSPC || errno == EDQUOT) fail_with_errno("write to", name_);
+}
+
+BackupInput::BackupInput(Environment& environment, const std::string& path,
+                         const std::string& spool_near)
+    : name_(path == "-" ? "stdin" : path) {
+  if (path != "-" && type_of_path(path) == std::filesystem::file_type::directory) {
+    or_throw(environment.disk().list(path));  // it may be an archive that this user can't read
+    throw Failure(path +
+                  " is a folder, and no backup. `holdfast backup FILE --data DIR` makes one of "
+                  "a stopped node's data, or of an archive.");
+  }
+  if (path != "-" && !is_pipe_or_device(path)) {
+    file_ = or_throw(environment.disk().open(path, storage::OpenMode::kRead));
+    return;
+  }
+  const storage::Descriptor stream(path == "-"
+                                       ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                       : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
+  if (!stream.ok()) fail_with_errno("read", name_);
+  if (::isatty(stream.get()) != 0) {
+    throw Failure(name_ + " is a terminal; pipe a backup into the command, or name a file");
+  }
+  spool_.emplace(make_spool(environment, spool_near));
+  fill_spool(stream.get());
+}
+
+void BackupInput::fill_spool(int stream) {
+  std::string buffer(kCopiedAtOnce, '\0');
+  bool has_header = false;
+  for (;;) {
+    const ssize_t size = ::read(stream, buffer.data(), buffer.size());
+    if (size == 0) return;
+    if (size < 0 && may_repeat(stream, POLLIN)) continue;
+    if (size < 0) fail_with_errno("read", name_);
+    or_throw(spool_->append(std::string_view(buffer).substr(0, static_cast<std::size_t>(size))));
+    // A stream that is no backup must not fill the disk.
+    if (has_header || spool_->size() < storage::kSnapshotHeaderBytesMax) continue;
+    or_throw(storage::read_snapshot_header(spool_->file(), name_));
+    has_header = true;
+  }
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/disk/descriptor.hpp"
+#include "tools/common/files.hpp"
+
+// Backups and exports in files, pipes and the standard streams. Errors are thrown as Failure.
+namespace holdfast::tools {
+
+// The place to which a command writes: a file, or a stream such as "-", a pipe or a device.
+class BackupOutput {
+ public:
+  BackupOutput(Environment& environment, const std::string& path);
+
+  const std::string& name() const { return name_; }
+  bool is_stream() const { return stream_.has_value(); }
+  bool is_terminal() const;
+
+  // Returns an empty file that collects the output: NAME.part, or a spool for a stream.
+  storage::SnapshotDraft draft() const;
+  // Gives the draft its final name, or copies it to the stream.
+  void deliver(storage::SnapshotDraft& draft) const;
+
+  // These write to a stream without a draft. REQUIRES: is_stream().
+  void write(std::string_view bytes) const;
+  void finish() const;
+
+ private:
+  Environment& environment_;
+  std::string name_;
+  std::optional<storage::Descriptor> stream_;
+};
+
+// A backup that can be read several times. A stream, such as "-" or a pipe, is copied to a spool.
+class BackupInput {
+ public:
+  // `spool_near` is passed to make_spool().
+  BackupInput(Environment& environment, const std::string& path,
+              const std::string& spool_near = {});
+
+  const std::string& name() const { return name_; }
+  storage::File& file() { return spool_ ? spool_->file() : *file_; }
+
+ private:
+  void fill_spool(int stream);
+
+  std::string name_;
+  std::unique_ptr<storage::File> file_;
+  std::optional<storage::SnapshotDraft> spool_;
+};
+
+}  // namespace holdfast::tools

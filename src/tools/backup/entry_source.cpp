@@ -1,0 +1,170 @@
+#include "tools/backup/entry_source.hpp"
+
+#include <fmt/format.h>
+
+#include <ranges>
+#include <utility>
+
+#include "base/planted.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+// A node that is cut off from the others is left soon, before they drop entries.
+constexpr auto kBarrierTime = std::chrono::seconds(3);
+// A node that is restarting may have entries that the others have dropped.
+constexpr auto kWaitBeforeGap = std::chrono::seconds(5);
+
+// The reply to RAFT ENTRIES; see replica::EntryReads.
+struct NodeEntries {
+  std::uint64_t cluster = 0;
+  Index first_in_log;
+  Index commit;
+  std::uint64_t unix_ms = 0;
+  std::string entries;
+  Index last;  // of these entries
+};
+
+// The node will not continue the archive until somebody changes something.
+struct Refusal : LinkLost {
+  using LinkLost::LinkLost;
+};
+
+resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSilenceMax) {
+  using enum resp::ErrorCode;
+  resp::Value reply = link.call(words, time);
+  if (is_error(reply, kUnknownSubcommand)) {
+    throw Refusal("it has no command RAFT ENTRIES; --follow needs Holdfast 0.3.0 or later");
+  }
+  if (is_error(reply, kNoPermission) || is_error(reply, kNoAuth)) throw Refusal(*error_in(reply));
+  if (reply.is_error()) throw LinkLost(*error_in(reply));
+  return reply;
+}
+
+std::string describe_owner(const ArchiveHead& head) {
+  return fmt::format(
+      "the archive belongs to cluster {:016x}; a restored cluster needs a new archive, too",
+      head.cluster);
+}
+
+NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
+  constexpr std::size_t kEntriesAt = 4;
+  const resp::Value reply = ask_node(link, {"RAFT", "ENTRIES", std::to_string(first.value())});
+  const auto& items = items_in(reply);
+  if (items.size() <= kEntriesAt) throw LinkLost("unexpected reply to RAFT ENTRIES");
+  NodeEntries answer{.cluster = client::cluster_id_in(items[0]).value_or(0),
+                     .first_in_log = Index(number_in(items[1]).value_or(0)),
+                     .commit = Index(number_in(items[2]).value_or(0)),
+                     .unix_ms = number_in(items[3]).value_or(0),
+                     .entries = {},
+                     .last = first.prev()};
+  if (answer.cluster == 0) throw LinkLost("it belongs to no cluster yet");
+  if (head.cluster != 0 && answer.cluster != head.cluster) throw Refusal(describe_owner(head));
+  for (const resp::Value& item : items | std::views::drop(kEntriesAt))
+    answer.entries += text_in(item);
+  for (Reader in(answer.entries); !in.at_end(); ++answer.last) {
+    if (!replica::get_entry_view(in)) throw LinkLost("unexpected reply to RAFT ENTRIES");
+  }
+  return answer;
+}
+
+Refusal was_set_back(std::string_view sign) {
+  return Refusal(
+      fmt::format("{}, so the cluster was set back to old folders; begin a new archive", sign));
+}
+
+// Copies of a cluster's folders have its id, but may have gone another way since.
+void check_history(Link& link, const ArchiveHead& head) {
+  if (head.last_checksum == 0) return;
+  const NodeEntries answer = ask_entries(link, head.last, head);
+  Reader in(answer.entries);
+  const auto last = replica::get_entry_view(in);
+  if (!last || entry_checksum(*last) == head.last_checksum) return;
+  throw was_set_back(
+      fmt::format("its entry {} differs from that in the archive", head.last.value()));
+}
+
+}  // namespace
+
+EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) {
+  if (head.cluster != 0) cluster_.group().pin(head.cluster);
+  round_ = {};
+  std::optional<Address> checked = std::exchange(checked_, std::nullopt);
+  try {
+    return cluster_.run({Choice::kAny, Duration()}, [&](Cluster::Node& node) {
+      try {
+        if (std::exchange(checked, std::nullopt) != node.link.address()) {
+          is_caught_up_ = false;
+          check_history(node.link, head);
+        }
+        Delivery delivery = read(node.link, head, confirms);
+        checked_ = node.link.address();
+        // A node that is cut off from the others answers, too, but has nothing new.
+        if (!delivery.entries.empty() || delivery.complete_ms != 0) note_success(node.link, head);
+        return delivery;
+      } catch (const Refusal&) {
+        ++round_.refusals;
+        throw;
+      }
+    });
+  } catch (const LinkLost& lost) {
+    return end_round(lost);
+  } catch (const Failure& failure) {
+    if (!cluster_.group().is_gone()) throw;
+    throw Failure(fmt::format("{}; {}", failure.what(), describe_owner(head)));
+  }
+}
+
+EntrySource::Delivery EntrySource::read(Link& link, const ArchiveHead& head, bool confirms) {
+  const Index next = head.log ? head.last.next() : Index();
+  std::uint64_t confirmed_ms = 0;
+  if (confirms && is_caught_up_) {
+    // DBSIZE is a linearizable read. Afterwards the node knows all entries that were committed
+    // before this time.
+    confirmed_ms = ask_entries(link, Index(), head).unix_ms;
+    if (!planted(Bug::kArchiveClaimsTooMuch)) ask_node(link, {"DBSIZE"}, kBarrierTime);
+  }
+  NodeEntries answer = ask_entries(link, next, head);
+  if (next < answer.first_in_log) {
+    ask_node(link, {"DBSIZE"}, kBarrierTime);  // only a working cluster may start the archive anew
+    answer = ask_entries(link, next, head);
+    round_.after_gap = {.entries = {}, .skip_to = answer.commit.next(), .cluster = answer.cluster};
+    if (!head.log) return round_.after_gap;
+    ++round_.gaps;
+    throw LinkLost(fmt::format("it has dropped entry {}", next.value()));
+  }
+  if (confirmed_ms != 0 && answer.commit < head.last && !planted(Bug::kArchiveClaimsTooMuch)) {
+    throw was_set_back(fmt::format("it lacks entry {} of the archive", head.last.value()));
+  }
+  is_caught_up_ = answer.last >= answer.commit;
+  return {.entries = std::move(answer.entries),
+          .complete_ms = is_caught_up_ ? confirmed_ms : 0,
+          .skip_to = {}};
+}
+
+void EntrySource::note_success(const Link& link, const ArchiveHead& head) {
+  has_worked_ = true;
+  gap_since_.reset();
+  const std::string text = "following the node at " + link.name();
+  if (std::exchange(reported_, text) == text) return;
+  environment_.notice(fmt::format("{} from entry {} on", text, head.last.next().value()));
+}
+
+EntrySource::Delivery EntrySource::end_round(const LinkLost& lost) {
+  const bool may_pass = round_.refusals + round_.gaps < cluster_.group().addresses().size();
+  if (!has_worked_ && lost.error().code == resp::ErrorCode::kUnknownCommand) {
+    throw Failure(fmt::format("{}; --follow needs Holdfast 0.3.0 or later", lost.what()));
+  }
+  if (round_.gaps == 0 && round_.refusals > 0 && !(may_pass && has_worked_)) {
+    throw Failure(fmt::format("no node can continue the archive: {}", lost.what()));
+  }
+  if (std::exchange(reported_, lost.what()) != lost.what()) environment_.notice(reported_);
+  if (round_.gaps == 0) return {};
+  if (!gap_since_) gap_since_ = environment_.now();
+  if (may_pass && environment_.now() < *gap_since_ + kWaitBeforeGap) return {};
+  gap_since_.reset();
+  return round_.after_gap;
+}
+
+}  // namespace holdfast::tools

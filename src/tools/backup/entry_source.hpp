@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tools/backup/archive_format.hpp"
+#include "tools/common/environment.hpp"
+
+namespace holdfast::tools {
+
+// Gets the entries that continue an archive from the nodes of a cluster. It stays with one node
+// until that fails, and tells the user what happens.
+class EntrySource {
+ public:
+  struct Delivery {
+    std::string entries;            // those after ArchiveHead::last
+    std::uint64_t complete_ms = 0;  // if not zero, no further entry is before this time
+    // If not zero, no node has the next entry any more, or the archive is new. It can continue
+    // with this entry of this cluster.
+    Index skip_to;
+    std::uint64_t cluster = 0;
+  };
+
+  EntrySource(Environment& environment, Cluster& cluster)
+      : environment_(environment), cluster_(cluster) {}
+
+  // Asks each node at most once, and returns nothing new if all fail. With `confirms`, it also
+  // tries to find out `complete_ms`. Throws Failure if further calls can't help.
+  Delivery poll(const ArchiveHead& head, bool confirms);
+
+ private:
+  // What the nodes have said in one call of poll().
+  struct Round {
+    std::size_t refusals = 0;  // that last until somebody changes something
+    std::size_t gaps = 0;      // the node has dropped the next entry
+    Delivery after_gap = {};
+  };
+
+  Delivery read(Link& link, const ArchiveHead& head, bool confirms);
+  void note_success(const Link& link, const ArchiveHead& head);
+  Delivery end_round(const LinkLost& lost);
+
+  Environment& environment_;
+  Cluster& cluster_;
+  Round round_;
+  std::optional<Address> checked_;  // the node in use, whose log continues the archive
+  bool is_caught_up_ = false;       // with that node
+  bool has_worked_ = false;
+  std::string reported_;  // the last notice
+  std::optional<Instant> gap_since_;
+};
+
+}  // namespace holdfast::tools

@@ -1,0 +1,131 @@
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "storage/data_folder.hpp"
+#include "storage/legacy_formats.hpp"
+#include "storage/legacy_log.hpp"
+#include "storage/snapshot/snapshot_read.hpp"
+#include "storage/snapshot/snapshot_store.hpp"
+#include "tools/backup/archive_printer.hpp"
+#include "tools/backup/backup.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+// The log is also read if the identity file is missing or damaged.
+std::expected<storage::LogEnd, storage::StorageError> read_any_log(storage::Disk& disk,
+                                                                   const std::string& dir,
+                                                                   storage::LogVisitor& visitor) {
+  const auto folder = storage::read_identity(disk, dir).value_or(std::nullopt);
+  if (folder && folder->version == storage::legacy::kOldFolderVersion) {
+    return storage::legacy::read_old_log(disk, dir, *folder, visitor);
+  }
+  return storage::read_log(disk, dir, visitor);
+}
+
+struct ClusterInLog final : storage::LogVisitor {
+  void segment(const std::string&, const storage::SegmentHeader&) override {}
+  void record(storage::ScannedRecord record) override {
+    const auto* written = std::get_if<storage::EntriesRecord>(&record.content);
+    if (written == nullptr) return;
+    for (const raft::Entry& entry : written->entries) {
+      if (entry.kind != raft::EntryKind::kMembership) continue;
+      if (const auto members = raft::decode_membership(entry.payload.view())) id = members->cluster;
+    }
+  }
+
+  std::uint64_t id = 0;
+};
+
+// Returns the id in the folder's newest membership, or zero. Errors in the log are reported when it
+// is printed.
+std::uint64_t find_cluster_id(storage::Disk& disk, const std::string& dir) {
+  ClusterInLog in_log;
+  static_cast<void>(read_any_log(disk, dir, in_log));  // NOLINT(bugprone-unused-return-value)
+  if (in_log.id != 0) return in_log.id;
+  auto names = disk.list(storage::snapshot_dir(dir)).value_or(std::vector<std::string>());
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".snap"); });
+  if (names.empty()) return 0;
+  const std::string path = storage::snapshot_dir(dir) + "/" + std::ranges::max(names);
+  const auto file = disk.open(path, storage::OpenMode::kRead);
+  if (!file) return 0;
+  const auto snapshot = storage::read_snapshot_header(**file, path);
+  return snapshot ? snapshot->header.meta.membership.cluster : 0;
+}
+
+ArchivePrintOptions read_range(Environment& environment, const LogOptions& given, Index last) {
+  ArchivePrintOptions range{.json = given.json, .until = {}, .limit = given.limit};
+  if (!given.from.empty()) range.from = read_moment_option(environment, "--from", given.from, last);
+  if (!given.until.empty())
+    range.until = read_moment_option(environment, "--until", given.until, last);
+  return range;
+}
+
+// These two return the number of entries that were found.
+std::uint64_t search_archive(Environment& environment, const TextSink& out, const LogOptions& given,
+                             LogSearch& search) {
+  const Archive archive(environment.disk(), given.dir);
+  const PrintedArchive printed = print_archive(
+      environment, out, archive, search, read_range(environment, given, archive.last_known()));
+  given.json ? environment.print_error(archive.describe()) : out(archive.describe());
+  if (printed.has_damage) throw damage(given.dir + " is damaged");
+  return printed.entries;
+}
+
+std::uint64_t search_data_folder(Environment& environment, const TextSink& out,
+                                 const LogOptions& given, LogSearch& search) {
+  storage::Disk& disk = environment.disk();
+  // The last entry is not known yet, so all numbers are indexes.
+  const ArchivePrintOptions range = read_range(environment, given, Index(UINT64_MAX));
+  // A folder without a log is damaged for a server, but here it is probably a wrong path.
+  or_throw(disk.list(storage::log_dir(given.dir)));
+  LogPrintOptions options{.json = given.json, .from = range.from.index, .limit = given.limit};
+  if (options.json) options.cluster = find_cluster_id(disk, given.dir);
+  std::uint64_t time_ms = 0, found = 0;
+  options.selects = [&](Index index, const raft::Entry& entry) {
+    const replica::EntryView view{entry.term, entry.kind, entry.payload.view()};
+    time_ms = cluster_time_after(view, time_ms);
+    bool is_found = search.is_empty();
+    visit_requests(view,
+                   [&](const auto& request) { is_found = search.matches(request) || is_found; });
+    is_found = is_found && range.from.is_reached_by(index, time_ms) &&
+               !(range.until && range.until->is_reached_by(index, time_ms));
+    found += is_found ? 1 : 0;
+    return is_found;
+  };
+  if (search.is_empty() && range.from.index && !range.until) options.selects = nullptr;
+  LogPrinter printer(out, options);
+  const storage::LogEnd end = or_throw(read_any_log(disk, given.dir, printer));
+  if (!options.json) out(end.describe() + "\n");
+  return found;
+}
+
+}  // namespace
+
+int print_log(Environment& environment, const LogOptions& options) {
+  constexpr std::size_t kPrintedAtOnce = 4096;
+  std::string lines;
+  const TextSink out = [&](const std::string& text) {
+    if ((lines += text).size() >= kPrintedAtOnce) environment.print(std::exchange(lines, {}));
+  };
+  LogSearch search(options.commands, options.keys);
+  const auto find =
+      is_archive(environment.disk(), options.dir) ? search_archive : search_data_folder;
+  try {
+    if (find(environment, out, options, search) == 0 && !search.is_empty()) {
+      throw Failure("no such request was found");
+    }
+  } catch (const OutputClosed&) {
+    return 1;  // `holdfast log | head` needs no message
+  } catch (const Failure&) {
+    environment.print(lines);
+    throw;
+  }
+  if (!lines.empty()) environment.print(lines);
+  return 0;
+}
+
+}  // namespace holdfast::tools

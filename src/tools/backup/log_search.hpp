@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/core/call.hpp"
+#include "kv/core/glob.hpp"
+#include "replica/entry_reads.hpp"
+
+namespace holdfast::tools {
+
+// A client's request in a log entry.
+struct LoggedRequest {
+  NodeId source;
+  std::uint64_t seq = 0;
+  kv::Call call;
+  std::vector<kv::Call> commands;  // those of a transaction; otherwise only `call`
+
+  bool is_transaction() const { return call.has(kv::flag::kTransaction); }
+};
+
+// Returns false if this version can't decode all of the entry.
+bool visit_requests(const replica::EntryView& entry,
+                    const std::function<void(const LoggedRequest&)>& visit);
+
+// Finds the requests that have one of some commands, for one of some keys. An empty list stands for
+// all of them.
+//
+// The log does not say what a script has called. So a script is found if its source or an argument
+// has the command's name as a word.
+class LogSearch {
+ public:
+  // A key may be a pattern as for KEYS.
+  LogSearch(const std::vector<std::string>& commands, const std::vector<std::string>& keys);
+
+  bool is_empty() const { return commands_.empty() && keys_.empty(); }
+  bool needs_scripts() const { return !commands_.empty(); }
+  // Takes note of a script or library that was loaded before the first request.
+  void note_script(std::string_view source, bool is_library);
+  // Also takes note of the scripts that the request loads.
+  bool matches(const LoggedRequest& request);
+
+ private:
+  struct Key {
+    std::string name;
+    std::optional<kv::Glob> pattern;
+  };
+  bool names_command(std::string_view text) const;
+  bool has_command(const kv::Call& call) const;
+  bool has_key(const kv::Call& call) const;
+
+  std::vector<std::string> commands_;  // as in the command table
+  std::vector<Key> keys_;
+  // Those scripts and libraries that name a command.
+  std::set<std::string, std::less<>> script_hashes_;
+  std::set<std::string, std::less<>> libraries_;
+};
+
+}  // namespace holdfast::tools

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "kv/machine/state_machine.hpp"
+#include "replica/entry_reads.hpp"
+#include "storage/snapshot/snapshot_draft.hpp"
+
+namespace holdfast::tools {
+
+// A state in memory to which log entries are applied, in order to save it as a backup.
+class Replay {
+ public:
+  // `end` describes the last entry in `state`. `origin` names the data in error messages.
+  Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin);
+
+  // Applies the entry after end(). Throws Failure if later ones need a newer version. For
+  // `executing`, see ReplayOptions.
+  void apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing);
+
+  const raft::SnapshotMeta& end() const { return end_; }
+  const kv::StateMachine& state() const { return state_; }
+
+  // Writes a backup to an empty draft. `number` identifies it; see storage::SnapshotHeader.
+  void save(storage::SnapshotDraft& draft, std::uint64_t number);
+
+ private:
+  kv::StateMachine state_;
+  raft::SnapshotMeta end_;
+  std::string origin_;
+};
+
+// Reads a backup into memory.
+Replay load_backup(storage::Disk& disk, const std::string& path);
+
+}  // namespace holdfast::tools

@@ -1,0 +1,134 @@
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <string>
+#include <utility>
+
+#include "tools/backup/archive.hpp"
+#include "tools/backup/backup.hpp"
+#include "tools/backup/backup_streams.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+struct Sums {
+  std::uint64_t key_bytes = 0;
+  std::uint64_t value_bytes = 0;
+};
+
+std::string hex16(std::uint64_t number) {
+  return fmt::format("{:016x}", number);
+}
+
+// Formats a cluster time as a date. It tells when the backup was made.
+std::string time_text(std::uint64_t unix_ms) {
+  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(unix_ms)};
+  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", time);
+}
+
+std::string summary_text(const std::string& path, const BackupSummary& backup, const Sums& sums) {
+  std::string lines = path + ": complete and undamaged\n";
+  const auto row = [&](const char* name, const std::string& text) {
+    lines += fmt::format("{:<13} {}\n", name, text);
+  };
+  const raft::Position last = backup.file.meta.last;
+  row("cluster", hex16(backup.file.meta.membership.cluster));
+  row("last entry", fmt::format("{} (term {})", last.index.value(), last.term.value()));
+  row("members", raft::to_string(backup.file.meta.membership));
+  row("keys", fmt::format("{} ({} bytes)", backup.state.keys, sums.key_bytes));
+  row("values", fmt::format("{} bytes", sums.value_bytes));
+  row("sessions", std::to_string(backup.state.sessions));
+  row("cluster time", time_text(backup.state.cluster_time_ms));
+  row("file", fmt::format("{} bytes", backup.file_bytes));
+  return lines;
+}
+
+std::string summary_json(const std::string& path, const BackupSummary& backup, const Sums& sums) {
+  boost::json::object object;
+  object["file"] = path;
+  object["bytes"] = backup.file_bytes;
+  object["cluster"] = hex16(backup.file.meta.membership.cluster);
+  object["index"] = backup.file.meta.last.index.value();
+  object["term"] = backup.file.meta.last.term.value();
+  object["number"] = hex16(backup.file.number);
+  object["members"] = raft::to_string(backup.file.meta.membership);
+  object["keys"] = backup.state.keys;
+  object["key_bytes"] = sums.key_bytes;
+  object["value_bytes"] = sums.value_bytes;
+  object["sessions"] = backup.state.sessions;
+  object["cluster_time_ms"] = backup.state.cluster_time_ms;
+  return boost::json::serialize(object) + "\n";
+}
+
+std::string archive_json(const Archive& archive, std::uint64_t entries) {
+  boost::json::array ranges, gaps;
+  for (const ArchiveSpan& span : archive.spans()) {
+    ranges.emplace_back(boost::json::object{{"from_index", span.base.index.value()},
+                                            {"from_ms", span.base.time_ms},
+                                            {"to_index", span.last.value()},
+                                            {"to_ms", span.until_ms}});
+  }
+  for (const ArchiveLogHeader& gap : archive.gaps()) {
+    if (!gap.previous) continue;
+    gaps.emplace_back(boost::json::object{{"from_index", gap.previous.next().value()},
+                                          {"from_ms", gap.previous_ms},
+                                          {"to_index", gap.first.prev().value()}});
+  }
+  boost::json::object object;
+  object["archive"] = archive.dir();
+  object["cluster"] = hex16(archive.head().cluster);
+  object["bases"] = archive.bases().size();
+  object["entries"] = entries;
+  object["ranges"] = std::move(ranges);
+  object["gaps"] = std::move(gaps);
+  return boost::json::serialize(object) + "\n";
+}
+
+}  // namespace
+
+int verify_archive(Environment& environment, const std::string& dir, bool json) {
+  const Archive archive(environment.disk(), dir);
+  int exit_code = 0;
+  const auto report = [&](const Failure& error) {
+    environment.notice(error.what());
+    exit_code = std::max<int>(exit_code, std::to_underlying(error.kind));
+  };
+  for (const BaseFile& base : archive.bases()) {
+    try {
+      const auto file = or_throw(environment.disk().open(base.path, storage::OpenMode::kRead));
+      const BackupSummary backup = or_throw(read_backup(*file, base.path));
+      archive.check_base(base, backup.file.meta, backup.state.cluster_time_ms);
+    } catch (const Failure& error) {
+      report(error);
+    }
+  }
+  std::uint64_t entries = 0;
+  archive.read(
+      Index(1), [&](const ArchivedEntry&) { return ++entries > 0; }, report);
+  if (exit_code != 0) return exit_code;
+  if (archive.head_damage()) throw Failure(*archive.head_damage());
+  if (archive.bases().empty()) throw Failure(archive.dir() + " has no base backup yet");
+  environment.print(
+      json ? archive_json(archive, entries)
+           : fmt::format("{}: undamaged, with {} base backups and {} log entries of cluster {}\n{}",
+                         dir, archive.bases().size(), entries, hex16(archive.head().cluster),
+                         archive.describe()));
+  return 0;
+}
+
+int verify(Environment& environment, const std::string& path, bool json) {
+  if (is_archive(environment.disk(), path)) return verify_archive(environment, path, json);
+  BackupInput input(environment, path);
+  Sums sums;
+  const auto add = [&](std::uint32_t, const kv::Pair& pair) {
+    if (pair.is_complete) sums.key_bytes += pair.key.size();
+    sums.value_bytes += pair.value.size();
+  };
+  const BackupSummary backup = or_throw(read_backup(input.file(), input.name(), add));
+  environment.print((json ? summary_json : summary_text)(input.name(), backup, sums));
+  return 0;
+}
+
+}  // namespace holdfast::tools

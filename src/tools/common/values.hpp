@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.hpp"
+#include "client/failure.hpp"
+
+// Reads numbers, sizes, times and words as people type them. Each function throws BadValue, or
+// returns the value and adds a remark if somebody might have meant another one.
+namespace holdfast::tools {
+
+// The text says what is wrong with a value, and shows a form that works. The caller adds where the
+// value comes from.
+struct BadValue : client::Failure {
+  explicit BadValue(const std::string& text) : Failure(text, Kind::kUsage) {}
+};
+using Remarks = std::vector<std::string>;
+
+// Returns the text in quotes for a message, or "this value" if it may contain a secret.
+std::string shown(std::string_view text);
+std::string in_lower_case(std::string_view text);
+
+// A whole number. As in C, "0x10" is 16 and "010" is 8.
+std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
+                          Remarks& remarks);
+// Bytes: "4096", "64mb", "1.5 GiB". All units are powers of 1024.
+std::uint64_t read_size(std::string_view text, Remarks& remarks);
+
+// A duration without a unit is refused or read as seconds. Zero needs no unit.
+enum class BareTime : std::uint8_t { kRefused, kSeconds };
+// "250ms", "1.5s", "1h30m", "5 minutes".
+Duration read_time(std::string_view text, BareTime bare, Remarks& remarks);
+
+// "yes", "true", "on", "1", and their opposites.
+bool read_switch(std::string_view text);
+// Returns the one of `choices` that the text names, in any case, or by another usual name.
+std::string read_choice(std::string_view text, const std::vector<std::string>& choices);
+
+// These return texts that the functions above accept, with the largest unit that fits.
+std::string size_as_text(std::uint64_t bytes);
+std::string time_as_text(Duration time);
+
+}  // namespace holdfast::tools
