@@ -13,7 +13,10 @@ constexpr Duration kStopTimeMax = std::chrono::seconds(9);
 constexpr Duration kRestartPause = std::chrono::milliseconds(700);
 constexpr Duration kFlapMax = std::chrono::milliseconds(400);
 constexpr Duration kSlowest = std::chrono::milliseconds(1500);
-constexpr std::uint32_t kOldRules = kv::kRules - 1;  // that the older version of Holdfast knows
+// The rules that the older version of Holdfast knows. It is one of the last two releases.
+std::uint32_t old_rules(const Plan& plan) {
+  return plan.seed % 3 == 0 ? kv::kRulesAtRealSize : kv::kRulesBeyondStrings;
+}
 
 bool affects_link(FaultKind kind) {
   return kind == FaultKind::kOneWayCut || kind == FaultKind::kFlapping ||
@@ -51,7 +54,7 @@ Faults::Faults(Cluster& cluster, const Plan& plan, std::uint64_t clients, Counte
       counters_(counters),
       members_(cluster, plan, counters) {
   if (!plan.begins_old) return;
-  for (const NodeId node : cluster.nodes()) cluster.process(node).set_known_rules(kOldRules);
+  for (const NodeId node : cluster.nodes()) cluster.process(node).set_known_rules(old_rules(plan));
 }
 
 void Faults::schedule() {
@@ -412,7 +415,7 @@ void Faults::rot(NodeId node, Rng& rng) {
 void Faults::change_version(NodeId node, Rng& rng) {
   cluster_.crash(node, rng.chance(0.3));
   Process& process = cluster_.process(node);
-  process.set_known_rules(process.known_rules() == kv::kRules ? kOldRules : kv::kRules);
+  process.set_known_rules(process.known_rules() == kv::kRules ? old_rules(plan_) : kv::kRules);
 }
 
 // To this node it looks as if its memory was damaged: the other nodes had another state than this

@@ -19,6 +19,16 @@ std::optional<Duration> cluster_time_in(const raft::Entry& entry) {
   return std::chrono::milliseconds(header->cluster_ms);
 }
 
+// The first entries of a restored cluster have the time of its backup. They have no requests, so no
+// time to live begins in them.
+bool may_keep_old_time(const raft::Entry& entry) {
+  Reader reader(entry.payload.view().substr(kv::kEntryHeaderBytes));
+  const auto batch = kv::get_validated_batch(reader);
+  return batch && reader.at_end() &&
+         (std::holds_alternative<kv::RaiseRules>(*batch) ||
+          std::holds_alternative<kv::Renumber>(*batch));
+}
+
 }  // namespace
 
 bool TimeCheck::has_wrong_majority(const raft::Membership& membership, NodeId node) const {
@@ -47,7 +57,7 @@ void TimeCheck::proposed(Instant now, Term term, const std::vector<raft::Persist
   for (const raft::Persist& batch : batches) {
     for (const raft::Entry& entry : batch.entries) {
       const auto time = cluster_time_in(entry);
-      if (!time || entry.term != term) continue;
+      if (!time || entry.term != term || may_keep_old_time(entry)) continue;
       const Duration lag = unix_time(now) - *time;
       lag_max_ = std::max(lag_max_, lag);
       if (lag_max_ - lag <= kGainMax) continue;

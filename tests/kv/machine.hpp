@@ -68,6 +68,11 @@ class EntryText {
     put_batch(RaiseRules{version}, out);
     return *this;
   }
+  EntryText& renumber(std::uint64_t cluster, std::uint64_t cluster_ms) {
+    Writer out(bytes_);
+    put_batch(Renumber{cluster, cluster_ms}, out);
+    return *this;
+  }
   std::string_view bytes() const { return bytes_; }
 
  private:
@@ -121,6 +126,10 @@ class Machine {
   void raise_rules(std::uint32_t version = kRules) {
     RecordedEvents events;
     machine_.apply(next_index(), EntryText(now_ms).raise_rules(version).bytes(), events);
+  }
+  void renumber(std::uint64_t cluster, std::uint64_t cluster_ms) {
+    RecordedEvents events;
+    machine_.apply(next_index(), EntryText(now_ms).renumber(cluster, cluster_ms).bytes(), events);
   }
   std::int64_t open_session() { return std::get<std::int64_t>(run({"SESSION", "OPEN"}).value); }
 

@@ -145,6 +145,8 @@ class EachRelease(WithStoredData):
             self.assertEqual(restored.returncode, 0, restored.stderr)
             self.start(cluster, 1)
             self.expect_answers(cluster, self.answers("one"))
+            self.assertEqual(ask(cluster.ports[1], "SET", "first write", "v"), b"+OK\r\n")
+            self.assertGreater(int(ask(cluster.ports[1], "REVISION", "first write")[1:]), 2**40)
 
     def test_backup_is_exported_with_values_and_expiries(self):
         with Cluster(binary, nodes=1) as cluster:

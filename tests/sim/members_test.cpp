@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/clerk_client.hpp"
+#include "sim/conversation.hpp"
 #include "sim/kv_cluster.hpp"
 #include "sim/operator.hpp"
 
@@ -231,6 +232,19 @@ class Birth : public testing::Test {
         20s);
   }
 
+  // Writes a key at this node, and returns its revision; zero if that fails.
+  std::int64_t revision_of_a_write(NodeId node) {
+    std::optional<std::int64_t> revision;
+    Conversation conversation(cluster, 1, node);
+    conversation.ask({{"SET", "k", "v"}, {"REVISION", "k"}}, [&](std::optional<resp::Value> reply) {
+      const auto* number = reply ? std::get_if<std::int64_t>(&reply->value) : nullptr;
+      revision = number == nullptr ? 0 : *number;
+    });
+    EXPECT_TRUE(cluster.run_until([&] { return revision.has_value(); }, 20s));
+    return revision.value_or(0);
+  }
+
+  static constexpr std::int64_t kAboveTheBackup = std::int64_t{1} << 40;
   Counters counters;
   Cluster cluster{restored()};
   Operator operators{cluster, Rng(1), counters};
@@ -256,6 +270,29 @@ TEST_F(Birth, FirstNodeDiesWithTheOnlyEntry_JoinsTheClusterOfTheOthers) {
   EXPECT_EQ(clusters_begun(), 2u);
   cluster.start(NodeId(1));
   EXPECT_TRUE(all_nodes_become_voters());
+}
+
+// The backup has the first rules, and the absent node keeps the leader from raising them as usual.
+TEST_F(Birth, NodeIsAbsent_FirstWriteHasARevisionAboveAllEarlierOnes) {
+  cluster.start(NodeId(1));
+  cluster.start(NodeId(2));
+  ASSERT_TRUE(begins());
+  EXPECT_GT(revision_of_a_write(NodeId(2)), kAboveTheBackup);
+}
+
+TEST_F(Birth, FirstLeaderDiesAtOnce_NextOneRaisesTheRevisions) {
+  cluster.start_all();
+  ASSERT_TRUE(cluster.run_until([&] { return bool(cluster.leader()); }, 10s));
+  const NodeId first = cluster.leader();
+  cluster.crash(first, true);
+  EXPECT_GT(revision_of_a_write(cluster.others(first).front()), kAboveTheBackup);
+}
+
+TEST_F(Birth, NodeHasAnOlderVersion_TakesPartUnderItsRules) {
+  cluster.process(NodeId(3)).set_known_rules(kv::kRulesAtRealSize);
+  cluster.start_all();
+  ASSERT_TRUE(begins());
+  EXPECT_EQ(revision_of_a_write(NodeId(3)), 1);
 }
 
 // When a process is killed, the kernel closes its connections, so the peers notice at once. When a
