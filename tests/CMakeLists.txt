@@ -25,6 +25,7 @@ holdfast_test(tools    tools sim)
 holdfast_test(cli      cli sim)
 holdfast_test(e2e      cli lincheck)
 holdfast_use_jemalloc(test_server)
+target_compile_definitions(test_resp PRIVATE HOLDFAST_DOCS="${CMAKE_SOURCE_DIR}/docs")
 
 # Tests of the tools that scripts/bench uses.
 holdfast_test(bench base)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/machine/eviction.hpp"
+#include "resp/errors.hpp"
 #include "scenarios/kv_suite.hpp"
 #include "sim/conversation.hpp"
 
@@ -126,7 +127,11 @@ void feed_fills_the_memory(ScenarioRun& run) {
   const NodeId server = kv.rng().pick(kv.servers());
   const Commands writes = expiring_writes("k", kWritesAtOnce, kLongValueBytes);
   std::size_t written = 0;
-  for (; !first_error(kv, server, writes).starts_with("OOM "); written += kWritesAtOnce) {
+  const auto is_full = [&] {
+    return resp::classify_error(first_error(kv, server, writes)).code ==
+           resp::ErrorCode::kOutOfMemory;
+  };
+  for (; !is_full(); written += kWritesAtOnce) {
     KvSuite::require(written < 3 * kValuesThatFit, "a feed has outgrown maxmemory");
   }
   KvSuite::require(written > kValuesThatFit / 2, "writes were refused too early");

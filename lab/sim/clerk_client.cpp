@@ -144,7 +144,8 @@ void ClerkClient::done(Recorder::OperationId id, const client::ClerkResult& resu
         break;
       case ClerkError::Kind::kRefused:
       case ClerkError::Kind::kProtocol:
-        if (!is_version_error(result.error().text) && !result.error().text.starts_with("OOM ")) {
+        if (!is_version_error(result.error().text) &&
+            !is_error(result.error().text, resp::ErrorCode::kOutOfMemory)) {
           throw Monitor::Violation("a node refused a valid command: " + result.error().text);
         }
         recorder_.refused(id, result.error().text);

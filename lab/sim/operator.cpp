@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/errors.hpp"
 #include "sim/recorder.hpp"
 
 namespace holdfast::sim {
@@ -55,8 +56,8 @@ raft::HardState start_of(const resp::Value& reply) {
 
 // Whether another attempt may succeed after this error.
 bool may_pass(const std::string& error) {
-  return !error.starts_with("ERR ") || error.contains("is not the leader") ||
-         error.contains("no majority answers");
+  const resp::ErrorRow& row = resp::classify_error(error);
+  return row.is_passing() || row.code == resp::ErrorCode::kLosesQuorum;
 }
 
 }  // namespace

@@ -16,8 +16,8 @@ constexpr Duration kReconnectPause = std::chrono::milliseconds(20);
 
 // Returns the node that an error of the form "MOVED slot host:port" names.
 std::optional<NodeId> moved_to(const std::string& error) {
-  if (!error.starts_with("MOVED ")) return std::nullopt;
-  const auto address = Address::parse(std::string_view(error).substr(error.rfind(' ') + 1));
+  if (!is_error(error, resp::ErrorCode::kMoved)) return std::nullopt;
+  const auto address = Address::parse(resp::error_detail(error, 1));
   return address ? node_at(*address) : std::nullopt;
 }
 
@@ -192,8 +192,9 @@ void PipelineClient::take(const resp::Value& reply) {
     // The transaction was refused because of an error in a queued command, or because an earlier
     // WATCH was not answered.
     std::string why = *error;
-    if (why.starts_with("EXECABORT "))
-      why = request.queued_error.empty() ? "TRYAGAIN " + why : request.queued_error;
+    if (is_error(why, resp::ErrorCode::kExecAbort))
+      why = request.queued_error.empty() ? resp::error_text(resp::ErrorCode::kTryAgain, {why})
+                                         : request.queued_error;
     take_error(std::move(request), why);
   } else {
     take_answer(request, reply);
@@ -251,7 +252,8 @@ void PipelineClient::take_error(Request request, const std::string& error) {
   if (is_temporary_error(error)) {
     // A node that is not a member, or is damaged, may always refuse, so try another node. At a
     // joining node, the client waits until the run ends: it may have been removed meanwhile.
-    if (stopped_ || error.starts_with("CLUSTERDOWN ") || error.contains("ask another node"))
+    if (stopped_ || is_error(error, resp::ErrorCode::kClusterDown) ||
+        is_error(error, resp::ErrorCode::kDamaged))
       moved_to_ = rng_.pick(cluster_.nodes());
     return settle(std::move(request), true, error);
   }
@@ -267,7 +269,7 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     request.may_be_executed = true;
     return settle(std::move(request), false, error);
   }
-  if (options_.exactly_once && error.starts_with("NOSESSION ")) {
+  if (options_.exactly_once && is_error(error, resp::ErrorCode::kNoSession)) {
     session_.reset();
     request.may_be_executed ? recorder_.lost(request.id) : recorder_.refused(request.id, error);
     return;

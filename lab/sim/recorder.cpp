@@ -68,10 +68,6 @@ std::optional<lincheck::Output> output_of(const Operation& operation, const resp
   return std::nullopt;
 }
 
-bool has_prefix(const std::string& error, std::string_view prefix) {
-  return error.starts_with(prefix) && error.size() > prefix.size() && error[prefix.size()] == ' ';
-}
-
 }  // namespace
 
 Recorder::OperationId Recorder::began(Operation operation) {
@@ -200,19 +196,23 @@ const std::string* error_text(const resp::Value& reply) {
   return error == nullptr ? nullptr : &error->text;
 }
 
+bool is_error(std::string_view error, resp::ErrorCode code) {
+  return resp::classify_error(error).code == code;
+}
+
 bool is_temporary_error(const std::string& error) {
-  if (error.starts_with("EXECABORT Transaction discarded because of: OOM ")) return true;
-  constexpr std::array<std::string_view, 6> kPrefixes{"CLUSTERDOWN", "TRYAGAIN", "LOADING",
-                                                      "MASTERDOWN",  "MISCONF",  "OOM"};
-  return std::ranges::any_of(kPrefixes, [&](auto prefix) { return has_prefix(error, prefix); });
+  const resp::ErrorRow& row = resp::cause_of_error(error);
+  return row.code == resp::ErrorCode::kOutOfMemory ||
+         (row.is_passing() && row.executed == resp::ErrorRow::Executed::kNo &&
+          row.code != resp::ErrorCode::kMoved);
 }
 
 bool is_version_error(const std::string& error) {
-  return error.find("as soon as all nodes run") != std::string::npos;
+  return resp::cause_of_error(error).code == resp::ErrorCode::kNotInForce;
 }
 
 bool is_unknown_error(const std::string& error) {
-  return has_prefix(error, "UNKNOWN");
+  return is_error(error, resp::ErrorCode::kUnknownOutcome);
 }
 
 }  // namespace holdfast::sim

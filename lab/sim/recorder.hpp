@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "lincheck/history.hpp"
+#include "resp/errors.hpp"
 #include "resp/value.hpp"
 #include "sim/cluster.hpp"
 
@@ -73,6 +74,7 @@ inline constexpr Duration kLongLife = std::chrono::hours(1);
 std::vector<std::string> command_of(const lincheck::Operation& operation);
 // Returns the text of an error reply, or null if the reply is not an error.
 const std::string* error_text(const resp::Value& reply);
+bool is_error(std::string_view error, resp::ErrorCode code);
 // Does the error mean that the command was certainly not executed, for a reason that may go away?
 bool is_temporary_error(const std::string& error);
 // Does the error mean that the command was not executed, because some node still runs an older

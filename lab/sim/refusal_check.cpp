@@ -1,13 +1,18 @@
 #include "sim/refusal_check.hpp"
 
+#include <algorithm>
+#include <array>
 #include <utility>
+
+#include "resp/errors.hpp"
 
 namespace holdfast::sim {
 
 bool is_refusal(std::string_view error) {
-  return error.starts_with("OOM ") || error.starts_with("NOPERM ") ||
-         error.starts_with("EXECABORT ") || error.contains("Nothing of it was executed") ||
-         error.contains("It was not executed");
+  using enum resp::ErrorCode;
+  constexpr std::array kRefusals{kOutOfMemory, kNoPermission, kExecAbort, kStepUndone,
+                                 kTooMuchWork};
+  return std::ranges::find(kRefusals, resp::classify_error(error).code) != kRefusals.end();
 }
 
 RefusalCheck::RefusalCheck(const kv::Limits& limits, Counters& counters)

@@ -253,7 +253,7 @@ resp::Value Run::ask(client::ClerkCore::Kind kind, const std::vector<std::string
     // In plans that allow few sessions, another client's session may have replaced this one. Try
     // again.
     const std::string* error = error_text(*answer);
-    if (error == nullptr || !error->starts_with("NOSESSION ")) return *answer;
+    if (error == nullptr || !is_error(*error, resp::ErrorCode::kNoSession)) return *answer;
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "frontend/local_command.hpp"
 #include "frontend/node.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -179,7 +180,8 @@ TEST(OnTheLeader, Wait_CountsReplicasWithAllWrites) {
 TEST(OnTheLeader, WaitAfterAnUnknownOutcome_CountsNobodyUntilTheNextWrite) {
   Client client;
   client.send("SET a 1\r\n");
-  client.complete(kv::Reply::error("UNKNOWN the command may have been executed"));
+  client.complete(
+      kv::Reply::error(resp::ErrorCode::kUnknownOutcome, {"it may have been executed"}));
   EXPECT_EQ(client.call({"WAIT", "1", "0"}), ":0\r\n");
   client.send("SET a 1\r\n");
   client.complete(kv::Reply::error("CLUSTERDOWN the command was not executed"));
