@@ -44,6 +44,16 @@ TEST(MissingCommand, IsReportedWithTheClientThatAskedForIt) {
                           "client:9 'shop' 'redis-py': cluster|meet"));
 }
 
+TEST(MissingCommand, ThatAsksForAnRdbFile_NamesTheToolsThatMakeOne) {
+  Client client;
+  for (const std::string command : {"SYNC", "psync", "REPLCONF"}) {
+    const std::string error = client.call({command});
+    EXPECT_THAT(error, StartsWith("-ERR unknown command '" + command + "'"));
+    EXPECT_THAT(error, testing::HasSubstr("`holdfast backup`"));
+    EXPECT_THAT(error, testing::HasSubstr("`holdfast export --format rdb`"));
+  }
+}
+
 // The node logs each command once. A stranger must not use up that line.
 TEST(MissingCommand, BeforeAuthentication_IsNotReported) {
   Settings settings;

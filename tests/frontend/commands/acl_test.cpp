@@ -126,6 +126,32 @@ TEST_F(Acl, RulesForWhatOnlyRedisHas_AreKeptAndChangeNothingElse) {
   EXPECT_EQ(send("ACL DRYRUN ann CLUSTER INFO"), "+OK\r\n");
 }
 
+// The replicas get no rule that they don't know, so this also works during an upgrade.
+TEST_F(Acl, LinesThatRedisAndValkeyList_AreTaken) {
+  client_.node.fake_status.rules_for_writes = kv::kRulesAtRealSize;
+  const std::vector<std::pair<std::string, std::string>> cases{
+      {"~* &* alldbs +@all", "~* &* +@all"},
+      {"%R~a resetchannels alldbs -@all +@json (~b resetchannels alldbs -@all +get)",
+       "%R~a resetchannels -@all +@json (~b resetchannels -@all +get)"},
+      {"~* ~a %R~b &* +@all (~* ~a &* -@all)", "~* &* +@all (~* &* -@all)"},
+      {"&* +@all -_ft.debug -ft.config|set -bf.debug -debug +debug|jmap",
+       "&* +@all -_ft.debug -ft.config|set -bf.debug -debug +debug|jmap"},
+  };
+  for (const auto& [line, kept] : cases) {
+    EXPECT_EQ(send("ACL SETUSER ann reset on sanitize-payload " + line), "+OK\r\n");
+    EXPECT_THAT(send("ACL LIST"), HasSubstr("user ann on sanitize-payload " + kept + "\r\n"));
+  }
+  EXPECT_THAT(send("ACL DRYRUN ann DEBUG SLEEP 0"), HasSubstr("no permissions"));
+}
+
+TEST_F(Acl, RuleThatLimitsTheDatabases_IsRefusedBecauseTheUserWouldGetAll) {
+  for (const std::string rule : {"db=0,1", "DB=3", "resetdbs", "(~a db=1 +get)", "(resetdbs)"}) {
+    EXPECT_THAT(send("ACL SETUSER ann on ~* &* +@all " + rule),
+                HasSubstr("can't limit a user to some databases"));
+  }
+  EXPECT_EQ(users().find("ann"), nullptr);
+}
+
 TEST_F(Acl, MissingCategory_IsRefusedWhileOlderReplicasWouldRefuseIt) {
   client_.node.fake_status.rules_for_writes = kv::kRulesAtRealSize - 1;
   EXPECT_THAT(send("ACL SETUSER ann -@json"), HasSubstr("Unknown command or category"));
