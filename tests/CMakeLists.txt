@@ -18,6 +18,7 @@ holdfast_test(lincheck OPTIMIZED lincheck)
 holdfast_test(explore  explore)
 holdfast_test(sim      sim)
 holdfast_test(scenarios scenarios)
+holdfast_test(toolsim  toolsim)
 holdfast_test(commands commands)
 holdfast_test(node     node)
 holdfast_test(server   server)
@@ -115,7 +116,7 @@ set_tests_properties(${suites} PROPERTIES COST 1)
 
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
-  holdfast_test(planted OPTIMIZED sim explore scenarios)
+  holdfast_test(planted OPTIMIZED sim explore scenarios toolsim)
   target_sources(test_planted PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
                                       raft/script_messages.cpp kv/snapshots.cpp)
 endif()

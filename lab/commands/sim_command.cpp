@@ -16,6 +16,7 @@
 #include "lincheck/json_lines.hpp"
 #include "sim/timeline.hpp"
 #include "sim/timeline_page.hpp"
+#include "toolsim/tool_plan.hpp"
 
 namespace holdfast::lab {
 
@@ -37,6 +38,9 @@ std::string list_of_planted_bugs() {
 }
 
 void adjust(const SimSettings& settings, sim::Plan& plan) {
+  const std::string_view tool =
+      settings.tool.empty() ? sim::tool_of_seed(plan.seed) : std::string_view(settings.tool);
+  if (!tool.empty() && tool != "none") sim::add_tool(plan, tool);
   if (settings.nodes) plan.nodes = *settings.nodes;
   if (settings.duration_ms) plan.duration = Duration(std::llround(*settings.duration_ms * 1000));
   if (settings.keep) plan = sim::keep_faults(plan, *settings.keep);
@@ -113,8 +117,10 @@ int run_swarm(const SimSettings& settings) {
       grouped(static_cast<std::uint64_t>(static_cast<double>(result.events) / seconds)),
       options.threads, result.hash);
   print_counters(result.counters);
-  for (const std::string& what : sim::never_happened(result.counters)) {
-    std::cout << fmt::format("  {:>14}  {}\n", "never", what);
+  for (const auto never : {sim::never_happened, sim::never_happened_to_tools}) {
+    for (const std::string& what : never(result.counters)) {
+      std::cout << fmt::format("  {:>14}  {}\n", "never", what);
+    }
   }
   if (!result.broken_seed) {
     std::cout << "all checks passed\n";
@@ -168,6 +174,11 @@ void add_sim_command(CLI::App& app, int& exit_code) {
   command->add_option("--nodes", settings->nodes, "Number of nodes, instead of the seed's choice")
       ->type_name("N")
       ->check(CLI::Range(1, 7));
+  std::vector<std::string> tools = sim::tool_names();
+  tools.emplace_back("none");
+  command->add_option("--tool", settings->tool, "The tool to try, instead of the seed's choice")
+      ->type_name("NAME")
+      ->check(CLI::IsMember(tools));
   command
       ->add_option("--duration", settings->duration_ms,
                    "Virtual time with clients and faults, instead of the seed's choice")
@@ -196,7 +207,7 @@ void add_sim_command(CLI::App& app, int& exit_code) {
   command
       ->add_option("--scenario", settings->scenario, "Run this scenario instead of a random plan")
       ->type_name("NAME")
-      ->excludes("--nodes", "--keep", "--history");
+      ->excludes("--nodes", "--tool", "--keep", "--history");
   command->add_flag("--list", settings->list, "Print the names of all scenarios");
   command->add_flag("--verbose", settings->verbose, "Print how often each kind of event happened");
   command->callback([settings, keep, &exit_code] {

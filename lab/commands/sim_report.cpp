@@ -54,6 +54,7 @@ std::string grouped(std::uint64_t number) {
 
 std::string command_of(const SimSettings& settings, std::uint64_t seed) {
   std::string command = fmt::format("holdfast-lab sim --seed {}", seed);
+  if (!settings.tool.empty()) command += " --tool " + settings.tool;
   if (settings.nodes) command += fmt::format(" --nodes {}", *settings.nodes);
   if (settings.duration_ms) command += fmt::format(" --duration {}", *settings.duration_ms);
   if (!settings.plant.empty()) command += " --plant " + settings.plant;

@@ -14,6 +14,7 @@ struct SimSettings {
   std::uint64_t first = 1;
   unsigned jobs = 0;  // threads; 0: one for each core
   std::optional<std::size_t> nodes;
+  std::string tool;  // empty: the seed's choice
   std::optional<double> duration_ms;
   std::optional<std::vector<std::size_t>> keep;  // numbers of the faults to inject
   std::string scenario;                          // empty: the seed makes the plan

@@ -192,6 +192,10 @@ void Faults::begin(const Fault& fault) {
     case FaultKind::kDataLost:
     case FaultKind::kVolumeSnapshot:
       return members_.begin(fault);
+    case FaultKind::kToolKilled:
+    case FaultKind::kAddressReused:
+    case FaultKind::kSourceFails:
+      return;  // the run of the tool injects them
   }
 }
 
@@ -268,6 +272,9 @@ void Faults::end(const Fault& fault) {
     case FaultKind::kMemberPromoted:
     case FaultKind::kMemberMoved:
     case FaultKind::kStateDiffers:
+    case FaultKind::kToolKilled:
+    case FaultKind::kAddressReused:
+    case FaultKind::kSourceFails:
       return;
   }
   report(fault, node, false);

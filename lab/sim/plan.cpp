@@ -260,6 +260,12 @@ std::string_view to_string(FaultKind kind) {
       return "data lost";
     case FaultKind::kVolumeSnapshot:
       return "volume snapshot";
+    case FaultKind::kToolKilled:
+      return "tool killed";
+    case FaultKind::kAddressReused:
+      return "address reused";
+    case FaultKind::kSourceFails:
+      return "source fails";
   }
   return {};
 }
@@ -298,12 +304,13 @@ Plan Plan::draw(std::uint64_t seed) {
 }
 
 std::string Plan::text() const {
+  const std::string clients = tool.empty()
+                                  ? fmt::format("{} clerks, {} pipelines", clerks, pipeliners)
+                                  : fmt::format("the tool {}", tool);
   return fmt::format(
-      "{} nodes{} and {} spare, {} clerks, {} pipelines, {} faults in {} ms, delays {} to {} us, "
-      "loss {:.2f}",
-      nodes, restored ? " with a backup" : "", spares, clerks, pipeliners, faults.size(),
-      duration.count() / 1000, conditions.delay_min.count(), conditions.delay_max.count(),
-      conditions.loss);
+      "{} nodes{} and {} spare, {}, {} faults in {} ms, delays {} to {} us, loss {:.2f}", nodes,
+      restored ? " with a backup" : "", spares, clients, faults.size(), duration.count() / 1000,
+      conditions.delay_min.count(), conditions.delay_max.count(), conditions.loss);
 }
 
 }  // namespace holdfast::sim

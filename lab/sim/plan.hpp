@@ -58,7 +58,12 @@ enum class FaultKind : std::uint8_t {
   kDataLost,      // a node goes down and loses its data
   // A snapshot of a node's volume is taken. At the end of the fault, the volume is put back to it.
   kVolumeSnapshot,
+  // Only plans with a tool have these (see lab/toolsim):
+  kToolKilled,
+  kAddressReused,  // for the tools, the address of a node leads to another cluster
+  kSourceFails,    // the Redis that is followed hangs, drops its connections, or restarts
 };
+// The number of kinds that Plan::draw() uses.
 inline constexpr std::size_t kFaultKinds = static_cast<std::size_t>(FaultKind::kVolumeSnapshot) + 1;
 std::string_view to_string(FaultKind kind);
 
@@ -68,6 +73,9 @@ struct Fault {
   Duration lasts{};        // until the fault ends
   std::uint64_t draw = 0;  // a random number that selects the node or link
 };
+
+class Observer;
+struct RunResult;
 
 // Everything that determines a run, drawn from one seed. Two runs of the same plan are identical.
 struct Plan {
@@ -96,6 +104,10 @@ struct Plan {
   Pace pace;
 
   std::vector<Fault> faults;  // ordered by time
+
+  // If these are set, the run tries a tool instead of the clients above; see add_tool().
+  std::string_view tool;
+  RunResult (*run_tool)(const Plan&, Observer*) = nullptr;
 
   // Draws the cluster, conditions, workload and faults from the seed. Some plans have only a few
   // kinds of faults but many of each, which finds bugs that need the same fault several times.

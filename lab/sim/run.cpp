@@ -28,6 +28,8 @@ constexpr std::uint64_t kCheckStepsMax = 20'000'000;
 // write of any size, and replies are not counted in the limit.
 constexpr std::size_t kPendingSlack = 1 << 20;
 
+}  // namespace
+
 ClusterOptions cluster_options(const Plan& plan, Observer* observer) {
   ClusterOptions options;
   options.nodes = plan.nodes + plan.spares;
@@ -54,6 +56,8 @@ ClusterOptions cluster_options(const Plan& plan, Observer* observer) {
   });
   return options;
 }
+
+namespace {
 
 client::ClerkOptions clerk_options(std::uint64_t seed) {
   client::ClerkOptions options;
@@ -346,6 +350,7 @@ void Run::finish() {
 }  // namespace
 
 RunResult run(const Plan& plan, Observer* observer) {
+  if (plan.run_tool != nullptr) return plan.run_tool(plan, observer);
   return Run(plan, observer).carry_out();
 }
 

@@ -35,6 +35,9 @@ struct RunResult {
 // The Monitor checks its invariants during the whole run.
 RunResult run(const Plan& plan, Observer* observer = nullptr);
 
+// REQUIRES: `plan` lives as long as the cluster.
+ClusterOptions cluster_options(const Plan& plan, Observer* observer);
+
 // Longer than the 15 s after which a Clerk gives up.
 inline constexpr Duration kAnswerTime = std::chrono::seconds(40);
 inline constexpr Duration kProgressTime = std::chrono::seconds(5);

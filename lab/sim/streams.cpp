@@ -132,6 +132,13 @@ void Streams::node_died(NodeId node, bool system_survives) {
   }
 }
 
+bool Streams::is_answered(StreamId id) const {
+  const auto found = streams_.find(id);
+  if (found == streams_.end()) return false;
+  const Stream& stream = found->second;
+  return !stream.silent && !stream.node_closed && !is_cut(stream.client, stream.node);
+}
+
 void Streams::break_one() {
   if (streams_.empty()) return;
   auto victim = streams_.begin();

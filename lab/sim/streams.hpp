@@ -71,6 +71,8 @@ class Streams {
   void cut(std::uint64_t client, NodeId node) { cut_.insert({client, node}); }
   void heal() { cut_.clear(); }
   bool is_cut(std::uint64_t client, NodeId node) const { return cut_.contains({client, node}); }
+  // Whether the node's machine would answer a keep-alive probe on this connection.
+  bool is_answered(StreamId id) const;
   // Breaks a random open connection, if there is one.
   void break_one();
   std::uint64_t broken() const { return broken_; }

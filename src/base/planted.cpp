@@ -137,6 +137,19 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "the subscribers of a node that is down are counted for ever"},
     {Bug::kRetryUnderNewNumber, "retry-under-new-number",
      "the Clerk repeats a request under a new number"},
+    {Bug::kForeignNodeAccepted, "foreign-node-accepted",
+     "a client uses a node that belongs to another cluster"},
+    {Bug::kHungNodeAwaited, "hung-node-awaited", "a tool keeps waiting for a node that hangs"},
+    {Bug::kBackupOfStaleNode, "backup-of-stale-node",
+     "a backup is taken from a node that lacks acknowledged writes"},
+    {Bug::kArchiveClaimsTooMuch, "archive-claims-too-much",
+     "an archive calls a moment restorable for which it lacks writes"},
+    {Bug::kSwitchOverBeforeLastWrite, "switch-over-before-last-write",
+     "the switch-over opens the cluster before the last write of the source has arrived"},
+    {Bug::kReplaceAfterSwitchOver, "replace-after-switch-over",
+     "an import with --replace copies its source again after the switch-over"},
+    {Bug::kWatchIgnoresGap, "watch-ignores-gap",
+     "a watch goes on although changes are missing in its feed"},
 });
 
 }  // namespace

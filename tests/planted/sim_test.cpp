@@ -6,6 +6,7 @@
 #include "base/planted.hpp"
 #include "scenarios/scenario.hpp"
 #include "sim/swarm.hpp"
+#include "toolsim/tool_plan.hpp"
 
 namespace holdfast::sim {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 struct Hunt {
   Bug bug;
   std::uint64_t seeds;
+  std::string_view tool = {};  // that all these seeds try
 };
 
 SwarmOptions first_seeds(std::uint64_t seeds) {
@@ -44,7 +46,10 @@ class PlantedInSwarm : public testing::TestWithParam<Hunt> {
 
 TEST_P(PlantedInSwarm, Bug_IsFound) {
   plant(GetParam().bug);
-  const SwarmResult result = swarm(first_seeds(GetParam().seeds));
+  SwarmOptions options = first_seeds(GetParam().seeds);
+  if (!GetParam().tool.empty())
+    options.adjust = [](Plan& plan) { add_tool(plan, GetParam().tool); };
+  const SwarmResult result = swarm(options);
   ASSERT_TRUE(result.broken_seed) << "no seed up to " << GetParam().seeds << " found the bug";
   RecordProperty("seed", std::to_string(*result.broken_seed));
 }
@@ -83,6 +88,19 @@ constexpr auto kHunts = std::to_array<Hunt>({
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
+                         [](const auto& hunt) { return name_of(hunt.param.bug); });
+
+constexpr auto kHuntsInTools = std::to_array<Hunt>({
+    {Bug::kForeignNodeAccepted, 20, "member"},
+    {Bug::kHungNodeAwaited, 20, "backup"},
+    {Bug::kBackupOfStaleNode, 30, "backup"},
+    {Bug::kArchiveClaimsTooMuch, 50, "archive"},
+    {Bug::kSwitchOverBeforeLastWrite, 30, "import"},
+    {Bug::kReplaceAfterSwitchOver, 20, "import"},
+    {Bug::kWatchIgnoresGap, 30, "watch"},
+});
+
+INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTools),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 // Returns why the scenario fails with one of the first seeds, or an empty text.

@@ -1,0 +1,211 @@
+#include "toolsim/redis_source.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <ranges>
+
+#include "resp/reply_writer.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kSourceTick = std::uint64_t{43} << 56;  // an event, for Events::at()
+constexpr const char* kOkReply = "+OK\r\n";
+
+std::string bulk_reply(std::string_view bytes) {
+  return fmt::format("${}\r\n{}\r\n", bytes.size(), bytes);
+}
+
+// Returns the first words in lower case, with a blank between them.
+std::string name_of(const std::vector<std::string>& words, std::size_t count) {
+  std::string name;
+  for (const std::string& word : words | std::views::take(count)) {
+    if (!name.empty()) name += ' ';
+    for (const unsigned char c : word) name += static_cast<char>(std::tolower(c));
+  }
+  return name;
+}
+
+std::string rdb_string(std::string_view bytes) {
+  std::string encoded = "\x80";  // a length of 32 bits follows
+  for (const int shift : {24, 16, 8, 0}) encoded += static_cast<char>(bytes.size() >> shift);
+  return encoded + std::string(bytes);
+}
+
+// A checksum of zero means that the server has not computed it.
+std::string rdb_file(std::string_view value) {
+  std::string file = "REDIS0010";
+  if (!value.empty()) {
+    file += std::string("\xfe\0\0", 3) + rdb_string(RedisSource::kKey) + rdb_string(value);
+  }
+  return file + "\xff" + std::string(8, '\0');
+}
+
+}  // namespace
+
+RedisSource::RedisSource(Events& events, Rng rng)
+    : events_(events), rng_(rng), streams_(events, rng_.fork(), *this) {
+  saved_settings_ = {{"min-replicas-to-write", "0"},
+                     {"min-replicas-max-lag", rng_.chance(0.2) ? "0" : "10"},
+                     {"repl-backlog-size", rng_.chance(0.5) ? "300" : "1048576"},
+                     {"maxmemory-policy", "noeviction"},
+                     {"databases", "16"}};
+  restart();
+  tick();
+}
+
+void RedisSource::hang(Duration time) {
+  hangs_until_ = std::max(hangs_until_, events_.now() + time);
+}
+
+void RedisSource::close_connections() {
+  streams_.node_died(NodeId(1), true);
+  peers_.clear();
+}
+
+void RedisSource::restart() {
+  close_connections();
+  settings_ = saved_settings_;
+  value_.clear();
+  backlog_.clear();
+  offset_ = 0;
+  paused_until_ = hangs_until_ = {};
+  history_ = fmt::format("{:040x}", rng_.seed());
+}
+
+bool RedisSource::stream_accepted(NodeId /*node*/, StreamId id) {
+  return peers_.try_emplace(id).second;
+}
+
+void RedisSource::stream_received(NodeId /*node*/, StreamId id, std::string_view bytes) {
+  const auto peer = peers_.find(id);
+  if (peer == peers_.end()) return;
+  peer->second.parser.feed(bytes);
+  serve(id, peer->second);
+}
+
+void RedisSource::stream_closed(NodeId /*node*/, StreamId id) {
+  peers_.erase(id);
+}
+
+void RedisSource::tick() {
+  events_.after(rng_.mostly_low(1ms, 500ms), kSourceTick, [this] { tick(); });
+  if (events_.now() < hangs_until_) return;
+  for (auto& [id, peer] : peers_) serve(id, peer);
+  try_write();
+  if (rng_.chance(0.05) && !is_paused() && count_replicas() > 0) propagate({"PING"});
+}
+
+std::uint64_t RedisSource::count_replicas() const {
+  return static_cast<std::uint64_t>(
+      std::ranges::count(peers_ | std::views::values, true, &Peer::is_replica));
+}
+
+bool RedisSource::refuses_writes() const {
+  return settings_.at("min-replicas-max-lag") != "0" &&
+         count_replicas() < std::stoull(settings_.at("min-replicas-to-write"));
+}
+
+// Redis counts its replicas before it looks at a pause, and again when a paused write goes on.
+void RedisSource::try_write() {
+  if (refuses_writes() || is_paused()) return;
+  const std::string part = fmt::format("s{},", ++writes_);
+  value_ += part;
+  propagate({"APPEND", kKey, part});
+}
+
+void RedisSource::propagate(const Words& words) {
+  std::string bytes;
+  resp::write_request(words, bytes);
+  offset_ += bytes.size();
+  backlog_ += bytes;
+  const std::size_t kept = std::stoull(settings_.at("repl-backlog-size"));
+  backlog_.erase(0, backlog_.size() - std::min(backlog_.size(), kept));
+  for (const auto& [id, peer] : peers_) {
+    if (peer.is_replica) streams_.send_to_client(id, bytes);
+  }
+}
+
+void RedisSource::serve(StreamId id, Peer& peer) {
+  if (events_.now() < hangs_until_) return;
+  while (peer.parser.next() == resp::RequestParser::Event::kCommand) {
+    const Words words(peer.parser.args().begin(), peer.parser.args().end());
+    // A busy server executes writes between any two commands of the tool.
+    if (!peer.is_replica && rng_.chance(0.5)) try_write();
+    const std::string reply = execute(peer, words);
+    if (!reply.empty()) streams_.send_to_client(id, reply);
+  }
+}
+
+std::string RedisSource::execute(Peer& peer, const Words& words) {
+  const std::string command = name_of(words, 1);
+  const std::string subcommand = name_of(words, 2);
+  if (command == "ping") return "+PONG\r\n";
+  if (command == "info") return bulk_reply(info());
+  if (command == "psync") return synchronize(peer, words);
+  if (command == "config") return configure(words);
+  if (subcommand == "replconf ack") {
+    peer.acknowledged = std::stoull(words.at(2));
+    return {};
+  }
+  if (subcommand == "client pause") {
+    const std::chrono::milliseconds time(std::stoll(words.at(2)));
+    paused_until_ = std::max(paused_until_, events_.now() + time);
+  }
+  if (subcommand == "client unpause") paused_until_ = {};
+  if (command == "replconf" || command == "client" || command == "select") return kOkReply;
+  if (subcommand == "acl list") return "*1\r\n" + bulk_reply("user default on nopass ~* &* +@all");
+  if (command == "cluster") return "-ERR This instance has cluster support disabled\r\n";
+  return "-ERR unknown command '" + words[0] + "'\r\n";
+}
+
+std::string RedisSource::synchronize(Peer& peer, const Words& words) {
+  const std::uint64_t has = words.at(1) == history_ ? std::stoull(words.at(2)) - 1 : UINT64_MAX;
+  if (has <= offset_ && offset_ - has <= backlog_.size()) {
+    peer.is_replica = true;
+    return "+CONTINUE " + history_ + "\r\n" + backlog_.substr(backlog_.size() - (offset_ - has));
+  }
+  const std::string file = rdb_file(value_);
+  peer.is_replica = true;
+  return fmt::format("+FULLRESYNC {} {}\r\n\n${}\r\n{}", history_, offset_, file.size(), file);
+}
+
+std::string RedisSource::configure(const Words& words) {
+  const std::string subcommand = name_of(words, 2);
+  if (subcommand == "config rewrite") saved_settings_ = settings_;
+  if (subcommand == "config set") {
+    for (std::size_t i = 2; i < words.size(); i += 2) settings_[words[i]] = words.at(i + 1);
+  }
+  if (subcommand != "config get") return kOkReply;
+  Words pairs;
+  for (const auto& [name, value] : settings_) {
+    if (words.at(2) == name || words.at(2) == "*") pairs.insert(pairs.end(), {name, value});
+  }
+  std::string reply = fmt::format("*{}\r\n", pairs.size());
+  for (const std::string& word : pairs) reply += bulk_reply(word);
+  return reply;
+}
+
+// The reply has all sections, whichever one was asked for.
+std::string RedisSource::info() const {
+  std::string text = fmt::format(
+      "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:{0}\r\n"
+      "# Persistence\r\nloading:0\r\nrdb_last_bgsave_status:ok\r\n"
+      "# Replication\r\nrole:master\r\nconnected_slaves:{1}\r\nmaster_replid:{0}\r\n"
+      "master_replid2:{2:040}\r\nmaster_repl_offset:{3}\r\n",
+      history_, count_replicas(), 0, offset_);
+  for (std::size_t number = 0; const Peer& peer : peers_ | std::views::values) {
+    if (!peer.is_replica) continue;
+    text += fmt::format("slave{}:ip=10.0.0.9,port=0,state=online,offset={},lag=0\r\n", number++,
+                        peer.acknowledged);
+  }
+  text += "# Cluster\r\ncluster_enabled:0\r\n# Keyspace\r\n";
+  return text + (value_.empty() ? "" : "db0:keys=1,expires=0,avg_ttl=0\r\n");
+}
+
+}  // namespace holdfast::sim
