@@ -1,14 +1,12 @@
 """Builds earlier versions of Holdfast: the one that tests/upgrade/COMMIT names, and those before it."""
 
 import os
-import shutil
 import subprocess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "..", "..")
 FIRST_RELEASE = "4d25288"
 SECOND_RELEASE = "89c4b18"
-CLANG = "clang++-19"
 
 
 class Missing(Exception):
@@ -35,8 +33,5 @@ def binary(commit):
     os.makedirs(folder, exist_ok=True)
     source = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True)
     subprocess.run(["tar", "-x", "-C", folder], input=source.stdout, check=True)
-    # Clang compiles faster than GCC, and can build the releases from the third one on.
-    uses_clang = commit not in (FIRST_RELEASE, SECOND_RELEASE) and shutil.which(CLANG)
-    subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], check=True,
-                   env=os.environ | ({"CXX": CLANG} if uses_clang else {}))
+    subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], check=True)
     return program
