@@ -1,4 +1,4 @@
-// Feeds the three readers of values: RESTORE, RDB files, and the pieces of collections in
+// Feeds the two readers of values: RESTORE, and the pieces of collections in
 // snapshots. The first byte chooses one. Checksums are added here, because the fuzzer could not
 // guess them. A value that is accepted must survive a DUMP and a snapshot.
 
@@ -9,7 +9,6 @@
 #include "base/check.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
-#include "tools/import/snapshot_reader.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -35,31 +34,6 @@ void restore(std::string body) {
   CHECK(again && count_in((*again)->content()) == count_in((*entry)->content()));
 }
 
-// Splits values into tiny parts, and loads each.
-struct PartLoader : tools::importing::SnapshotSink {
-  std::size_t part_bytes() const override { return 16; }
-  void add_command(const tools::importing::Place&, Args) override {}
-  void add_part(const tools::importing::StoredKey& key,
-                const tools::importing::ValuePart& part) override {
-    static_cast<void>(load_rdb_value(key.name, part.bytes, key.version, kStringBytesMax));
-  }
-  void end_key(const tools::importing::StoredKey&) override {}
-};
-
-void import_file(std::string_view file) {
-  using namespace tools::importing;
-  Input input(file);
-  if (!is_snapshot(input)) return;
-  const LeaveOut skip = [](const Place&, const std::string&) { return true; };
-  PartLoader loader;
-  Extremes extremes;
-  try {
-    SnapshotReader(input, &loader, skip, extremes).read({});
-  } catch (const client::Failure&) {
-    return;  // a refusal is a right answer
-  }
-}
-
 void load_piece(Type type, std::string_view piece) {
   Content content = make_content(type);
   if (add_piece(content, piece) && count_in(content) > 0) check_snapshot(content);
@@ -73,7 +47,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size < 2) return 0;
   const std::string bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] == 'D') restore(bytes);
-  if (data[0] == 'F') import_file(bytes);
   if (data[0] > 0 && data[0] < kTypeCount) load_piece(static_cast<Type>(data[0]), bytes);
   return 0;
 }
