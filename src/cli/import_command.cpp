@@ -87,8 +87,8 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   }
   if (!is_server && !settings.ends) {
     auto files = importing::open_input_files(environment, settings.input);
-    return importing::import_files(environment, std::move(files), connect_before_sending(cluster),
-                                   settings.options);
+    connect_before_sending(cluster);
+    return importing::import_files(environment, std::move(files), cluster, settings.options);
   }
   const auto source = settings.ends ? importing::Server() : settings.source->read(settings.input);
   connect_before_sending(cluster);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,8 +13,8 @@
 
 // The parts of an import form a pipeline:
 //
-//   Input ─┬─► SnapshotReader ─┬─► Translator ─┬─► HeldDeadlines ─► Importer   files
-//          └─► CommandReader  ─┘               └─► StepWriter                  --follow
+//   Input ─┬─► SnapshotReader ─┬─► Translator ─┬─► HeldDeadlines ─► Importer ─┬─► Pipeline
+//          └─► CommandReader  ─┘               └─► StepWriter (--follow) ─────┘
 namespace holdfast::tools::importing {
 
 using kv::Args;
@@ -22,6 +23,13 @@ using kv::Args;
 struct CutOff : Failure {
   using Failure::Failure;
 };
+
+// Returns nullopt if the word is no number of a database below `count`.
+inline std::optional<std::uint32_t> database_named(std::string_view word,
+                                                   std::uint32_t count = kv::kDatabasesMax) {
+  const auto database = kv::parse_database(word, count);
+  return database ? std::optional(*database) : std::nullopt;
+}
 
 // A position in the input.
 struct Place {

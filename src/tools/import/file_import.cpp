@@ -15,6 +15,9 @@
 namespace holdfast::tools::importing {
 namespace {
 
+// The commands of a pipe that has nothing more after this time are sent.
+constexpr int kPipeWaitMs = 2;
+
 // One pass over the bytes of a file, without their compression. It shows its progress.
 class Pass : ByteSource {
  public:
@@ -148,7 +151,7 @@ class FileImport {
 
   // Throws Failure if the files can't be imported.
   void check(Link& node);
-  Importer::Outcome send(Link node);
+  int send(Cluster& cluster);
 
  private:
   void send_file(const InputFile& file, Importer& importer, Translator& translator);
@@ -228,45 +231,50 @@ void FileImport::send_file(const InputFile& file, Importer& importer, Translator
   CommandReader commands(file.name, input.offset(), translator);
   for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
     commands.feed(bytes);
-    if (!file.file.is_readable(0)) importer.wait_for_all();
+    if (!file.file.is_readable(kPipeWaitMs)) importer.flush();
   }
   commands.finish(!is_typed_ && !pipe_);
 }
 
-Importer::Outcome FileImport::send(Link node) {
-  Importer importer(environment_, std::move(node));
+int FileImport::send(Cluster& cluster) {
+  Importer importer(environment_, cluster);
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
   // A snapshot alone writes each key only once, so its keys may expire at once.
   Translator translator(environment_, has_commands_ ? static_cast<Destination&>(held) : importer,
                         target_, leave_out_if_allowed(environment_, options_));
-  std::optional<std::string> failure;
-  Importer::Outcome outcome = importer.run([&] {
+  const auto release = [&] {
+    try {
+      translator.flush();
+      held.release();
+      importer.flush();
+    } catch (const Failure&) {
+      if (held.has_held()) {
+        environment_.notice(
+            "the imported keys do not expire until you run `holdfast import --end`");
+      }
+      throw;
+    }
+    if (held.count_unheld() == 0) return;
+    importer.report_error(
+        std::to_string(held.count_unheld()) +
+        " expiries had passed and took effect at once, so keys that were renewed later are "
+        "missing. To hold expiries back, all nodes must be upgraded, and the user needs +import");
+  };
+  return importer.run([&] {
     try {
       for (const InputFile& file : files_) {
         read_whole(file, true, [&] { send_file(file, importer, translator); });
       }
-    } catch (const Failure& error) {
-      failure = error.what();
+    } catch (const Failure&) {
       environment_.forget_interruption();
       importer.discard_transaction();
+      release();
+      throw;
     }
-    translator.flush();
-    held.release();
+    release();
   });
-  if (outcome.stopped && held.has_held()) {
-    environment_.notice("the imported keys do not expire until you run `holdfast import --end`");
-  }
-  if (failure) outcome.stopped = failure;
-  if (held.count_unheld() > 0) {
-    ++outcome.errors;
-    environment_.notice(
-        std::to_string(held.count_unheld()) +
-        " expiries had passed and took effect at once, so keys that were renewed later are "
-        "missing. To hold expiries back, all nodes must be upgraded, and the user needs +import");
-  }
-  return outcome;
 }
 
 }  // namespace
@@ -279,9 +287,9 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options) 
   };
 }
 
-int import_files(Environment& environment, std::vector<InputFile> files, Link node,
+int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options) {
-  const auto begin = environment.now();
+  Link node = connect(cluster);
   const Target target = examine_target(environment, node);
   FileImport job(environment, std::move(files), target, options);
   try {
@@ -289,7 +297,7 @@ int import_files(Environment& environment, std::vector<InputFile> files, Link no
   } catch (const Failure& failure) {
     throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported");
   }
-  return report_outcome(environment, job.send(std::move(node)), begin);
+  return job.send(cluster);
 }
 
 void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,

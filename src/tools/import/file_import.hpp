@@ -23,7 +23,7 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 // Imports the files in their order, and returns the exit code. The files that Redis writes are read
 // twice, so that a file that can't be imported changes nothing. Commands that are typed or come
 // from a pipe are sent as they come.
-int import_files(Environment& environment, std::vector<InputFile> files, Link node,
+int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options);
 
 // The two passes over a snapshot that a server has sent. The first one throws Failure if the

@@ -3,252 +3,248 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
-#include "kv/machine/command_table.hpp"
+#include "frontend/local_command.hpp"
 #include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
-
 namespace {
 
-using kv::same_word;
-
-constexpr int kUnknown = 4;
-constexpr std::size_t kBatchBytes = 64 << 10;
-// Limits of the commands that have no reply yet. A command above the limit is sent alone.
-constexpr std::size_t kSentMax = 1000;
-constexpr std::size_t kSentBytesMax = 16 << 20;
-constexpr std::uint64_t kReportsMax = 10;
-constexpr auto kRetryTime = std::chrono::minutes(1);
-constexpr auto kRetryPause = std::chrono::milliseconds(200);
-
-// CLIENT REPLY suppresses replies, so later ones could not be matched with their commands.
-bool silences_replies(Args args) {
-  return args.size() > 1 && same_word(args[0], "client") && same_word(args[1], "reply");
+std::uint64_t count_in(Pipeline::Writes writes) {
+  std::uint64_t count = 0;
+  for (const Pipeline::Write& write : writes) {
+    for (const Pipeline::Command& command : write.commands) count += command.place.count;
+  }
+  return count;
 }
 
-std::uint64_t count_of(const StreamCommand& command) {
-  std::uint64_t count = command.place.count;
-  for (const Place& place : command.later) count += place.count;
-  return count;
+bool has_error(const Pipeline::Write& write) {
+  return std::ranges::any_of(write.commands, [](const auto& one) { return !one.error.empty(); });
+}
+
+// After such a command, the replies could not be matched with their commands.
+bool confuses_replies(const frontend::ClientCall& call) {
+  using enum frontend::LocalCommand::Kind;
+  return call.is(kSubscribe) || call.is(kMonitor) ||
+         (call.local != nullptr && call.local->spec.name == "client|reply");
 }
 
 }  // namespace
 
-Importer::Outcome Importer::run(const std::function<void()>& produce) {
+int Importer::run(const std::function<void()>& produce) {
+  const Instant begin = environment_.now();
   std::optional<std::string> failure;
   const auto attempt = [&](const std::function<void()>& work) {
     try {
       work();
-    } catch (const std::exception& error) {
+    } catch (const Failure& error) {
       if (!failure) failure = error.what();
+      environment_.forget_interruption();
     }
   };
   attempt(produce);
-  environment_.forget_interruption();
-  attempt([this] { wait_for_all(); });
-  if (failure) outcome_.stopped = failure;
-  report_refused(refused_.take());
-  for (const StreamCommand& command : sent_) outcome_.unanswered += count_of(command);
-  if (outcome_.unanswered > 0) {
+  attempt([this] { flush(); });
+  const Pipeline::Writes doubtful = pipeline_.doubtful_writes();
+  if (!doubtful.empty()) {
     environment_.notice(fmt::format(
         "{} commands, beginning with {}, may or may not have been executed.\nImport them again "
         "only if it does no harm to execute them twice, as with SET.",
-        outcome_.unanswered, sent_.front().place.text()));
+        count_in(doubtful), doubtful.front().commands.front().place.text()));
   }
-  return outcome_;
-}
-
-void Importer::add(const Place& place, Args args) {
-  if (silences_replies(args)) {
-    report(place, "CLIENT REPLY can't be imported");
-  } else if (args.size() == 2 && same_word(args[0], "select")) {
-    select(place, args);
-  } else if (transaction_) {
-    add_to_transaction(place, args);
-  } else if (args.size() == 1 && same_word(args[0], "multi")) {
-    transaction_.emplace(place, args, database_.added);
-  } else {
-    add_to_batch({place, args, database_.added});
-  }
-}
-
-// The first SELECT of each database must be answered before anything else is sent.
-void Importer::select(const Place& place, Args args) {
-  const auto database = kv::parse_database(args[1], kv::kDatabasesMax);
-  if (!database || !database_.known.contains(*database)) {
-    const std::uint32_t before = transaction_ ? transaction_->database : database_.added;
-    wait_for_all();
-    add_to_batch({place.uncounted(), args, before});
-    add_to_batch(StreamCommand::select(before));
-    wait_for_all();
-    if (const auto error = std::exchange(select_error_, std::nullopt); error || !database) {
-      throw Failure(place.text() + " selects a database that the server does not have: " +
-                    error.value_or("") + ". The commands before it were imported; those after it " +
-                    "were not. The server's option --databases sets how many there are");
-    }
-    database_.known.insert(*database);
-  }
-  database_.added = *database;
-  const StreamCommand command(place, args, *database);
-  transaction_ ? transaction_->append(command) : add_to_batch(command);
-}
-
-// A transaction ends in the database in which it began. So the commands after it get the right one,
-// whether it is executed or not.
-void Importer::add_to_transaction(const Place& place, Args args) {
-  const Args inner = kv::parse_call(args).args;
-  const bool is_last = inner.size() == 1 && same_word(inner[0], "exec");
-  const bool changes_database = is_last && database_.added != transaction_->database;
-  if (changes_database) transaction_->append(StreamCommand::select(transaction_->database));
-  transaction_->append({place, args});
-  if (is_last) add_to_batch(*std::exchange(transaction_, std::nullopt));
-  if (changes_database) add_to_batch(StreamCommand::select(database_.added));
-}
-
-void Importer::discard_transaction() {
-  if (transaction_) database_.added = std::exchange(transaction_, std::nullopt)->database;
-}
-
-void Importer::add_to_batch(StreamCommand command) {
-  if (command.request.size() >= kBatchBytes) send_batch();
-  batch_bytes_ += batch_.emplace_back(std::move(command)).request.size();
-  if (batch_bytes_ >= kBatchBytes || batch_.size() >= kSentMax / 4) send_batch();
-}
-
-// Sends the batch once the server has answered enough of the earlier commands.
-void Importer::send_batch() {
-  if (batch_.empty()) return;
-  wait_until([this] {
-    const bool has_room =
-        sent_.size() + batch_.size() <= kSentMax && sent_bytes_ + batch_bytes_ <= kSentBytesMax;
-    return has_room || sent_.empty();
-  });
-  batch_bytes_ = 0;
-  send(std::exchange(batch_, {}));
-}
-
-void Importer::wait_for_all() {
-  send_batch();
-  wait_until([this] { return sent_.empty(); });
-}
-
-// Refused commands are sent again when everything else has been answered, and before any new one,
-// so that writes of the same key keep their order.
-template <class Condition>
-void Importer::wait_until(Condition is_ready) {
-  if (outcome_.stopped) throw Failure(*outcome_.stopped);
   try {
-    while (!refused_.empty() || !is_ready()) {
-      if (sent_.empty()) {
-        environment_.pause(kRetryPause);
-        send(take_refused());
-      }
-      receive_one();
+    if (!stopped_ && !session_.id.empty()) {
+      pipeline_.cluster().call({"SESSION", "CLOSE", session_.id}, {.patience = {}});
     }
-  } catch (const LinkLost& lost) {
-    outcome_.stopped = lost.what();
+  } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the session expires by itself
+  }
+  const std::chrono::duration<double> taken = environment_.now() - begin;
+  environment_.print(fmt::format("{} commands answered in {:.1f} s, {} errors\n", answered_,
+                                 taken.count(), errors_));
+  if (failure) environment_.notice("import stopped: " + *failure);
+  if (!doubtful.empty()) return std::to_underlying(Failure::Kind::kUnknown);
+  return failure || errors_ > 0 ? 1 : 0;
+}
+
+template <class Work>
+void Importer::stop_on_failure(const Work& work) {
+  if (stopped_) throw Failure(*stopped_);
+  try {
+    work();
+  } catch (const Interrupted&) {
+    throw;
+  } catch (const Failure& failure) {
+    stopped_ = failure.what();
     throw;
   }
 }
 
-// Selects for each command the database for which it was meant, and then the present one again.
-std::deque<StreamCommand> Importer::take_refused() {
-  std::deque<StreamCommand> commands;
-  std::uint32_t selected = database_.sent;
-  const auto select = [&](std::uint32_t database) {
-    if (database != std::exchange(selected, database)) {
-      commands.push_back(StreamCommand::select(database));
-    }
+void Importer::flush() {
+  stop_on_failure([this] { pipeline_.flush(); });
+}
+
+void Importer::add(const Place& place, Args args) {
+  using enum Pipeline::Command::Role;
+  const frontend::ClientCall call = frontend::resolve(args);
+  const std::string_view local = call.local == nullptr ? "" : call.local->spec.name;
+  if (confuses_replies(call)) {
+    return report_error(place.text() + ": " + in_quotes(local) + " can't be imported");
+  }
+  if (local == "quit") return;
+  if (local == "select" && args.size() == 2) {
+    selected_ = {std::string(args[1]), place, database_named(args[1]), selected_.highest};
+    answered_ += place.count;
+    if (!selected_.number) check_database();
+    return;
+  }
+  check_database();
+  const bool is_within = !open_.commands.empty();
+  Pipeline::Command command{place, selected_.number.value_or(0)};
+  if (call.args.size() == 1 && local == (is_within ? "exec" : "multi")) {
+    command.role = is_within || call.once ? kExec : kMulti;
+    // A transaction ends in the database in which it began, whether it is executed or not.
+    if (is_within) command.database = open_.commands.front().database;
+  }
+  if (!tied_from_ &&
+      (local == "auth" || local == "hello" || local == "reset" || local == "watch")) {
+    flush();
+    tied_from_ = pipeline_.confirmed();
+  }
+  open_.is_bare |= call.once || call.has(kv::flag::kAlone | kv::flag::kBlocking) ||
+                   (call.first != nullptr && command.role == kPlain);
+  open_.changes_data |= !call.once && call.row != nullptr;
+  const bool ends_write = command.role == (is_within ? kExec : kPlain) || (!is_within && call.once);
+  open_.add(std::move(command), args);
+  if (ends_write) stop_on_failure([this] { pipeline_.add(std::exchange(open_, {})); });
+}
+
+// No key may be written to another database because a SELECT has failed.
+void Importer::check_database() {
+  if (selected_.number && *selected_.number <= selected_.highest) return;
+  flush();
+  const resp::Value reply = pipeline_.cluster().run({}, [this](Cluster::Node& node) {
+    resp::Value answer = node.link.call({"SELECT", selected_.word});
+    if (!answer.is_error()) node.link.demand({"SELECT", "0"});
+    return answer;
+  });
+  if (reply.is_error() || !selected_.number) {
+    throw Failure(selected_.place.text() + " selects a database that the server does not have: " +
+                  (reply.is_error() ? *error_in(reply) : "") +
+                  ". The commands before it were imported; those after it were not. The server's "
+                  "option --databases sets how many there are");
+  }
+  selected_.highest = *selected_.number;
+}
+
+void Importer::greet(Cluster::Node& node) {
+  if (selected_.highest > 0) {  // each node has its own number of databases
+    node.link.demand({"SELECT", std::to_string(selected_.highest)});
+    node.link.demand({"SELECT", "0"});
+  }
+  // Under older rules, a transaction that reaches a limit is not undone.
+  if (session_.id.empty() && node.status.number("rules") < kv::kRulesAtRealSize) {
+    session_.is_possible = false;
+  }
+  if (session_.is_possible && session_.id.empty()) open_session(node.link);
+  // Without a session, another node could not go on, so a busy one gets more time.
+  if (!session_.is_possible) node.link.notice_hangs(std::chrono::seconds(30), {});
+}
+
+// It tries each command that the steps need, because the user may lack the right to one.
+void Importer::open_session(Link& link) {
+  const auto takes = [&](const Words& words) {
+    resp::Value reply = link.call(words);
+    if (!reply.is_error()) return std::optional(text_in(reply));
+    if (resp::classify_error(*error_in(reply)).is_passing()) link.throw_if_error(reply, words[0]);
+    session_.is_possible = false;
+    return std::optional<std::string>();
   };
-  for (auto& [command, error] : refused_.take()) {
-    select(command.database);
-    commands.push_back(std::move(command));
+  const auto id = takes({"SESSION", "OPEN"});
+  if (id && takes({"MULTI"})) {
+    if (!takes({"DISCARD"})) throw LinkLost("the connection stays within MULTI");
+    link.demand({"MULTI"});
+    if (!takes({"ONCE", *id, "1", "EXEC"})) link.call({"DISCARD"});
   }
-  select(database_.sent);
-  return commands;
+  session_.id = id.value_or("");
+  session_.request = 2;
 }
 
-void Importer::send(std::deque<StreamCommand> commands) {
-  database_.sent = commands.back().database;
-  std::string bytes;
-  for (const StreamCommand& command : commands) bytes += command.request;
-  sent_bytes_ += bytes.size();
-  std::ranges::move(commands, std::back_inserter(sent_));
-  link_.send(bytes);
-}
-
-void Importer::receive_one() {
-  while (replies_.size() <= sent_.front().later.size()) replies_.push_back(link_.receive());
-  check(std::exchange(replies_, {}));
-}
-
-void Importer::check(const std::vector<resp::Value>& replies) {
-  StreamCommand command = std::move(sent_.front());
-  sent_.pop_front();
-  const std::size_t bytes = command.request.size();
-  sent_bytes_ -= bytes;
-  const std::string* error = error_in(replies.back());
-  if (error != nullptr && command.is_select) {
-    select_error_ = *error;
-  } else if (error != nullptr && is_to_be_sent_again(*error)) {
-    refused_.add(std::move(command), *error);
-  } else {
-    outcome_.answered += count_of(command);
-    if (!command.is_select) refused_since_.reset();
-    if (!refused_.empty()) report_refused(refused_.overtaken_by(command));
-    report_errors(command, replies);
+void Importer::check_repeatable(bool is_bare) {
+  if (tied_from_ && pipeline_.confirmed() > *tied_from_) {
+    throw Failure("the connection is lost, and with it what AUTH, HELLO or WATCH has set");
+  }
+  if (is_bare && std::ranges::any_of(pipeline_.doubtful_writes(), &Pipeline::Write::changes_data)) {
+    throw Failure("the node has failed during commands that no session could guard");
   }
 }
 
-void Importer::report_errors(const StreamCommand& command,
-                             const std::vector<resp::Value>& replies) {
-  for (std::size_t i = 0; i < replies.size(); ++i) {
-    const std::string* error = error_in(replies[i]);
-    if (error != nullptr) report(i == 0 ? command.place : command.later[i - 1], *error);
+bool Importer::joins(const Pipeline::Write& write) {
+  return !write.is_bare && session_.is_possible && !session_.is_paused && !tied_from_;
+}
+
+Words Importer::exec_command() {
+  const std::string request = std::to_string(session_.request);
+  return {"ONCE", session_.id, request, "ACK", request, "EXEC"};
+}
+
+// Bare writes that the cluster has put off are sent again, unless a later one was executed.
+Pipeline::Verdict Importer::settle(const Pipeline::Step& step, Pipeline::Writes writes) {
+  if (!step.is_bare && !step.exec_error.empty()) return settle_refused(step, writes);
+  const auto is_put_off = [&](const Pipeline::Write& write) {
+    return step.is_bare && resp::classify_error(write.commands.back().error).is_passing();
+  };
+  while (!writes.empty() && is_put_off(writes.back())) writes = {writes.begin(), writes.end() - 1};
+  if (!step.is_bare) ++session_.request;
+  session_.is_paused = session_.is_paused && std::ranges::any_of(writes, has_error);
+  report(writes);
+  return {.done = writes.size(), .waits = writes.size() < step.writes};
+}
+
+// Nothing of the step was executed in this attempt.
+Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline::Writes writes) {
+  using enum resp::ErrorCode;
+  const resp::ErrorRow& cause = resp::cause_of_error(step.exec_error);
+  if (cause.code == kNoSession && !pipeline_.is_in_doubt()) {
+    session_.id.clear();
+    return {.waits = true};
   }
-  if (command.later.empty()) return;
-  if (std::holds_alternative<resp::Value::Null>(replies.back().value)) {
-    report(command.later.back(), "the transaction was not executed, because a watched key changed");
+  if (cause.code == kNoSession || cause.code == kStaleRequest || cause.code == kRequestReused ||
+      !step.own_error.empty()) {
+    throw Failure(step.own_error.empty() ? step.exec_error : step.own_error);
   }
-  const auto& results = items_in(replies.back());
-  for (std::size_t i = 0; i < std::min(results.size(), command.later.size()); ++i) {
-    if (const std::string* error = error_in(results[i])) report(command.later[i], *error);
+  bool is_of_this_node = cause.repeat == resp::ErrorRow::Repeat::kElsewhere;
+  for (const Pipeline::Command* command : step.sent) {
+    is_of_this_node |= command != nullptr && resp::classify_error(command->error).repeat ==
+                                                 resp::ErrorRow::Repeat::kElsewhere;
+  }
+  // Another node may have executed the earlier attempt.
+  if (is_of_this_node && pipeline_.is_in_doubt()) return {.waits = true};
+  ++session_.request;
+  bool has_dropped = false;
+  for (Pipeline::Write& write : writes) {
+    if (is_of_this_node || write.is_dropped || !has_error(write)) continue;
+    has_dropped = write.is_dropped = true;
+    if (write.commands.size() > 1) write.commands.back().error = step.exec_error;
+  }
+  // A write that fails as a step of its own is sent bare, so that it gets its own error.
+  session_.is_paused = !has_dropped && step.writes == 1;
+  return {.halves = !has_dropped};
+}
+
+void Importer::report(Pipeline::Writes writes) {
+  answered_ += count_in(writes);
+  for (const Pipeline::Write& write : writes) {
+    for (const Pipeline::Command& command : write.commands) {
+      if (!command.error.empty())
+        report_error(command.place.text() + ": " + with_remedy(command.error));
+    }
   }
 }
 
-bool Importer::is_to_be_sent_again(const std::string& error) {
-  if (!RefusedCommands::is_refusal(error)) return false;
-  const auto now = environment_.now();
-  if (!refused_since_) {
-    refused_since_ = now;
-    environment_.notice("sending again the commands that the cluster refused: " + error);
-  }
-  return now - *refused_since_ < kRetryTime;
-}
-
-void Importer::report_refused(const std::deque<RefusedCommands::Refused>& refused) {
-  for (const auto& [command, error] : refused) {
-    outcome_.answered += count_of(command);
-    report(command.place, error);
-  }
-}
-
-void Importer::report(const Place& place, const std::string& error) {
-  if (++outcome_.errors > kReportsMax) return;
-  environment_.notice(place.text() + ": " + with_remedy(error));
-  if (outcome_.errors == kReportsMax) environment_.notice("further errors are not shown");
-}
-
-int report_outcome(Environment& environment, const Importer::Outcome& outcome, Instant begin) {
-  const std::chrono::duration<double> taken = environment.now() - begin;
-  environment.print(fmt::format("{} commands answered in {:.1f} s, {} errors\n", outcome.answered,
-                                taken.count(), outcome.errors));
-  if (outcome.stopped) environment.notice("import stopped: " + *outcome.stopped);
-  if (outcome.unanswered > 0) return kUnknown;
-  return outcome.stopped || outcome.errors > 0 ? 1 : 0;
+void Importer::report_error(const std::string& text) {
+  constexpr std::uint64_t kShownMax = 10;
+  if (++errors_ <= kShownMax) environment_.notice(text);
+  if (errors_ == kShownMax) environment_.notice("further errors are not shown");
 }
 
 }  // namespace holdfast::tools::importing

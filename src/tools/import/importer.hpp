@@ -1,87 +1,68 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <optional>
-#include <set>
 #include <string>
 
-#include "tools/import/destination.hpp"
-#include "tools/import/refused_commands.hpp"
+#include "tools/import/pipeline.hpp"
 
 namespace holdfast::tools::importing {
 
-// Sends commands to a server through one connection, many at a time, and counts the errors. Memory
-// is bounded: add() waits until the server has answered enough of the earlier commands.
+// Adds commands to a cluster that serves other clients too. It counts their errors, and goes on.
 //
-// A command or transaction that the cluster refused without executing it, because it had no leader
-// or was overloaded, is sent again when all others have been answered. It is reported as an error
-// instead if the cluster has refused everything for a minute, or if a later command that writes the
-// same key was executed.
-//
-// The commands may select databases. If the server does not have one of them, add() throws, so that
-// no key is written to another database.
-class Importer : public Destination {
+// A session guards the steps; see docs/exactly-once.md. Writes that can't be a part of a step are
+// sent bare, and so are all writes of a user who may not use sessions. The import stops if the
+// connection breaks while a bare write to the data is under way.
+class Importer : public Destination, Pipeline::Guard {
  public:
-  struct Outcome {
-    std::uint64_t answered = 0;    // commands that got a reply, including error replies
-    std::uint64_t errors = 0;      // error replies, and commands that could not be sent
-    std::uint64_t unanswered = 0;  // commands that may or may not have been executed
-    // Why the import ended before the end of the input, if it did.
-    std::optional<std::string> stopped;
-  };
+  Importer(Environment& environment, Cluster& cluster)
+      : environment_(environment), pipeline_(environment, cluster, *this, Attempts().patience) {}
 
-  Importer(Environment& environment, Link link)
-      : environment_(environment), link_(std::move(link)) {}
-
-  // Calls `produce`, which may use the functions below, and waits for all replies. A Failure
-  // that it throws becomes part of the outcome. Prints the first errors, with their places.
-  Outcome run(const std::function<void()>& produce);
-  // These throw Failure if the connection is broken.
+  // Calls `produce`, which may use the functions below, and waits for all replies. Then it prints
+  // the outcome, with a Failure that `produce` has thrown, and returns the exit code.
+  int run(const std::function<void()>& produce);
+  // These two throw Failure if the import can't go on.
   void add(const Place& place, Args args) override;
-  void wait_for_all();
+  void flush();
   // Forgets a transaction whose EXEC will not come.
-  void discard_transaction();
+  void discard_transaction() { open_ = {}; }
+  void report_error(const std::string& text);
 
  private:
-  void select(const Place& place, Args args);
-  void add_to_transaction(const Place& place, Args args);
-  void add_to_batch(StreamCommand command);
-  void send_batch();
-  // Waits until the condition holds and no refused command is left: it sends those again.
-  template <class Condition>
-  void wait_until(Condition is_ready);
-  std::deque<StreamCommand> take_refused();
-  void send(std::deque<StreamCommand> commands);
-  void receive_one();
-  void check(const std::vector<resp::Value>& replies);
-  void report_errors(const StreamCommand& command, const std::vector<resp::Value>& replies);
-  bool is_to_be_sent_again(const std::string& error);
-  void report_refused(const std::deque<RefusedCommands::Refused>& refused);
-  void report(const Place& place, const std::string& error);
+  void check_database();
+  void open_session(Link& link);
+  template <class Work>
+  void stop_on_failure(const Work& work);
+  void report(Pipeline::Writes writes);
+  Pipeline::Verdict settle_refused(const Pipeline::Step& step, Pipeline::Writes writes);
+
+  void greet(Cluster::Node& node) override;
+  void check_repeatable(bool is_bare) override;
+  bool joins(const Pipeline::Write& write) override;
+  Words exec_command() override;
+  Pipeline::Verdict settle(const Pipeline::Step& step, Pipeline::Writes writes) override;
 
   Environment& environment_;
-  Link link_;
-  struct Selection {
-    std::uint32_t added = 0;             // by the commands that were added
-    std::uint32_t sent = 0;              // by those that were sent
-    std::set<std::uint32_t> known = {};  // the server has confirmed that it has these
-  } database_;
-  std::optional<StreamCommand> transaction_;  // that has no EXEC yet
-  std::deque<StreamCommand> batch_;
-  std::size_t batch_bytes_ = 0;
-
-  std::deque<StreamCommand> sent_;  // and not answered yet
-  std::size_t sent_bytes_ = 0;
-  RefusedCommands refused_;
-  std::optional<Instant> refused_since_;  // reset by any other reply
-  std::optional<std::string> select_error_;
-  std::vector<resp::Value> replies_;  // to the first one of sent_
-  Outcome outcome_;
+  Pipeline pipeline_;
+  Pipeline::Write open_;  // a transaction that has no EXEC yet
+  struct {
+    std::string word = "0";
+    Place place = {};
+    std::optional<std::uint32_t> number = 0;
+    std::uint32_t highest = 0;  // the cluster has this one
+  } selected_;
+  struct {
+    std::string id = {};
+    std::uint64_t request = 0;
+    bool is_possible = true;
+    bool is_paused = false;  // while bare writes fail; each would need a step of its own
+  } session_;
+  // The number of writes before the first one that has changed the state of the connection.
+  std::optional<std::uint64_t> tied_from_;
+  std::uint64_t answered_ = 0;
+  std::uint64_t errors_ = 0;
+  std::optional<std::string> stopped_;  // why nothing more can be sent
 };
-
-// Prints the outcome, and returns the exit code.
-int report_outcome(Environment& environment, const Importer::Outcome& outcome, Instant begin);
 
 }  // namespace holdfast::tools::importing

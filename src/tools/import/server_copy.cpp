@@ -62,12 +62,11 @@ int copy_by_scanning(Environment& environment, const Server& source, Cluster& cl
       "the source refuses PSYNC (" + refusal +
       "), so it can't be followed, and its keys are copied with SCAN and DUMP. Its writers must "
       "stop: what they write during or after the copy is missing here");
-  const auto begin = environment.now();
   Link from(environment, source);
   Link node = connect(cluster);
   const Target target = examine_target(environment, node);
   const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
-  Importer importer(environment, std::move(node));
+  Importer importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   Translator translator(environment, importer, target, leave_out);
   const auto copy_all = [&] {
@@ -79,7 +78,7 @@ int copy_by_scanning(Environment& environment, const Server& source, Cluster& cl
           "its writers, empty the cluster, and copy again");
     }
   };
-  return report_outcome(environment, importer.run(copy_all), begin);
+  return importer.run(copy_all);
 }
 
 int copy_server(Environment& environment, const Server& source, Cluster& cluster,
@@ -102,7 +101,7 @@ int copy_server(Environment& environment, const Server& source, Cluster& cluster
                        ". Only --follow also copies later writes");
     files.push_back({"", replica.receive_snapshot()});
   }
-  return import_files(environment, std::move(files), connect(cluster), options);
+  return import_files(environment, std::move(files), cluster, options);
 }
 
 }  // namespace holdfast::tools::importing

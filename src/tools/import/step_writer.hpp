@@ -1,11 +1,9 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <optional>
 #include <string>
 
-#include "tools/import/destination.hpp"
+#include "tools/import/pipeline.hpp"
 #include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
@@ -15,13 +13,10 @@ struct ImportEnded : Failure {
   using Failure::Failure;
 };
 
-// Sends the writes of a source to a cluster that follows it, each exactly once and in order; see
-// kv/machine/import_commands.cpp. A write is a command or a transaction. This class keeps each one
-// until the cluster has confirmed it, and waits for the cluster as long as that takes.
-//
-// If a step fails, it is sent again in smaller steps, because writes may reach a limit only
-// together. A single write that fails is thrown as Failure, and the cluster stays just before it.
-class StepWriter : public Destination {
+// Sends the writes of a source to a cluster that follows it. IMPORT STEP guards the steps; see
+// kv/machine/import_commands.cpp. It waits for the cluster as long as that takes. A write that
+// fails is thrown as Failure, and the cluster stays just before it.
+class StepWriter : public Destination, Pipeline::Guard {
  public:
   // `begun` is the reply to IMPORT BEGIN. With `skips_errors`, a command that fails because of the
   // data is only reported.
@@ -35,54 +30,31 @@ class StepWriter : public Destination {
   // The commands that were added since the last call are one write, which ends at this offset.
   void end_write(std::uint64_t offset);
   // Returns when the cluster has stored all writes.
-  void flush() { send_steps(true); }
+  void flush() { pipeline_.flush(); }
 
   const std::string& stream() const { return stream_; }
-  std::uint64_t stored_offset() const { return stored_.offset; }
+  std::uint64_t stored_offset() const {
+    return pipeline_.confirmed() == 0 ? first_offset_ : pipeline_.confirmed_offset();
+  }
+  // The one that is selected after the last whole write.
+  std::uint32_t database() const { return database_; }
+  // The writer's own connection, for Cluster::while_waiting().
+  Cluster& cluster() { return pipeline_.cluster(); }
 
  private:
-  struct Write {
-    std::string requests = {};
-    std::size_t commands = 0;
-    // These hold after the write.
-    std::uint64_t offset = 0;
-    std::uint32_t database = 0;
-    bool is_lenient = false;
-  };
-  struct Step {
-    std::size_t writes = 0;
-    std::size_t commands = 0;
-  };
-
-  void send_steps(bool are_all_due);
-  void send_step();
-  void receive_step();
-  // `failed` is the number of the command within the step, from one, or zero if it is not known.
-  void handle_error(const Step& step, const std::string& error, std::size_t failed);
-  void confirm(std::uint64_t writes);
-  // Forgets which steps are under way, so that all writes are sent again on a new connection.
-  void start_over();
+  Words first_command(std::uint64_t first, Pipeline::Writes writes) override;
+  Pipeline::Verdict settle(const Pipeline::Step& step, Pipeline::Writes writes) override;
 
   Environment& environment_;
-  Cluster& cluster_;
-  std::optional<Link> link_;
+  Pipeline pipeline_;
   std::string owner_;
   std::uint32_t databases_;
   bool skips_errors_;
   std::string stream_;
-  Write open_;
-  struct {
-    std::uint64_t writes = 0;
-    std::uint64_t offset = 0;
-    std::uint32_t database = 0;
-  } stored_;                  // as the cluster has confirmed it
-  std::deque<Write> writes_;  // that it has not confirmed
-  std::deque<Step> steps_;    // under way, with the first ones of these writes
-  struct {
-    std::size_t writes = 0;
-    std::size_t bytes = 0;
-  } unsent_;
-  std::size_t step_writes_max_;
+  std::uint64_t first_offset_;
+  std::uint32_t database_;
+  Pipeline::Write open_;
+  std::uint64_t lenient_ = 0;  // the number of a write whose errors are skipped
 };
 
 }  // namespace holdfast::tools::importing
