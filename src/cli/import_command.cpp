@@ -82,6 +82,9 @@ client::Link connect_before_sending(client::Cluster& cluster) {
 int run_import(tools::Environment& environment, ImportSettings& settings) {
   client::Cluster cluster(environment, *settings.endpoints);
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
+  if (is_server && settings.options.only_missing) {
+    throw CLI::ValidationError("--only-missing needs a file or a pipe");
+  }
   if (!is_server && (settings.follows || settings.switches)) {
     throw CLI::ValidationError("--follow and --switch-over need a server: redis://HOST:PORT");
   }
@@ -99,6 +102,14 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   return importing::copy_server(environment, source, cluster, settings.options);
 }
 
+void add_source_database(CLI::App& command, importing::Options& options) {
+  command
+      .add_option("--source-database", options.source_database,
+                  "Take only this database of the source. It keeps its\nnumber in the cluster")
+      ->type_name("N")
+      ->check(CLI::Range(0U, kv::kDatabasesMax - 1).description(""));
+}
+
 void add_compare_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("compare",
                                          "Compare the keys, values, expiries and functions of\n"
@@ -109,6 +120,7 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       ->add_option("SOURCE", settings->input,
                    "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
       ->required();
+  add_source_database(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   command->callback([settings, &exit_code] {
@@ -141,6 +153,8 @@ void add_import_command(CLI::App& app, int& exit_code) {
                     "Import a file that is cut off, up to the cut");
   command->add_flag("--skip-unsupported", options.skips_unsupported,
                     "Skip and list what Holdfast can't store, such as the\ndata of modules");
+  command->add_flag("--only-missing", options.only_missing,
+                    "Import only the keys that the cluster lacks, from a\nsnapshot or an export");
   auto* follow = command->add_flag("--follow", settings->follows,
                                    "Copy the server, and then apply its writes until the\n"
                                    "switch-over. The cluster refuses other writers");
@@ -156,6 +170,7 @@ void add_import_command(CLI::App& app, int& exit_code) {
           "--end", settings->ends,
           "End an import whose process is gone: the cluster\ntakes writes, and keys expire again")
       ->excludes(follow, switch_over);
+  add_source_database(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   command->callback([settings, &exit_code] {

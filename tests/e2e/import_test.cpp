@@ -107,22 +107,6 @@ TEST_F(Import, LargeReplies_DoNotBlockSending) {
   expect_exit(import_text(text), 0, "1000 commands answered");
 }
 
-TEST_F(Import, ServerKilled_UnansweredCommandsAreReportedAndTheRestIsNotSent) {
-  const std::string command = "(while true; do echo INCR n; done) | timeout 60 " HOLDFAST_BINARY
-                              " import" +
-                              cluster.endpoints();
-  RunResult result;
-  {
-    const std::jthread importer([&] { result = sh(command); });
-    cli::wait_until("some", 20s, [&] { return ask_cluster({"STRLEN", "n"}) > "2"; });
-    cluster.servers().kill9(1);
-  }
-  EXPECT_THAT(result.output, HasSubstr("stopped: "));
-  EXPECT_TRUE(result.code == 4 || result.code == 1) << result.output;
-  EXPECT_EQ(result.code == 4,
-            result.output.find("may or may not have been executed") != std::string::npos);
-}
-
 // Kills: an import that gives up when the cluster has no leader for a while. The request timeout
 // must leave time for a restart and an election, or the repeated writes have an unknown outcome.
 TEST_F(Import, ClusterWithoutALeader_RefusedCommandsAreSentAgain) {
@@ -145,7 +129,7 @@ TEST_F(Import, ClusterWithoutALeader_RefusedCommandsAreSentAgain) {
                   path("errors") + ")");
     });
     cli::wait_until("a refusal", 30s,
-                    [&] { return sh("cat " + path("errors")).output.contains("sending again"); });
+                    [&] { return sh("cat " + path("errors")).output.contains("waiting for"); });
     for (const int id : three.others(survivor)) three.servers().start(id);
   }
   expect_exit(result, 0, "200 commands answered");

@@ -1,16 +1,23 @@
 """Imports the files of a real server, and files that are written here byte by byte."""
 
 import bz2
+import contextlib
 import glob
 import gzip
 import lzma
 import os
+import re
+import resource
+import select
+import signal
+import socket
 import struct
+import subprocess
 import tempfile
 import time
 import unittest
 
-from servers import Client, Redis, Tool, contents, encoded, wait_until
+from servers import Client, Cluster, Redis, Tool, contents, encoded, wait_until
 from workload import LATER, fill
 
 cluster = None  # one node that takes values of up to VALUE_BYTES
@@ -221,3 +228,243 @@ class Formats(Files):
             file.write(b"\n")
         Tool(cluster, "import", f"{self.folder}/a.manifest").finish()
         self.assertEqual(self.node.do_all(["KEYS *", "SELECT 1", "KEYS *"]), [[b"b"], b"+OK", [b"a"]])
+
+
+class Damage(Files):
+    COMMANDS = encoded("SELECT 0", "RPUSH words del flushall", "SET last 1")
+
+    def assert_unharmed(self, output):
+        self.assertIn("offset", output)
+        self.assertEqual(self.node.do("KEYS *"), [b"live"], output)
+
+    def setUp(self):
+        super().setUp()
+        self.node.must(["SET live 1"])
+
+    def test_AnyMarkCountOrLength_ChangesNothing(self):
+        preamble = snapshot(GREETING)
+        for head in (b"", b"#TS:1\r\n", b"# a comment\n", preamble):
+            for old, new in ((b"*2", b"+2"), (b"*2", b"#2"), (b"*2", b"*0"), (b"*4", b"*5"), (b"*4", b"*3"),
+                             (b"$5", b"$14"), (b"*3", b"*4")):
+                with self.subTest(head=head, new=new):
+                    damaged = head + self.COMMANDS.replace(old, new, 1)
+                    self.assert_unharmed(self.load(damaged, "--skip-unsupported", code=1))
+        self.assert_unharmed(self.load(b"?TS:1\r\n" + self.COMMANDS, code=1))
+
+    def test_LineOfTextInAFileOfAManifest_ChangesNothing(self):
+        files = {"a.manifest": b"file base seq 1 type b\nfile more seq 1 type i\n", "base": self.COMMANDS,
+                 "more": b"flushall\r\n"}
+        for name, content in files.items():
+            with open(f"{self.folder}/{name}", "wb") as file:
+                file.write(content)
+        self.assert_unharmed(Tool(cluster, "import", self.folder).finish(1))
+
+    def test_HeaderOfASnapshot_IsNotTakenForCommands(self):
+        aux = b"\xfa" + string(b"redis-ver") + string(b"\nflushall\n")
+        self.assert_unharmed(self.load(snapshot(aux, header=b"RFDIS0011"), code=1))
+
+    def test_ChecksumOfCompressedTypedCommands_IsVerifiedFirst(self):
+        packed = gzip.compress(b"SET a 1\n" * 50000)
+        self.assert_unharmed(self.load(packed[:-8] + bytes(4) + packed[-4:], code=1))
+
+    def test_EmptySnapshot_IsRefusedUnlikeAnEmptyExport(self):
+        for name, data in (("dump.rdb", b""), ("dump.rdb", b"REDI"), ("dump.rdb.gz", gzip.compress(b""))):
+            with open(f"{self.folder}/{name}", "wb") as file:
+                file.write(data)
+            self.assert_unharmed(Tool(cluster, "import", file.name, "--allow-truncated").finish(1))
+        self.assertIn("the input is empty", self.load(b""))
+
+    def test_HugeLength_IsNotHeldInMemory(self):
+        rest = gzip.compress(b"x" * 2**20) * 150
+        length = b"\x80" + struct.pack(">I", 400 << 20)
+        for head in (b"*2\r\n$3\r\nGET\r\n$400000000\r\n", b"REDIS0011\0" + length, b"REDIS0011\0\1k" + length):
+            with open(f"{self.folder}/input", "wb") as file:
+                file.write(gzip.compress(head) + rest)
+            with self.subTest(head), Tool(cluster, "import", file.name) as tool:
+                _, status, usage = os.wait4(tool.process.pid, 0)
+                self.assertEqual(os.waitstatus_to_exitcode(status), 1)
+                self.assert_unharmed(tool.output())
+                # The peak of a child includes the memory of this process, which it had before exec().
+                own_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+                self.assertLess(usage.ru_maxrss, max(own_kb + 10_000, 140_000))
+        self.assert_unharmed(Tool(cluster, "import", stdin=b"*2\r\n$3\r\nGET\r\n$9000000000\r\n").finish(1))
+
+    def test_ZerosAfterTheLastCommand_AreACut(self):
+        self.load(encoded("SET a 1") + bytes(3 << 20), "--allow-truncated")
+        self.assertEqual(self.node.do("GET a"), b"1")
+
+    def test_ControlCharactersInAnError_AreShownAsText(self):
+        output = self.load(b"NOSUCH \x1b[2J\x07\n", code=1)
+        self.assertIn(r"\x1b[2J\x07", output)
+
+
+class Sending(Files):
+    @contextlib.contextmanager
+    def piped(self, target, *options):
+        path = f"{self.folder}/pipe"
+        os.mkfifo(path)
+        with Tool(target, "import", path, *options) as tool, open(path, "wb", buffering=0) as pipe:
+            yield tool, pipe
+        os.remove(path)
+
+    def test_LeaderHangsOrDies_EachCommandIsExecutedOnceAndInOrder(self):
+        parts = [encoded(*(f"RPUSH list {number}" for number in range(first, first + 1500)))
+                 for first in (0, 1500, 3000)]
+        with Cluster(cluster.binary) as three, self.piped(three) as (tool, pipe):
+            def await_length(length):
+                with Client(three.ports[three.leader_and_follower()[1]]) as client:
+                    wait_until("the commands", lambda: client.do("LLEN list") == length, 120)
+
+            pipe.write(parts[0])
+            await_length(1500)
+            leader = three.leader()
+            hung = three.processes.pop(leader)
+            hung.send_signal(signal.SIGSTOP)
+            try:
+                pipe.write(parts[1])
+                await_length(3000)
+            finally:
+                hung.send_signal(signal.SIGCONT)
+                three.processes[leader] = hung
+            leader = three.leader()
+            pipe.write(parts[2])
+            three.kill(leader)
+            pipe.close()
+            self.assertIn("4500 commands answered", tool.finish())
+            with Client(three.ports[three.leader()]) as client:
+                self.assertEqual(client.do("LRANGE list 0 -1"), [b"%d" % number for number in range(4500)])
+
+    def import_and_lose_a_reply(self, *options):
+        """Imports through a relay that closes both connections when the node has executed INCR."""
+        with open(f"{self.folder}/input", "wb") as file:
+            file.write(b"SET text x\nINCR text\nINCR n\n")
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            endpoint = "127.0.0.1:%d" % listener.getsockname()[1]
+            tool = self.enterContext(subprocess.Popen(
+                [cluster.binary, "import", file.name, "--endpoints", endpoint, *options], stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT, text=True))
+            other = {}
+            while self.node.do("GET n") is None and tool.poll() is None:
+                for ready in select.select([listener, *other], [], [], 0.1)[0]:
+                    if ready is listener:
+                        near, far = listener.accept()[0], socket.create_connection(("127.0.0.1", cluster.ports[1]))
+                        other.update({self.enterContext(near): self.enterContext(far), far: near})
+                    elif not (data := ready.recv(65536)):
+                        del other[ready]
+                    else:
+                        other[ready].sendall(data)
+                        if b"INCR" in data and b"*" in data:
+                            wait_until("the execution", lambda: self.node.do("GET n"))
+                            break
+            for connection in other:
+                connection.close()
+        output = tool.communicate()[0]
+        self.assertEqual(self.node.do("GET n"), b"1")
+        return tool.returncode, output
+
+    def test_ReplyIsLost_TheStepIsRepeatedAndItsErrorsAreNamed(self):
+        code, output = self.import_and_lose_a_reply()
+        self.assertEqual(code, 1, output)
+        self.assertRegex(output, r"(?s)command 2 at offset 11: ERR value.*3 commands answered in .* 1 errors")
+
+    def test_ReplyIsLostWithoutASession_TheOutcomeIsUnknown(self):
+        self.node.must(["ACL SETUSER bare on >secret ~* +@all -session"])
+        code, output = self.import_and_lose_a_reply("--user=bare", "--password=secret")
+        self.assertEqual(code, 4, output)
+        self.assertIn("3 commands, beginning with command 1 at offset 0, may or may not", output)
+
+    def test_RefusedCommands_AreNamedWhileTheOthersGoOn(self):
+        typed = [b"INCR n", b"NOSUCH", b"SET " + b"k" * 2000 + b" 1", b"INCR n", b"SETRANGE long 100000000 x", b"PING",
+                 b"MULTI", b"INCR n", b"GET", b"EXEC", b"SUBSCRIBE news", b"INCR n", b"QUIT"]
+        output = self.load(b"\n".join(typed + [b"INCR m"] * 2500), code=1)
+        self.assertEqual(sorted(map(int, re.findall(r"command (\d+) at", output))), [2, 3, 5, 9, 10, 11], output)
+        self.assertEqual(self.node.do("MGET n m"), [b"3", b"2500"])
+
+    def test_WatchAndAuth_HoldForTheLaterCommands(self):
+        self.node.must(["ACL SETUSER narrow on >secret ~a +@write"])
+        output = self.load(b"WATCH a\nSET a 1\nMULTI\nSET a 2\nEXEC\nAUTH narrow secret\nINCR a\nINCR b\n", code=1)
+        self.assertRegex(output, r"(?s)command 5 .*watched key changed.*command 8 .*NOPERM")
+        self.assertEqual(self.node.do("MGET a b"), [b"2", None])
+
+    def test_SessionHasExpired_ANewOneIsOpened(self):
+        first = self.node.do("SESSION OPEN")
+        with self.piped(cluster) as (tool, pipe):
+            pipe.write(b"INCR n\n")
+            wait_until("the command", lambda: self.node.do("GET n"))
+            ids = range(first + 1024, self.node.do("SESSION OPEN"), 1024)
+            self.assertIn(b"+OK", self.node.do_all([["SESSION", "CLOSE", number] for number in ids]))
+            pipe.write(b"INCR n\n")
+            pipe.close()
+            tool.finish()
+        self.assertEqual(self.node.do("GET n"), b"2")
+
+    def test_ClusterEvictsKeys_TheImportFails(self):
+        with Cluster(cluster.binary, 1, ["--caches=prefix=c: budget=1mb"]) as small:
+            values = [["SET", f"c:{number}", os.urandom(10_000)] for number in range(200)]
+            Tool(small, "import", stdin=encoded(*values[:10])).finish()
+            self.assertIn("evict", Tool(small, "import", stdin=encoded(*values)).finish(1))
+            Tool(small, "import", stdin=encoded("FLUSHALL", *values[:10])).finish()
+
+
+class Filters(Files):
+    def keys(self, database):
+        return sorted(self.node.do_all([["SELECT", database], "KEYS *", "SELECT 0"])[1])
+
+    def export(self):
+        command = [cluster.binary, "export", "--endpoints", f"127.0.0.1:{cluster.ports[1]}"]
+        return subprocess.run(command, capture_output=True, check=True).stdout
+
+    def test_SourceDatabase_TakesOnlyItsKeysAndCommands(self):
+        module = b"\7" + string(b"document") + module_id("ReJSON-RL") + b"\0"
+        self.node.must(["SET live 1"])
+        self.load(snapshot(GREETING, b"\xfe\2\0\1a\1v\xfe\x3f", module) + encoded(
+            "SET other 1", "BF.ADD filter x", "SWAPDB 0 1", "SELECT 2", "COPY a copy DB 0", "COPY a b", "MOVE a 0",
+            "SELECT 0", "FLUSHDB", "MULTI", "SET other 2", "SELECT 2", "SET c 1", "EXEC"), "--source-database=2")
+        self.assertEqual([self.keys(number) for number in range(3)], [[b"live"], [], [b"b", b"c"]])
+        self.load(encoded("FLUSHALL"), "--source-database=2")
+        self.assertEqual([self.keys(0), self.keys(2)], [[b"live"], []])
+
+    def test_SourceDatabase_DataFromAnotherOneImportsNothing(self):
+        for command in ("SWAPDB 1 0", "MOVE a 0", "COPY a b DB 0"):
+            output = self.refused(encoded("SET a 1", "SELECT 1", command), "--source-database=0")
+            self.assertIn("another database", output)
+
+    def test_OnlyMissing_LeavesLiveKeysAndRebuildsTheOthersWhole(self):
+        for prefix in ("live", "lost"):
+            self.node.must([f"SET {prefix}:text old", ["RPUSH", f"{prefix}:list", *range(2000)],
+                            f"PEXPIREAT {prefix}:list {LATER}", f"XADD {prefix}:stream 1-1 a b",
+                            f"XGROUP CREATE {prefix}:stream group 0"])
+        exported = self.export()
+        self.node.must(["FLUSHALL", "MSET live:text new live:list new live:stream new"])
+        for _ in range(2):
+            self.load(exported, "--only-missing")
+            self.assertEqual(self.node.do_all(["MGET live:text live:list live:stream lost:text", "TTL live:list",
+                                               "LLEN lost:list", "PEXPIRETIME lost:list", "DBSIZE"]),
+                             [[b"new", b"new", b"new", b"old"], -1, 2000, LATER, 6])
+        self.assertEqual(len(self.node.do("XINFO GROUPS lost:stream")), 1)
+
+    def test_OnlyMissing_TakesSnapshotsButNoLogOfWrites(self):
+        self.assertIn("--only-missing", self.refused(encoded("SET a 1", "INCR a"), "--only-missing"))
+        self.node.must(["MSET greeting new live new"])
+        long, passed = string(bytes(60000)), b"\xfc" + struct.pack("<Q", 1000)
+        self.load(snapshot(GREETING, b"\0\1a\1v", b"\0\4live" + long, b"\0\4lost" + long, passed + b"\0\1b\1v"),
+                  "--only-missing")
+        self.assertEqual(self.node.do("MGET greeting a live lost"), [b"new", b"v", b"new", bytes(60000)])
+        self.assertEqual(self.keys(0), [b"a", b"greeting", b"live", b"lost"])
+
+    def test_OlderCopyOfAFeedsStream_IsLeftOut(self):
+        self.addCleanup(self.node.must, ["FEED DROP changes"])
+        self.node.must(["FEED CREATE changes price:", "SET price:a 1"])
+        payload = self.node.do("DUMP changes")
+        self.node.must(["SET price:b 1"])
+        entries = self.node.do("XRANGE changes - +")
+        for old in (encoded("SET other 1", "DEL other changes", "XADD changes 1-0 a b", "XSETID changes 1-0",
+                            "XGROUP CREATE changes old 0"),
+                    encoded(["RESTORE", "changes", 0, payload, "REPLACE"]),
+                    snapshot(payload[:1] + string(b"changes") + payload[1:-10], GREETING, header=b"REDIS0011")):
+            self.assertIn("'changes' is the stream of a feed", self.load(old))
+            self.assertEqual(self.node.do_all(["XRANGE changes - +", "XINFO GROUPS changes", "EXISTS other"]),
+                             [entries, [], 0])
+        self.assertEqual(self.node.do("GET greeting"), b"hello")
+        self.load(b"XGROUP CREATE changes readers 0\n")
+        self.assertEqual(len(self.node.do("XINFO GROUPS changes")), 1)

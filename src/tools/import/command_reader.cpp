@@ -1,7 +1,10 @@
 #include "tools/import/command_reader.hpp"
 
+#include <algorithm>
+#include <new>
 #include <utility>
 
+#include "frontend/local_command.hpp"
 #include "kv/core/text.hpp"
 #include "kv/machine/command_table.hpp"
 
@@ -9,41 +12,84 @@ namespace holdfast::tools::importing {
 namespace {
 
 // The limits of the cluster decide what is too large.
-resp::RequestLimits widest_limits() {
-  constexpr std::size_t kLargest = std::size_t{1} << 40;
-  return {.bulk_bytes_max = kLargest,
-          .line_bytes_max = 1 << 30,
+resp::RequestLimits limits_of(const CommandFormat& format, bool has_text) {
+  return {.bulk_bytes_max = static_cast<std::int64_t>(format.argument_bytes_max),
+          .line_bytes_max = has_text ? format.argument_bytes_max : 1 << 20,
           .allows_comments = true,
           .arguments_max = INT32_MAX,
-          .argument_bytes_max = kLargest,
-          .command_bytes_max = kLargest};
+          .argument_bytes_max = format.kept_bytes_max,
+          .command_bytes_max = SIZE_MAX};
 }
 
 }  // namespace
 
-CommandReader::CommandReader(std::string_view file, std::uint64_t offset, Destination& destination)
+CommandReader::CommandReader(std::string_view file, std::uint64_t offset, Destination& destination,
+                             CommandFormat format)
     : destination_(destination),
-      parser_(widest_limits()),
+      format_(format),
+      parser_(limits_of(format, format.may_be_typed)),
       next_{.file = file, .number = 1, .offset = offset, .count = 1},
       fed_(offset) {}
 
 void CommandReader::feed(std::string_view bytes,
                          const std::function<void(std::uint64_t)>& reached) {
+  constexpr std::uint64_t kZerosAtOnce = 256 << 10;
+  if (bytes.find_first_not_of('\0') == std::string_view::npos) {
+    zeros_ += bytes.size();
+    return;
+  }
+  try {
+    while (zeros_ > 0) {
+      const std::string zeros(std::min(zeros_, kZerosAtOnce), '\0');
+      zeros_ -= zeros.size();
+      parse(zeros, reached);
+    }
+    parse(bytes, reached);
+  } catch (const std::bad_alloc&) {
+    throw Failure(next_.text() + " is damaged, or too large for the memory");
+  }
+}
+
+void CommandReader::parse(std::string_view bytes,
+                          const std::function<void(std::uint64_t)>& reached) {
   using Event = resp::RequestParser::Event;
   parser_.feed(bytes);
   fed_ += bytes.size();
   for (Event event = parser_.next(); event != Event::kNeedMore; event = parser_.next()) {
-    if (event != Event::kCommand) throw Failure(next_.text() + " is malformed: " + parser_.error());
-    if (next_.number == 1) is_typed_ = parser_.is_inline();
-    // The words that a damaged count leaves over would pass for typed commands.
-    if (parser_.is_inline() && !is_typed_) {
-      throw Failure(next_.text() + " is malformed: it does not begin with '*' like the others");
+    if (event == Event::kError) fail(parser_.error(), is_typed_);
+    has_skipped_ = has_skipped_ || event == Event::kTooLarge;
+    if (event == Event::kCommand) {
+      const Args args = parser_.args();
+      check_form(args);
+      take(args);
     }
-    take(parser_.args());
     ++next_.number;
     next_.offset = fed_ - parser_.unread_bytes();
     if (reached && transaction_.empty()) reached(next_.offset);
   }
+}
+
+// The words that damage leaves over from a command in the protocol would pass for typed commands.
+void CommandReader::check_form(Args args) {
+  const bool is_line = parser_.is_inline();
+  if (next_.number == 1 && format_.may_be_typed) {
+    const frontend::ClientCall call = frontend::resolve(args);
+    is_typed_ = is_line;
+    begins_with_unknown_ = is_line && args.size() == 1 && call.spec() == nullptr;
+    parser_.set_limits(limits_of(format_, is_typed_));
+  }
+  if (is_line && !is_typed_) fail("it does not begin with '*' like the others", false);
+  const bool is_length = is_line && args.size() == 1 && args[0].size() > 1 && args[0][0] == '$' &&
+                         args[0].find_first_not_of("0123456789", 1) == std::string_view::npos;
+  if (is_length || (next_.number == 2 && begins_with_unknown_ && !is_line)) {
+    fail("the line before it is a damaged part of the protocol", false);
+  }
+}
+
+void CommandReader::fail(const std::string& cause, bool is_typo) const {
+  const std::string text = next_.text() + " is malformed: " + cause;
+  if (is_typo) throw Mistyped(text);
+  throw Failure(text);
 }
 
 void CommandReader::take(Args args) {
@@ -53,8 +99,8 @@ void CommandReader::take(Args args) {
   if (transaction_.empty() && !is("multi")) return destination_.add(next_, args);
   if (is("discard")) return transaction_.clear();
   if (is("multi") && !transaction_.empty()) {
-    throw Failure("the transaction that begins with " + transaction_.front().place.text() +
-                  " has no EXEC before the next MULTI");
+    throw Mistyped("the transaction that begins with " + transaction_.front().place.text() +
+                   " has no EXEC before the next MULTI");
   }
   transaction_.push_back({next_, {args.begin(), args.end()}});
   const kv::Call call = kv::parse_call(args);
@@ -66,11 +112,14 @@ void CommandReader::take(Args args) {
 }
 
 void CommandReader::finish(bool needs_last_line_break) {
-  bool is_cut = parser_.is_within_command();
-  if (is_cut && !needs_last_line_break) {
+  bool is_cut = parser_.is_within_command() || zeros_ > 0;
+  if (is_cut && zeros_ == 0 && !needs_last_line_break) {
     parser_.feed("\r\n");
     const auto event = parser_.next();
-    if (event == resp::RequestParser::Event::kCommand) take(parser_.args());
+    if (event == resp::RequestParser::Event::kCommand) {
+      check_form(parser_.args());
+      take(parser_.args());
+    }
     is_cut = event == resp::RequestParser::Event::kError || parser_.is_within_command();
   }
   if (!transaction_.empty()) {

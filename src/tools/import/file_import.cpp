@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <new>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -17,6 +18,10 @@ namespace {
 
 // The commands of a pipe that has nothing more after this time are sent.
 constexpr int kPipeWaitMs = 2;
+// A longer argument is held in memory only after a pass has shown that its length is not damaged.
+constexpr std::size_t kSurveyedBytesMax = 32 << 20;
+// Redis takes no longer argument, unless its settings were changed.
+constexpr std::size_t kRedisArgumentBytesMax = 512 << 20;
 
 // One pass over the bytes of a file, without their compression. It shows its progress.
 class Pass : ByteSource {
@@ -69,7 +74,8 @@ bool has_commands_after(Environment& environment, const SnapshotReader& snapshot
   constexpr std::size_t kMarkBytes = 40;
   const std::string_view rest = input.peek(kMarkBytes + 1);
   if (rest.empty()) return false;
-  if (rest[0] == '*' || rest[0] == '#' || snapshot.precedes_commands()) return true;
+  if (rest[0] == '*' || rest[0] == '#' || rest.contains("\r\n$") || snapshot.precedes_commands())
+    return true;
   if (tells && rest.size() != kMarkBytes) {
     environment.notice("the snapshot ends at offset " + std::to_string(input.offset()) +
                        ". The bytes after it are no commands, and are ignored, as Redis does");
@@ -79,13 +85,49 @@ bool has_commands_after(Environment& environment, const SnapshotReader& snapshot
   return false;
 }
 
+void feed_all(Input& input, CommandReader& commands) {
+  for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
+    commands.feed(bytes);
+  }
+}
+
+struct Nowhere : Destination {
+  void add(const Place& /*place*/, Args /*args*/) override {}
+};
+
+// Typed commands are executed up to a typing error, so this pass only looks for damage.
+void look_for_damage(Input& input, CommandFormat format) {
+  if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
+  Nowhere nowhere;
+  format.kept_bytes_max = kSurveyedBytesMax;
+  CommandReader commands({}, input.offset(), nowhere, format);
+  try {
+    feed_all(input, commands);
+    if (!commands.is_typed()) commands.finish(false);
+  } catch (const Mistyped&) {
+    while (!input.peek().empty()) input.skip(input.peek().size());  // for a decompressor's checksum
+  }
+}
+
+void read_snapshot_at(SnapshotReader& snapshot, Input& input, std::string_view name,
+                      const Options& options) {
+  snapshot.only_database = options.source_database;
+  try {
+    snapshot.read(name);
+  } catch (const std::bad_alloc&) {
+    throw Failure("the snapshot is damaged before offset " + std::to_string(input.offset()) +
+                  ", or has a value that is too large for the memory");
+  }
+}
+
 // The first pass over the files.
 class Survey : Destination {
  public:
   Survey(Environment& environment, const Target& target, const Options& options)
       : environment_(environment), target_(target), options_(options) {}
 
-  void read(Input& input, std::string_view name) {
+  // Returns false if commands were too large for `kept_bytes_max`, and were skipped.
+  bool read(Input& input, std::string_view name, std::size_t kept_bytes_max = SIZE_MAX) {
     const LeaveOut note = [this](const Place& place, const std::string& what) {
       constexpr std::uint64_t kListedMax = 10;
       if (!options_.skips_unsupported && ++unsupported_ <= kListedMax) {
@@ -95,19 +137,25 @@ class Survey : Destination {
     };
     if (is_snapshot(input)) {
       SnapshotReader snapshot(input, nullptr, note, extremes_);
-      snapshot.read(name);
-      if (!has_commands_after(environment_, snapshot, input, true)) return;
+      read_snapshot_at(snapshot, input, name, options_);
+      if (!has_commands_after(environment_, snapshot, input, true)) return true;
     }
-    Translator translator(environment_, *this, target_, note);
-    CommandReader commands(name, input.offset(), translator);
-    for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
-      commands.feed(bytes);
+    if (options_.only_missing && (!name.empty() || input.offset() > 0)) {
+      throw Failure("--only-missing takes a snapshot or an export, and no append-only file");
     }
+    OnlyMissing missing(*this, 0);
+    Translator translator(environment_,
+                          options_.only_missing ? missing : static_cast<Destination&>(*this),
+                          target_, note, OneDatabase(options_.source_database));
+    CommandReader commands(name, input.offset(), translator, {.kept_bytes_max = kept_bytes_max});
+    feed_all(input, commands);
     commands.finish(true);
+    return !commands.has_skipped();
   }
 
   // Throws Failure if the files can't be imported.
-  void judge(Link& node) const {
+  void judge(Link& node) {
+    if (options_.source_database) extremes_.highest_database = *options_.source_database;
     if (unsupported_ > 0) {
       throw Failure("the input has " + std::to_string(unsupported_) +
                     " keys, commands or other things that Holdfast can't store. --skip-unsupported "
@@ -155,6 +203,12 @@ class FileImport {
 
  private:
   void send_file(const InputFile& file, Importer& importer, Translator& translator);
+  // The length of an argument in a pipe can't be verified before it is held in memory.
+  CommandFormat format() const {
+    if (!is_typed_ && !pipe_) return {};
+    return {.may_be_typed = is_typed_,
+            .argument_bytes_max = std::max(kRedisArgumentBytesMax, target_.value_bytes_max)};
+  }
   // Calls `read`, and names the file in its errors. Returns false if it is cut off and may be.
   bool read_whole(const InputFile& file, bool tells, const std::function<void()>& read) const;
 
@@ -202,11 +256,18 @@ void FileImport::check(Link& node) {
   Survey survey(environment_, target_, options_);
   for (const InputFile& file : files_) {
     read_whole(file, false, [&] {
+      constexpr std::size_t kShortestSnapshotBytes = 10;
       Pass pass(environment_, file.file, "checking");
       Input& input = pass.input();
       refuse_other_formats(input);
+      if (file.is_named_rdb && input.peek(kShortestSnapshotBytes).size() < kShortestSnapshotBytes) {
+        throw Failure("the snapshot is empty or cut off: it ends at offset " +
+                      std::to_string(input.peek().size()));
+      }
       is_typed_ = file.name.empty() && !is_snapshot(input) && !begins_like_append_only_file(input);
-      if (!is_typed_) survey.read(input, file.name);
+      if (is_typed_) return look_for_damage(input, format());
+      if (survey.read(input, file.name, kSurveyedBytesMax)) return;
+      survey.read(Pass(environment_, file.file, "checking").input(), file.name);
     });
   }
   survey.judge(node);
@@ -219,16 +280,17 @@ void FileImport::send_file(const InputFile& file, Importer& importer, Translator
   // Redis reads the commands of each file with a new client.
   const auto select_first = [&] { translator.add_words({}, {"SELECT", "0"}); };
   if (&file != &files_.front()) select_first();
+  if (file.name.empty() && input.peek().empty()) environment_.notice("the input is empty");
   if (is_snapshot(input)) {
     const LeaveOut leave_out = leave_out_if_allowed(environment_, options_);
     Extremes unused;
     SnapshotReader snapshot(input, &translator, leave_out, unused);
-    snapshot.read(file.name);
+    read_snapshot_at(snapshot, input, file.name, options_);
     if (!has_commands_after(environment_, snapshot, input, false)) return;
     select_first();
   }
   if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
-  CommandReader commands(file.name, input.offset(), translator);
+  CommandReader commands(file.name, input.offset(), translator, format());
   for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
     commands.feed(bytes);
     if (!file.file.is_readable(kPipeWaitMs)) importer.flush();
@@ -242,11 +304,15 @@ int FileImport::send(Cluster& cluster) {
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
   // A snapshot alone writes each key only once, so its keys may expire at once.
-  Translator translator(environment_, has_commands_ ? static_cast<Destination&>(held) : importer,
-                        target_, leave_out_if_allowed(environment_, options_));
-  const auto release = [&] {
+  Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
+  OnlyMissing missing(held, environment_.random());
+  Translator translator(environment_, options_.only_missing ? missing : direct, target_,
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database));
+  const auto release = [&](bool is_whole) {
     try {
       translator.flush();
+      missing.end_key(is_whole);
       held.release();
       importer.flush();
     } catch (const Failure&) {
@@ -263,17 +329,18 @@ int FileImport::send(Cluster& cluster) {
         "missing. To hold expiries back, all nodes must be upgraded, and the user needs +import");
   };
   return importer.run([&] {
+    bool is_whole = false;
     try {
       for (const InputFile& file : files_) {
-        read_whole(file, true, [&] { send_file(file, importer, translator); });
+        is_whole = read_whole(file, true, [&] { send_file(file, importer, translator); });
       }
     } catch (const Failure&) {
       environment_.forget_interruption();
       importer.discard_transaction();
-      release();
+      release(false);
       throw;
     }
-    release();
+    release(is_whole);
   });
 }
 
@@ -316,7 +383,7 @@ void load_snapshot(Environment& environment, const File& file, Translator& trans
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   Extremes unused;
   SnapshotReader snapshot(pass.input(), &translator, leave_out, unused);
-  snapshot.read({});
+  read_snapshot_at(snapshot, pass.input(), {}, options);
   translator.add_words({}, {"SELECT", snapshot.stream_database()});
 }
 

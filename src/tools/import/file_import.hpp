@@ -12,7 +12,8 @@ namespace holdfast::tools::importing {
 struct Options {
   bool allows_truncated = false;
   bool skips_unsupported = false;
-  bool replaces = false;  // --follow may delete what the cluster has
+  bool only_missing = false;  // the keys that the cluster has stay as they are
+  bool replaces = false;      // --follow may delete what the cluster has
   // Only this database of the source is copied and compared. It keeps its number.
   std::optional<std::uint32_t> source_database;
 };

@@ -173,7 +173,8 @@ void SourceFollower::follow_one_connection() {
   }
   writer_->use_stream(answer.position.id);
   Translator translator(environment_, *writer_, target_,
-                        leave_out_if_allowed(environment_, options_));
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database, writer_->database()));
   WithoutPings writes(translator);
   CommandReader commands({}, answer.position.offset, writes);
   std::uint64_t offset = answer.position.offset;
@@ -206,7 +207,8 @@ void SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   writer_->add_words({}, {"FLUSHALL"});
   writer_->add_words({}, {"FUNCTION", "FLUSH"});
   Translator translator(environment_, *writer_, target_,
-                        leave_out_if_allowed(environment_, options_));
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database));
   load_snapshot(environment_, snapshot, translator, options_);
   writer_->use_stream(position.id);
   writer_->end_write(position.offset);

@@ -45,6 +45,7 @@ int Importer::run(const std::function<void()>& produce) {
   };
   attempt(produce);
   attempt([this] { flush(); });
+  if (!failure) attempt([this] { evictions_.check(); });
   const Pipeline::Writes doubtful = pipeline_.doubtful_writes();
   if (!doubtful.empty()) {
     environment_.notice(fmt::format(
@@ -84,6 +85,14 @@ void Importer::flush() {
 }
 
 void Importer::add(const Place& place, Args args) {
+  const auto commands = feeds_.replace(args, selected_.number.value_or(0));
+  if (!commands) return add_command(place, args);
+  for (const auto& words : *commands) {
+    add_command(&words == &commands->front() ? place : place.uncounted(), words);
+  }
+}
+
+void Importer::add_command(const Place& place, Args args) {
   using enum Pipeline::Command::Role;
   const frontend::ClientCall call = frontend::resolve(args);
   const std::string_view local = call.local == nullptr ? "" : call.local->spec.name;

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "tools/import/eviction_watch.hpp"
+#include "tools/import/filters.hpp"
 #include "tools/import/pipeline.hpp"
 
 namespace holdfast::tools::importing {
@@ -17,7 +19,10 @@ namespace holdfast::tools::importing {
 class Importer : public Destination, Pipeline::Guard {
  public:
   Importer(Environment& environment, Cluster& cluster)
-      : environment_(environment), pipeline_(environment, cluster, *this, Attempts().patience) {}
+      : environment_(environment),
+        pipeline_(environment, cluster, *this, Attempts().patience),
+        feeds_(environment, cluster),
+        evictions_(environment, cluster) {}
 
   // Calls `produce`, which may use the functions below, and waits for all replies. Then it prints
   // the outcome, with a Failure that `produce` has thrown, and returns the exit code.
@@ -30,6 +35,7 @@ class Importer : public Destination, Pipeline::Guard {
   void report_error(const std::string& text);
 
  private:
+  void add_command(const Place& place, Args args);
   void check_database();
   void open_session(Link& link);
   template <class Work>
@@ -45,6 +51,8 @@ class Importer : public Destination, Pipeline::Guard {
 
   Environment& environment_;
   Pipeline pipeline_;
+  LiveFeeds feeds_;
+  EvictionWatch evictions_;
   Pipeline::Write open_;  // a transaction that has no EXEC yet
   struct {
     std::string word = "0";

@@ -1,5 +1,6 @@
 #include "tools/import/input_files.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <string_view>
@@ -16,6 +17,10 @@ namespace fs = std::filesystem;
 // Redis writes a new manifest under a temporary name first.
 bool is_manifest_name(const fs::path& path) {
   return path.extension() == ".manifest" && !path.filename().string().starts_with("temp-");
+}
+
+bool is_rdb_name(const fs::path& path) {
+  return path.extension() == ".rdb" || path.stem().extension() == ".rdb";
 }
 
 fs::path find_manifest(Environment& environment, const fs::path& folder) {
@@ -47,6 +52,7 @@ std::vector<InputFile> open_listed_files(Environment& environment, const fs::pat
   const std::string text = plain_text(*bytes);
   std::vector<InputFile> files;
   std::size_t number = 0;
+  bool has_base = false;
   for (std::string_view rest = text; !rest.empty();) {
     const std::size_t end = std::min(rest.find('\n'), rest.size() - 1);
     const std::string_view line = without_edge_blanks(rest.substr(0, end + 1));
@@ -63,12 +69,16 @@ std::vector<InputFile> open_listed_files(Environment& environment, const fs::pat
     }
     const std::string& name = values["file"];
     const std::string& type = values["type"];
-    if (name.empty() || name.contains('/') || (type != "b" && type != "i" && type != "h")) {
+    const bool is_repeated = std::ranges::count(files, name, &InputFile::name) > 0 ||
+                             (type == "b" && std::exchange(has_base, true));
+    if (is_repeated || name.empty() || name.contains('/') ||
+        (type != "b" && type != "i" && type != "h")) {
       throw Failure(manifest.string() + ": line " + std::to_string(number) + " is malformed");
     }
     if (type == "h") continue;
     const fs::path path = fs::absolute(manifest).parent_path() / name;
-    files.insert(type == "b" ? files.begin() : files.end(), {name, File::open(environment, path)});
+    files.insert(type == "b" ? files.begin() : files.end(),
+                 {name, File::open(environment, path), is_rdb_name(path)});
   }
   if (files.empty()) throw Failure(manifest.string() + ": the manifest names no file");
   return files;
@@ -85,7 +95,7 @@ std::vector<InputFile> open_input_files(Environment& environment, const std::str
   if (path != "-" && fs::is_directory(path, ignored))
     return open_listed_files(environment, find_manifest(environment, path));
   std::vector<InputFile> files;
-  files.push_back({"", File::open(environment, path)});
+  files.push_back({"", File::open(environment, path), is_rdb_name(path)});
   if (path == "-" || files[0].file.is_pipe()) return files;
   FileSource source(files[0].file);
   Input input(source);
@@ -105,6 +115,12 @@ void refuse_other_formats(Input& input) {
                       head.substr(kTarMarkOffset).starts_with("ustar");
   if (is_tar || input.starts_with("PK\x03\x04")) {
     throw Failure("the input is an archive (tar or zip): unpack it first");
+  }
+  // The first field of a snapshot follows a header of nine bytes.
+  if (head.substr(std::min<std::size_t>(head.size(), 9)).starts_with('\xfa') &&
+      head.substr(0, 32).contains("-ver") && !head.starts_with("REDIS0") &&
+      !head.starts_with("VALKEY0")) {
+    throw Failure("the snapshot is damaged: its header, at offset 0, is wrong");
   }
   if (input.starts_with("HOLDSNAP")) {
     throw Failure("the input is a backup, not commands: pipe it through holdfast export");

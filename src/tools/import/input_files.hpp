@@ -10,6 +10,7 @@ namespace holdfast::tools::importing {
 struct InputFile {
   std::string name;  // empty if it is the only one
   File file;
+  bool is_named_rdb = false;  // so it must not be empty
 };
 
 // Opens a file, or the files of an append-only folder of Redis 7 in their order. `path` may name

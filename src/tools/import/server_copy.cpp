@@ -68,7 +68,8 @@ int copy_by_scanning(Environment& environment, const Server& source, Cluster& cl
   const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
   Importer importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
-  Translator translator(environment, importer, target, leave_out);
+  Translator translator(environment, importer, target, leave_out,
+                        OneDatabase(options.source_database));
   const auto copy_all = [&] {
     copy_functions(from, translator, leave_out);
     copy_keys(environment, from, translator);

@@ -91,10 +91,10 @@ void SnapshotReader::read_dumped(StoredKey key) {
 bool SnapshotReader::read_opcode(unsigned opcode) {
   switch (opcode) {
     case kDatabase: {
-      const std::uint64_t database = in_.length();
-      extremes_.highest_database = std::max(extremes_.highest_database, database);
+      database_ = in_.length();
+      extremes_.highest_database = std::max(extremes_.highest_database, database_);
       key_.place.count = 0;
-      give_command({"SELECT", std::to_string(database)});
+      give_command({"SELECT", std::to_string(database_)});
       break;
     }
     case kExpiryMs:
@@ -161,6 +161,7 @@ void SnapshotReader::read_value(unsigned type) {
   const ValueReader::Outcome outcome = values_.read(type, key_.version);
   if (sink_ != nullptr) sink_->end_key(key_);
   key_.expires_ms = 0;
+  if (only_database && *only_database != database_) return metadata_.clear();
   extremes_.note_key(key_.name);
   if (outcome.longest > extremes_.longest_value) {
     extremes_.longest_value = outcome.longest;

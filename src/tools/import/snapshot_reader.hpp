@@ -50,6 +50,9 @@ class SnapshotReader {
   // Without a sink, the reader skips the values, and verifies the checksum instead.
   SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out, Extremes& extremes);
 
+  // The keys of other databases are neither measured nor reported as unsupported.
+  std::optional<std::uint32_t> only_database;
+
   // Reads up to the end of the checksum. REQUIRES: is_snapshot(input).
   void read(std::string_view file);
   // Reads a type and a value, as they are in the payload of DUMP.
@@ -77,6 +80,7 @@ class SnapshotReader {
   ValueReader values_;
   StoredKey key_;         // the next one, as far as it is known
   std::string metadata_;  // the modules that have attached data to that key
+  std::uint64_t database_ = 0;
   bool precedes_commands_ = false;
   std::string stream_database_ = "0";
 };

@@ -66,6 +66,7 @@ std::size_t Translator::part_bytes() const {
 
 void Translator::add(const Place& place, Args args) {
   send_keys();
+  if (!database_.passes(place, args, next_)) return;
   const frontend::ClientCall call = frontend::resolve(args);
   if (call.row == nullptr && call.first == nullptr) return add_unknown(place, args);
   if (call.row == nullptr || !call.is_valid() || call.once) return next_.add(place, args);
@@ -186,6 +187,7 @@ bool Translator::add_in_parts(const Place& place, const kv::Call& call) {
 }
 
 bool Translator::add_dumped(StoredKey key, std::string_view payload) {
+  if (!database_.is_selected()) return true;
   if (payload.size() <= kDumpFooterBytes) return false;
   const std::size_t body = payload.size() - kDumpFooterBytes;
   kv::RdbReader footer(payload.substr(body), 0);
@@ -200,6 +202,7 @@ bool Translator::add_dumped(StoredKey key, std::string_view payload) {
 void Translator::add_part(const StoredKey& key, const ValuePart& part) {
   constexpr std::uint64_t kBatchBytes = 128 << 10;
   constexpr std::uint32_t kBatchKeys = 500;
+  if (!database_.is_selected()) return;
   const std::uint64_t bytes = std::max<std::uint64_t>(part.bytes.size(), part.unpacked);
   // Held deadlines of fields may make a value longer.
   const std::uint64_t room = part.bytes.size() / 4;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/import/destination.hpp"
+#include "tools/import/filters.hpp"
 #include "tools/import/snapshot_reader.hpp"
 
 namespace holdfast::tools::importing {
@@ -14,8 +15,13 @@ namespace holdfast::tools::importing {
 // It rewrites the forms that only Redis itself writes, and splits what is too large for a command.
 class Translator : public Destination, public SnapshotSink {
  public:
-  Translator(Environment& environment, Destination& next, const Target& target, LeaveOut leave_out)
-      : environment_(environment), next_(next), target_(target), leave_out_(std::move(leave_out)) {}
+  Translator(Environment& environment, Destination& next, const Target& target, LeaveOut leave_out,
+             OneDatabase database = OneDatabase())
+      : environment_(environment),
+        next_(next),
+        target_(target),
+        leave_out_(std::move(leave_out)),
+        database_(database) {}
 
   void add(const Place& place, Args args) override;
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
@@ -41,6 +47,7 @@ class Translator : public Destination, public SnapshotSink {
   Destination& next_;
   Target target_;
   LeaveOut leave_out_;
+  OneDatabase database_;
   // The keys for the next IMPORT RESTORE, each as three strings in the format of base/codec.hpp.
   struct WaitingKeys {
     Place place = {};

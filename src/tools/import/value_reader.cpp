@@ -70,7 +70,7 @@ std::uint64_t RdbInput::pass_string() {
 
 // Keys, names and the sources of scripts are read with this function.
 std::string RdbInput::string() {
-  constexpr std::uint64_t kBytesMax = 512 << 20;
+  constexpr std::uint64_t kBytesMax = 64 << 20;  // a greater length is damage
   std::string bytes;
   copy = &bytes;
   const StringHead head = string_head();

@@ -1,0 +1,182 @@
+#include "tools/import/filters.hpp"
+
+#include "frontend/local_command.hpp"
+#include "kv/rdb/rdb_value.hpp"
+#include "tools/common/terminal.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+constexpr std::size_t kFirstRestoredKey = 3;  // in IMPORT RESTORE; each key has three words
+
+std::string_view name_of(const kv::Call& call) {
+  return call.is_valid() ? call.row->name : "";
+}
+
+bool is_about_scripts(std::string_view name) {
+  return name.starts_with("function|") || name.starts_with("script|");
+}
+
+// Returns the position of the command's key, or zero unless it has exactly one.
+std::size_t only_key_of(const kv::Call& call) {
+  std::size_t keys = 0;
+  std::size_t last = 0;
+  if (call.is_valid()) {
+    kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) { ++keys, last = at; });
+  }
+  return keys == 1 ? last : 0;
+}
+
+// Returns the database to which MOVE or COPY … DB writes.
+std::optional<std::uint32_t> target_database_of(const kv::Call& call) {
+  if (name_of(call) == "move") return database_named(call.args[2], INT32_MAX);
+  for (std::size_t at = 3; name_of(call) == "copy" && at + 1 < call.args.size(); ++at) {
+    if (kv::same_word(call.args[at], "db")) return database_named(call.args[at + 1], INT32_MAX);
+  }
+  return std::nullopt;
+}
+
+bool is_stream_payload(std::string_view payload) {
+  return !payload.empty() && kv::rdb::is_stream(static_cast<unsigned char>(payload[0]));
+}
+
+}  // namespace
+
+bool OneDatabase::passes(const Place& place, Args args, Destination& next) {
+  if (!only_) return true;
+  const auto is_ours = [&](std::string_view word) {
+    return database_named(word, INT32_MAX) == only_;
+  };
+  if (args.size() == 2 && kv::same_word(args[0], "select")) {
+    is_selected_ = is_ours(args[1]);
+    select(is_selected_ ? place : place.uncounted(), is_selected_, next);
+    return false;
+  }
+  const frontend::ClientCall call = frontend::resolve(args);
+  const std::string_view name = name_of(call);
+  const auto target = target_database_of(call);
+  if (name == "swapdb" ? is_ours(call.args[1]) != is_ours(call.args[2])
+                       : !is_selected_ && target == only_) {
+    throw Failure(place.text() + ": " + in_quotes(call.args[0]) + " brings data of another " +
+                  "database into database " + std::to_string(*only_) + ". Import all databases, " +
+                  "or begin anew with a later snapshot");
+  }
+  if (name == "swapdb") return false;
+  if (is_selected_ && target && target != only_) {
+    if (name == "move") next.add_words(place, {"UNLINK", call.args[1]});
+    return false;
+  }
+  if (is_selected_ && name != "flushall") return true;
+  if (name == "flushall" || call.first != nullptr || is_about_scripts(name) ||
+      call.has(kv::flag::kPubsub)) {
+    select(place.uncounted(), true, next);
+    name == "flushall" ? next.add_words(place, {"FLUSHDB"}) : next.add(place, args);
+    select(place.uncounted(), is_selected_, next);
+  }
+  return false;
+}
+
+// One number stands for all other databases. No command is sent there, but a cluster that follows
+// stores the number, and so the next process knows whose commands come next.
+void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
+  const std::uint32_t ours = only_.value_or(0);
+  const std::uint32_t other = ours == 0 ? 1 : 0;
+  next.add_words(place, {"SELECT", std::to_string(is_ours ? ours : other)});
+}
+
+void OnlyMissing::add(const Place& place, Args args) {
+  const kv::Call call = kv::parse_call(args);
+  const std::string_view name = call.once ? "" : name_of(call);
+  if (is_about_scripts(name)) return;
+  if (kv::same_word(args[0], "select")) {
+    end_key();
+    return next_.add(place, args);
+  }
+  if (name == "import|restore") {
+    for (std::size_t at = kFirstRestoredKey; at + 2 < args.size(); at += 3) {
+      end_key();
+      next_.add_words({place.file, place.number, place.offset, place.count > 0 ? 1U : 0U},
+                      {args[0], args[1], args[2], temporary_, args[at + 1], args[at + 2]});
+      key_ = args[at];
+      place_ = place;
+      has_value_ = true;
+    }
+    return end_key();
+  }
+  const std::size_t at = name.empty() ? 0 : only_key_of(call);
+  const bool goes_on = at > 0 && key_ == args[at];
+  const bool deletes = name == "del" || name == "unlink";
+  if (at == 0 || !(goes_on || deletes || name == "set" || name == "restore")) {
+    throw Failure(place.text() + ": --only-missing takes a snapshot or an export, and " +
+                  in_quotes(args[0]) + " does not rebuild a key as they do");
+  }
+  if (!goes_on || deletes) end_key(!goes_on);
+  std::vector<std::string_view> words(args.begin(), args.end());
+  if (!goes_on && name == "set") {
+    words.emplace_back("NX");
+    return next_.add(place, words);
+  }
+  key_ = args[at];
+  place_ = place;
+  has_value_ = !deletes;
+  words[at] = temporary_;
+  next_.add(place, words);
+  if (name == "persist" || name == "pexpireat") end_key();
+}
+
+void OnlyMissing::end_key(bool is_whole) {
+  const auto key = std::exchange(key_, std::nullopt);
+  if (!key || !std::exchange(has_value_, false)) return;
+  if (is_whole) next_.add_words(place_.uncounted(), {"RENAMENX", temporary_, *key});
+  next_.add_words(place_.uncounted(), {"UNLINK", temporary_});
+}
+
+LiveFeeds::LiveFeeds(Environment& environment, Cluster& cluster) : environment_(environment) {
+  for (const Fields& feed : Fields::of_rows(cluster.call({"FEED", "LIST"}))) {
+    feeds_[{static_cast<std::uint32_t>(feed.number("database")), feed.text("key")}] = false;
+  }
+}
+
+bool LiveFeeds::is_feed(std::uint32_t database, std::string_view key, bool is_replaced) {
+  const auto found = feeds_.find({database, std::string(key)});
+  if (found == feeds_.end()) return false;
+  if (is_replaced && !std::exchange(found->second, true)) {
+    environment_.notice(in_quotes(key) + " is the stream of a feed, and is left as it is");
+  }
+  return found->second;
+}
+
+// The cluster itself refuses a value of another type, or an expiry, for such a key.
+std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t database) {
+  if (feeds_.empty()) return std::nullopt;
+  const kv::Call call = kv::parse_call(args);
+  if (!call.is_valid() || call.once) return std::nullopt;
+  const std::string_view name = call.row->name;
+  const bool restores = name == "import|restore";
+  if (restores || name == "del" || name == "unlink") {
+    const std::size_t width = restores ? 3 : 1;
+    const Args head = args.first(restores ? kFirstRestoredKey : 1);
+    Commands commands(1, {head.begin(), head.end()});
+    for (std::size_t at = head.size(); at + width <= args.size(); at += width) {
+      const bool is_of_feed = is_feed(database, args[at], true);
+      if (is_of_feed && (!restores || is_stream_payload(args[at + 2]))) continue;
+      // It gets a command of its own, so that the other keys do not share its refusal.
+      auto& words = is_of_feed ? commands.emplace_back(head.begin(), head.end()) : commands[0];
+      for (const std::string_view word : args.subspan(at, width)) words.push_back(word);
+    }
+    if (commands[0].size() == head.size()) commands.erase(commands.begin());
+    return commands;
+  }
+  const bool renames = name == "rename" || name == "renamenx" || name == "copy";
+  const std::size_t at = renames ? 2 : only_key_of(call);
+  const bool replaces = renames || name == "xadd" || name == "xsetid" ||
+                        (name == "restore" && is_stream_payload(args[3])) ||
+                        (name == "import|append" && is_stream_payload(args[4]));
+  // The commands for consumer groups belong to the older copy only if that came before them.
+  const bool may_belong = name.starts_with('x') || name == "persist" || name == "import|xnack";
+  if (at == 0 || !(replaces || may_belong)) return std::nullopt;
+  const bool is_left_out = is_feed(target_database_of(call).value_or(database), args[at], replaces);
+  return is_left_out ? std::optional(Commands()) : std::nullopt;
+}
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/import/destination.hpp"
+
+// The stages of an import that leave some of its commands out.
+namespace holdfast::tools::importing {
+
+// Keeps only the commands for one database, which keeps its number.
+class OneDatabase {
+ public:
+  // Without `only`, it keeps all commands. `selected` is the database at the first command.
+  explicit OneDatabase(std::optional<std::uint32_t> only = {}, std::uint32_t selected = 0)
+      : only_(only), is_selected_(!only || only == selected) {}
+
+  // Returns true if the command is to be passed on as it is. Otherwise this function gives its
+  // replacement to `next`, if it has one. Throws Failure if data comes from another database.
+  bool passes(const Place& place, Args args, Destination& next);
+  bool is_selected() const { return is_selected_; }
+
+ private:
+  void select(const Place& place, bool is_ours, Destination& next) const;
+
+  std::optional<std::uint32_t> only_;
+  bool is_selected_;
+};
+
+// Rebuilds only the keys that the cluster lacks. Its input rebuilds one key after the other, as an
+// export and the Translator do. A string gets SET … NX. Any other value is built under a temporary
+// name, and gets its own by RENAMENX. So the cluster decides once for each key.
+class OnlyMissing : public Destination {
+ public:
+  OnlyMissing(Destination& next, std::uint64_t random)
+      : next_(next), temporary_("holdfast-import-" + std::to_string(random)) {}
+
+  // Throws Failure if the command is no part of the rebuilding of a key.
+  void add(const Place& place, Args args) override;
+  // Ends the last key. If it may not be whole, it is left out.
+  void end_key(bool is_whole = true);
+
+ private:
+  Destination& next_;
+  std::string temporary_;
+  std::optional<std::string> key_;  // that is being rebuilt
+  Place place_;                     // of its last command
+  bool has_value_ = false;
+};
+
+// Keeps an import from replacing the stream of a feed by an older copy.
+class LiveFeeds {
+ public:
+  // Asks the cluster for its feeds.
+  LiveFeeds(Environment& environment, Cluster& cluster);
+
+  // Returns the commands that take the place of this one, or nullopt if it stays as it is.
+  using Commands = std::vector<std::vector<std::string_view>>;
+  std::optional<Commands> replace(Args args, std::uint32_t database);
+
+ private:
+  // Returns whether the key is the stream of a feed that the input replaces, now or earlier.
+  bool is_feed(std::uint32_t database, std::string_view key, bool is_replaced);
+
+  Environment& environment_;
+  // The value says whether the input has tried to replace the stream.
+  std::map<std::pair<std::uint32_t, std::string>, bool> feeds_;
+};
+
+}  // namespace holdfast::tools::importing
