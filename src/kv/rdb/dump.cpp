@@ -6,39 +6,20 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr unsigned kLibraryType = 245;
-// The first version whose hashes can have fields that expire, in Redis 7.4.
-constexpr unsigned kRdbVersionWithFieldExpiry = 12;
 constexpr std::size_t kFooterBytes = 10;  // the version and the checksum
 // Redis does not store longer strings as integers.
 constexpr std::size_t kIntegerBytesMax = 11;
 
-struct Payload {
-  RdbReader body;  // what comes before the footer
-  unsigned version;
-};
+}  // namespace
 
-std::expected<Payload, DumpError> open(std::string_view payload, std::size_t size_max,
-                                       std::uint32_t rules = kRules) {
-  if (payload.size() < kFooterBytes) return std::unexpected(DumpError::kFooter);
+std::optional<Payload> open_payload(std::string_view payload) {
+  if (payload.size() < kFooterBytes) return std::nullopt;
   const std::size_t body = payload.size() - kFooterBytes;
   RdbReader footer(payload.substr(body), 0);
   const auto version = static_cast<unsigned>(footer.little(2));
-  if (footer.little(8) != rdb_checksum(payload.substr(0, body + 2))) {
-    return std::unexpected(DumpError::kFooter);
-  }
-  return Payload{RdbReader(payload.substr(0, body), size_max, rules), version};
+  if (footer.little(8) != rdb_checksum(payload.substr(0, body + 2))) return std::nullopt;
+  return Payload{payload.substr(0, body), version};
 }
-
-std::expected<EntryHandle, DumpError> load_body(std::string_view key, Payload payload) {
-  RdbReader& in = payload.body;
-  const unsigned type = in.byte();
-  EntryHandle entry = read_rdb_entry(key, type, payload.version, in);
-  if (!in.ok()) return std::unexpected(in.error());
-  return entry;
-}
-
-}  // namespace
 
 void put_little(std::uint64_t number, unsigned bytes, std::string& out) {
   for (unsigned i = 0; i < bytes; ++i) out += static_cast<char>(number >> 8 * i & 0xff);
@@ -81,7 +62,7 @@ std::string dump(const Entry& entry) {
   put_rdb_collection(entry.content(), body);
   const auto* hash = find_in<collection::Hash>(entry.content());
   const bool has_expiry = hash != nullptr && hash->expiring() > 0;
-  return with_footer(std::move(body), has_expiry ? kRdbVersionWithFieldExpiry : kRdbVersion);
+  return with_footer(std::move(body), has_expiry ? rdb::kFieldExpiryVersion : kRdbVersion);
 }
 
 std::string dump_string(std::string_view value) {
@@ -93,7 +74,7 @@ std::string dump_string(std::string_view value) {
 std::string dump_libraries(const std::vector<std::string_view>& sources) {
   std::string body;
   for (const std::string_view source : sources) {
-    body += static_cast<char>(kLibraryType);
+    body += static_cast<char>(rdb::kFunction);
     put_rdb_string(source, body);
   }
   return with_footer(std::move(body));
@@ -101,12 +82,12 @@ std::string dump_libraries(const std::vector<std::string_view>& sources) {
 
 std::expected<std::vector<std::string>, DumpError> load_libraries(std::string_view payload,
                                                                   std::size_t size_max) {
-  auto opened = open(payload, size_max);
-  if (!opened) return std::unexpected(opened.error());
-  RdbReader& in = opened->body;
+  const auto opened = open_payload(payload);
+  if (!opened) return std::unexpected(DumpError::kFooter);
+  RdbReader in(opened->body, size_max);
   std::vector<std::string> sources;
   while (!in.at_end()) {
-    if (in.byte() != kLibraryType) in.fail();
+    if (in.byte() != rdb::kFunction) in.fail();
     sources.push_back(in.string());
   }
   if (!in.ok()) return std::unexpected(in.error());
@@ -116,22 +97,26 @@ std::expected<std::vector<std::string>, DumpError> load_libraries(std::string_vi
 // Like Redis, ignores any bytes between the value and the version.
 std::expected<EntryHandle, DumpError> load_dump(std::string_view key, std::string_view payload,
                                                 std::size_t size_max, std::uint32_t rules) {
-  const auto opened = open(payload, size_max, rules);
-  if (!opened) return std::unexpected(opened.error());
-  return load_body(key, *opened);
+  const auto opened = open_payload(payload);
+  if (!opened) return std::unexpected(DumpError::kFooter);
+  return load_rdb_value(key, opened->body, opened->version, size_max, rules);
 }
 
 std::expected<EntryHandle, DumpError> load_rdb_value(std::string_view key, std::string_view value,
-                                                     unsigned version, std::size_t size_max) {
-  return load_body(key, {RdbReader(value, size_max), version});
+                                                     unsigned version, std::size_t size_max,
+                                                     std::uint32_t rules) {
+  RdbReader in(value, size_max, rules);
+  const unsigned type = in.byte();
+  EntryHandle entry = read_rdb_entry(key, type, version, in);
+  if (!in.ok()) return std::unexpected(in.error());
+  return entry;
 }
 
 std::uint64_t unpacked_size(std::string_view payload) {
   RdbReader in(payload, 0);
   if (in.byte() != kRdbString) return RdbReader::kUnpackedPerByte * payload.size();
-  if (in.byte() != (rdb::kEncoded << 6 | rdb::kCompressed)) return 0;
-  in.length();  // of the compressed bytes
-  return in.length();
+  const RdbReader::StringHead head = in.string_head();
+  return head.form == RdbReader::StringHead::Form::kCompressed ? head.size : 0;
 }
 
 }  // namespace holdfast::kv

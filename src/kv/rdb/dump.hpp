@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,12 @@ std::string dump(const Entry& entry);
 std::string dump_string(std::string_view value);
 // Adds a version and a checksum to a value in the RDB format.
 std::string with_footer(std::string body, unsigned version = kRdbVersion);
+struct Payload {
+  std::string_view body;
+  unsigned version = 0;
+};
+// Undoes with_footer(). Returns nullopt if the checksum is wrong.
+std::optional<Payload> open_payload(std::string_view payload);
 
 // Returns a new entry for the key, with the value of a payload. Strings in it may have up to
 // `size_max` bytes.
@@ -27,7 +34,8 @@ std::expected<EntryHandle, DumpError> load_dump(std::string_view key, std::strin
                                                 std::size_t size_max, std::uint32_t rules = kRules);
 // The same for a value without a version and a checksum.
 std::expected<EntryHandle, DumpError> load_rdb_value(std::string_view key, std::string_view value,
-                                                     unsigned version, std::size_t size_max);
+                                                     unsigned version, std::size_t size_max,
+                                                     std::uint32_t rules = kRules);
 
 // The payload of FUNCTION DUMP and FUNCTION RESTORE: the sources of libraries in the same format.
 std::string dump_libraries(const std::vector<std::string_view>& sources);

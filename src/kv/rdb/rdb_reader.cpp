@@ -70,7 +70,7 @@ std::uint64_t rdb_checksum(std::string_view bytes, std::uint64_t before) {
 }
 
 std::string_view RdbReader::raw(std::uint64_t size) {
-  if (size > bytes_.size()) return fail(), std::string_view();
+  if (size > bytes_.size()) return fetch(size);
   const std::string_view taken = bytes_.substr(0, size);
   bytes_.remove_prefix(size);
   return taken;
@@ -108,33 +108,41 @@ std::uint64_t RdbReader::length(unsigned first) {
   return fail(), 0;
 }
 
-std::string RdbReader::compressed() {
-  const std::uint64_t packed_size = length();
-  const std::uint64_t size = length();
-  const std::string_view packed = raw(packed_size);
-  if (ok() && size > std::min(string_bytes_max_, unpacked_left_)) fail(DumpError::kSize);
-  std::string value;
-  if (!ok()) return value;
-  unpacked_left_ -= size;
-  if (!decompress(packed, size, value)) fail();
-  return value;
+RdbReader::StringHead RdbReader::string_head() {
+  const unsigned first = byte();
+  if (first >> 6 != rdb::kEncoded) {
+    const std::uint64_t size = length(first);
+    return {StringHead::Form::kPlain, size, size};
+  }
+  const unsigned kind = first & 0x3f;
+  if (kind <= rdb::kInt32) return {StringHead::Form::kInteger, 1U << kind, 1U << kind};
+  if (kind != rdb::kCompressed) return fail(), StringHead();
+  return {StringHead::Form::kCompressed, length(), length()};
+}
+
+std::uint64_t RdbReader::pass_string() {
+  const StringHead head = string_head();
+  pass(head.stored);
+  return head.size;
 }
 
 std::string RdbReader::string() {
-  std::string text = any_string();
-  if (text.size() > string_bytes_max_) fail(DumpError::kSize);
-  return ok() ? text : std::string();
-}
-
-std::string RdbReader::any_string() {
-  const unsigned first = byte();
-  if (first >> 6 == rdb::kEncoded) {
-    const unsigned kind = first & 0x3f;
-    if (kind <= rdb::kInt32) return std::string(with_sign(little(1u << kind), 8u << kind).view());
-    if (kind == rdb::kCompressed) return compressed();
-    return fail(), std::string();
+  const StringHead head = string_head();
+  std::string text;
+  if (head.form == StringHead::Form::kInteger) {
+    const auto bytes = static_cast<unsigned>(head.stored);
+    text = with_sign(little(bytes), 8 * bytes).view();
+  } else if (const std::string_view bytes = raw(head.stored);
+             head.form == StringHead::Form::kPlain) {
+    text = bytes;
+  } else {
+    if (head.size > std::min(string_bytes_max_, unpacked_left_)) fail(DumpError::kSize);
+    if (ok() && !decompress(bytes, head.size, text)) fail();
+    unpacked_left_ -= text.size();
   }
-  return std::string(raw(length(first)));
+  if (text.size() > string_bytes_max_) fail(DumpError::kSize);
+  if (!ok()) text.clear();
+  return text;
 }
 
 }  // namespace holdfast::kv

@@ -45,6 +45,7 @@ inline IntegerText with_sign(std::uint64_t number, unsigned bits) {
 
 // Reads numbers and strings of the RDB format. After an error, ok() stays false and every function
 // returns zero or an empty string. So a whole value can be read before the errors are checked.
+// A derived class can read bytes that are not in memory.
 class RdbReader {
  public:
   // Fails with kSize at a string of more than `string_bytes_max` bytes.
@@ -53,12 +54,16 @@ class RdbReader {
         reads_all_encodings_(rules >= kRulesAtRealSize),
         string_bytes_max_(string_bytes_max),
         unpacked_left_(string_bytes_max + kUnpackedPerByte * bytes.size()) {}
+  RdbReader(const RdbReader&) = default;
+  RdbReader& operator=(const RdbReader&) = default;
+  virtual ~RdbReader() = default;
 
   bool ok() const { return !error_; }
   DumpError error() const { return *error_; }  // REQUIRES: !ok()
   void fail(DumpError error = DumpError::kBody) {
     if (ok()) error_ = error;
     bytes_ = {};
+    failed();
   }
 
   // Older rules refuse zipmaps, and what only the newest versions of Redis and Valkey write.
@@ -72,6 +77,18 @@ class RdbReader {
   std::uint64_t big(unsigned size);
   std::uint64_t length();
   std::string string();
+
+  // The bytes before those of a string.
+  struct StringHead {
+    enum class Form : std::uint8_t { kPlain, kInteger, kCompressed } form = Form::kPlain;
+    std::uint64_t stored = 0;  // bytes that follow
+    std::uint64_t size = 0;    // of the string, or of the integer in binary
+  };
+  StringHead string_head();
+  virtual void pass(std::uint64_t size) { raw(size); }
+  // Skips a string without decompressing it, and returns its size.
+  std::uint64_t pass_string();
+
   // Counts bytes that the input has once, but the value many times. Fails with kSize if they would
   // fill the memory.
   void count_repeated(std::size_t bytes) {
@@ -83,10 +100,14 @@ class RdbReader {
   // become so many times as long as the input, or as long as one string may be.
   static constexpr std::size_t kUnpackedPerByte = 8;
 
+ protected:
+  // raw() calls this for bytes that the constructor did not get.
+  virtual std::string_view fetch(std::uint64_t /*size*/) { return fail(), std::string_view(); }
+  virtual void failed() {}
+  void forget_earlier_strings() { unpacked_left_ = string_bytes_max_; }
+
  private:
   std::uint64_t length(unsigned first);
-  std::string any_string();  // of any length
-  std::string compressed();
 
   std::string_view bytes_;
   bool reads_all_encodings_;

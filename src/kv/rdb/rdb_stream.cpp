@@ -90,38 +90,43 @@ struct StoredDelivery {
   std::uint64_t count;
 };
 
-void read_consumers(unsigned type, std::map<StreamId, StoredDelivery> pending, ConsumerGroup& group,
+// Skips the consumers if `group` is null.
+void read_consumers(unsigned type, std::map<StreamId, StoredDelivery> pending, ConsumerGroup* group,
                     RdbReader& in) {
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const std::string name = in.string();
     const std::uint64_t seen_ms = in.little(8);
     const std::uint64_t active_ms = type < kStream3 ? seen_ms : in.little(8);
     // Redis writes -1 for a consumer that was never active.
-    if (!group.set_consumer({name, seen_ms, active_ms == UINT64_MAX ? 0 : active_ms})) in.fail();
+    const ConsumerGroup::Consumer consumer{name, seen_ms, active_ms == UINT64_MAX ? 0 : active_ms};
+    if (group != nullptr && !group->set_consumer(consumer)) in.fail();
     for (std::uint64_t owned = in.length(); owned > 0 && in.ok(); --owned) {
       const StreamId id = read_key(in);
+      if (group == nullptr) continue;
       in.count_repeated(2 * name.size());
       const auto delivery = pending.extract(id);
       if (!in.ok() || delivery.empty()) return in.fail();
-      group.set_pending({id, name, delivery.mapped().ms, delivery.mapped().count});
+      group->set_pending({id, name, delivery.mapped().ms, delivery.mapped().count});
     }
   }
   // XNACK has released these entries. See IMPORT XNACK for how they are stored.
   for (std::uint64_t count = type < kStream5 ? 0 : in.length(); count > 0 && in.ok(); --count) {
     const auto delivery = pending.extract(read_key(in));
+    if (group == nullptr) continue;
     if (!in.ok() || delivery.empty()) return in.fail();
-    group.set_consumer({});
-    group.set_pending(
+    group->set_consumer({});
+    group->set_pending(
         {.id = delivery.key(), .consumer = "", .deliveries = delivery.mapped().count});
   }
   if (!pending.empty()) in.fail();
 }
 
 // Redis 8.6 remembers which entries each producer has added lately, for the option IDMP of XADD.
-void skip_producers(RdbReader& in) {
+std::uint64_t skip_producers(RdbReader& in) {
   in.length();  // for how long
   in.length();  // how many at most
-  for (std::uint64_t producers = in.length(); producers > 0 && in.ok(); --producers) {
+  const std::uint64_t count = in.length();
+  for (std::uint64_t producers = count; producers > 0 && in.ok(); --producers) {
     in.string();
     for (std::uint64_t entries = in.length(); entries > 0 && in.ok(); --entries) {
       in.string();
@@ -130,26 +135,28 @@ void skip_producers(RdbReader& in) {
   }
   in.length();  // two counters
   in.length();
+  return count;
 }
 
-void read_group(unsigned type, Stream& stream, RdbReader& in) {
+void read_group(unsigned type, Stream* stream, RdbReader& in) {
   const std::string name = in.string();
   ConsumerGroup group;
   group.last_delivered = read_id(in);
   if (type >= kStream2) {
     const std::uint64_t entries_read = in.length();
     if (entries_read != UINT64_MAX) group.entries_read = entries_read;
-  } else if (stream.count() == stream.entries_added) {  // false if the entries were read separately
-    group.entries_read = added_up_to(stream, group.last_delivered, kRules);
+  } else if (stream != nullptr && stream->count() == stream->entries_added) {
+    // The counts differ if the entries were read separately.
+    group.entries_read = added_up_to(*stream, group.last_delivered, kRules);
   }
   std::map<StreamId, StoredDelivery> pending;
   for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
     const StreamId id = read_key(in);
-    const std::uint64_t ms = in.little(8);
-    if (!pending.emplace(id, StoredDelivery{ms, in.length()}).second) in.fail();
+    const StoredDelivery delivery{in.little(8), in.length()};
+    if (stream != nullptr && !pending.emplace(id, delivery).second) in.fail();
   }
-  read_consumers(type, std::move(pending), group, in);
-  if (!stream.groups.emplace(name, std::move(group)).second) in.fail();
+  read_consumers(type, std::move(pending), stream == nullptr ? nullptr : &group, in);
+  if (stream != nullptr && !stream->groups.emplace(name, std::move(group)).second) in.fail();
 }
 
 void put_entries(const Stream& stream, std::string& out) {
@@ -236,42 +243,32 @@ void put_rdb_value(const Stream& stream, std::string& out) {
   for (const auto& [name, group] : stream.groups) put_group(name, group, out);
 }
 
-void read_stream_entries(RdbReader& in, Stream& stream) {
-  for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
-    const std::string key = in.string();
-    const std::string listpack = in.string();
-    RdbReader id(key, 0);
-    const StreamId first = read_key(id);
-    if (!in.ok() || !id.ok() || !id.at_end()) return in.fail();
-    PackedReader packed(listpack, Format::kListpack, in);
-    read_entries(first, packed, stream, in);
-  }
+void read_stream_item(std::string_view key, std::string_view listpack, RdbReader& in,
+                      Stream& stream) {
+  RdbReader id(key, 0);
+  const StreamId first = read_key(id);
+  if (!id.ok() || !id.at_end()) return in.fail();
+  PackedReader packed(listpack, Format::kListpack, in);
+  read_entries(first, packed, stream, in);
 }
 
-std::uint64_t read_stream_rest(unsigned type, RdbReader& in, Stream& stream) {
+StreamRest read_stream_rest(unsigned type, RdbReader& in, Stream* stream) {
+  Stream unused;
+  Stream& counters = stream == nullptr ? unused : *stream;
   const std::uint64_t count = in.length();
   const StreamId last = read_id(in);
-  if (last < stream.last_id) in.fail();
-  stream.last_id = last;
-  stream.entries_added = count;
+  if (last < counters.last_id) in.fail();
+  counters.last_id = last;
+  counters.entries_added = count;
   if (type >= kStream2) {
     read_id(in);  // the first id
-    stream.max_deleted_id = read_id(in);
-    stream.entries_added = in.length();
+    counters.max_deleted_id = read_id(in);
+    counters.entries_added = in.length();
   }
   for (std::uint64_t groups = in.length(); groups > 0 && in.ok(); --groups) {
     read_group(type, stream, in);
   }
-  if (type >= kStream4) skip_producers(in);
-  return count;
-}
-
-Stream read_rdb_stream(unsigned type, RdbReader& in) {
-  Stream stream;
-  if (!rdb::is_stream(type)) in.fail();
-  read_stream_entries(in, stream);
-  if (read_stream_rest(type, in, stream) != stream.count()) in.fail();
-  return stream;
+  return {count, type >= kStream4 ? skip_producers(in) : 0};
 }
 
 }  // namespace holdfast::kv

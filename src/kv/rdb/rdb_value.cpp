@@ -15,54 +15,59 @@ using Format = PackedReader::Format;
 
 using enum rdb::Type;
 
-// Calls add(element) for all elements of a listpack or ziplist.
-template <class Add>
-void read_packed(Format format, RdbReader& in, const Add& add) {
-  const std::string bytes = in.string();
-  if (!in.ok()) return;
-  PackedReader packed(bytes, format, in);
-  while (packed.ok() && !packed.at_end()) add(packed);
-  if (!packed.ok()) in.fail();
+// How a type stores its elements.
+enum class Packing : std::uint8_t {
+  kNone,
+  kInZiplist,
+  kInListpack,
+  kInListpackOrNone,  // a number before each item tells which
+  kInIntegerSet,
+  kInZipmap
+};
+
+struct Layout {
+  unsigned type;
+  Type holds;
+  Packing packing = Packing::kNone;
+  bool has_count = packing == Packing::kNone;  // false: there is one item
+};
+constexpr Layout kLayouts[] = {{kRdbString, Type::kString, Packing::kNone, false},
+                               {kList, Type::kList},
+                               {kZiplist, Type::kList, Packing::kInZiplist},
+                               {kQuicklist, Type::kList, Packing::kInZiplist, true},
+                               {kQuicklist2, Type::kList, Packing::kInListpackOrNone, true},
+                               {kSet, Type::kSet},
+                               {kIntegerSet, Type::kSet, Packing::kInIntegerSet},
+                               {kSetListpack, Type::kSet, Packing::kInListpack},
+                               {kSortedSetAsText, Type::kSortedSet},
+                               {kSortedSet, Type::kSortedSet},
+                               {kSortedSetZiplist, Type::kSortedSet, Packing::kInZiplist},
+                               {kSortedSetListpack, Type::kSortedSet, Packing::kInListpack},
+                               {kHash, Type::kHash},
+                               {kEarlyOrValkeyHash, Type::kHash},
+                               {kExpiringHash, Type::kHash},
+                               {kZipmap, Type::kHash, Packing::kInZipmap},
+                               {kHashZiplist, Type::kHash, Packing::kInZiplist},
+                               {kHashListpack, Type::kHash, Packing::kInListpack},
+                               {kEarlyHashListpack, Type::kHash, Packing::kInListpack},
+                               {kExpiringHashListpack, Type::kHash, Packing::kInListpack},
+                               {kStream, Type::kStream},
+                               {kStream2, Type::kStream},
+                               {kStream3, Type::kStream},
+                               {kStream4, Type::kStream},
+                               {kStream5, Type::kStream}};
+
+const Layout* layout_of(unsigned type) {
+  const Layout* found = std::ranges::find(kLayouts, type, &Layout::type);
+  return found == std::end(kLayouts) ? nullptr : found;
 }
 
-void read_list(unsigned type, RdbReader& in, collection::List& list) {
-  const auto add = [&](PackedReader& packed) { list.push_back(packed.next()); };
-  if (type == kZiplist) return read_packed(Format::kZiplist, in, add);
-  for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
-    constexpr std::uint64_t kPlain = 1, kPacked = 2;
-    const std::uint64_t container = type == kQuicklist2 ? in.length() : 0;
-    if (type == kList || container == kPlain) {
-      list.push_back(in.string());
-    } else if (type == kQuicklist || container == kPacked) {
-      read_packed(type == kQuicklist ? Format::kZiplist : Format::kListpack, in, add);
-    } else {
-      in.fail();
-    }
-  }
+bool has_first_expiry(unsigned type) {
+  return type == kExpiringHash || type == kExpiringHashListpack;
 }
 
-void read_integers(RdbReader& in, collection::Set& set) {
-  const std::string bytes = in.string();
-  RdbReader integers(bytes, 0);
-  const auto width = static_cast<unsigned>(integers.little(4));
-  const std::uint64_t count = integers.little(4);
-  const bool has_width = width == 2 || width == 4 || width == 8;
-  if (!has_width || integers.remaining() != width * count) return in.fail();
-  while (!integers.at_end()) {
-    if (!set.add(with_sign(integers.little(width), 8 * width).view())) in.fail();
-  }
-}
-
-void read_set(unsigned type, RdbReader& in, collection::Set& set) {
-  if (type == kIntegerSet) return read_integers(in, set);
-  if (type == kSetListpack) {
-    return read_packed(Format::kListpack, in, [&](PackedReader& packed) {
-      if (!set.add(packed.next())) in.fail();
-    });
-  }
-  for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
-    if (!set.add(in.string())) in.fail();
-  }
+double score_in(std::string_view text) {
+  return parse_double(text).value_or(std::nan(""));
 }
 
 // Scores before version 8 of the format.
@@ -70,77 +75,128 @@ double read_score_text(RdbReader& in) {
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
   const unsigned size = in.byte();
   if (size == 255) return -kInfinity;
-  if (size == 254) return kInfinity;
-  return parse_double(in.raw(size)).value_or(std::nan(""));
+  return size == 254 ? kInfinity : score_in(in.raw(size));
 }
 
-void read_sorted_set(unsigned type, RdbReader& in, collection::SortedSet& set) {
-  const auto add = [&](std::string_view name, double score) {
-    if (!in.ok()) return;
-    if (std::isnan(score) || !set.set(name, score)) in.fail();
-  };
-  if (type == kSortedSetZiplist || type == kSortedSetListpack) {
-    const Format format = type == kSortedSetZiplist ? Format::kZiplist : Format::kListpack;
-    return read_packed(format, in, [&](PackedReader& packed) {
-      const std::string name(packed.next());
-      add(name, parse_double(packed.next()).value_or(std::nan("")));
-    });
-  }
-  for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
-    const std::string name = in.string();
-    add(name, type == kSortedSet ? std::bit_cast<double>(in.little(8)) : read_score_text(in));
-  }
-}
+// Does the work of read_rdb_item().
+class ItemReader {
+ public:
+  ItemReader(const RdbHead& head, RdbReader& in, Content* content)
+      : head_(head), layout_(*layout_of(head.type)), in_(in), content_(content) {}
 
-// Redis 2.4 stored small hashes in this form: a count, names and values, and an end mark. Each
-// string has its length before it, and a value also the number of unused bytes that follow it.
-template <class Add>
-void read_zipmap(RdbReader& in, const Add& add) {
-  constexpr unsigned kLongLength = 254, kEndMark = 255;
-  const std::string bytes = in.string();
-  RdbReader map(bytes, 0);
-  const auto length = [&](unsigned first) { return first == kLongLength ? map.little(4) : first; };
-  map.byte();
-  for (unsigned first = map.byte(); first != kEndMark && map.ok(); first = map.byte()) {
-    const std::string_view name = map.raw(length(first));
-    const std::uint64_t size = length(map.byte());
-    const unsigned unused = map.byte();
-    add(name, map.raw(size), 0);
-    map.raw(unused);
-  }
-  if (!map.ok() || !map.at_end()) in.fail();
-}
-
-void read_hash(unsigned type, bool is_of_valkey, RdbReader& in, collection::Hash& hash) {
-  const auto add = [&](std::string_view name, std::string_view value, std::uint64_t expires_ms) {
-    if (expires_ms > INT64_MAX) in.fail();
-    if (in.ok() && !hash.set(name, value, expires_ms)) in.fail();
-  };
-  if (type == kZipmap) return read_zipmap(in, add);
-  const bool has_packed_expiries = type == kExpiringHashListpack || type == kEarlyHashListpack;
-  const bool has_first_expiry = type == kExpiringHash || type == kExpiringHashListpack;
-  const std::uint64_t first_ms = has_first_expiry ? in.little(8) : 0;
-  if (type == kHashZiplist || type == kHashListpack || has_packed_expiries) {
-    const Format format = type == kHashZiplist ? Format::kZiplist : Format::kListpack;
-    return read_packed(format, in, [&](PackedReader& packed) {
-      const std::string name(packed.next());
-      const std::string value(packed.next());
-      add(name, value, has_packed_expiries ? packed.next_number() : 0);
-    });
-  }
-  for (std::uint64_t count = in.length(); count > 0 && in.ok(); --count) {
-    const std::uint64_t after = type == kExpiringHash ? in.length() : 0;
-    std::uint64_t expires_ms = after == 0 ? 0 : first_ms + after - 1;
-    if (type == kEarlyOrValkeyHash && !is_of_valkey) expires_ms = in.length();
-    const std::string name = in.string();
-    const std::string value = in.string();
-    if (type == kEarlyOrValkeyHash && is_of_valkey) {
-      const std::uint64_t ms = in.little(8);
-      expires_ms = ms == UINT64_MAX ? 0 : std::max<std::uint64_t>(ms, 1);
+  SkippedSizes read() {
+    constexpr std::uint64_t kPlain = 1, kPacked = 2;
+    const bool may_be_plain = layout_.packing == Packing::kInListpackOrNone;
+    const std::uint64_t container = may_be_plain ? in_.length() : kPacked;
+    if (container != kPlain && container != kPacked) in_.fail();
+    if (layout_.holds == Type::kStream) {
+      const std::string key = string(false);
+      const std::string listpack = string(false);
+      if (is_adding()) read_stream_item(key, listpack, in_, as<collection::Stream>());
+    } else if (layout_.packing == Packing::kNone || container == kPlain) {
+      read_plain();
+    } else if (const std::string bytes = string(false); is_adding()) {
+      read_packed(bytes);
     }
-    add(name, value, expires_ms);
+    return skipped_;
   }
-}
+
+ private:
+  struct Element {
+    std::string_view name;
+    std::string_view value = {};
+    std::uint64_t expires_ms = 0;
+    double score = 0;
+  };
+
+  bool is_adding() const { return content_ != nullptr && in_.ok(); }
+  template <class T>
+  T& as() {
+    return *find_in<T>(*content_);
+  }
+
+  std::string string(bool is_element) {
+    if (content_ != nullptr) return in_.string();
+    const std::uint64_t size = in_.pass_string();
+    skipped_.all += size;
+    if (is_element) skipped_.longest_element = std::max(skipped_.longest_element, size);
+    return {};
+  }
+
+  void add(const Element& element) {
+    if (!is_adding()) return;
+    const auto& [name, value, expires_ms, score] = element;
+    if (layout_.holds == Type::kList) return as<collection::List>().push_back(name);
+    const bool is_added =
+        layout_.holds == Type::kSet ? as<collection::Set>().add(name)
+        : layout_.holds == Type::kHash
+            ? expires_ms <= INT64_MAX && as<collection::Hash>().set(name, value, expires_ms)
+            : !std::isnan(score) && as<collection::SortedSet>().set(name, score);
+    if (!is_added) in_.fail();
+  }
+
+  void read_plain() {
+    const unsigned type = head_.type;
+    const bool is_of_valkey = type == kEarlyOrValkeyHash && head_.version >= rdb::kValkeyVersion;
+    std::uint64_t ms = rdb::has_field_expiries(type) && !is_of_valkey ? in_.length() : 0;
+    if (type == kExpiringHash && ms != 0) ms += head_.first_ms - 1;
+    const std::string name = string(true);
+    const std::string value = layout_.holds == Type::kHash ? string(true) : std::string();
+    if (is_of_valkey) {
+      ms = in_.little(8);
+      ms = ms == UINT64_MAX ? 0 : std::max<std::uint64_t>(ms, 1);
+    }
+    double score = type == kSortedSet ? std::bit_cast<double>(in_.little(8)) : 0;
+    if (type == kSortedSetAsText) score = read_score_text(in_);
+    add({name, value, ms, score});
+  }
+
+  void read_packed(std::string_view bytes) {
+    if (layout_.packing == Packing::kInIntegerSet) return read_integers(RdbReader(bytes, 0));
+    if (layout_.packing == Packing::kInZipmap) return read_zipmap(RdbReader(bytes, 0));
+    const bool is_ziplist = layout_.packing == Packing::kInZiplist;
+    PackedReader packed(bytes, is_ziplist ? Format::kZiplist : Format::kListpack, in_);
+    std::string name;
+    std::string value;
+    while (packed.ok() && !packed.at_end()) {
+      name = packed.next();
+      if (layout_.holds == Type::kHash) value = packed.next();
+      const std::uint64_t ms = rdb::has_field_expiries(head_.type) ? packed.next_number() : 0;
+      add({name, value, ms, layout_.holds == Type::kSortedSet ? score_in(packed.next()) : 0});
+    }
+    if (!packed.ok()) in_.fail();
+  }
+
+  void read_integers(RdbReader integers) {
+    const auto width = static_cast<unsigned>(integers.little(4));
+    const std::uint64_t count = integers.little(4);
+    const bool has_width = width == 2 || width == 4 || width == 8;
+    if (!has_width || integers.remaining() != width * count) return in_.fail();
+    while (!integers.at_end()) add({with_sign(integers.little(width), 8 * width).view()});
+  }
+
+  // Redis 2.4 stored small hashes in this form: a count, names and values, and an end mark. Each
+  // string has its length before it, and a value also the number of unused bytes that follow it.
+  void read_zipmap(RdbReader map) {
+    constexpr unsigned kLong = 254, kEndMark = 255;
+    const auto length = [&](unsigned first) { return first == kLong ? map.little(4) : first; };
+    map.byte();
+    for (unsigned first = map.byte(); first != kEndMark && map.ok(); first = map.byte()) {
+      const std::string_view name = map.raw(length(first));
+      const std::uint64_t size = length(map.byte());
+      const unsigned unused = map.byte();
+      add({name, map.raw(size)});
+      map.raw(unused);
+    }
+    if (!map.ok() || !map.at_end()) in_.fail();
+  }
+
+  const RdbHead& head_;
+  const Layout& layout_;
+  RdbReader& in_;
+  Content* content_;
+  SkippedSizes skipped_;
+};
 
 void put_rdb_value(const collection::List& list, std::string& out) {
   out += static_cast<char>(kList);
@@ -179,57 +235,47 @@ void put_rdb_value(const collection::Hash& hash, std::string& out) {
   });
 }
 
-template <class T, class Read>
-Content read_as(const Read& read, unsigned type, RdbReader& in) {
-  T value;
-  read(type, in, value);
-  if (value.count() == 0) in.fail(DumpError::kEmpty);
-  return to_content(std::move(value));
-}
-
 }  // namespace
 
 void put_rdb_collection(const Content& content, std::string& out) {
   with_collection(content, [&](const auto& collection) { put_rdb_value(collection, out); });
 }
 
+std::optional<Type> holdfast_type_of(unsigned type) {
+  const Layout* layout = layout_of(type);
+  return layout == nullptr ? std::nullopt : std::optional(layout->holds);
+}
+
+RdbHead read_rdb_head(unsigned type, unsigned version, RdbReader& in) {
+  return {type, version, has_first_expiry(type) ? in.little(8) : 0,
+          layout_of(type)->has_count ? in.length() : 1};
+}
+
+void put_rdb_head(const RdbHead& head, std::string& out) {
+  if (has_first_expiry(head.type)) put_little(head.first_ms, 8, out);
+  if (layout_of(head.type)->has_count) put_rdb_length(head.count, out);
+}
+
+SkippedSizes read_rdb_item(const RdbHead& head, RdbReader& in, Content* content) {
+  return ItemReader(head, in, content).read();
+}
+
 EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in) {
-  const bool is_of_valkey = version >= rdb::kValkeyVersion;
   const bool is_rare = type == kZipmap || type == kEarlyHashListpack || type >= kStream4 ||
-                       (type == kEarlyOrValkeyHash && !is_of_valkey);
-  if (is_rare && !in.reads_all_encodings()) in.fail();
-  const auto read_any_hash = [&](unsigned /*type*/, RdbReader& /*in*/, collection::Hash& hash) {
-    read_hash(type, is_of_valkey, in, hash);
-  };
-  switch (type) {
-    case kRdbString:
-      return {key, in.string()};
-    case kList:
-    case kZiplist:
-    case kQuicklist:
-    case kQuicklist2:
-      return {key, read_as<collection::List>(read_list, type, in)};
-    case kSet:
-    case kIntegerSet:
-    case kSetListpack:
-      return {key, read_as<collection::Set>(read_set, type, in)};
-    case kSortedSetAsText:
-    case kSortedSet:
-    case kSortedSetZiplist:
-    case kSortedSetListpack:
-      return {key, read_as<collection::SortedSet>(read_sorted_set, type, in)};
-    case kZipmap:
-    case kEarlyOrValkeyHash:
-    case kEarlyHashListpack:
-    case kHash:
-    case kHashZiplist:
-    case kHashListpack:
-    case kExpiringHash:
-    case kExpiringHashListpack:
-      return {key, read_as<collection::Hash>(read_any_hash, type, in)};
-    default:
-      return {key, to_content(read_rdb_stream(type, in))};
+                       (type == kEarlyOrValkeyHash && version < rdb::kValkeyVersion);
+  const std::optional<Type> holds = holdfast_type_of(type);
+  if (!holds || (is_rare && !in.reads_all_encodings())) in.fail();
+  if (!holds || holds == Type::kString) return {key, in.string()};
+  const RdbHead head = read_rdb_head(type, version, in);
+  Content content = make_content(*holds);
+  ItemReader items(head, in, &content);
+  for (std::uint64_t left = head.count; left > 0 && in.ok(); --left) items.read();
+  if (auto* stream = find_in<collection::Stream>(content)) {
+    if (read_stream_rest(type, in, stream).count != stream->count()) in.fail();
+  } else if (count_in(content) == 0) {
+    in.fail(DumpError::kEmpty);
   }
+  return {key, std::move(content)};
 }
 
 }  // namespace holdfast::kv

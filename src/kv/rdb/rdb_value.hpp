@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -44,12 +45,25 @@ enum Type : std::uint8_t {
   kStream5 = 27,  // of Redis 8.8
   kArray = 28,
 };
-inline constexpr unsigned kValkeyVersion = 80;  // the first version of the format in Valkey 9
+// In a file, these bytes stand where a type may stand.
+enum Opcode : std::uint8_t {
+  kKeyMetadata = 243,  // in Valkey: a migration of slots
+  kSlotInfo = 244,
+  kFunction = 245,
+  kModuleData = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kAuxiliary = 250,
+  kTableSizes = 251,
+  kExpiryMs = 252,
+  kExpirySeconds = 253,
+  kDatabase = 254,
+  kEndOfSnapshot = 255
+};
+// The first versions of the format in Redis 7.4 and in Valkey 9, whose fields can expire.
+inline constexpr unsigned kFieldExpiryVersion = 12;
+inline constexpr unsigned kValkeyVersion = 80;
 
-constexpr bool is_stream(unsigned type) {
-  return type == kStream || type == kStream2 || type == kStream3 || type == kStream4 ||
-         type == kStream5;
-}
 constexpr bool has_field_expiries(unsigned type) {
   return type >= kEarlyOrValkeyHash && type <= kExpiringHashListpack;
 }
@@ -61,19 +75,46 @@ void put_big(std::uint64_t number, unsigned bytes, std::string& out);
 void put_rdb_length(std::uint64_t length, std::string& out);
 void put_rdb_string(std::string_view value, std::string& out);
 
-// Writes the type and the value of a collection. Uses the oldest types that can hold it, which all
-// versions of Redis and Valkey can read.
-void put_rdb_collection(const Content& content, std::string& out);
+// After its type, a collection has a head, and then its items. An item is an element, or a string
+// in which elements are packed. A stream goes on after its items.
+struct RdbHead {
+  unsigned type = kRdbString;
+  unsigned version = 0;        // of the RDB format
+  std::uint64_t first_ms = 0;  // the earliest expiry of a field, if the type stores that
+  std::uint64_t count = 1;     // of the items
+};
+// Returns nullopt for a type that Holdfast does not have.
+std::optional<Type> holdfast_type_of(unsigned type);
+// REQUIRES: Holdfast has the type.
+RdbHead read_rdb_head(unsigned type, unsigned version, RdbReader& in);
+void put_rdb_head(const RdbHead& head, std::string& out);  // without the type
+
+// The sizes of strings that were skipped, without compression.
+struct SkippedSizes {
+  std::uint64_t all = 0;
+  std::uint64_t longest_element = 0;
+};
+// Adds an item to a collection of the head's type. If `content` is null, it skips the item without
+// keeping any of its strings in memory.
+SkippedSizes read_rdb_item(const RdbHead& head, RdbReader& in, Content* content);
 // Reads a value after its type, and returns a new entry for the key that never expires. `version`
 // is that of the RDB format. Fails `in` if the value is malformed, is an empty collection, or has a
 // type that Holdfast does not have.
 EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in);
 
+// Writes the type and the value of a collection. Uses the oldest types that can hold it, which all
+// versions of Redis and Valkey can read.
+void put_rdb_collection(const Content& content, std::string& out);
 void put_rdb_value(const collection::Stream& stream, std::string& out);
-collection::Stream read_rdb_stream(unsigned type, RdbReader& in);
-// These read the two halves of a stream: its entries, and all that follows them. The second one
-// returns the number of entries that the stream should have.
-void read_stream_entries(RdbReader& in, collection::Stream& stream);
-std::uint64_t read_stream_rest(unsigned type, RdbReader& in, collection::Stream& stream);
+
+// Adds the entries of a listpack, whose id is in `key`.
+void read_stream_item(std::string_view key, std::string_view listpack, RdbReader& in,
+                      collection::Stream& stream);
+struct StreamRest {
+  std::uint64_t count = 0;      // of the entries that the stream should have
+  std::uint64_t producers = 0;  // for the option IDMP of XADD, which Holdfast does not have
+};
+// Reads all that follows the items of a stream, or skips it if `stream` is null.
+StreamRest read_stream_rest(unsigned type, RdbReader& in, collection::Stream* stream);
 
 }  // namespace holdfast::kv

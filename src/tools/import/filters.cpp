@@ -37,7 +37,8 @@ std::optional<std::uint32_t> target_database_of(const kv::Call& call) {
 }
 
 bool is_stream_payload(std::string_view payload) {
-  return !payload.empty() && kv::rdb::is_stream(static_cast<unsigned char>(payload[0]));
+  return !payload.empty() &&
+         kv::holdfast_type_of(static_cast<unsigned char>(payload[0])) == kv::Type::kStream;
 }
 
 }  // namespace

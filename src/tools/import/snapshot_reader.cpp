@@ -12,22 +12,6 @@ namespace {
 
 constexpr std::size_t kSnapshotHeaderBytes = 9;  // the name of the server, and the version
 
-// The first byte of each part of an RDB file. Any other number is the type of a value.
-enum Opcode : std::uint8_t {
-  kKeyMetadata = 243,  // in Valkey: a migration of slots
-  kSlotInfo = 244,
-  kFunction = 245,
-  kModuleData = 247,
-  kIdleTime = 248,
-  kFrequency = 249,
-  kAuxiliary = 250,
-  kTableSizes = 251,
-  kExpiryMs = 252,
-  kExpirySeconds = 253,
-  kDatabase = 254,
-  kEndOfSnapshot = 255
-};
-
 // Redis reads -1 as no expiry, and any other time up to zero as one that has passed.
 std::uint64_t expiry_of(std::int64_t ms) {
   return ms == -1 ? 0 : static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 1));
@@ -58,12 +42,12 @@ SnapshotReader::SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut&
 void SnapshotReader::read(std::string_view file) {
   constexpr unsigned kFirstWithChecksum = 5;
   if (sink_ == nullptr) input_.begin_checksum();
-  key_.version = snapshot_version(in_.take(kSnapshotHeaderBytes)).value_or(0);
+  key_.version = snapshot_version(in_.raw(kSnapshotHeaderBytes)).value_or(0);
   if (key_.version == 0) in_.fail();
   for (;;) {
     key_.place = {.file = file, .offset = in_.offset(), .count = 1};
     const unsigned opcode = in_.byte();
-    if (opcode == kEndOfSnapshot) break;
+    if (opcode == kv::rdb::kEndOfSnapshot) break;
     if (read_opcode(opcode)) continue;
     key_.name = in_.string();
     read_value(opcode);
@@ -81,7 +65,7 @@ void SnapshotReader::read(std::string_view file) {
 void SnapshotReader::read_dumped(StoredKey key) {
   key_ = std::move(key);
   unsigned type = in_.byte();
-  if (type == kKeyMetadata) {
+  if (type == kv::rdb::kKeyMetadata) {
     metadata_ = read_key_metadata();
     type = in_.byte();
   }
@@ -89,6 +73,7 @@ void SnapshotReader::read_dumped(StoredKey key) {
 }
 
 bool SnapshotReader::read_opcode(unsigned opcode) {
+  using enum kv::rdb::Opcode;
   switch (opcode) {
     case kDatabase: {
       database_ = in_.length();

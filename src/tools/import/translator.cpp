@@ -21,7 +21,6 @@ using kv::same_word;
 using Views = std::vector<std::string_view>;
 
 constexpr std::size_t kPartBytesMax = 1 << 20;
-constexpr std::size_t kDumpFooterBytes = 10;
 
 // A command that has the same effect if its elements are spread over several commands.
 struct Variadic {
@@ -188,12 +187,10 @@ bool Translator::add_in_parts(const Place& place, const kv::Call& call) {
 
 bool Translator::add_dumped(StoredKey key, std::string_view payload) {
   if (!database_.is_selected()) return true;
-  if (payload.size() <= kDumpFooterBytes) return false;
-  const std::size_t body = payload.size() - kDumpFooterBytes;
-  kv::RdbReader footer(payload.substr(body), 0);
-  key.version = static_cast<unsigned>(footer.little(2));
-  if (footer.little(8) != kv::rdb_checksum(payload.substr(0, body + 2))) return false;
-  Input input(payload.substr(0, body));
+  const auto opened = kv::open_payload(payload);
+  if (!opened || opened->body.empty()) return false;
+  key.version = opened->version;
+  Input input(opened->body);
   Extremes unused;
   SnapshotReader(input, this, leave_out_, unused).read_dumped(std::move(key));
   return true;

@@ -1,47 +1,34 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "collection/stream.hpp"
+#include "kv/rdb/rdb_value.hpp"
 #include "tools/import/destination.hpp"
 #include "tools/import/input.hpp"
 
 namespace holdfast::tools::importing {
 
-// Reads the numbers and strings of the RDB format from an Input, and can copy their bytes. Unlike
-// kv::RdbReader, it need not have a whole value in memory. Throws CutOff and Failure.
-class RdbInput {
+// Reads the RDB format from an Input, and can copy the bytes. It need not have a whole value in
+// memory. Throws CutOff and Failure.
+class RdbInput final : public kv::RdbReader {
  public:
-  explicit RdbInput(Input& input) : input_(input) {}
+  explicit RdbInput(Input& input) : RdbReader({}, kStringBytesMax), input_(input) {}
 
   std::uint64_t offset() const { return input_.offset(); }
-  std::string_view take(std::size_t size);  // for a few bytes; valid until the next call
-  void pass(std::uint64_t size);
-  unsigned byte() { return static_cast<unsigned char>(take(1)[0]); }
-  std::uint64_t little(unsigned size);
-  std::uint64_t length() { return length(byte()); }
-  std::string string();
-
-  // The bytes before those of a string.
-  struct StringHead {
-    std::uint64_t stored;  // bytes that follow
-    std::uint64_t size;    // of the string
-    bool is_plain;         // it is neither compressed nor a number
-  };
-  StringHead string_head();
-  // Returns the size of the string.
-  std::uint64_t pass_string();
+  void pass(std::uint64_t size) override;
   // Skips data in the format in which modules write.
   void pass_module_data();
-  [[noreturn]] void fail() const;
 
   std::string* copy = nullptr;  // gets all bytes that are read
 
  private:
-  std::uint64_t length(unsigned first);
+  // For keys, names and the sources of scripts. A greater length is damage.
+  static constexpr std::size_t kStringBytesMax = 64 << 20;
+
+  std::string_view fetch(std::uint64_t size) override;  // the result is valid until the next call
+  void failed() override;
 
   Input& input_;
 };
@@ -72,17 +59,13 @@ class ValueReader {
 
  private:
   void read_string();
-  // `item` has a letter for each field of an element; see pass_item().
-  void read_items(unsigned type, std::size_t head_bytes, std::string_view item);
-  void pass_item(std::string_view item);
-  void read_stream(unsigned type);
-  void pass_stream_rest(unsigned type);
+  void read_collection(kv::RdbHead head);
   void pass_array();
-  void give_entries(std::uint64_t listpacks);
+  // These pass on the bytes that were read since the last part.
+  void give(const std::string& head, bool is_whole);
+  void give_items(const kv::RdbHead& head, bool is_whole);
   void give_groups(unsigned type);
   void give(const collection::Stream& part);
-  // Passes `head`, a count if there is one, and the bytes that were read since the last part.
-  void give(std::string head, std::optional<std::uint64_t> count, bool is_whole);
   bool is_part_full() const { return take_ && std::max(bytes_.size(), unpacked_) >= part_bytes_; }
 
   RdbInput& in_;
