@@ -6,13 +6,12 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <set>
 #include <stdexcept>
 
+#include "base/text_file.hpp"
 #include "cli/commands.hpp"
 #include "tls/authority.hpp"
 
@@ -25,11 +24,6 @@ struct CertsSettings {
   node::Options server;  // only --cluster and --cluster-name
   std::vector<std::string> hosts;
 };
-
-std::string read_file(const std::filesystem::path& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
 
 // Replaces the file at once, so that a server that reads it meanwhile gets a whole one. `mode` are
 // its permissions.
@@ -67,7 +61,8 @@ tls::Authority open_authority(const CertsSettings& settings) {
     write_credential(settings.folder, "ca", authority.credential());
     return authority;
   }
-  auto authority = tls::Authority::open({read_file(certificate), read_file(key)});
+  auto authority = tls::Authority::open(
+      {read_small_file(certificate).value_or(""), read_small_file(key).value_or("")});
   if (!authority) throw std::runtime_error(certificate.string() + ": " + authority.error());
   return std::move(*authority);
 }

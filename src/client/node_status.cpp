@@ -10,10 +10,8 @@ std::expected<Value, std::string> call(Connection& connection, const std::vector
                                        std::chrono::milliseconds timeout) {
   auto reply = connection.call(args, timeout);
   if (!reply) return std::unexpected(reply.error());
-  if (const auto* error = std::get_if<Value::Error>(&reply->value)) {
-    return std::unexpected(error->text);
-  }
-  return std::move(*reply);
+  if (reply->is_error()) return std::unexpected(*error_in(*reply));
+  return reply;
 }
 
 }  // namespace
@@ -45,17 +43,11 @@ std::expected<NodeStatus, std::string> as_status(std::expected<Value, std::strin
   return NodeStatus::of_pairs(*reply);
 }
 
-std::expected<NodeStatus, std::string> ask_for_status(const Address& address, const Access& access,
-                                                      const std::vector<std::string>& args,
-                                                      std::chrono::milliseconds timeout) {
-  return as_status(ask_node(address, access, args, timeout));
-}
-
 }  // namespace
 
 std::expected<NodeStatus, std::string> ask_status(const Address& address, const Access& access,
                                                   std::chrono::milliseconds timeout) {
-  return ask_for_status(address, access, {"RAFT", "STATUS"}, timeout);
+  return as_status(ask_node(address, access, {"RAFT", "STATUS"}, timeout));
 }
 
 std::expected<NodeStatus, std::string> ask_status(Connection& connection,
@@ -66,7 +58,7 @@ std::expected<NodeStatus, std::string> ask_status(Connection& connection,
 std::expected<NodeStatus, std::string> ask_status_and_digest(const Address& address,
                                                              const Access& access) {
   constexpr auto kTimeout = std::chrono::seconds(10);
-  return ask_for_status(address, access, {"RAFT", "STATUS", "DIGEST"}, kTimeout);
+  return as_status(ask_node(address, access, {"RAFT", "STATUS", "DIGEST"}, kTimeout));
 }
 
 std::expected<std::vector<NodeStatus>, std::string> ask_members(const Address& address,

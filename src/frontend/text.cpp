@@ -5,35 +5,13 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/escape.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::frontend {
 
-namespace {
-
-// Quotes an argument as Redis does in the output of MONITOR.
-std::string escaped(std::string_view text) {
-  std::string out = "\"";
-  for (const char byte : text) {
-    const auto code = static_cast<unsigned char>(byte);
-    const auto at = std::string_view("\n\r\t\a\b\"\\").find(byte);
-    if (at != std::string_view::npos) {
-      out += {'\\', std::string_view("nrtab\"\\")[at]};
-    } else if (code >= 0x20 && code < 0x7f) {
-      out += byte;
-    } else {
-      out += fmt::format("\\x{:02x}", code);
-    }
-  }
-  return out + '"';
-}
-
-}  // namespace
-
 std::string lower(std::string_view text) {
-  std::string result(text);
-  std::ranges::transform(result, result.begin(), kv::lower);
-  return result;
+  return kv::lower_case(text);
 }
 
 std::string shown_name(std::string_view name) {
@@ -62,7 +40,9 @@ std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
   constexpr std::uint64_t kMicrosPerSecond = 1'000'000;
   std::string line = fmt::format("{}.{:06} [{} {}]", unix_time_us / kMicrosPerSecond,
                                  unix_time_us % kMicrosPerSecond, database, sender);
-  for (const std::string_view word : words) line += ' ' + escaped(word);
+  for (const std::string_view word : words) {
+    line += " \"" + with_escapes(word, "\n\r\t\a\b\"\\") + '"';
+  }
   return line;
 }
 

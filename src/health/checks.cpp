@@ -8,6 +8,8 @@
 #include <functional>
 #include <utility>
 
+#include "health/text.hpp"
+
 namespace holdfast::health {
 
 namespace {
@@ -29,14 +31,6 @@ std::string time_text(std::uint64_t ms) {
     if (count >= 1.95) return fmt::format("{} {}", std::llround(count), name);
   }
   return fmt::format("{} ms", ms);
-}
-
-std::string size_text(std::uint64_t bytes) {
-  constexpr std::array kUnits{"KiB", "MiB", "GiB", "TiB"};
-  double amount = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
-  return fmt::format("{:.{}f} {}", amount, amount < 10 ? 1 : 0, kUnits[unit]);
 }
 
 // Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <cstdint>
+
+#include "base/escape.hpp"
 
 namespace holdfast::health {
 
@@ -31,11 +34,18 @@ std::string as_text(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
     const std::size_t length = printable_length(bytes);
-    if (length == 0) text += fmt::format("\\x{:02x}", static_cast<unsigned char>(bytes[0]));
-    text += bytes.substr(0, length);
+    text += length == 0 ? with_escapes(bytes.substr(0, 1)) : bytes.substr(0, length);
     bytes.remove_prefix(length == 0 ? 1 : length);
   }
   return text;
+}
+
+std::string size_text(std::uint64_t bytes) {
+  constexpr std::array kUnits{"KiB", "MiB", "GiB", "TiB"};
+  double amount = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
+  return fmt::format("{:.{}f} {}", amount, amount < 10 ? 1 : 0, kUnits[unit]);
 }
 
 }  // namespace holdfast::health

@@ -5,7 +5,6 @@
 #include <set>
 #include <thread>
 
-#include "base/overload.hpp"
 #include "client/connection.hpp"
 
 namespace holdfast::cli {
@@ -17,12 +16,8 @@ using resp::Value;
 constexpr auto kPoll = std::chrono::milliseconds(10);
 
 std::string as_text(const Value& reply) {
-  return std::visit(Overload{[](const Value::Status& status) { return status.text; },
-                             [](const Value::Error& error) { return "(error) " + error.text; },
-                             [](const Value::Bulk& bulk) { return bulk.bytes; },
-                             [](std::int64_t number) { return std::to_string(number); },
-                             [](const auto&) { return std::string("(nil)"); }},
-                    reply.value);
+  if (reply.is_error()) return "(error) " + *client::error_in(reply);
+  return std::holds_alternative<Value::Null>(reply.value) ? "(nil)" : client::text_in(reply);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/escape.hpp"
 #include "base/integer.hpp"
 #include "kv/core/call.hpp"
 #include "kv/core/memory_amount.hpp"
@@ -60,20 +61,6 @@ std::optional<std::string> parse_cache_prefix(std::string_view text) {
   return prefix;
 }
 
-std::string escaped_prefix(std::string_view prefix) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char c : prefix) {
-    const auto byte = static_cast<std::uint8_t>(c);
-    if (byte > ' ' && byte <= '~' && !kEscapedInPrefix.contains(c)) {
-      text += c;
-    } else {
-      text += {'\\', 'x', kDigits[byte / 16U], kDigits[byte % 16U]};
-    }
-  }
-  return text;
-}
-
 // Returns why the value is refused, or null.
 const char* set_cache_field(std::string_view name, std::string_view value, CacheRule& rule) {
   if (name == "db") {
@@ -127,7 +114,8 @@ std::expected<CacheRule, std::string> parse_cache(const std::vector<std::string_
 
 std::string CacheRule::scope_text() const {
   const std::string database = "db=" + (scope.database ? std::to_string(*scope.database) : "*");
-  return scope.prefix.empty() ? database : database + " prefix=" + escaped_prefix(scope.prefix);
+  if (scope.prefix.empty()) return database;
+  return database + " prefix=" + with_escapes(scope.prefix, {}, kEscapedInPrefix);
 }
 
 std::string CacheRule::text(char separator) const {

@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/escape.hpp"
 #include "base/overload.hpp"
 #include "kv/acl/users.hpp"
 #include "kv/machine/transaction.hpp"
@@ -128,17 +129,7 @@ Content describe(const raft::Entry& entry) {
 }  // namespace
 
 std::string readable(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes.substr(0, kArgumentShown)) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (byte == '"' || byte == '\\') {
-      text += {'\\', byte};
-    } else if (code >= 0x20 && code < 0x7f) {
-      text += byte;
-    } else {
-      text += fmt::format("\\x{:02x}", code);
-    }
-  }
+  std::string text = with_escapes(bytes.substr(0, kArgumentShown), "\"\\");
   if (bytes.size() > kArgumentShown) text += fmt::format("… ({} bytes)", bytes.size());
   return text;
 }

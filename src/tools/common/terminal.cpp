@@ -30,10 +30,7 @@ std::string in_quotes(std::string_view bytes) {
 }
 
 std::string bytes_text(std::uint64_t bytes) {
-  const auto number = static_cast<double>(bytes);
-  if (number >= 1e9) return fmt::format("{:.1f} GB", number / 1e9);
-  if (number >= 1e6) return fmt::format("{:.1f} MB", number / 1e6);
-  return fmt::format("{} bytes", bytes);
+  return bytes < 1024 ? fmt::format("{} bytes", bytes) : health::size_text(bytes);
 }
 
 StatusLine::StatusLine(Environment& environment)

@@ -1,21 +1,17 @@
 #include "tools/watch/printer.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <boost/locale/utf.hpp>
+#include <span>
+
+#include "base/escape.hpp"
 
 namespace holdfast::tools::watching {
 namespace {
 
 namespace utf = boost::locale::utf;
-
-std::string in_hex(std::string_view bytes, std::string_view before_each) {
-  std::string text;
-  for (const char byte : bytes) {
-    text += fmt::format("{}{:02x}", before_each, static_cast<unsigned char>(byte));
-  }
-  return text;
-}
 
 // Returns a string of JSON, or one that redis-cli reads. JSON has no string for bytes that are not
 // UTF-8, so these become an object.
@@ -25,17 +21,16 @@ std::string as_string(std::string_view bytes, bool json) {
     const auto* end = rest.begin();
     const utf::code_point code = utf::utf_traits<char>::decode(end, rest.end());
     const bool is_valid = code != utf::illegal && code != utf::incomplete;
-    if (!is_valid && json) return R"({"hex":")" + in_hex(bytes, "") + "\"}";
+    if (!is_valid && json) {
+      return fmt::format(R"({{"hex":"{:02x}"}})", fmt::join(std::as_bytes(std::span(bytes)), ""));
+    }
     const std::string_view character(rest.begin(), is_valid ? end : rest.begin() + 1);
     rest.remove_prefix(character.size());
-    if (code == '"' || code == '\\') {
-      text += {'\\', character[0]};
-    } else if (code == '\n') {
-      text += "\\n";
-    } else if (!is_valid || code < ' ' || (code >= 0x7f && code < 0xa0)) {
-      text += json ? fmt::format("\\u{:04x}", code) : in_hex(character, "\\x");
+    const bool is_control = code != '\n' && (code < ' ' || (code >= 0x7f && code < 0xa0));
+    if (json && is_control) {
+      text += fmt::format("\\u{:04x}", code);
     } else {
-      text += character;
+      text += is_valid && code >= 0xa0 ? character : with_escapes(character, "\"\\\n");
     }
   }
   return text + '"';

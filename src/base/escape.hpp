@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace holdfast {
+
+// Returns printable ASCII. The bytes in `named` are written as in C, such as \n and \". Those in
+// `unwanted`, and all others that are not printable, are written as \xNN.
+inline std::string with_escapes(std::string_view bytes, std::string_view named = {},
+                                std::string_view unwanted = {}) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  for (const char c : bytes) {
+    const auto code = static_cast<unsigned char>(c);
+    if (named.contains(c)) {
+      const std::size_t at = std::string_view("\n\r\t\a\b").find(c);
+      text += {'\\', at == std::string_view::npos ? c : "nrtab"[at]};
+    } else if (code >= ' ' && code <= '~' && !unwanted.contains(c)) {
+      text += c;
+    } else {
+      text += {'\\', 'x', kDigits[code / 16U], kDigits[code % 16U]};
+    }
+  }
+  return text;
+}
+
+}  // namespace holdfast
