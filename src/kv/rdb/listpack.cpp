@@ -52,7 +52,17 @@ std::size_t bytes_of_length(std::size_t length) {
   return length <= 127 ? 1 : length < 16383 ? 2 : length < 2097151 ? 3 : length < 268435455 ? 4 : 5;
 }
 
+// The lengths 2^14 - 1, 2^21 - 1 and 2^28 - 1 begin with a needless zero byte, which Redis 8.8 and
+// Valkey 9.1 leave out.
+bool has_needless_byte(std::size_t length) {
+  return length > 128 && bytes_of_length(length) > bytes_of_length(length - 1);
+}
+
 }  // namespace
+
+bool Listpack::is_disputed(std::string_view text) {
+  return text.size() >= 4096 && has_needless_byte(head_of(text).size() + text.size());
+}
 
 std::size_t Listpack::bytes_of(std::string_view text) {
   const std::string head = head_of(text);
@@ -65,8 +75,10 @@ void Listpack::add(std::string_view text) {
   bytes_ += head_of(text);
   if (is_string(std::string_view(bytes_).substr(begin))) bytes_ += text;
   const std::size_t length = bytes_.size() - begin;
-  for (std::size_t i = bytes_of_length(length); i-- > 0;) {
-    const bool is_first = i + 1 == bytes_of_length(length);
+  const bool is_short = has_short_lengths_ && has_needless_byte(length);
+  const std::size_t bytes = bytes_of_length(length) - (is_short ? 1 : 0);
+  for (std::size_t i = bytes; i-- > 0;) {
+    const bool is_first = i + 1 == bytes;
     bytes_ += static_cast<char>((length >> 7 * i & 0x7f) | (is_first ? 0 : 0x80));
   }
   ++count_;
@@ -130,14 +142,9 @@ std::string_view PackedReader::next_of_listpack() {
   } else {
     in_.fail();
   }
-  // The lengths 2^14 - 1, 2^21 - 1 and 2^28 - 1 begin with a needless zero byte, which Redis 8.8
-  // and Valkey 9.1 leave out.
   const std::size_t length = before - in_.remaining();
-  const std::size_t bytes = bytes_of_length(length);
-  const bool may_be_short =
-      reads_short_lengths_ && bytes > bytes_of_length(length - 1) && bytes > 2;
-  const bool is_short = in_.byte() != 0 && may_be_short;
-  in_.raw(bytes - (is_short ? 2 : 1));
+  const bool is_short = in_.byte() != 0 && reads_short_lengths_ && has_needless_byte(length);
+  in_.raw(bytes_of_length(length) - (is_short ? 2 : 1));
   return text;
 }
 

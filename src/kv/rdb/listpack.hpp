@@ -15,7 +15,11 @@ class Listpack {
  public:
   static constexpr std::size_t kEmptyBytes = 7;
   static std::size_t bytes_of(std::string_view text);  // that a string takes in a listpack
+  // Servers disagree on how a string of 16,378, 2,097,146 or 268,435,450 bytes ends, and each
+  // misreads the other form. Redis 8.8 and Valkey 9.1 have short lengths.
+  static bool is_disputed(std::string_view text);
 
+  explicit Listpack(bool has_short_lengths = false) : has_short_lengths_(has_short_lengths) {}
   void add(std::string_view text);
   void add(std::int64_t number) { add(IntegerText(number).view()); }
   void append(const Listpack& other);  // all strings of the other one
@@ -25,6 +29,7 @@ class Listpack {
  private:
   std::string bytes_ = std::string(kEmptyBytes - 1, '\0');  // with the header, without the end
   std::size_t count_ = 0;
+  bool has_short_lengths_;
 };
 
 // Reads the strings of a listpack, or of a ziplist, which older versions of Redis used.

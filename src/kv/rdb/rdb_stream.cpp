@@ -159,56 +159,6 @@ void read_group(unsigned type, Stream* stream, RdbReader& in) {
   if (stream != nullptr && !stream->groups.emplace(name, std::move(group)).second) in.fail();
 }
 
-void put_entries(const Stream& stream, std::string& out) {
-  constexpr std::uint64_t kEntriesMax = 100;
-  constexpr std::size_t kBytesMax = 4096;
-  const auto fields_of = [](const Stream::Entry& entry) {
-    std::array<std::vector<std::string>, 2> fields;  // names and values
-    entry.fields.visit([&](std::string_view name, std::string_view value) {
-      fields[0].emplace_back(name);
-      fields[1].emplace_back(value);
-    });
-    return fields;
-  };
-  std::string listpacks;
-  std::uint64_t count = 0;
-  for (std::uint64_t begin = 0; begin < stream.count(); ++count) {
-    const StreamId first = stream.at(begin).id;
-    const std::vector<std::string> names = fields_of(stream.at(begin))[0];
-    Listpack entries;
-    std::uint64_t size = 0;
-    const std::uint64_t size_max = std::min(kEntriesMax, stream.count() - begin);
-    stream.visit(begin, size_max, collection::Direction::kForward, [&](const Stream::Entry& entry) {
-      const auto fields = fields_of(entry);
-      const bool is_same = fields[0] == names;
-      entries.add(static_cast<std::int64_t>(is_same ? kHasSameFields : 0));
-      entries.add(static_cast<std::int64_t>(entry.id.ms - first.ms));
-      entries.add(static_cast<std::int64_t>(entry.id.seq - first.seq));
-      const auto fields_count = static_cast<std::int64_t>(names.size());
-      if (!is_same) entries.add(static_cast<std::int64_t>(fields[0].size()));
-      for (std::size_t i = 0; i < fields[0].size(); ++i) {
-        if (!is_same) entries.add(fields[0][i]);
-        entries.add(fields[1][i]);
-      }
-      entries.add(is_same ? fields_count + 3 : static_cast<std::int64_t>(2 * fields[0].size() + 4));
-      ++size;
-      return entries.bytes() < kBytesMax;
-    });
-    Listpack listpack;
-    listpack.add(static_cast<std::int64_t>(size));
-    listpack.add(std::int64_t{0});
-    listpack.add(static_cast<std::int64_t>(names.size()));
-    for (const std::string& name : names) listpack.add(name);
-    listpack.add(std::int64_t{0});
-    listpack.append(entries);
-    put_rdb_string(key_of(first), listpacks);
-    put_rdb_string(listpack.finish(), listpacks);
-    begin += size;
-  }
-  put_rdb_length(count, out);
-  out += listpacks;
-}
-
 void put_group(const std::string& name, const ConsumerGroup& group, std::string& out) {
   put_rdb_string(name, out);
   put_id(group.last_delivered, out);
@@ -231,12 +181,76 @@ void put_group(const std::string& name, const ConsumerGroup& group, std::string&
 
 }  // namespace
 
+std::uint64_t put_items(const RdbHead& head, const Stream& stream, std::string& out) {
+  constexpr std::uint64_t kEntriesMax = 100;
+  constexpr std::size_t kBytesMax = 4096;
+  const auto fields_of = [](const Stream::Entry& entry) {
+    std::array<std::vector<std::string>, 2> fields;  // names and values
+    entry.fields.visit([&](std::string_view name, std::string_view value) {
+      fields[0].emplace_back(name);
+      fields[1].emplace_back(value);
+    });
+    return fields;
+  };
+  std::uint64_t count = 0;
+  for (std::uint64_t begin = 0; begin < stream.count(); ++count) {
+    const StreamId first = stream.at(begin).id;
+    const std::vector<std::string> names = fields_of(stream.at(begin))[0];
+    Listpack entries(head.has_short_lengths);
+    std::uint64_t size = 0;
+    const std::uint64_t size_max = std::min(kEntriesMax, stream.count() - begin);
+    stream.visit(begin, size_max, collection::Direction::kForward, [&](const Stream::Entry& entry) {
+      const auto fields = fields_of(entry);
+      const bool is_same = fields[0] == names;
+      entries.add(static_cast<std::int64_t>(is_same ? kHasSameFields : 0));
+      entries.add(static_cast<std::int64_t>(entry.id.ms - first.ms));
+      entries.add(static_cast<std::int64_t>(entry.id.seq - first.seq));
+      const auto fields_count = static_cast<std::int64_t>(names.size());
+      if (!is_same) entries.add(static_cast<std::int64_t>(fields[0].size()));
+      for (std::size_t i = 0; i < fields[0].size(); ++i) {
+        if (!is_same) entries.add(fields[0][i]);
+        entries.add(fields[1][i]);
+      }
+      entries.add(is_same ? fields_count + 3 : static_cast<std::int64_t>(2 * fields[0].size() + 4));
+      ++size;
+      return entries.bytes() < kBytesMax;
+    });
+    Listpack listpack(head.has_short_lengths);
+    listpack.add(static_cast<std::int64_t>(size));
+    listpack.add(std::int64_t{0});
+    listpack.add(static_cast<std::int64_t>(names.size()));
+    for (const std::string& name : names) listpack.add(name);
+    listpack.add(std::int64_t{0});
+    listpack.append(entries);
+    put_rdb_string(key_of(first), out);
+    put_rdb_string(listpack.finish(), out);
+    begin += size;
+  }
+  return count;
+}
+
 void put_rdb_value(const Stream& stream, std::string& out) {
+  std::string items;
   out += static_cast<char>(kStream2);
-  put_entries(stream, out);
-  put_rdb_length(stream.count(), out);
+  put_rdb_length(put_items({}, stream, items), out);
+  out += items;
+  put_stream_rest(stream, stream.count(), stream.count() == 0 ? StreamId() : stream.at(0).id, out);
+}
+
+bool has_disputed_string(const Stream& stream) {
+  bool has = false;
+  stream.visit(0, stream.count(), collection::Direction::kForward, [&](const Stream::Entry& entry) {
+    entry.fields.visit([&](std::string_view name, std::string_view value) {
+      has = has || Listpack::is_disputed(name) || Listpack::is_disputed(value);
+    });
+  });
+  return has;
+}
+
+void put_stream_rest(const Stream& stream, std::uint64_t count, StreamId first, std::string& out) {
+  put_rdb_length(count, out);
   put_id(stream.last_id, out);
-  put_id(stream.count() == 0 ? StreamId() : stream.at(0).id, out);
+  put_id(first, out);
   put_id(stream.max_deleted_id, out);
   put_rdb_length(stream.entries_added, out);
   put_rdb_length(stream.groups.size(), out);

@@ -1,6 +1,7 @@
 #include "kv/rdb/rdb_value.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <limits>
@@ -198,47 +199,59 @@ class ItemReader {
   SkippedSizes skipped_;
 };
 
-void put_rdb_value(const collection::List& list, std::string& out) {
-  out += static_cast<char>(kList);
-  put_rdb_length(list.count(), out);
+std::uint64_t put_items(const RdbHead& /*head*/, const collection::List& list, std::string& out) {
   list.visit(0, list.count(), collection::Direction::kForward,
              [&](std::string_view element) { put_rdb_string(element, out); });
+  return list.count();
 }
 
-void put_rdb_value(const collection::Set& set, std::string& out) {
-  out += static_cast<char>(kSet);
-  put_rdb_length(set.count(), out);
+std::uint64_t put_items(const RdbHead& /*head*/, const collection::Set& set, std::string& out) {
   set.visit(0, set.count(), [&](std::string_view member) { put_rdb_string(member, out); });
+  return set.count();
 }
 
-void put_rdb_value(const collection::SortedSet& set, std::string& out) {
-  out += static_cast<char>(kSortedSet);
-  put_rdb_length(set.count(), out);
+std::uint64_t put_items(const RdbHead& /*head*/, const collection::SortedSet& set,
+                        std::string& out) {
   set.visit(0, set.count(), collection::Direction::kForward,
             [&](const collection::SortedSet::Member& member) {
               put_rdb_string(member.name, out);
               put_little(std::bit_cast<std::uint64_t>(member.score), 8, out);
             });
+  return set.count();
 }
 
-void put_rdb_value(const collection::Hash& hash, std::string& out) {
-  const std::uint64_t first_ms = hash.next_expiry_ms().value_or(0);
-  out += static_cast<char>(first_ms == 0 ? kHash : kExpiringHash);
-  if (first_ms != 0) put_little(first_ms, 8, out);
-  put_rdb_length(hash.count(), out);
+std::uint64_t put_items(const RdbHead& head, const collection::Hash& hash, std::string& out) {
   hash.visit(0, hash.count(), [&](const collection::Hash::Field& field) {
-    if (first_ms != 0) {
-      put_rdb_length(field.expires_ms == 0 ? 0 : field.expires_ms - first_ms + 1, out);
-    }
+    const std::uint64_t ms = field.expires_ms;
+    if (head.type == kExpiringHash) put_rdb_length(ms == 0 ? 0 : ms - head.first_ms + 1, out);
     put_rdb_string(field.name, out);
     put_rdb_string(field.value.view(), out);
+    if (head.type == kEarlyOrValkeyHash) put_little(ms == 0 ? UINT64_MAX : ms, 8, out);
   });
+  return hash.count();
 }
 
 }  // namespace
 
+RdbHead rdb_head_of(const Content& content) {
+  constexpr std::array<unsigned, kTypeCount> kTypes{kRdbString, kList, kSet,
+                                                    kSortedSet, kHash, kStream2};
+  const auto* hash = find_in<collection::Hash>(content);
+  const std::uint64_t first_ms = hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
+  const unsigned type = kTypes.at(static_cast<std::size_t>(type_of(content)));
+  return {first_ms == 0 ? type : unsigned{kExpiringHash}, 0, first_ms, count_in(content)};
+}
+
+std::uint64_t put_rdb_items(const RdbHead& head, const Content& content, std::string& out) {
+  return with_collection(content, [&](const auto& value) { return put_items(head, value, out); });
+}
+
 void put_rdb_collection(const Content& content, std::string& out) {
-  with_collection(content, [&](const auto& collection) { put_rdb_value(collection, out); });
+  if (const auto* stream = find_in<collection::Stream>(content)) return put_rdb_value(*stream, out);
+  const RdbHead head = rdb_head_of(content);
+  out += static_cast<char>(head.type);
+  put_rdb_head(head, out);
+  put_rdb_items(head, content, out);
 }
 
 std::optional<Type> holdfast_type_of(unsigned type) {

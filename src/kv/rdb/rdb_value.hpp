@@ -79,9 +79,10 @@ void put_rdb_string(std::string_view value, std::string& out);
 // in which elements are packed. A stream goes on after its items.
 struct RdbHead {
   unsigned type = kRdbString;
-  unsigned version = 0;        // of the RDB format
-  std::uint64_t first_ms = 0;  // the earliest expiry of a field, if the type stores that
-  std::uint64_t count = 1;     // of the items
+  unsigned version = 0;            // of the RDB format
+  std::uint64_t first_ms = 0;      // the earliest expiry of a field, if the type stores that
+  std::uint64_t count = 1;         // of the items
+  bool has_short_lengths = false;  // for writing; see Listpack
 };
 // Returns nullopt for a type that Holdfast does not have.
 std::optional<Type> holdfast_type_of(unsigned type);
@@ -106,6 +107,18 @@ EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version
 // versions of Redis and Valkey can read.
 void put_rdb_collection(const Content& content, std::string& out);
 void put_rdb_value(const collection::Stream& stream, std::string& out);
+
+// With these, a collection can be written in parts. rdb_head_of() chooses the type as above, and
+// counts the elements. put_rdb_items() returns the number of items. Under the type kHash, fields
+// lose their expiries, and kEarlyOrValkeyHash has Valkey's meaning.
+RdbHead rdb_head_of(const Content& content);
+std::uint64_t put_rdb_items(const RdbHead& head, const Content& content, std::string& out);
+std::uint64_t put_items(const RdbHead& head, const collection::Stream& stream, std::string& out);
+// `count` and `first` describe all entries, also those that are no longer in `stream`.
+void put_stream_rest(const collection::Stream& stream, std::uint64_t count,
+                     collection::StreamId first, std::string& out);
+// Whether a name or a value is one of which Listpack::is_disputed() speaks.
+bool has_disputed_string(const collection::Stream& stream);
 
 // Adds the entries of a listpack, whose id is in `key`.
 void read_stream_item(std::string_view key, std::string_view listpack, RdbReader& in,
