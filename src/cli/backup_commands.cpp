@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <iostream>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -10,6 +11,7 @@
 #include "cli/settings/values.hpp"
 #include "server/entry_watch.hpp"
 #include "tools/backup/backup.hpp"
+#include "tools/backup/export.hpp"
 
 namespace holdfast::cli {
 
@@ -80,6 +82,33 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
   command.add_option("--cluster-name", options.cluster_name,
                      "The name that `holdfast server` will get. This\ncommand only checks it, and "
                      "does not store it");
+}
+
+void add_export_options(CLI::App& command, tools::ExportOptions& options) {
+  command
+      .add_option("--prefix", options.prefixes,
+                  "Only the keys that begin with this text, and no\nfunctions. It may be repeated")
+      ->allow_extra_args(false)
+      ->type_name("TEXT");
+  command
+      .add_option_function<std::string>(
+          "--format", [&options](const std::string& name) { options.is_rdb = name == "rdb"; },
+          "commands, or rdb: a file that Redis 7 and 8 and\nValkey load as their dump.rdb")
+      ->transform(CLI::IsMember({"commands", "rdb"}, CLI::ignore_case).description(""))
+      ->type_name("FORMAT")
+      ->default_str("commands");
+  std::map<std::string, const tools::ExportServer*> servers;
+  for (const tools::ExportServer& one : tools::kExportServers) servers.emplace(one.name, &one);
+  command
+      .add_option_function<std::string>(
+          "--for",
+          [&options, servers](const std::string& name) { options.server = servers.at(name); },
+          "The server for the RDB file, if no file suits all:\n"
+          "redis-7.0 (to 7.2), redis-7.4 (to 8.6), redis-8.8,\nvalkey-9.0 or valkey-9.1")
+      ->transform(CLI::IsMember(servers, CLI::ignore_case).description(""))
+      ->type_name("SERVER");
+  command.add_flag("--drop-field-expiries", options.drops_field_expiries,
+                   "In the RDB file, the fields of hashes never expire");
 }
 
 }  // namespace
@@ -180,7 +209,7 @@ void add_export_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("export",
                                          "Write the keys and values of a running cluster, or\n"
                                          "of a backup, as commands for `holdfast import` and\n"
-                                         "`redis-cli --pipe`.\n"
+                                         "`redis-cli --pipe`, or as an RDB file.\n"
                                          "Exit code 3: the backup is damaged");
   const auto settings = std::make_shared<tools::ExportOptions>();
   command->add_option("FILE", settings->file,
@@ -189,7 +218,11 @@ void add_export_command(CLI::App& app, int& exit_code) {
   as_path(
       command->add_option("-o,--output", settings->output, "Write to this file instead of stdout"))
       ->type_name("FILE");
+  add_export_options(*command, *settings);
   command->callback([command, settings, endpoints, &exit_code] {
+    if (!settings->is_rdb && (settings->server != nullptr || settings->drops_field_expiries)) {
+      throw CLI::ValidationError("--for and --drop-field-expiries need --format rdb");
+    }
     settings->has_endpoints = command->count("--endpoints") > 0;
     exit_code = tools::run_in_process([&](tools::Environment& environment) {
       return tools::export_data(environment, *endpoints, *settings);

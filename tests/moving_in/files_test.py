@@ -201,6 +201,12 @@ class Formats(Files):
             self.assertIn(setting, self.refused(snapshot(GREETING, part)))
             self.assertIn(setting, self.refused(encoded("SET a 1", command)))
 
+    def test_LengthAboveAnyLimit_IsDamageBeforeItsBytesAreRead(self):
+        huge = b"\x81" + struct.pack(">Q", 9 << 30)
+        for part in (b"\0" + huge, b"\1\1l\1" + huge, b"\x10\1h" + huge, b"\0\1s\xc3" + huge + huge):
+            output = self.refused(snapshot(part), "--allow-truncated")
+            self.assertIn(f"damaged before offset {9 + len(part)}", output)
+
     def test_ElementsOfTheLargestSize_Arrive(self):
         longest = os.urandom(VALUE_BYTES)
         self.load(snapshot(b"\0\1s" + string(longest), b"\1\1l\3\1a" + string(longest) + b"\1b"))

@@ -39,12 +39,6 @@ struct RestoreOptions {
   ReplayOptions replay = {};
 };
 
-struct ExportOptions {
-  std::string file;  // the backup to export; if empty, the running cluster is exported
-  std::string output = "-";
-  bool has_endpoints = false;  // on the command line
-};
-
 struct LogOptions {
   std::string dir;
   std::string from, until;
@@ -67,6 +61,5 @@ int print_log(Environment& environment, const LogOptions& options);
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
 int restore(Environment& environment, const RestoreOptions& options);
-int export_data(Environment& environment, const Endpoints& endpoints, ExportOptions options);
 
 }  // namespace holdfast::tools

@@ -1,17 +1,22 @@
+#include "tools/backup/export.hpp"
+
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "kv/acl/users.hpp"
+#include "kv/store/feeds.hpp"
 #include "resp/reply_writer.hpp"
-#include "tools/backup/backup.hpp"
 #include "tools/backup/backup_fetch.hpp"
 #include "tools/backup/backup_streams.hpp"
+#include "tools/backup/rdb_export.hpp"
+#include "tools/common/terminal.hpp"
 #include "tools/import/rebuild_commands.hpp"
 
 namespace holdfast::tools {
@@ -20,83 +25,142 @@ namespace {
 
 constexpr std::size_t kBufferBytes = 256 << 10;
 
-// Writes the commands that rebuild a backup.
-class Output {
+// Writes the keys and the functions of a backup in one of the two formats.
+class Export {
  public:
-  explicit Output(const BackupOutput& destination) : destination_(destination) {
-    if (!destination.is_stream()) draft_.emplace(destination.draft());
+  Export(Environment& environment, const ExportOptions& options, const BackupOutput& destination)
+      : environment_(environment), options_(options), destination_(destination) {
+    if (options.is_rdb) rdb_.emplace(options, environment.unix_ms());
   }
 
-  // Writes the next keys to this database. A client begins with database 0.
+  // The first pass finds all reasons to refuse, so nothing is written of a damaged backup.
+  void run(storage::File& backup, const std::string& name) {
+    const BackupSummary summary =
+        or_throw(read_backup(backup, name, [&](std::uint32_t database, const kv::Pair& pair) {
+          show_progress("reading", pair);
+          if (rdb_ && is_chosen(pair.key)) rdb_->survey(database, pair);
+        }));
+    if (!feeds_.restore(summary.state.feeds)) throw damage(name + " has malformed feeds");
+    if (rdb_) rdb_->put_header(buffer_);
+    if (!destination_.is_stream()) draft_.emplace(destination_.draft());
+    total_bytes_ = std::exchange(done_bytes_, 0);
+    or_throw(read_backup(
+        backup, name, [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
+        [&](const kv::ScriptSource& script) { add(script); }));
+    if (rdb_) {
+      buffer_ += static_cast<char>(kv::rdb::kEndOfSnapshot);
+      kv::put_little(kv::rdb_checksum(buffer_, checksum_), 8, buffer_);
+    }
+    write_buffer();
+    draft_ ? destination_.deliver(*draft_) : destination_.finish();
+    name_what_is_left_out(summary.state);
+    environment_.notice(fmt::format("exported {} keys, up to log entry {}", keys_,
+                                    summary.file.meta.last.index.value()));
+  }
+
+ private:
+  bool is_chosen(std::string_view key) const {
+    const auto begins_key = [&](const std::string& prefix) { return key.starts_with(prefix); };
+    return options_.prefixes.empty() || std::ranges::any_of(options_.prefixes, begins_key);
+  }
+
+  void show_progress(std::string_view activity, const kv::Pair& pair) {
+    done_bytes_ += pair.key.size() + pair.value.size();
+    line_.show_progress(activity, done_bytes_, total_bytes_);
+  }
+
+  void add(std::uint32_t database, const kv::Pair& pair) {
+    show_progress("exporting", pair);
+    if (!is_chosen(pair.key)) return;
+    const kv::Feed* feed =
+        pair.type == kv::Type::kStream ? feeds_.find(database, pair.key) : nullptr;
+    const auto say_of_feed = [&](std::string_view text) {
+      if (!pair.is_complete) return;
+      environment_.notice(
+          fmt::format("the feed {} in database {} {}", in_quotes(pair.key), database, text));
+    };
+    // Nothing would ever delete the stream of a feed with a TTL, such as that of `holdfast watch`.
+    if (feed != nullptr && feed->ttl_s != 0) return say_of_feed("is temporary, and not exported");
+    if (feed != nullptr && !options_.prefixes.empty()) return say_of_feed("is not exported");
+    if (rdb_) {
+      rdb_->put(database, pair, buffer_);
+    } else {
+      select(database);
+      if (!commands_.put(pair, feed != nullptr, buffer_)) {
+        return say_of_feed("is not exported, because RESTORE can't take it. --format rdb has it");
+      }
+    }
+    if (feed != nullptr) {
+      say_of_feed("becomes a plain stream. Where that feed exists, it stays as it is");
+    }
+    if (pair.is_complete) ++keys_;
+    if (buffer_.size() >= kBufferBytes) write_buffer();
+  }
+
+  // A client begins with database 0.
   void select(std::uint32_t database) {
     if (database == std::exchange(database_, database)) return;
     resp::write_request(std::array<std::string_view, 2>{"SELECT", std::to_string(database)},
                         buffer_);
   }
 
-  void add(const kv::Pair& pair) {
-    keys_.put(pair, buffer_);
-    if (buffer_.size() >= kBufferBytes) write_buffer();
-  }
-
   // Leaves out the scripts that only EVAL has kept, because clients send them again.
-  void load(const kv::ScriptSource& script) {
+  void add(const kv::ScriptSource& script) {
+    if (!script.is_library && script.used) return;
+    (script.is_library ? has_functions_ : has_scripts_) = true;
+    if (!options_.prefixes.empty()) return;
+    if (rdb_) return RdbExport::put(script, buffer_);
     const std::array<std::string_view, 4> library{"FUNCTION", "LOAD", "REPLACE", script.source};
     const std::array<std::string_view, 3> loaded{"SCRIPT", "LOAD", script.source};
-    if (script.is_library) {
-      resp::write_request(library, buffer_);
-    } else if (!script.used) {
-      resp::write_request(loaded, buffer_);
-    }
+    script.is_library ? resp::write_request(library, buffer_)
+                      : resp::write_request(loaded, buffer_);
   }
 
-  void finish() {
-    write_buffer();
-    draft_ ? destination_.deliver(*draft_) : destination_.finish();
-  }
-
- private:
   void write_buffer() {
+    if (rdb_) checksum_ = kv::rdb_checksum(buffer_, checksum_);
     draft_ ? or_throw(draft_->append(buffer_)) : destination_.write(buffer_);
     buffer_.clear();
   }
 
+  void name_what_is_left_out(const kv::StateHeader& state) const {
+    constexpr std::uint32_t kDatabasesOfRedis = 16;
+    const auto say_if = [&](bool holds, const std::string& text) {
+      if (holds) environment_.notice(text);
+    };
+    kv::Users users;
+    say_if(!state.users.empty() && users.restore(state.users) && users.changed_at(),
+           "users are not exported; ACL LIST shows them");
+    say_if(state.key_events.bits() != 0, "the setting notify-keyspace-events is not exported");
+    say_if(!state.caches.is_default(), "the settings caches and maxmemory-policy are not exported");
+    say_if(!options_.prefixes.empty() && (has_functions_ || has_scripts_),
+           "with --prefix, functions and scripts are not exported");
+    if (!rdb_) return;
+    say_if(options_.prefixes.empty() && has_scripts_,
+           "Redis and Valkey don't load the scripts of SCRIPT LOAD from a file; load them again");
+    say_if(options_.drops_field_expiries && rdb_->has_expiring_fields(),
+           "in the file, the fields of hashes never expire");
+    say_if(rdb_->highest_database() >= kDatabasesOfRedis,
+           fmt::format("the server needs --databases {} to load the file",
+                       rdb_->highest_database() + 1));
+  }
+
+  Environment& environment_;
+  const ExportOptions& options_;
   const BackupOutput& destination_;
+  StatusLine line_{environment_};
+  std::uint64_t done_bytes_ = 0;
+  std::uint64_t total_bytes_ = 0;
+  kv::Feeds feeds_;
+  std::optional<RdbExport> rdb_;  // without it, the format is that of commands_
+  importing::RebuildCommands commands_;
+  std::uint32_t database_ = 0;  // that the commands have selected
   std::optional<storage::SnapshotDraft> draft_;
-  importing::RebuildCommands keys_;
   std::string buffer_;
-  std::uint32_t database_ = 0;
+  std::uint64_t checksum_ = 0;  // of the bytes before the buffer
+  std::uint64_t keys_ = 0;
+  bool has_functions_ = false;
+  bool has_scripts_ = false;
 };
-
-void name_what_is_left_out(Environment& environment, const kv::StateHeader& state) {
-  kv::Users users;
-  if (!state.users.empty() && users.restore(state.users) && users.changed_at()) {
-    environment.notice("users are not exported; ACL LIST shows them");
-  }
-  if (state.key_events.bits() != 0) {
-    environment.notice("the setting notify-keyspace-events is not exported");
-  }
-  if (!state.caches.is_default()) {
-    environment.notice("the settings caches and maxmemory-policy are not exported");
-  }
-}
-
-// REQUIRES: the backup was verified, so that no command of a damaged one is written.
-int write_commands(Environment& environment, storage::File& backup, const std::string& name,
-                   const BackupOutput& destination) {
-  Output out(destination);
-  const auto write_pair = [&](std::uint32_t database, const kv::Pair& pair) {
-    out.select(database);
-    out.add(pair);
-  };
-  const auto write_script = [&](const kv::ScriptSource& script) { out.load(script); };
-  const BackupSummary read = or_throw(read_backup(backup, name, write_pair, write_script));
-  out.finish();
-  name_what_is_left_out(environment, read.state);
-  environment.notice(fmt::format("exported {} keys, up to log entry {}", read.state.keys,
-                                 read.file.meta.last.index.value()));
-  return 0;
-}
 
 // True for a terminal and for /dev/null.
 bool is_stdin_a_device() {
@@ -116,15 +180,19 @@ int export_data(Environment& environment, const Endpoints& endpoints, ExportOpti
     options.file.clear();
   }
   const BackupOutput destination(environment, options.output.empty() ? "-" : options.output);
+  if (options.is_rdb && destination.is_terminal()) {
+    throw Failure("an RDB file is not written to a terminal; name a file with --output");
+  }
   if (options.file.empty()) {
     Cluster cluster(environment, endpoints);
     DraftedBackup fetched =
         fetch_backup(environment, cluster, [&] { return make_spool(environment); });
-    return write_commands(environment, fetched.draft.file(), fetched.draft.path(), destination);
+    Export(environment, options, destination).run(fetched.draft.file(), fetched.draft.path());
+  } else {
+    BackupInput input(environment, options.file);
+    Export(environment, options, destination).run(input.file(), input.name());
   }
-  BackupInput input(environment, options.file);
-  or_throw(read_backup(input.file(), input.name()));
-  return write_commands(environment, input.file(), input.name(), destination);
+  return 0;
 }
 
 }  // namespace holdfast::tools

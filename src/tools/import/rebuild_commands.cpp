@@ -212,6 +212,19 @@ void put_expiry(std::string_view key, std::uint64_t expires_ms, std::string& out
   if (expires_ms != 0) put_command({"PEXPIREAT", key, std::to_string(expires_ms)}, out);
 }
 
+// A cluster refuses to let the stream of a feed expire. So this RESTORE replaces any other key, and
+// leaves a feed alone, whichever client sends it.
+bool put_stream_of_feed(std::string_view key, const Stream& stream, std::string& out) {
+  constexpr std::size_t kPayloadBytesMax = 500 << 20;  // Redis takes 512 MiB by default
+  constexpr std::string_view kTenYearsMs = "315360000000";
+  std::string value;
+  kv::put_rdb_value(stream, value);
+  if (value.size() > kPayloadBytesMax || kv::has_disputed_string(stream)) return false;
+  put_command({"RESTORE", key, kTenYearsMs, kv::with_footer(std::move(value)), "REPLACE"}, out);
+  put_command({"PERSIST", key}, out);
+  return true;
+}
+
 }  // namespace
 
 void put_commands(const kv::Entry& entry, std::string& out) {
@@ -223,19 +236,23 @@ void put_commands(const kv::Entry& entry, std::string& out) {
   put_expiry(entry.key(), entry.expires_ms(), out);
 }
 
-void RebuildCommands::put(const kv::Pair& pair, std::string& out) {
+bool RebuildCommands::put(const kv::Pair& pair, bool is_of_feed, std::string& out) {
   if (pair.type == kv::Type::kString) {
-    return put_set(pair.key, pair.value, pair.expires_ms, out);
+    put_set(pair.key, pair.value, pair.expires_ms, out);
+    return true;
   }
   const bool is_stream = pair.type == kv::Type::kStream;
-  if (pair.piece == 0) put_command({"DEL", pair.key}, out);
+  if (pair.piece == 0 && !is_of_feed) put_command({"DEL", pair.key}, out);
   // The pieces of a stream depend on the ones before them, so they are put together first.
   if (pair.piece == 0 || !is_stream) part_ = kv::make_content(pair.type);
   if (!kv::add_piece(part_, pair.value)) {
     throw std::runtime_error("the backup has a malformed value");
   }
-  if (!is_stream || pair.is_complete) put_part(pair.key, part_, out);
+  if (is_stream && !pair.is_complete) return true;
+  if (is_of_feed) return put_stream_of_feed(pair.key, *kv::find_in<Stream>(part_), out);
+  put_part(pair.key, part_, out);
   if (pair.is_complete) put_expiry(pair.key, pair.expires_ms, out);
+  return true;
 }
 
 }  // namespace holdfast::tools::importing

@@ -15,7 +15,10 @@ class RebuildCommands {
   // Appends the commands for a pair of a backup to `out`. The pairs must be given in their order,
   // because a large collection consists of several. What the key had before is deleted. Throws
   // std::runtime_error if the value is malformed.
-  void put(const kv::Pair& pair, std::string& out);
+  //
+  // The commands for the stream of a feed change nothing where that feed exists. Returns false if
+  // there are no such commands for this stream.
+  bool put(const kv::Pair& pair, bool is_of_feed, std::string& out);
 
  private:
   kv::Content part_;

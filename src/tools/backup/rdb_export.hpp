@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "kv/rdb/rdb_value.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+#include "tools/backup/export.hpp"
+
+namespace holdfast::tools {
+
+// Writes the keys of a backup as an RDB file. The backup is read twice: survey() gets all pairs,
+// and then put() gets them. Memory holds one pair at a time, and the groups of one stream.
+class RdbExport {
+ public:
+  // Fields of hashes that have expired at `now_ms` are left out.
+  RdbExport(const ExportOptions& options, std::uint64_t now_ms);
+
+  void survey(std::uint32_t database, const kv::Pair& pair);
+  // Throws Failure if the survey has found a value that the server for the file could not load.
+  void put_header(std::string& out) const;
+  void put(std::uint32_t database, const kv::Pair& pair, std::string& out);
+  static void put(const kv::ScriptSource& script, std::string& out);
+
+  std::uint32_t highest_database() const { return highest_database_; }
+  bool has_expiring_fields() const { return hash_with_expiries_.has_value(); }
+
+ private:
+  // Decodes a piece of a collection into part_, and returns its head.
+  kv::RdbHead load(const kv::Pair& pair);
+  void put_key(std::uint32_t database, const kv::Pair& pair, unsigned type, std::string& out);
+
+  const ExportServer* server_;  // null: the file must suit all servers
+  bool drops_field_expiries_;
+  std::uint64_t now_ms_;
+
+  // The results of the survey. A collection's head precedes its elements, so it must be known
+  // beforehand if they are in several pairs.
+  std::map<std::pair<std::uint32_t, std::string>, kv::RdbHead> heads_;
+  std::optional<std::string> hash_with_expiries_;
+  std::optional<std::string> disputed_stream_;
+  std::uint32_t highest_database_ = 0;
+
+  std::optional<std::uint32_t> database_;  // that the file has selected
+  kv::Content part_;
+  std::uint64_t entries_ = 0;  // of the present stream so far
+  collection::StreamId first_id_;
+};
+
+}  // namespace holdfast::tools
