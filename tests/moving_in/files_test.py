@@ -269,6 +269,10 @@ class Damage(Files):
         aux = b"\xfa" + string(b"redis-ver") + string(b"\nflushall\n")
         self.assert_unharmed(self.load(snapshot(aux, header=b"RFDIS0011"), code=1))
 
+    def test_ValueInASnapshotWithoutAChecksum_ChangesNothing(self):
+        for value in (b"\0\1k\xc3\2\x20\0a", b"\x10\1k" + string(b"no listpack")):
+            self.assert_unharmed(self.load(snapshot(GREETING, value), code=1))
+
     def test_ChecksumOfCompressedTypedCommands_IsVerifiedFirst(self):
         packed = gzip.compress(b"SET a 1\n" * 50000)
         self.assert_unharmed(self.load(packed[:-8] + bytes(4) + packed[-4:], code=1))
@@ -404,6 +408,14 @@ class Sending(Files):
             tool.finish()
         self.assertEqual(self.node.do("GET n"), b"2")
 
+    def test_Interrupted_TheDeadlinesAreReleased(self):
+        with self.piped(cluster) as (tool, pipe):
+            pipe.write(encoded(f"SET a 1 PXAT {LATER}"))
+            wait_until("the key", lambda: self.node.do("PEXPIRETIME a") > LATER)
+            tool.process.send_signal(signal.SIGINT)
+            self.assertIn("interrupted", tool.finish(1))
+        self.assertEqual(self.node.do("PEXPIRETIME a"), LATER)
+
     def test_ClusterEvictsKeys_TheImportFails(self):
         with Cluster(cluster.binary, 1, ["--caches=prefix=c: budget=1mb"]) as small:
             values = [["SET", f"c:{number}", os.urandom(10_000)] for number in range(200)]
@@ -429,6 +441,20 @@ class Filters(Files):
         self.assertEqual([self.keys(number) for number in range(3)], [[b"live"], [], [b"b", b"c"]])
         self.load(encoded("FLUSHALL"), "--source-database=2")
         self.assertEqual([self.keys(0), self.keys(2)], [[b"live"], []])
+
+    def test_SourceDatabase_IsFollowedAlsoAfterARestartOfTheTool(self):
+        with Redis(program) as source:
+            source.client.must(["SET other 1", "SELECT 2", "SET a 1"])
+            follow = ("import", source.url, "--follow", "--source-database=2")
+            self.addCleanup(self.node.must, ["IMPORT END"])
+            with Tool(cluster, *follow) as tool:
+                tool.await_output("following")
+                source.client.must(["SET b 1", "SELECT 5", "SET other 2"])
+                wait_until("the cluster has all", lambda: source.client.do("WAIT 1 100") == 1)
+            source.client.must(["SET other 3", "SELECT 2", "SET c 1"])
+            with Tool(cluster, *follow):
+                wait_until("the last key", lambda: b"c" in self.keys(2))
+            self.assertEqual([self.keys(number) for number in (0, 2, 5)], [[], [b"a", b"b", b"c"], []])
 
     def test_SourceDatabase_DataFromAnotherOneImportsNothing(self):
         for command in ("SWAPDB 1 0", "MOVE a 0", "COPY a b DB 0"):

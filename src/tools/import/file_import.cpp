@@ -8,6 +8,7 @@
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
 #include "kv/machine/command_table.hpp"
+#include "kv/rdb/dump.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/decompression.hpp"
@@ -120,37 +121,36 @@ void read_snapshot_at(SnapshotReader& snapshot, Input& input, std::string_view n
   }
 }
 
+// Finds damage within the values of a snapshot that has no checksum.
+struct TrialDecoder : SnapshotSink {
+  std::size_t part_bytes() const override { return 1 << 20; }
+  void add_command(const Place& /*place*/, Args /*args*/) override {}
+  void add_part(const StoredKey& key, const ValuePart& part) override {
+    const auto entry = kv::load_rdb_value({}, part.bytes, key.version, INT32_MAX);
+    if (entry || entry.error() == kv::DumpError::kEmpty) return;
+    throw Failure(key.place.text() + ": the value of " + in_quotes(key.name) + " is damaged");
+  }
+  void end_key(const StoredKey& /*key*/) override {}
+};
+
 // The first pass over the files.
 class Survey : Destination {
  public:
   Survey(Environment& environment, const Target& target, const Options& options)
       : environment_(environment), target_(target), options_(options) {}
 
-  // Returns false if commands were too large for `kept_bytes_max`, and were skipped.
-  bool read(Input& input, std::string_view name, std::size_t kept_bytes_max = SIZE_MAX) {
-    const LeaveOut note = [this](const Place& place, const std::string& what) {
-      constexpr std::uint64_t kListedMax = 10;
-      if (!options_.skips_unsupported && ++unsupported_ <= kListedMax) {
-        environment_.notice(place.text() + ": Holdfast can't store " + what);
-      }
-      return true;
-    };
-    if (is_snapshot(input)) {
-      SnapshotReader snapshot(input, nullptr, note, extremes_);
-      read_snapshot_at(snapshot, input, name, options_);
-      if (!has_commands_after(environment_, snapshot, input, true)) return true;
+  // Surveys a file of Redis, of which `input` is the beginning. In rare cases it reads it again.
+  void check(const File& file, Input& input, std::string_view name) {
+    const std::uint64_t unsupported_before = unsupported_;
+    if (!read(input, name, kSurveyedBytesMax) && unsupported_ == unsupported_before) {
+      read(Pass(environment_, file, "checking").input(), name, SIZE_MAX);
     }
-    if (options_.only_missing && (!name.empty() || input.offset() > 0)) {
-      throw Failure("--only-missing takes a snapshot or an export, and no append-only file");
-    }
-    OnlyMissing missing(*this, 0);
-    Translator translator(environment_,
-                          options_.only_missing ? missing : static_cast<Destination&>(*this),
-                          target_, note, OneDatabase(options_.source_database));
-    CommandReader commands(name, input.offset(), translator, {.kept_bytes_max = kept_bytes_max});
-    feed_all(input, commands);
-    commands.finish(true);
-    return !commands.has_skipped();
+    if (!std::exchange(lacks_checksum_, false)) return;
+    Pass pass(environment_, file, "decoding");
+    TrialDecoder decoder;
+    const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
+    SnapshotReader snapshot(pass.input(), &decoder, ignore, extremes_);
+    read_snapshot_at(snapshot, pass.input(), name, options_);
   }
 
   // Throws Failure if the files can't be imported.
@@ -166,6 +166,34 @@ class Survey : Destination {
   bool has_commands() const { return has_commands_; }
 
  private:
+  // Returns false if commands were too large for `kept_bytes_max`, and were skipped.
+  bool read(Input& input, std::string_view name, std::size_t kept_bytes_max) {
+    const LeaveOut note = [this](const Place& place, const std::string& what) {
+      constexpr std::uint64_t kListedMax = 10;
+      if (!options_.skips_unsupported && ++unsupported_ <= kListedMax) {
+        environment_.notice(place.text() + ": Holdfast can't store " + what);
+      }
+      return true;
+    };
+    if (is_snapshot(input)) {
+      SnapshotReader snapshot(input, nullptr, note, extremes_);
+      read_snapshot_at(snapshot, input, name, options_);
+      lacks_checksum_ = !snapshot.has_checksum();
+      if (!has_commands_after(environment_, snapshot, input, true)) return true;
+    }
+    if (options_.only_missing && (!name.empty() || input.offset() > 0)) {
+      throw Failure("--only-missing takes a snapshot or an export, and no append-only file");
+    }
+    OnlyMissing missing(*this, 0);
+    Translator translator(environment_,
+                          options_.only_missing ? missing : static_cast<Destination&>(*this),
+                          target_, note, OneDatabase(options_.source_database));
+    CommandReader commands(name, input.offset(), translator, {.kept_bytes_max = kept_bytes_max});
+    feed_all(input, commands);
+    commands.finish(true);
+    return !commands.has_skipped();
+  }
+
   void add(const Place& place, Args args) override {
     has_commands_ = true;
     if (args.size() == 2 && kv::same_word(args[0], "select")) {
@@ -188,6 +216,7 @@ class Survey : Destination {
   Extremes extremes_;
   std::uint64_t unsupported_ = 0;
   bool has_commands_ = false;
+  bool lacks_checksum_ = false;
 };
 
 // The import of files after they were opened.
@@ -198,7 +227,7 @@ class FileImport {
       : environment_(environment), files_(std::move(files)), target_(target), options_(options) {}
 
   // Throws Failure if the files can't be imported.
-  void check(Link& node);
+  void check(Cluster& cluster);
   int send(Cluster& cluster);
 
  private:
@@ -242,7 +271,7 @@ bool FileImport::read_whole(const InputFile& file, bool tells,
   }
 }
 
-void FileImport::check(Link& node) {
+void FileImport::check(Cluster& cluster) {
   if (File& first = files_.front().file; first.is_pipe()) {
     pipe_.emplace(environment_, first, "reading");
     if (!pipe_->is_compressed() && !is_snapshot(pipe_->input())) {
@@ -266,11 +295,10 @@ void FileImport::check(Link& node) {
       }
       is_typed_ = file.name.empty() && !is_snapshot(input) && !begins_like_append_only_file(input);
       if (is_typed_) return look_for_damage(input, format());
-      if (survey.read(input, file.name, kSurveyedBytesMax)) return;
-      survey.read(Pass(environment_, file.file, "checking").input(), file.name);
+      survey.check(file.file, input, file.name);
     });
   }
-  survey.judge(node);
+  cluster.run({}, [&](Cluster::Node& node) { survey.judge(node.link); });
   has_commands_ = is_typed_ || survey.has_commands();
 }
 
@@ -356,11 +384,11 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options) 
 
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options) {
-  Link node = connect(cluster);
-  const Target target = examine_target(environment, node);
+  const Target target =
+      cluster.run({}, [&](Cluster::Node& node) { return examine_target(environment, node.link); });
   FileImport job(environment, std::move(files), target, options);
   try {
-    job.check(node);
+    job.check(cluster);
   } catch (const Failure& failure) {
     throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported");
   }
@@ -373,7 +401,7 @@ void check_snapshot(Environment& environment, const File& file, Link& node, cons
   if (!is_snapshot(pass.input()))
     throw Failure("the source has sent no snapshot in the RDB format");
   Survey survey(environment, target, options);
-  survey.read(pass.input(), {});
+  survey.check(file, pass.input(), {});
   survey.judge(node);
 }
 

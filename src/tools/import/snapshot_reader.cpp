@@ -56,7 +56,8 @@ void SnapshotReader::read(std::string_view file) {
   if (key_.version < kFirstWithChecksum) return;
   // With `rdbchecksum no`, Redis writes zero.
   const std::uint64_t stored = in_.little(8);
-  if (sink_ == nullptr && stored != 0 && stored != computed) {
+  has_checksum_ = stored != 0;
+  if (sink_ == nullptr && has_checksum_ && stored != computed) {
     throw Failure("the snapshot is damaged: its checksum, before offset " +
                   std::to_string(in_.offset()) + ", is wrong");
   }

@@ -58,6 +58,7 @@ class SnapshotReader {
   // Reads a type and a value, as they are in the payload of DUMP.
   void read_dumped(StoredKey key);
 
+  bool has_checksum() const { return has_checksum_; }
   // The snapshot says that it is the beginning of an append-only file.
   bool precedes_commands() const { return precedes_commands_; }
   // The database that the replication stream after the snapshot has selected.
@@ -81,6 +82,7 @@ class SnapshotReader {
   StoredKey key_;         // the next one, as far as it is known
   std::string metadata_;  // the modules that have attached data to that key
   std::uint64_t database_ = 0;
+  bool has_checksum_ = false;
   bool precedes_commands_ = false;
   std::string stream_database_ = "0";
 };
