@@ -117,10 +117,15 @@ class FollowTrial {
         world_.hang_a_node();
       }
       if (is_separate) supervise();
+      const bool was_open = !source_->refuses_writes();
       const ToolProcess& tool =
           world_.run("switch-over", is_separate ? switch_over_command : follow_command(true));
       if (tool.has_succeeded() && (phase() != "switched" || !source_->refuses_writes())) {
         throw World::Violation("a switch-over reports success, but has not happened");
+      }
+      if (is_separate && tool.exit_code() == 1 && was_open && source_->refuses_writes()) {
+        throw World::Violation("a switch-over has given up, and left the source closed:\n" +
+                               tool.errors());
       }
       // A node that begins to hang during the pause may make one attempt give up.
       if (is_calm && ++calm_attempts_ > 1) World::demand_success("switch-over", tool);

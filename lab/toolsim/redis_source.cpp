@@ -86,17 +86,18 @@ void RedisSource::stream_received(NodeId /*node*/, StreamId id, std::string_view
   const auto peer = peers_.find(id);
   if (peer == peers_.end()) return;
   peer->second.parser.feed(bytes);
-  serve(id, peer->second);
+  serve();
 }
 
 void RedisSource::stream_closed(NodeId /*node*/, StreamId id) {
-  peers_.erase(id);
+  if (const auto peer = peers_.find(id); peer != peers_.end()) peer->second.is_closed = true;
+  serve();
 }
 
 void RedisSource::tick() {
   events_.after(rng_.mostly_low(1ms, 500ms), kSourceTick, [this] { tick(); });
   if (events_.now() < hangs_until_) return;
-  for (auto& [id, peer] : peers_) serve(id, peer);
+  serve();
   try_write();
   if (rng_.chance(0.05) && !is_paused() && count_replicas() > 0) propagate({"PING"});
 }
@@ -131,37 +132,64 @@ void RedisSource::propagate(const Words& words) {
   }
 }
 
-void RedisSource::serve(StreamId id, Peer& peer) {
+void RedisSource::serve() {
   if (events_.now() < hangs_until_) return;
-  while (peer.parser.next() == resp::RequestParser::Event::kCommand) {
-    const Words words(peer.parser.args().begin(), peer.parser.args().end());
-    // A busy server executes writes between any two commands of the tool.
-    if (!peer.is_replica && rng_.chance(0.5)) try_write();
-    const std::string reply = execute(peer, words);
-    if (!reply.empty()) streams_.send_to_client(id, reply);
+  for (auto& [id, peer] : peers_) {
+    while (peer.parser.next() == resp::RequestParser::Event::kCommand) {
+      const auto args = peer.parser.args();
+      // A busy server executes writes between any two commands of the tool.
+      if (!peer.is_replica && rng_.chance(0.5)) try_write();
+      const std::string reply = execute(id, Words(args.begin(), args.end()));
+      if (!reply.empty()) streams_.send_to_client(id, reply);
+    }
   }
+  std::erase_if(peers_, [](const auto& peer) { return peer.second.is_closed; });
 }
 
-std::string RedisSource::execute(Peer& peer, const Words& words) {
+std::string RedisSource::execute(StreamId id, const Words& words) {
   const std::string command = name_of(words, 1);
   const std::string subcommand = name_of(words, 2);
   if (command == "ping") return "+PONG\r\n";
   if (command == "info") return bulk_reply(info());
-  if (command == "psync") return synchronize(peer, words);
+  if (command == "psync") return synchronize(peers_.at(id), words);
   if (command == "config") return configure(words);
+  if (command == "client") return execute_client(id, words);
   if (subcommand == "replconf ack") {
-    peer.acknowledged = std::stoull(words.at(2));
+    peers_.at(id).acknowledged = std::stoull(words.at(2));
     return {};
   }
+  if (command == "replconf" || command == "select") return kOkReply;
+  if (subcommand == "acl list") return "*1\r\n" + bulk_reply("user default on nopass ~* &* +@all");
+  if (command == "cluster") return "-ERR This instance has cluster support disabled\r\n";
+  return "-ERR unknown command '" + words[0] + "'\r\n";
+}
+
+std::string RedisSource::execute_client(StreamId id, const Words& words) {
+  const std::string subcommand = name_of(words, 2);
+  if (subcommand == "client id") return fmt::format(":{}\r\n", id);
+  if (subcommand == "client list") {
+    std::string lines;
+    for (const auto& [other, peer] : peers_) {
+      lines +=
+          fmt::format("id={} name={} flags={}\n", other, peer.name, peer.is_replica ? 'S' : 'N');
+    }
+    return bulk_reply(lines);
+  }
+  if (subcommand == "client kill") {  // only by the id
+    const auto victim = peers_.find(std::stoull(words.at(3)));
+    if (victim == peers_.end()) return ":0\r\n";
+    victim->second.parser = resp::RequestParser();
+    victim->second.is_closed = true;
+    streams_.close_by_node(victim->first);
+    return ":1\r\n";
+  }
+  if (subcommand == "client setname") peers_.at(id).name = words.at(2);
+  if (subcommand == "client unpause") paused_until_ = {};
   if (subcommand == "client pause") {
     const std::chrono::milliseconds time(std::stoll(words.at(2)));
     paused_until_ = std::max(paused_until_, events_.now() + time);
   }
-  if (subcommand == "client unpause") paused_until_ = {};
-  if (command == "replconf" || command == "client" || command == "select") return kOkReply;
-  if (subcommand == "acl list") return "*1\r\n" + bulk_reply("user default on nopass ~* &* +@all");
-  if (command == "cluster") return "-ERR This instance has cluster support disabled\r\n";
-  return "-ERR unknown command '" + words[0] + "'\r\n";
+  return kOkReply;
 }
 
 std::string RedisSource::synchronize(Peer& peer, const Words& words) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,9 +33,10 @@ class RedisSource final : private Streams::NodeSide {
   using Words = std::vector<std::string>;
   using Settings = std::map<std::string, std::string>;
   struct Peer {
-    resp::RequestParser parser{{}};
-    std::optional<std::vector<Words>> transaction = {};
+    resp::RequestParser parser;
+    std::string name;
     bool is_replica = false;
+    bool is_closed = false;  // the commands that have arrived before are still executed
     std::uint64_t acknowledged = 0;
   };
 
@@ -47,8 +47,9 @@ class RedisSource final : private Streams::NodeSide {
   void tick();
   void try_write();
   void propagate(const Words& words);
-  void serve(StreamId id, Peer& peer);
-  std::string execute(Peer& peer, const Words& words);
+  void serve();
+  std::string execute(StreamId id, const Words& words);
+  std::string execute_client(StreamId id, const Words& words);
   std::string synchronize(Peer& peer, const Words& words);
   std::string configure(const Words& words);
   std::string info() const;

@@ -69,9 +69,9 @@ RunResult run_trial(const Plan& plan, Observer* observer) {
 bool confuses(std::string_view tool, FaultKind kind) {
   // The checks compare the times in an archive with the true time.
   if (kind == FaultKind::kWallClock || kind == FaultKind::kClockJump) return true;
-  const bool changes_members = kind > FaultKind::kSnapshotRequested ||
-                               kind == FaultKind::kWrongDisk || kind == FaultKind::kBitRot;
-  return tool == "member" && changes_members;
+  // A node with the disk of another cluster may be the first one that answers a client.
+  if (kind == FaultKind::kWrongDisk) return true;
+  return tool == "member" && (kind > FaultKind::kSnapshotRequested || kind == FaultKind::kBitRot);
 }
 
 void add_faults(Plan& plan, Rng& rng, FaultKind kind, std::uint64_t most, Duration lasts_max) {

@@ -157,12 +157,15 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   }
 
  private:
+  // A tool that polls a quiet connection is woken late, because each change of threads costs time.
   void wait(Instant until) {
+    const Duration least = std::min((process_.now() - heard_at_) / 2, kSleepMax);
     waiter_ = process_.running_;
-    process_.wait(until);
+    process_.wait(std::max(until, process_.now() + least));
     waiter_ = nullptr;
   }
   void notify() {
+    heard_at_ = process_.now();
     if (waiter_ != nullptr) process_.resume_at(*waiter_, route_.streams->now());
   }
   void stream_connected(StreamId /*id*/) override {
@@ -185,6 +188,7 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   std::string unsent_;
   std::string arrived_;
   Instant answered_at_;  // when the other machine last confirmed the connection
+  Instant heard_at_ = answered_at_;
   bool is_connected_ = false;
   bool is_closed_ = false;
 };
