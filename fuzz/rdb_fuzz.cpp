@@ -36,8 +36,8 @@ struct Transcript : SnapshotSink {
   }
   void add_part(const StoredKey& key, const ValuePart& part) override {
     constexpr std::size_t kStringBytesMax = 1 << 16;
-    static_cast<void>(kv::load_rdb_value(key.name, part.bytes, key.version, kStringBytesMax));
-    events.emplace_back(part.bytes);
+    const auto entry = kv::load_rdb_value(key.name, part.bytes, key.version, kStringBytesMax);
+    events.emplace_back(entry ? part.bytes : "refused");
   }
   void end_key(const StoredKey& key) override { events.push_back(key.name); }
 
