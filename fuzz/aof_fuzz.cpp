@@ -25,15 +25,16 @@ struct Commands : Destination {
   bool is_refused = false;
 };
 
-Commands read_commands(std::string_view file, std::size_t chunk_bytes, bool is_typed) {
+Commands read_commands(std::string_view file, std::size_t chunk_bytes, const CommandFormat& format,
+                       bool needs_last_line_break) {
   Commands commands;
-  CommandReader reader({}, 0, commands);
+  CommandReader reader({}, 0, commands, format);
   try {
     for (std::size_t at = 0; at < file.size(); at += chunk_bytes) {
       reader.feed(file.substr(at, chunk_bytes),
                   [&](std::uint64_t offset) { CHECK(offset <= file.size()); });
     }
-    reader.finish(!is_typed);
+    reader.finish(needs_last_line_break);
   } catch (const Failure&) {
     commands.is_refused = true;
   }
@@ -41,11 +42,15 @@ Commands read_commands(std::string_view file, std::size_t chunk_bytes, bool is_t
 }
 
 void read_file(std::string_view file) {
-  for (const bool is_typed : {false, true}) {
-    const Commands whole = read_commands(file, file.size(), is_typed);
-    const Commands split = read_commands(file, 1 + file.size() % 16, is_typed);
+  for (const CommandFormat& format :
+       {CommandFormat{.kept_bytes_max = 20}, {.may_be_typed = true}}) {
+    // Zeros at the end count as a cut only if they arrive by themselves.
+    const bool needs_break = !format.may_be_typed || file.ends_with('\0');
+    const Commands whole = read_commands(file, file.size(), format, needs_break);
+    const Commands split = read_commands(file, 1 + file.size() % 16, format, needs_break);
     CHECK(split.all == whole.all && split.is_refused == whole.is_refused);
-    const Commands cut = read_commands(file.substr(0, file.size() * 2 / 3), file.size(), false);
+    const Commands cut =
+        read_commands(file.substr(0, file.size() * 2 / 3), file.size(), format, true);
     CHECK(std::ranges::mismatch(cut.all, whole.all).in1 == cut.all.end());
   }
 }
