@@ -35,7 +35,13 @@ struct SourceSettings {
     settings.add_path("source-tls-key-file", "FILE", "Private key of that certificate", files.key);
   }
 
-  importing::Server read(const std::string& url) {
+  // A URL of a sentinel may end with #NAME for one of its masters.
+  importing::Server read(std::string url, std::string& master) {
+    if (const std::size_t mark = url.find_last_of("#@");
+        mark != std::string::npos && url[mark] == '#') {
+      master = url.substr(mark + 1);
+      url.resize(mark);
+    }
     settings.collect();
     settings.read();
     print_warnings(settings);
@@ -85,20 +91,24 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   if (is_server && settings.options.only_missing) {
     throw CLI::ValidationError("--only-missing needs a file or a pipe");
   }
-  if (!is_server && (settings.follows || settings.switches)) {
-    throw CLI::ValidationError("--follow and --switch-over need a server: redis://HOST:PORT");
+  if (!is_server && (settings.follows || settings.switches || settings.options.copies_users)) {
+    throw CLI::ValidationError(
+        "--follow, --switch-over and --copy-users need a server: redis://HOST:PORT");
   }
   if (!is_server && !settings.ends) {
     auto files = importing::open_input_files(environment, settings.input);
     connect_before_sending(cluster);
     return importing::import_files(environment, std::move(files), cluster, settings.options);
   }
-  const auto source = settings.ends ? importing::Server() : settings.source->read(settings.input);
+  const auto source = settings.ends
+                          ? importing::Server()
+                          : settings.source->read(settings.input, settings.options.sentinel_master);
   connect_before_sending(cluster);
   if (settings.ends) return importing::end_import(environment, cluster);
   if (settings.follows)
     return importing::follow(environment, source, cluster, settings.options, settings.switches);
-  if (settings.switches) return importing::switch_over(environment, source, cluster);
+  if (settings.switches)
+    return importing::switch_over(environment, source, cluster, settings.options);
   return importing::copy_server(environment, source, cluster, settings.options);
 }
 
@@ -126,7 +136,9 @@ void add_compare_command(CLI::App& app, int& exit_code) {
   command->callback([settings, &exit_code] {
     exit_code = tools::run_in_process([&](tools::Environment& environment) {
       client::Cluster cluster(environment, *settings->endpoints);
-      return importing::compare(environment, settings->source->read(settings->input), cluster);
+      const auto source =
+          settings->source->read(settings->input, settings->options.sentinel_master);
+      return importing::compare(environment, source, cluster, settings->options);
     });
   });
 }
@@ -141,13 +153,14 @@ void add_import_command(CLI::App& app, int& exit_code) {
                                          "writes them. Files may be compressed.\n"
                                          "Exit code 1: a command or the whole import failed\n"
                                          "Exit code 4: some commands may or may not have\n"
-                                         "been executed");
+                                         "been executed, or a switch-over is unfinished");
   const auto settings = std::make_shared<ImportSettings>();
   importing::Options& options = settings->options;
   command
       ->add_option("FILE", settings->input,
                    "A file, a folder, - for stdin, or a server:\n"
-                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
+                   "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS.\n"
+                   "After a sentinel, #NAME chooses one of its masters")
       ->capture_default_str();
   command->add_flag("--allow-truncated", options.allows_truncated,
                     "Import a file that is cut off, up to the cut");
@@ -160,8 +173,17 @@ void add_import_command(CLI::App& app, int& exit_code) {
                                    "switch-over. The cluster refuses other writers");
   command
       ->add_flag("--replace", options.replaces,
-                 "With --follow: delete the keys that the cluster has")
+                 "With --follow: delete the keys that the cluster has,\nunless it has followed "
+                 "this server before")
       ->needs(follow);
+  command
+      ->add_option("--start-over", options.starts_over,
+                   "With --follow: delete the data of the import with this\nnumber, which a "
+                   "refusal names, and copy anew")
+      ->type_name("NUMBER")
+      ->needs(follow);
+  auto* copy_users = command->add_flag("--copy-users", options.copies_users,
+                                       "Create the server's users that the cluster lacks");
   auto* switch_over = command->add_flag("--switch-over", settings->switches,
                                         "Make the server refuse writes, wait for its last\n"
                                         "ones, and open the cluster for writes");
@@ -169,7 +191,7 @@ void add_import_command(CLI::App& app, int& exit_code) {
       ->add_flag(
           "--end", settings->ends,
           "End an import whose process is gone: the cluster\ntakes writes, and keys expire again")
-      ->excludes(follow, switch_over);
+      ->excludes(follow, switch_over, copy_users);
   add_source_database(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);

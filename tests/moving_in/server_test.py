@@ -116,27 +116,6 @@ class Following(OneNode):
             self.assertIn("afresh", Tool(cluster, "import", source.url, "--follow", "--switch-over").finish())
             self.assertEqual(self.node.do("MGET deleted new"), [None, b"1"])
 
-    def test_RepeatedAfterTheSwitchOver_KeepsLaterWrites(self):
-        with Redis(program) as source:
-            source.client.must(["SET stock 5"])
-            command = ("import", source.url, "--follow", "--replace")
-            Tool(cluster, *command, "--switch-over").finish()
-            self.node.must(["DECR stock"])
-            Tool(cluster, *command).finish()
-            self.assertEqual(self.node.do("DECR stock"), 3)
-
-    def test_SourceRestartsEmpty_TheCopyStays(self):
-        with Redis(program) as source:
-            source.client.must(["SET stock 5"])
-            command = ("import", source.url, "--follow", "--replace")
-            with Tool(cluster, *command) as follower:
-                follower.await_output("following at offset")
-                source.kill()
-                source.start()
-                follower.finish(1)
-            Tool(cluster, *command).finish(1)
-            self.assertEqual(self.node.do("GET stock"), b"5")
-
     def test_WriteAboveALimit_StopsBeforeItAndResumesThere(self):
         with Cluster(cluster.binary, 1, cluster.options) as small, Redis(program) as source:
             with Tool(small, "import", source.url, "--follow", "--skip-unsupported") as follower:

@@ -1,11 +1,14 @@
 """Redis servers and clients for the tests of `holdfast import`, and a comparison of their own."""
 
+import contextlib
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
-from typing import Any
+import threading
+from typing import Any, Callable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[1:1] = [os.path.join(HERE, "..", "clients"), os.path.join(HERE, "..", "differential")]
@@ -13,7 +16,18 @@ sys.path[1:1] = [os.path.join(HERE, "..", "clients"), os.path.join(HERE, "..", "
 from cluster import HOST, Cluster, free_ports, wait_until  # noqa: E402
 from wire import Connection, encode, parse  # noqa: E402
 
-__all__ = ["Client", "Cluster", "Redis", "Tool", "ask", "contents", "encoded", "free_ports", "wait_until"]
+__all__ = ["Client", "Cluster", "Proxy", "Redis", "Sentinel", "Tool", "ask", "contents", "encoded", "free_ports",
+           "wait_until"]
+
+used_ports: set[int] = set()
+
+
+def new_port() -> int:
+    """A cluster remembers the addresses of its sources, so no two of them get the same port."""
+    while (port := free_ports(1)[0]) in used_ports:
+        pass
+    used_ports.add(port)
+    return port
 
 
 def words_of(command: Any) -> list[bytes]:
@@ -55,10 +69,11 @@ class Redis:
     def __init__(self, program: str, *options: str) -> None:
         self.program = program
         self.folder = tempfile.mkdtemp(prefix="holdfast-source-")
-        [self.port] = free_ports(1)
+        self.port = new_port()
         self.url = f"redis://{HOST}:{self.port}"
         self.options = ["--port", str(self.port), "--bind", HOST, "--dir", self.folder, "--save", "",
                         "--repl-diskless-sync-delay", "0", *options]
+        self.probe = "DBSIZE"
 
     def __enter__(self) -> "Redis":
         self.start()
@@ -67,13 +82,13 @@ class Redis:
 
     def __exit__(self, *_: object) -> None:
         self.kill()
-        shutil.rmtree(self.folder)
+        shutil.rmtree(self.folder, ignore_errors=True)
 
     def start(self) -> None:
         def serves() -> bool:
             assert self.process.poll() is None, f"{self.program} has ended"
             try:
-                return bool(ask(self.port, "EXISTS k") in (0, 1))
+                return isinstance(ask(self.port, self.probe), (int, list))
             except OSError:
                 return False
 
@@ -90,11 +105,74 @@ class Redis:
         return bool(self.client.do(["COMMAND", "INFO", command]) != [None])
 
 
+class Sentinel(Redis):
+    """It watches the masters under the names of their arguments."""
+
+    def __init__(self, program: str, **masters: Redis) -> None:
+        super().__init__(program)
+        with open(f"{self.folder}/sentinel.conf", "w") as file:
+            for name, master in masters.items():
+                file.write(f"sentinel monitor {name} {HOST} {master.port} 1\n")
+        self.options = [file.name, "--sentinel", "--port", str(self.port), "--bind", HOST, "--dir", self.folder]
+        self.probe = "SENTINEL MASTERS"
+
+
+class Proxy:
+    """Forwards connections to a port. The first request with `word` waits until `action` has returned."""
+
+    def __init__(self, port: int, word: bytes = b"", action: Callable[[], Any] = lambda: None) -> None:
+        self.port = new_port()
+        self.url = f"redis://{HOST}:{self.port}"
+        self.has_come = threading.Event()
+        self.has_passed = threading.Event()
+        self.sockets = [socket.create_server((HOST, self.port))]
+        threading.Thread(target=self.serve, args=(port, word, action), daemon=True).start()
+
+    def __enter__(self) -> "Proxy":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for end in self.sockets:
+            self.hang_up(end)
+            end.close()
+
+    @staticmethod
+    def hang_up(end: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            end.shutdown(socket.SHUT_RDWR)
+
+    def serve(self, port: int, word: bytes, action: Callable[[], Any]) -> None:
+        def pump(origin: socket.socket, goal: socket.socket, is_watched: bool) -> None:
+            with contextlib.suppress(OSError):
+                while piece := origin.recv(1 << 16):
+                    strikes = is_watched and word in piece and not self.has_come.is_set()
+                    if strikes:
+                        self.has_come.set()
+                        action()
+                    goal.sendall(piece)
+                    if strikes:
+                        self.has_passed.set()
+            self.hang_up(goal)
+
+        with contextlib.suppress(OSError):
+            while True:
+                near = self.sockets[0].accept()[0]
+                self.sockets.append(near)
+                try:
+                    far = socket.create_connection((HOST, port))
+                except OSError:
+                    self.hang_up(near)
+                    continue
+                self.sockets.append(far)
+                for ends in ((near, far, True), (far, near, False)):
+                    threading.Thread(target=pump, args=ends, daemon=True).start()
+
+
 class Tool:
     """A process of `holdfast` that speaks to a cluster."""
 
-    def __init__(self, cluster: Cluster, *arguments: str, stdin: bytes = b"") -> None:
-        endpoints = ",".join(f"{HOST}:{port}" for port in cluster.ports.values())
+    def __init__(self, cluster: Cluster, *arguments: str, stdin: bytes = b"", via: int = 0) -> None:
+        endpoints = ",".join(f"{HOST}:{port}" for port in ([via] if via else cluster.ports.values()))
         self.log = tempfile.TemporaryFile("a+b")
         self.process = subprocess.Popen([cluster.binary, *arguments, "--endpoints", endpoints], stdin=subprocess.PIPE,
                                         stdout=self.log, stderr=self.log)

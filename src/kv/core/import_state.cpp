@@ -3,6 +3,12 @@
 #include <utility>
 
 namespace holdfast::kv {
+namespace {
+
+// This number stands for the phase kNone of a state that remembers an import.
+constexpr std::uint8_t kEndedImport = 4;
+
+}  // namespace
 
 std::string_view ImportState::phase_name() const {
   switch (phase) {
@@ -19,8 +25,9 @@ std::string_view ImportState::phase_name() const {
 }
 
 void put_import_state(const ImportState& state, Writer& out) {
-  out.put(static_cast<std::uint8_t>(state.phase));
-  if (state.phase == ImportState::Phase::kNone) return;
+  const bool has_ended = state.phase == ImportState::Phase::kNone && !state.source.empty();
+  out.put(has_ended ? kEndedImport : static_cast<std::uint8_t>(state.phase));
+  if (state.source.empty()) return;
   out.put_bytes(state.source);
   out.put(state.owner);
   out.put(state.writes);
@@ -31,10 +38,10 @@ void put_import_state(const ImportState& state, Writer& out) {
 }
 
 ImportState get_import_state(Reader& in) {
-  const auto phase = static_cast<ImportState::Phase>(in.u8());
-  if (phase > ImportState::Phase::kSwitched) in.fail();
-  if (!in.ok() || phase == ImportState::Phase::kNone) return {};
-  return {.phase = phase,
+  const std::uint8_t number = in.u8();
+  if (number > kEndedImport) in.fail();
+  if (!in.ok() || number == 0) return {};
+  return {.phase = static_cast<ImportState::Phase>(number == kEndedImport ? 0 : number),
           .source = std::string(in.bytes()),
           .owner = in.u64(),
           .writes = in.u64(),

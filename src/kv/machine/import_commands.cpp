@@ -5,8 +5,13 @@
 // the source's replication stream. The writes and the position are stored together or not at all,
 // so the tool may send a step any number of times, and another process of the tool can continue at
 // the stored position.
+//
+// From kRulesOfSafeTools on, the cluster remembers its imports, so that the tool can tell a
+// repeated command from a new one: IMPORT END keeps the source and the position, and
+// ImportState::source goes on with the URLs of earlier sources, each after a blank.
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 
 #include "base/integer.hpp"
@@ -19,14 +24,36 @@ namespace {
 
 using Phase = ImportState::Phase;
 
-Reply describe_import(const ImportState& state) {
-  return Reply::map({Reply::bulk("phase"), Reply::bulk_of(state.phase_name()),          //
-                     Reply::bulk("source"), Reply::bulk(state.source),                  //
-                     Reply::bulk("owner"), size_reply(state.owner),                     //
-                     Reply::bulk("writes"), size_reply(state.writes),                   //
-                     Reply::bulk("replication-id"), Reply::bulk(state.replication_id),  //
-                     Reply::bulk("offset"), size_reply(state.offset),                   //
-                     Reply::bulk("database"), size_reply(state.database)});
+std::string last_source(const ImportState& state) {
+  return state.source.substr(0, state.source.find(' '));
+}
+
+Reply describe_import(const ImportState& state, std::uint32_t rules) {
+  const std::string source = last_source(state);
+  std::vector<Reply> fields{Reply::bulk("phase"),          Reply::bulk_of(state.phase_name()),  //
+                            Reply::bulk("source"),         Reply::bulk(source),                 //
+                            Reply::bulk("owner"),          size_reply(state.owner),             //
+                            Reply::bulk("writes"),         size_reply(state.writes),            //
+                            Reply::bulk("replication-id"), Reply::bulk(state.replication_id),   //
+                            Reply::bulk("offset"),         size_reply(state.offset),            //
+                            Reply::bulk("database"),       size_reply(state.database)};
+  if (rules >= kRulesOfSafeTools) {
+    fields.push_back(Reply::bulk("earlier-sources"));
+    fields.push_back(
+        Reply::bulk(state.source.substr(std::min(source.size() + 1, state.source.size()))));
+  }
+  return Reply::map(std::move(fields));
+}
+
+// Puts the URL in front of the sources that the cluster remembers.
+std::string with_earlier_sources(std::string_view url, std::string_view sources) {
+  constexpr std::size_t kBytesMax = 4096;
+  std::string all(url);
+  for (const auto part : std::views::split(sources, ' ')) {
+    const std::string_view earlier(part);
+    if (earlier != url && all.size() < kBytesMax) all.append(" ").append(earlier);
+  }
+  return all;
 }
 
 // The text appears in errors and in INFO, whose fields are lines.
@@ -36,13 +63,21 @@ bool is_plain_url(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-// IMPORT BEGIN url [REPLACE]. If an import is active, the sender takes it over.
+// IMPORT BEGIN url [REPLACE] [IF phase owner]. If an import is active, the sender takes it over.
+// With IF, the state must still be the one that IMPORT STATUS has shown to the sender.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
+  const bool remembers = execution.rules >= kRulesOfSafeTools;
+  const Args expected = remembers && in.take("if", 2) ? in.words(2) : Args();
   if (auto error = in.finish()) return std::move(*error);
   if (!is_plain_url(args[2])) return Reply::error("ERR the source must be a URL");
   ImportState& state = execution.import;
+  if (!expected.empty() &&
+      (expected[0] != state.phase_name() || expected[1] != std::to_string(state.owner))) {
+    return Reply::error(resp::ErrorCode::kImportTaken, {"the state of the import has changed"});
+  }
+  std::string sources = with_earlier_sources(args[2], remembers ? state.source : "");
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
   if (!state.is_active()) {
     const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
@@ -51,11 +86,11 @@ Reply do_import_begin(Execution& execution, Args args) {
     state = {.phase = Phase::kCopying};
     execution.databases.hold_expiry(true);
   }
-  state.source = args[2];
+  state.source = std::move(sources);
   state.owner = owner;
   state.writes = 0;
   state.stepped_ms = execution.keyspace().now_ms();
-  return describe_import(state);
+  return describe_import(state, execution.rules);
 }
 
 // IMPORT STEP owner first last replication-id offset database [LENIENT]. An error of any command
@@ -98,11 +133,13 @@ Reply do_import_end(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args.size() == 2) {
     if (!state.is_active()) return Reply::integer(0);
-    state = {};
+    if (execution.rules < kRulesOfSafeTools) state = {};
+    state.phase = Phase::kNone;
   } else {
     const auto offset = parse_unsigned<std::uint64_t>(args.back());
     if (args.size() != 4 || !offset) return syntax_error();
-    if (state.replication_id.empty() || state.replication_id != args[2] || state.offset < *offset) {
+    if (state.phase == Phase::kNone || state.replication_id.empty() ||
+        state.replication_id != args[2] || state.offset < *offset) {
       return Reply::error(resp::ErrorCode::kImportBehind,
                           {"the import has not reached this position"});
     }
@@ -113,7 +150,7 @@ Reply do_import_end(Execution& execution, Args args) {
 }
 
 Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*args*/) {
-  return describe_import(reading.import);
+  return describe_import(reading.import, reading.rules);
 }
 
 }  // namespace
@@ -126,17 +163,18 @@ bool is_refused_by_import(const Command& command, Args args) {
 }
 
 Reply import_refusal(const ImportState& state) {
-  return Reply::error(resp::ErrorCode::kReadOnly,
-                      {"this cluster follows " + state.source +
-                       ", and takes no other writes until `holdfast import " + state.source +
-                       " --switch-over` or `holdfast import --end`"});
+  const std::string source = last_source(state);
+  return Reply::error(
+      resp::ErrorCode::kReadOnly,
+      {"this cluster follows " + source + ", and takes no other writes until `holdfast import " +
+       source + " --switch-over` or `holdfast import --end`"});
 }
 
 // clang-format off
 constexpr Command kImportCommands[] = {
     {.name = "import|begin", .arity = -3,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript, .run = do_import_begin,
-     .since = "0.3.0", .syntax = "url [REPLACE]",
+     .since = "0.3.0", .syntax = "url [REPLACE] [IF phase owner]",
      .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
     {.name = "import|end", .arity = -2,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,

@@ -7,6 +7,7 @@
 #include "kv/rdb/dump.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/import/server_import.hpp"
+#include "tools/import/source.hpp"
 #include "tools/import/value_difference.hpp"
 
 namespace holdfast::tools::importing {
@@ -18,13 +19,13 @@ using namespace std::chrono_literals;
 // counts as different only if the source's version has stayed the same around a second look.
 class Comparison {
  public:
-  Comparison(Environment& environment, const Server& source, Cluster& cluster)
+  Comparison(Environment& environment, Link source, Cluster& cluster)
       : environment_(environment),
         cluster_(cluster),
-        source_(environment, source),
+        source_(std::move(source)),
         node_(connect(cluster)) {}
 
-  int run();
+  int run(std::optional<std::uint32_t> only_database);
 
  private:
   void compare_database(std::uint32_t database);
@@ -49,17 +50,23 @@ class Comparison {
   std::uint64_t keys_ = 0;
   std::uint64_t differences_ = 0;
   std::uint64_t changing_ = 0;
+  std::uint64_t elsewhere_ = 0;  // keys of the cluster that belong to other shards of the source
 };
 
-int Comparison::run() {
-  source_.demand({"PING"});
+int Comparison::run(std::optional<std::uint32_t> only_database) {
   node_.demand({"DBSIZE"});  // INFO does not wait until the node is up to date
   std::set<std::uint32_t> databases;
   for (Link* link : {&source_, &node_}) {
     for (const std::uint32_t database : databases_of(*link)) databases.insert(database);
   }
-  for (const std::uint32_t database : databases) compare_database(database);
+  for (const std::uint32_t database : databases) {
+    if (database == only_database.value_or(database)) compare_database(database);
+  }
   compare_functions();
+  if (elsewhere_ > 0) {
+    environment_.print(fmt::format(
+        "{} keys belong to other shards of the source; compare each of its masters\n", elsewhere_));
+  }
   environment_.print(fmt::format("{} keys compared, {} differences\n", keys_, differences_));
   if (changing_ > 0) {
     environment_.print(
@@ -102,7 +109,11 @@ void Comparison::find_extra_keys(const Words& keys) {
   Words suspects;
   for (const std::string& key : keys) {
     const resp::Value reply = source_.receive();
-    if (reply.is_error()) throw Failure("the source refuses EXISTS: " + *error_in(reply));
+    if (is_error(reply, resp::ErrorCode::kMoved)) {
+      ++elsewhere_;
+      continue;
+    }
+    source_.throw_if_error(reply, "EXISTS");
     if (text_in(reply) == "0") suspects.push_back(key);
   }
   look_again(std::move(suspects));
@@ -153,10 +164,14 @@ void Comparison::await_import() {
 
 void Comparison::compare_functions() {
   // A server before Redis 7 refuses the command, and has no functions.
-  const auto libraries_of = [](Link& link) {
+  const auto libraries_of = [this](Link& link) {
     constexpr std::size_t kBytesMax = 1 << 30;
-    auto sources = kv::load_libraries(text_in(link.call({"FUNCTION", "DUMP"})), kBytesMax)
-                       .value_or(std::vector<std::string>());
+    const resp::Value reply = link.call({"FUNCTION", "DUMP"});
+    if (reply.is_error() && !lacks_command(reply)) {
+      report(link.name() + " does not show its functions: " + in_quotes(*error_in(reply)));
+    }
+    auto sources =
+        kv::load_libraries(text_in(reply), kBytesMax).value_or(std::vector<std::string>());
     std::ranges::sort(sources);
     return sources;
   };
@@ -171,8 +186,11 @@ void Comparison::report(const std::string& text) {
 
 }  // namespace
 
-int compare(Environment& environment, const Server& source, Cluster& cluster) {
-  return Comparison(environment, source, cluster).run();
+int compare(Environment& environment, const Server& server, Cluster& cluster,
+            const Options& options) {
+  Link source = Source(environment, server, options.sentinel_master).connect();
+  look_at(source);
+  return Comparison(environment, std::move(source), cluster).run(options.source_database);
 }
 
 }  // namespace holdfast::tools::importing

@@ -12,8 +12,11 @@ namespace holdfast::tools::importing {
 struct Options {
   bool allows_truncated = false;
   bool skips_unsupported = false;
-  bool only_missing = false;  // the keys that the cluster has stay as they are
-  bool replaces = false;      // --follow may delete what the cluster has
+  bool only_missing = false;      // the keys that the cluster has stay as they are
+  bool replaces = false;          // --follow may delete what the cluster has; see evidence.hpp
+  std::uint64_t starts_over = 0;  // the number of the import whose data may be deleted
+  bool copies_users = false;
+  std::string sentinel_master = {};
   // Only this database of the source is copied and compared. It keeps its number.
   std::optional<std::uint32_t> source_database;
 };

@@ -1,7 +1,11 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "tools/import/command_reader.hpp"
-#include "tools/import/replica_link.hpp"
+#include "tools/import/evidence.hpp"
+#include "tools/import/left_behind.hpp"
 #include "tools/import/server_import.hpp"
 #include "tools/import/step_writer.hpp"
 
@@ -10,34 +14,48 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Leaves out the commands with which a server only watches its replicas.
+constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
+
+// Leaves out the commands with which a server only watches its replicas, and sentinels each other.
 class WithoutPings : public Destination {
  public:
   explicit WithoutPings(Destination& next) : next_(next) {}
   void add(const Place& place, Args args) override {
-    if (!kv::same_word(args[0], "ping") && !kv::same_word(args[0], "replconf"))
-      next_.add(place, args);
+    const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
+    const bool is_hello = is("publish") && args.size() > 1 && args[1] == "__sentinel__:hello";
+    if (!is("ping") && !is("replconf") && !is_hello) next_.add(place, args);
   }
 
  private:
   Destination& next_;
 };
 
-// The source does not allow PSYNC.
-struct Forbidden : Failure {
-  using Failure::Failure;
-};
+// Spaces the attempts to attach to the source. Each snapshot makes the source fork, so the pause
+// after one doubles, until a connection has lasted.
+class AttachPace {
+ public:
+  void note_snapshot() { has_forked_ = true; }
+  void note_stream(Duration time) {
+    pause_ = kPauseMin;
+    if (time >= 1min) *this = {};
+  }
+  Duration next_pause() {
+    if (!std::exchange(has_forked_, false)) return pause_ = std::min<Duration>(2 * pause_, 1s);
+    return fork_pause_ = std::min<Duration>(2 * fork_pause_, 5min);
+  }
 
-Failure cluster_is_not_empty() {
-  return Failure(
-      "the cluster has keys or functions, and following begins by deleting them. Add --replace if "
-      "that is what you want");
-}
+ private:
+  static constexpr Duration kPauseMin = 100ms;
+
+  bool has_forked_ = false;
+  Duration pause_ = kPauseMin;
+  Duration fork_pause_ = 500ms;
+};
 
 class SourceFollower {
  public:
-  SourceFollower(Environment& environment, const Server& source, Cluster& cluster,
-                 const Options& options, bool switches)
+  SourceFollower(Environment& environment, Source& source, Cluster& cluster, const Options& options,
+                 bool switches)
       : environment_(environment),
         source_(source),
         cluster_(cluster),
@@ -47,74 +65,111 @@ class SourceFollower {
   // Returns only by an exception: ImportEnded if all went well.
   [[noreturn]] void run();
   bool has_begun() const { return writer_.has_value(); }
-  // Waits for the task that switches over, if there is one, and throws its failure.
-  void finish_switch();
+  bool is_cluster_empty();
+  // These end the task that switches over, if there is one, and return its exit code.
+  int finish_switch();
+  int stop_switch();
 
  private:
+  ImportRecord read_record();
+  Plan plan(const ImportRecord& record, const Look& look);
   void examine_both_sides();
-  void begin();
-  [[noreturn]] void follow_one_connection();
-  void copy(ReplicaLink& replica, const Position& position);
+  Plan begin(const Look& look);
+  Look check_source();
+  void follow_one_connection();
+  bool copy(ReplicaLink& replica, const Position& position);
+  [[noreturn]] void apply_stream(ReplicaLink& replica, const Position& position);
   void wait_for_source(const LinkLost& lost);
   void show_lag(ReplicaLink& replica, StatusLine& line);
   void tend_switch();
 
   Environment& environment_;
-  const Server& source_;
+  Source& source_;
   Cluster& cluster_;
   const Options& options_;
   bool switches_;
   Target target_;
   std::optional<StepWriter> writer_;  // once the cluster is in import mode
+  std::uint64_t owner_ = 0;           // the number that IMPORT BEGIN has given to this process
+  std::optional<Address> followed_;   // the server whose stream was applied last
   bool has_caught_up_ = false;
-  bool replaces_other_source_ = false;
+  AttachPace pace_;
   std::string last_trouble_;
+  int switch_code_ = 0;
   std::unique_ptr<Task> switch_;
 };
 
+// It waits for the cluster as long as that takes, so the source is left alone meanwhile.
+ImportRecord SourceFollower::read_record() {
+  ImportRecord record(Fields::of_pairs(cluster_.demand({"IMPORT", "STATUS"}, kUntilItServes)));
+  if (has_begun() && !record.is_active()) throw ImportEnded("the import was ended");
+  if (has_begun() && record.number != owner_)
+    throw Failure("another `holdfast import` has taken over");
+  return record;
+}
+
+bool SourceFollower::is_cluster_empty() {
+  return cluster_.run(kUntilItServes, [](Cluster::Node& node) {
+    return databases_of(node.link).empty() &&
+           items_in(node.link.call({"FUNCTION", "LIST"})).empty();
+  });
+}
+
+Plan SourceFollower::plan(const ImportRecord& record, const Look& look) {
+  const Plan plan = plan_import(record, is_cluster_empty(), source_, look, options_);
+  if (plan == Plan::kNothing) throw ImportEnded("it was switched over");
+  return plan;
+}
+
 void SourceFollower::examine_both_sides() {
-  Link node = connect(cluster_);
-  target_ = examine_target(environment_, node);
+  target_ = cluster_.run(
+      {}, [&](Cluster::Node& node) { return examine_target(environment_, node.link); });
   if (!target_.takes_import_commands) {
     throw Failure(
         "to follow a server, all nodes must run Holdfast 0.3 or later, and the user needs +import");
   }
-  Link source(environment_, source_);
-  source.demand({"PING"});
-  if (Fields::of_info(source.call({"CLUSTER", "INFO"})).number("cluster_size") > 1) {
-    throw Failure(source.name() + " has only a part of the keys of a Redis Cluster. Stop its " +
-                  "writers, and import each of its masters without --follow");
+  const ImportRecord record = read_record();
+  try {
+    Link link = source_.connect();
+    const Look look = look_at(link);
+    const bool resumes = plan(record, look) == Plan::kResume;
+    if (switches_ || look.is_shard) require_switchable(look);
+    if (resumes && !look.info.fields.empty()) {
+      require_same_history(record, is_cluster_empty(), source_, look, false);
+    }
+    if (options_.copies_users) copy_users(environment_, link, cluster_);
+    if (!switches_) name_differences(environment_, link, look, cluster_);
+    if (resumes) begin(look);
+  } catch (const LinkLost&) {
+    if (!record.is_switched() || record.url != source_.url() ||
+        options_.starts_over == record.number)
+      throw;
+    throw ImportEnded("it was switched over");
   }
-  const Fields replication = Fields::of_info(source.call({"INFO", "replication"}));
-  const Fields status = import_status(cluster_);
-  const std::string id = status.text("replication-id");
-  // A replica of the source continues the same stream under another address.
-  const bool is_same = status.text("source") == source_.url() ||
-                       (!id.empty() && (id == replication.text("master_replid") ||
-                                        id == replication.text("master_replid2")));
-  if (status.text("phase") == "switched" && is_same) throw ImportEnded("it was switched over");
-  if (status.text("phase") != "copying" && status.text("phase") != "following") {
-    if (!options_.replaces && !databases_of(node).empty()) throw cluster_is_not_empty();
-    return;
-  }
-  if (!is_same && !options_.replaces) {
-    throw Failure("the cluster follows " + status.text("source") +
-                  ". Add --replace to delete its data and follow this server instead");
-  }
-  replaces_other_source_ = !is_same;
-  begin();
 }
 
-void SourceFollower::begin() {
-  Words words{"IMPORT", "BEGIN", source_.url()};
-  if (options_.replaces) words.emplace_back("REPLACE");
-  const resp::Value reply = cluster_.call(words);
-  if (const std::string* error = error_in(reply)) {
-    if (error->starts_with("NOTEMPTY")) throw cluster_is_not_empty();
-    throw Failure("the cluster refuses IMPORT BEGIN: " + *error);
+// The cluster executes IMPORT BEGIN only in the state for which the plan was made. Under older
+// rules it can't check that, and then the plan is only one round trip old.
+Plan SourceFollower::begin(const Look& look) {
+  for (;; environment_.pause(100ms)) {
+    const ImportRecord record = read_record();
+    const Plan planned = plan(record, look);
+    Words words{"IMPORT", "BEGIN", source_.url()};
+    if (planned == Plan::kReplace) words.emplace_back("REPLACE");
+    if (record.takes_condition) {
+      words.insert(words.end(), {"IF", record.phase, std::to_string(record.number)});
+    }
+    try {
+      const resp::Value reply = cluster_.demand(words, {.patience = {}});
+      owner_ = Fields::of_pairs(reply).number("owner");
+      writer_.emplace(environment_, cluster_, Fields::of_pairs(reply), target_,
+                      options_.skips_unsupported);
+      return planned;
+    } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the next record tells the outcome
+    } catch (const Failure& failure) {
+      if (failure.error().code != resp::ErrorCode::kImportTaken) throw;
+    }
   }
-  writer_.emplace(environment_, cluster_, Fields::of_pairs(reply), target_,
-                  options_.skips_unsupported);
 }
 
 void SourceFollower::run() {
@@ -128,81 +183,75 @@ void SourceFollower::run() {
   }
 }
 
-// An empty step shows that this process is alive, and tells it if the import has been ended.
 void SourceFollower::wait_for_source(const LinkLost& lost) {
-  if (std::exchange(last_trouble_, lost.what()) != lost.what()) {
-    environment_.notice("trying again: " + last_trouble_);
+  const Duration pause = pace_.next_pause();
+  if (std::exchange(last_trouble_, lost.what()) != lost.what() || pause > 1s) {
+    environment_.notice("trying again" + (pause > 1s ? fmt::format(" in {} s", pause / 1s) : "") +
+                        ": " + last_trouble_);
   }
   has_caught_up_ = false;
-  if (writer_) {
-    writer_->flush();
-    writer_->end_write(writer_->stored_offset());
-    writer_->flush();
+  if (writer_) writer_->flush();
+  for (const Instant end = environment_.now() + pause; environment_.now() < end;) {
+    environment_.pause(std::min<Duration>(end - environment_.now(), 1s));
+    tend_switch();
+    read_record();
   }
-  tend_switch();
-  environment_.pause(200ms);
-  environment_.stop_if_interrupted();
+}
+
+// Throws Failure if a snapshot of the source must not replace the cluster's copy.
+Look SourceFollower::check_source() {
+  const ImportRecord record = read_record();
+  Link link = source_.connect();
+  Look look = look_at(link);
+  if (look.is_shard) require_switchable(look);
+  if (has_begun() && !look.info.fields.empty()) {
+    const bool has_moved = followed_ && *followed_ != source_.server().address;
+    require_same_history(record, is_cluster_empty(), source_, look, has_moved);
+  }
+  return look;
 }
 
 void SourceFollower::follow_one_connection() {
-  using Kind = ReplicaLink::Answer::Kind;
   const Position stored =
       writer_ ? Position{writer_->stream(), writer_->stored_offset()} : Position();
-  ReplicaLink replica(environment_, source_);
+  check_source();
+  ReplicaLink replica(environment_, source_.server());
   const ReplicaLink::Answer answer = replica.attach(stored);
-  if (answer.kind == Kind::kForbids) throw Forbidden(answer.error);
-  last_trouble_.clear();
-  if (answer.kind == Kind::kContinues) {
+  if (!answer.sends_snapshot) {
     environment_.notice(fmt::format("resuming at offset {} of {}", stored.offset, source_.url()));
     replica.start(stored.offset);
   } else {
-    Link source(environment_, source_);
-    const bool is_same_history = answer.position.id == stored.id ||
-                                 info_of(source, "replication").text("master_replid2") == stored.id;
-    if (!std::exchange(replaces_other_source_, false) && !stored.id.empty() && !is_same_history) {
-      throw Failure("the source was restarted with other data, so the cluster keeps its copy");
-    }
+    pace_.note_snapshot();
     environment_.notice(
         stored.id.empty()
             ? "copying a snapshot of " + source_.url()
-            : fmt::format("the source's backlog has run out: it can't "
-                          "resume at offset {}, so all data is copied afresh. A larger "
-                          "repl-backlog-size there bridges longer breaks",
+            : fmt::format("the source's backlog does not have offset {}, so all data is copied "
+                          "afresh. A larger repl-backlog-size there bridges longer breaks",
                           stored.offset));
-    copy(replica, answer.position);
+    if (!copy(replica, answer.position)) return;
   }
-  writer_->use_stream(answer.position.id);
-  Translator translator(environment_, *writer_, target_,
-                        leave_out_if_allowed(environment_, options_),
-                        OneDatabase(options_.source_database, writer_->database()));
-  WithoutPings writes(translator);
-  CommandReader commands({}, answer.position.offset, writes);
-  std::uint64_t offset = answer.position.offset;
-  const auto end_write = [&](std::uint64_t end) { writer_->end_write(offset = end); };
-  StatusLine line(environment_);
-  for (Instant stepped_at = environment_.now() - 1s;;) {
-    if (environment_.now() - stepped_at >= 1s) {
-      end_write(offset);
-      stepped_at = environment_.now();
-    }
-    std::string bytes = replica.take(0ms);
-    if (bytes.empty()) writer_->flush();
-    replica.acknowledge(writer_->stored_offset());
-    show_lag(replica, line);
-    tend_switch();
-    if (bytes.empty()) bytes = replica.take(200ms);
-    commands.feed(bytes, end_write);
-    environment_.stop_if_interrupted();
-  }
+  last_trouble_.clear();
+  followed_ = source_.server().address;
+  apply_stream(replica, answer.position);
 }
 
-// The cluster keeps its old data until the new snapshot has been verified.
-void SourceFollower::copy(ReplicaLink& replica, const Position& position) {
-  const File snapshot = replica.receive_snapshot();
+// The cluster keeps its old data until the new snapshot has been verified. Returns false if
+// another process has made the first copy meanwhile, so that this one only has to resume.
+bool SourceFollower::copy(ReplicaLink& replica, const Position& position) {
+  // The server that has answered PSYNC may have replaced the one that was checked before.
+  Look look = check_source();
+  if (look.info.fields.empty()) {
+    look.info.fields["master_replid"] = {resp::Value::Bulk{position.id}};
+    look.info.fields["master_repl_offset"] = {static_cast<std::int64_t>(position.offset)};
+    if (has_begun()) require_same_history(read_record(), false, source_, look, false);
+  }
+  if (!look.has_history(position.id)) throw LinkLost("the source has changed its history");
+  const File snapshot = source_.receive_snapshot(replica);
   replica.start(position.offset);
-  Link node = connect(cluster_);
-  check_snapshot(environment_, snapshot, node, target_, options_);
-  if (!writer_) begin();
+  cluster_.run(kUntilItServes, [&](Cluster::Node& node) {
+    check_snapshot(environment_, snapshot, node.link, target_, options_);
+  });
+  if (!has_begun() && begin(look) != Plan::kReplace && !writer_->stream().empty()) return false;
   writer_->use_stream({});
   writer_->add_words({}, {"FLUSHALL"});
   writer_->add_words({}, {"FUNCTION", "FLUSH"});
@@ -213,6 +262,37 @@ void SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   writer_->use_stream(position.id);
   writer_->end_write(position.offset);
   writer_->flush();
+  return true;
+}
+
+void SourceFollower::apply_stream(ReplicaLink& replica, const Position& position) {
+  writer_->use_stream(position.id);
+  Translator translator(environment_, *writer_, target_,
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database, writer_->database()));
+  WithoutPings writes(translator);
+  CommandReader commands({}, position.offset, writes);
+  std::uint64_t offset = position.offset;
+  const auto end_write = [&](std::uint64_t end) { writer_->end_write(offset = end); };
+  const std::unique_ptr<Task> failover = source_.watch_for_failover();
+  StatusLine line(environment_);
+  const Instant begin = environment_.now();
+  for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
+    // An empty step shows that this process is alive, and tells it if the import has been ended.
+    if (environment_.now() - stepped_at >= 1s) {
+      end_write(offset);
+      stepped_at = environment_.now();
+      pace_.note_stream(stepped_at - begin);
+    }
+    std::string bytes = replica.take(0ms);
+    if (bytes.empty()) writer_->flush();
+    replica.acknowledge(writer_->stored_offset());
+    show_lag(replica, line);
+    tend_switch();
+    if (failover && failover->is_done()) throw LinkLost("the sentinels have replaced the master");
+    if (bytes.empty()) bytes = replica.take(200ms);
+    commands.feed(bytes, end_write);
+  }
 }
 
 void SourceFollower::show_lag(ReplicaLink& replica, StatusLine& line) {
@@ -231,53 +311,76 @@ void SourceFollower::show_lag(ReplicaLink& replica, StatusLine& line) {
   }
 }
 
-void SourceFollower::finish_switch() {
+int SourceFollower::finish_switch() {
   try {
     if (switch_) std::exchange(switch_, nullptr)->join();
   } catch (const LinkLost& lost) {
     throw Failure(lost.what());  // so that it is not taken for a break in the stream
   }
+  return switch_code_;
+}
+
+int SourceFollower::stop_switch() {
+  switch_.reset();
+  return switch_code_;
 }
 
 void SourceFollower::tend_switch() {
-  if (has_caught_up_ && std::exchange(switches_, false)) {
-    switch_ = environment_.spawn(
-        [source = source_, group = cluster_.group(), access = cluster_.access()](Environment& own) {
-          Cluster cluster(own, group, access);
-          switch_over(own, source, cluster);
-        });
+  if (has_caught_up_ && switches_ && !switch_) {
+    switch_ = environment_.spawn([this, server = source_.named(), group = cluster_.group(),
+                                  access = cluster_.access()](Environment& own) {
+      Cluster cluster(own, group, access);
+      switch_code_ = switch_over(own, server, cluster, options_);
+    });
   }
-  if (switch_ && switch_->is_done()) {
-    finish_switch();
-    throw ImportEnded("the import was ended");
-  }
+  if (!switch_ || !switch_->is_done()) return;
+  if (finish_switch() != 0) throw Failure("the switch-over has not been finished");
+  throw ImportEnded("the import was ended");
+}
+
+// A copy by SCAN can't be verified beforehand, so it never deletes anything.
+int copy_hosted_server(Environment& environment, Source& source, Cluster& cluster,
+                       const Options& options, const NoSnapshot& refusal, bool may_scan) {
+  const resp::ErrorCode code = refusal.error().code;
+  const bool is_hosted =
+      code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
+  if (is_hosted && may_scan)
+    return copy_by_scanning(environment, source, cluster, options, refusal.what());
+  throw Failure(std::string(refusal.what()) +
+                ", so it can't be followed, and nothing is deleted. Stop its writers, empty the "
+                "cluster if its keys are to go, and import without --follow and --switch-over");
 }
 
 }  // namespace
 
-int follow(Environment& environment, const Server& source, Cluster& cluster, const Options& options,
+int follow(Environment& environment, const Server& server, Cluster& cluster, const Options& options,
            bool switches) {
+  Source source(environment, server, options.sentinel_master);
   SourceFollower follower(environment, source, cluster, options, switches);
   try {
     follower.run();
   } catch (const ImportEnded&) {
-    follower.finish_switch();
-    if (import_status(cluster).text("phase") != "switched") {
+    if (!follower.has_begun()) return confirm_switch_over(environment, source, cluster);
+    const int code = follower.finish_switch();
+    if (!ImportRecord(import_status(cluster)).is_switched()) {
       throw Failure("the import was ended without a switch-over, so later writes are missing");
     }
     environment.notice("the import has ended with a switch-over");
-    return 0;
-  } catch (const Forbidden& refusal) {
-    if (!follower.has_begun() && !switches) {
-      return copy_by_scanning(environment, source, cluster, options, refusal.what());
-    }
-    throw Failure(std::string("the source refuses PSYNC (") + refusal.what() +
-                  "). Stop its writers, and copy it without --follow and --switch-over");
+    return code;
   } catch (const Failure& failure) {
+    if (const auto* refusal = dynamic_cast<const NoSnapshot*>(&failure);
+        refusal != nullptr && !follower.has_begun()) {
+      return copy_hosted_server(environment, source, cluster, options, *refusal,
+                                !switches && follower.is_cluster_empty());
+    }
     if (!follower.has_begun()) throw;
-    throw Failure(std::string(failure.what()) +
-                  "\nholdfast: the cluster still refuses other writers. Repeat this command to go "
-                  "on, or run `holdfast import --end`");
+    const int code = follower.stop_switch();
+    if (code == std::to_underlying(Failure::Kind::kUnknown)) return code;
+    throw Failure(
+        std::string(failure.what()) +
+            "\nthe cluster still refuses other writers. Repeat this command to go on, or run "
+            "`holdfast import --end`",
+        failure.kind);
   }
 }
 

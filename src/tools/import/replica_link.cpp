@@ -20,6 +20,7 @@ ReplicaLink::Answer ReplicaLink::attach(const Position& position) {
   // Older servers refuse some of these, which does no harm. Valkey 9 sends a snapshot with the
   // expiries of fields only to a replica that names its version.
   link_.call({"CLIENT", "SETNAME", "holdfast-import"});
+  link_.call({"REPLCONF", "listening-port", kAnnouncedPort});
   link_.call({"REPLCONF", "capa", "eof", "capa", "psync2"});
   link_.call({"REPLCONF", "version", "9.1.0"});
   link_.send_command(position.id.empty()
@@ -27,18 +28,19 @@ ReplicaLink::Answer ReplicaLink::attach(const Position& position) {
                          : Words{"PSYNC", position.id, std::to_string(position.offset + 1)});
   const std::string line = receive_line();
   const std::string rest = line.substr(std::min(line.find(' '), line.size() - 1) + 1);
-  if (line.starts_with("+CONTINUE")) {
-    return {Answer::Kind::kContinues, {rest.empty() ? position.id : rest, position.offset}};
+  if (line.starts_with("+CONTINUE") && !position.id.empty()) {
+    return {false, {rest.empty() ? position.id : rest, position.offset}};
   }
   const std::size_t blank = rest.find(' ');
   const auto offset = parse_unsigned<std::uint64_t>(rest.substr(blank + 1));
   if (line.starts_with("+FULLRESYNC") && offset) {
-    return {Answer::Kind::kSendsSnapshot, {rest.substr(0, blank), *offset}};
+    return {true, {rest.substr(0, blank), *offset}};
   }
+  if (!line.starts_with('-'))
+    throw Failure(link_.name() + " answers PSYNC with " + in_quotes(line));
   const std::string error = line.substr(1);
-  if (resp::classify_error(error).is_passing() || error.contains("BGSAVE failed"))
-    throw LinkLost(link_.name() + ": " + error);
-  return {.kind = Answer::Kind::kForbids, .error = error};
+  if (resp::classify_error(error).is_passing()) throw LinkLost(link_.name() + ": " + error);
+  throw NoSnapshot("the source refuses PSYNC (" + error + ")", error);
 }
 
 void ReplicaLink::receive_more() {

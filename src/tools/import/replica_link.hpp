@@ -12,10 +12,19 @@
 
 namespace holdfast::tools::importing {
 
+// The source lists the tool as a replica with this port. Nothing listens there, so a sentinel takes
+// this replica for down, and neither promotes it nor waits for it.
+inline constexpr const char* kAnnouncedPort = "1";
+
 // A place in the replication stream of a server.
 struct Position {
   std::string id = {};  // empty: there is none
   std::uint64_t offset = 0;
+};
+
+// The source does not allow PSYNC, or can't make a snapshot.
+struct NoSnapshot : Failure {
+  using Failure::Failure;
 };
 
 // The connection of a replica to a Redis server. The server drops a replica that does not read. So
@@ -27,11 +36,11 @@ class ReplicaLink {
       : environment_(environment), link_(environment, source) {}
 
   struct Answer {
-    enum class Kind : std::uint8_t { kContinues, kSendsSnapshot, kForbids } kind;
+    bool sends_snapshot = false;
     Position position = {};  // at which the stream begins
-    std::string error = {};  // with kForbids
   };
-  // Sends PSYNC, and asks for all that comes after the position.
+  // Sends PSYNC, and asks for all that comes after the position. Throws NoSnapshot if the server
+  // refuses.
   Answer attach(const Position& position);
   File receive_snapshot();
 

@@ -1,8 +1,9 @@
 #include <utility>
 
+#include "tools/import/evidence.hpp"
 #include "tools/import/importer.hpp"
 #include "tools/import/key_reader.hpp"
-#include "tools/import/replica_link.hpp"
+#include "tools/import/left_behind.hpp"
 #include "tools/import/server_import.hpp"
 
 namespace holdfast::tools::importing {
@@ -19,7 +20,7 @@ void copy_functions(Link& source, Translator& translator, const LeaveOut& leave_
   constexpr std::size_t kEmptyPayloadBytes = 10;
   const resp::Value reply = source.call({"FUNCTION", "DUMP"});
   if (const std::string* error = error_in(reply)) {
-    if (error->contains("unknown") || leave_out({}, "the functions (" + *error + ")")) return;
+    if (lacks_command(reply) || leave_out({}, "the functions (" + *error + ")")) return;
     throw Failure("the source refuses FUNCTION DUMP: " + *error +
                   ". --skip-unsupported goes on without its functions");
   }
@@ -54,15 +55,25 @@ void copy_keys(Environment& environment, Link& source, Translator& translator) {
   translator.flush();
 }
 
+// The old values would overwrite what clients have written since.
+void refuse_after_switch_over(Cluster& cluster, const Source& source, const Look& look) {
+  const ImportRecord record(Fields::of_pairs(cluster.call({"IMPORT", "STATUS"})));
+  if (!record.is_switched() || !record.is_of(source, look)) return;
+  if (cluster.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); })) return;
+  throw Failure(
+      "the cluster has been switched over from this server, and may have newer data, so nothing "
+      "was changed. " +
+      record.how_to_start_over());
+}
+
 }  // namespace
 
-int copy_by_scanning(Environment& environment, const Server& source, Cluster& cluster,
-                     const Options& options, const std::string& refusal) {
-  environment.notice(
-      "the source refuses PSYNC (" + refusal +
-      "), so it can't be followed, and its keys are copied with SCAN and DUMP. Its writers must "
-      "stop: what they write during or after the copy is missing here");
-  Link from(environment, source);
+int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
+                     const Options& options, const std::string& reason) {
+  environment.notice(reason +
+                     ", so its keys are copied with SCAN and DUMP. Its writers must "
+                     "stop: what they write during or after the copy is missing here");
+  Link from = source.connect();
   Link node = connect(cluster);
   const Target target = examine_target(environment, node);
   const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
@@ -82,25 +93,27 @@ int copy_by_scanning(Environment& environment, const Server& source, Cluster& cl
   return importer.run(copy_all);
 }
 
-int copy_server(Environment& environment, const Server& source, Cluster& cluster,
+int copy_server(Environment& environment, const Server& server, Cluster& cluster,
                 const Options& options) {
-  static_cast<void>(connect(cluster));  // before the source is put to work
-  Link link(environment, source);
-  link.demand({"PING"});
-  if (Fields::of_info(link.call({"CLUSTER", "INFO"})).number("cluster_size") > 1) {
+  Source source(environment, server, options.sentinel_master);
+  Link link = source.connect();
+  const Look look = look_at(link);
+  refuse_after_switch_over(cluster, source, look);
+  if (look.is_shard) {
     environment.notice(link.name() +
                        " has only a part of the keys of a Redis Cluster: import each master");
   }
+  if (options.copies_users) copy_users(environment, link, cluster);
+  name_differences(environment, link, look, cluster);
   std::vector<InputFile> files;
-  {
-    ReplicaLink replica(environment, source);
-    const ReplicaLink::Answer answer = replica.attach({});
-    if (answer.kind != ReplicaLink::Answer::Kind::kSendsSnapshot) {
-      return copy_by_scanning(environment, source, cluster, options, answer.error);
-    }
+  try {
+    ReplicaLink replica(environment, source.server());
+    replica.attach({});
     environment.notice("copying a snapshot of " + source.url() +
                        ". Only --follow also copies later writes");
-    files.push_back({"", replica.receive_snapshot()});
+    files.push_back({"", source.receive_snapshot(replica)});
+  } catch (const NoSnapshot& refusal) {
+    return copy_by_scanning(environment, source, cluster, options, refusal.what());
   }
   return import_files(environment, std::move(files), cluster, options);
 }

@@ -32,7 +32,25 @@ bool has_rules_for_imports(Environment& environment, Link& node) {
   }
 }
 
+// A server that shows no list of its databases may still have keys.
+std::vector<std::uint32_t> probe_databases(Link& link) {
+  constexpr std::uint32_t kProbedMax = 1024;
+  std::vector<std::uint32_t> numbers;
+  for (std::uint32_t database = 0; database < kProbedMax; ++database) {
+    const resp::Value reply = link.call({"SELECT", std::to_string(database)});
+    if (database == 0) link.throw_if_error(reply, "SELECT");
+    if (reply.is_error()) break;
+    if (text_in(link.demand({"DBSIZE"})) != "0") numbers.push_back(database);
+  }
+  return numbers;
+}
+
 }  // namespace
+
+bool lacks_command(const resp::Value& reply) {
+  return is_error(reply, resp::ErrorCode::kUnknownCommand) ||
+         is_error(reply, resp::ErrorCode::kUnknownSubcommand);
+}
 
 Fields info_of(Link& link, const std::string& section) {
   return Fields::of_info(link.demand({"INFO", section}));
@@ -45,7 +63,9 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
 
 std::vector<std::uint32_t> databases_of(Link& link) {
   std::vector<std::uint32_t> numbers;
-  const Fields keyspace = info_of(link, "keyspace");
+  const resp::Value info = link.call({"INFO", "keyspace"});
+  if (!text_in(info).contains("# Keyspace")) return probe_databases(link);
+  const Fields keyspace = Fields::of_info(info);
   for (const auto& [name, counts] : keyspace.fields) {
     const auto number =
         name.starts_with("db") ? parse_unsigned<std::uint32_t>(name.substr(2)) : std::nullopt;

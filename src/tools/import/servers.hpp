@@ -14,6 +14,7 @@ namespace holdfast::tools::importing {
 
 using client::Server;
 
+bool lacks_command(const resp::Value& reply);
 Fields info_of(Link& link, const std::string& section);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);

@@ -1,8 +1,15 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include "tools/import/replica_link.hpp"
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.hpp"
+#include "tools/import/eviction_watch.hpp"
+#include "tools/import/evidence.hpp"
+#include "tools/import/fence.hpp"
+#include "tools/import/left_behind.hpp"
 #include "tools/import/server_import.hpp"
+#include "tools/import/step_writer.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -10,173 +17,229 @@ namespace {
 using namespace std::chrono_literals;
 
 // The writers of the source wait for at most this long.
-constexpr std::chrono::milliseconds kPauseMax = 10s;
+constexpr Duration kPauseMax = 10s;
 
-Position position_in(const Fields& replication) {
-  return {replication.text("master_replid"), replication.number("master_repl_offset")};
+// Throws ImportEnded if the cluster follows no server.
+ImportRecord active_import(Cluster& cluster, Attempts attempts = {}) {
+  ImportRecord record(Fields::of_pairs(cluster.demand({"IMPORT", "STATUS"}, attempts)));
+  if (!record.is_active()) throw ImportEnded("the import has ended");
+  return record;
 }
 
-// Returns false if the cluster has not reached the position by that time.
-bool await_position(Environment& environment, Cluster& cluster, const Position& position,
-                    Instant end) {
-  for (;; environment.pause(2ms)) {
-    environment.stop_if_interrupted();
-    const Fields status =
-        Fields::of_pairs(cluster.call({"IMPORT", "STATUS"}, {.patience = end - environment.now()}));
-    if (status.text("replication-id") == position.id &&
-        status.number("offset") >= position.offset) {
-      return true;
-    }
-    if (environment.now() >= end) return false;
+// Hands the right to write from the source to the cluster. The cluster is opened only behind the
+// fence, at an offset that was read behind the fence. The pause only spares the writers errors, so
+// it does no harm if it runs out.
+class SwitchOver {
+ public:
+  SwitchOver(Environment& environment, Source& source, Cluster& cluster, Fence& fence)
+      : environment_(environment), source_(source), cluster_(cluster), fence_(fence) {}
+
+  int run();
+
+ private:
+  Attempts until(Instant end) {
+    return {.patience = std::max<Duration>(end - environment_.now(), 1s), .is_deadline = true};
+  }
+  bool reaches(const Position& position, Instant end);
+  void await_small_lag();
+  Position stop_writers(Instant end);
+  void open_cluster(const Position& last, Instant end);
+  int give_up(const std::string& reason);
+
+  Environment& environment_;
+  Source& source_;
+  Cluster& cluster_;
+  Fence& fence_;
+  bool may_be_open_ = false;  // the cluster, now or when a delayed command arrives
+};
+
+bool SwitchOver::reaches(const Position& position, Instant end) {
+  for (Duration pause = 500us;; pause = std::min<Duration>(2 * pause, 20ms)) {
+    const Position stored = active_import(cluster_, until(end)).position;
+    if (stored.id == position.id && stored.offset >= position.offset) return true;
+    if (environment_.now() >= end) return false;
+    environment_.pause(pause);
   }
 }
 
 // Waits until the cluster is only a moment behind, so that the pause is short.
-void await_small_lag(Environment& environment, Link& source, Cluster& cluster) {
-  const auto end = environment.now() + 60s;
+void SwitchOver::await_small_lag() {
+  const Instant end = environment_.now() + 60s;
   for (Duration enough = 100ms;; enough += 50ms) {
-    const auto begin = environment.now();
-    if (!await_position(environment, cluster, position_in(info_of(source, "replication")), end)) {
+    const Instant begin = environment_.now();
+    if (!reaches(fence_.position(), end)) {
       throw Failure(
           "the cluster has not caught up within a minute, so nothing was changed. Is `holdfast "
           "import --follow` running? Add --follow to let this process follow too");
     }
-    if (environment.now() - begin <= enough) return;
+    if (environment_.now() - begin <= enough) return;
   }
 }
 
-// Makes a server refuse all writes. A pause would end by itself, so the server is told to need more
-// replicas than it can have. Its keys still expire, and a sentinel sees no reason for a failover.
-class Fence {
- public:
-  explicit Fence(Link& source) : source_(source) {
-    const auto replicas = setting_of(source, kReplicas);
-    const auto lag = setting_of(source, kLag);
-    if (!replicas || !lag) {
-      throw Failure(
-          "the source does not allow CONFIG, so it can't be made to refuse writes. Stop its "
-          "writers, "
-          "wait until the lag is zero, and run `holdfast import --end`");
-    }
-    if (*replicas != kTooMany) replicas_before_ = *replicas;
-    ignored_lag_ = *lag == "0";
-    has_unchecked_scripts_ = info_of(source, "server").number("redis_version") < 7;
-  }
-
-  // Returns the position after the last write, except for those of unchecked scripts.
-  Position close() {
-    // Writers that wait notice nothing if the switch-over fails. Redis 6.0 refuses this command.
-    source_.call({"CLIENT", "PAUSE", std::to_string(2 * kPauseMax.count()), "WRITE"});
-    if (ignored_lag_) source_.demand({"CONFIG", "SET", kLag, "10"});
-    source_.demand({"CONFIG", "SET", kReplicas, kTooMany});
-    return position_in(info_of(source_, "replication"));
-  }
-
-  // Before Redis 7, scripts can write although replicas are missing. So the server also becomes a
-  // replica of a port that can't exist. This disconnects the import, and therefore comes last.
-  bool has_unchecked_scripts() const { return has_unchecked_scripts_; }
-  Position stop_scripts() {
-    source_.demand({"CONFIG", "SET", "replica-read-only", "yes"});
-    is_replica_ = true;
-    source_.demand({"REPLICAOF", "127.0.0.1", "0"});
-    return position_in(info_of(source_, "replication"));
-  }
-
-  void end_pause() { source_.call({"CLIENT", "UNPAUSE"}); }
-
-  std::vector<Words> undo_commands() const {
-    std::vector<Words> commands{{"CONFIG", "SET", kReplicas, replicas_before_}};
-    if (ignored_lag_) commands.push_back({"CONFIG", "SET", kLag, "0"});
-    if (is_replica_) commands.push_back({"REPLICAOF", "NO", "ONE"});
-    return commands;
-  }
-  std::string undo_text() const {
-    std::string text;
-    for (const Words& words : undo_commands()) text += fmt::format("  {}\n", fmt::join(words, " "));
-    return text;
-  }
-
- private:
-  static constexpr const char* kReplicas = "min-replicas-to-write";
-  static constexpr const char* kLag = "min-replicas-max-lag";  // zero turns the other one off
-  static constexpr const char* kTooMany = "1000000";
-
-  Link& source_;
-  std::string replicas_before_ = "0";
-  bool ignored_lag_ = false;
-  bool has_unchecked_scripts_ = false;
-  bool is_replica_ = false;
-};
-
 // Returns the position after the last write that the source will ever acknowledge.
-Position stop_writers(Environment& environment, Fence& fence, Link& source, Cluster& cluster) {
-  const auto end = environment.now() + kPauseMax;
-  try {
-    Position last = fence.close();
-    bool has_all = await_position(environment, cluster, last, end);
-    if (has_all && fence.has_unchecked_scripts()) {
-      last = fence.stop_scripts();
-      has_all = await_position(environment, cluster, last, std::min(end, environment.now() + 1s));
-    }
-    if (!has_all) throw Failure("the cluster did not get the last writes in time");
-    return last;
-  } catch (const Failure& failure) {
-    environment.forget_interruption();
-    try {
-      for (const Words& words : fence.undo_commands()) source.call(words);
-      fence.end_pause();
-    } catch (const LinkLost&) {
-      throw Failure(std::string(failure.what()) +
-                    ". The source may still refuse writes; these commands undo that:\n" +
-                    fence.undo_text());
-    }
-    throw Failure(std::string(failure.what()) +
-                  ". Nothing was switched: the source takes writes as before. Try again");
+Position SwitchOver::stop_writers(Instant end) {
+  Position last;
+  const auto catch_up = [&](Duration time) {
+    const Position before = std::exchange(last, fence_.position());
+    if (before.id == last.id && before.offset == last.offset) return;
+    if (reaches(last, std::min(end, environment_.now() + time))) return;
+    throw Failure("the cluster did not get the last writes in time");
+  };
+  const bool is_paused = fence_.pause(kPauseMax + 1s);
+  if (is_paused) catch_up(kPauseMax);
+  if (source_.is_failing_over()) throw Failure("the sentinels are replacing the master");
+  // Redis looks at the fence before the pause, so each wait from here on rejects writers.
+  fence_.raise();
+  catch_up(is_paused ? 2s : kPauseMax);
+  if (fence_.has_unchecked_scripts()) {
+    fence_.stop_scripts();
+    catch_up(1s);
   }
+  fence_.save();
+  return last;
+}
+
+// IMPORT END can't be called back. So once it may be under way, the only way is forward.
+void SwitchOver::open_cluster(const Position& last, Instant end) {
+  const Words words{"IMPORT", "END", last.id, std::to_string(last.offset)};
+  try {
+    cluster_.demand(words, until(end));
+  } catch (const LinkLost& lost) {
+    may_be_open_ = cluster_.group().may_be_executed();
+    if (!may_be_open_) throw;
+    environment_.notice(fmt::format(
+        "the cluster may have been opened ({}). The source stays closed while all nodes are asked",
+        lost.what()));
+    cluster_.demand(words);
+  } catch (const Failure& failure) {
+    may_be_open_ = true;
+    if (cluster_.group().may_be_executed()) throw;
+    // The cluster also refuses the position if `holdfast import --end` has opened it.
+    if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(cluster_, until(end));
+    may_be_open_ = false;
+    throw;
+  }
+}
+
+int SwitchOver::give_up(const std::string& reason) {
+  environment_.forget_interruption();
+  try {
+    if (!may_be_open_ && fence_.may_be_lifted()) fence_.lift();
+    fence_.end_pause();
+  } catch (const Failure& failure) {
+    environment_.notice(failure.what());
+  }
+  if (!fence_.may_stand()) {
+    environment_.notice(reason +
+                        ". Nothing was switched: the source takes writes as before. Try again");
+    return std::to_underlying(Failure::Kind::kFailed);
+  }
+  environment_.notice(
+      reason +
+      ". The outcome is unknown: the cluster may take writes, so the source is left refusing "
+      "them.\nRepeat this command to finish the switch-over. To go back instead, make sure that no "
+      "client writes to the cluster, and send the source:\n" +
+      fence_.undo_text());
+  return std::to_underlying(Failure::Kind::kUnknown);
+}
+
+int SwitchOver::run() {
+  await_small_lag();
+  EvictionWatch(environment_, cluster_).check();
+  fence_.take_turn();
+  const Position early = active_import(cluster_).position;
+  const Instant begin = environment_.now();
+  Position last;
+  try {
+    last = planted(Bug::kSwitchOverBeforeLastWrite) ? early : stop_writers(begin + kPauseMax);
+    environment_.stop_if_interrupted();
+    open_cluster(last, begin + kPauseMax);
+    if (planted(Bug::kSwitchOverBeforeLastWrite)) fence_.raise();
+  } catch (const ImportEnded& ended) {
+    may_be_open_ = true;
+    if (fence_.may_stand()) return give_up(ended.what());
+    fence_.end_pause();
+    throw;
+  } catch (const Failure& failure) {
+    return give_up(failure.what());
+  }
+  const Duration pause = environment_.now() - begin;
+  try {
+    fence_.end_pause();
+  } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the pause ends by itself
+  }
+  environment_.print(fmt::format(
+      "Switched over at offset {}, with a pause of {} ms. Point your clients to the cluster.\n"
+      "The source now refuses writes{}.\nTo undo that, send it:\n{}",
+      last.offset, pause / 1ms,
+      fence_.is_saved() ? ", also after a restart"
+                        : ", until it is restarted: it could not save its settings",
+      fence_.undo_text()));
+  return 0;
 }
 
 }  // namespace
 
-int switch_over(Environment& environment, const Server& source, Cluster& cluster) {
-  const std::string phase = import_status(cluster).text("phase");
-  if (phase == "switched") throw Failure("the cluster has been switched over already");
-  if (phase == "none") {
+void require_switchable(const Look& look) {
+  if (look.is_shard) {
+    throw Failure(
+        "the source has only a part of the keys of a Redis Cluster. Stop its writers, and import "
+        "each of its masters without --follow");
+  }
+  if (look.is_replica()) {
+    throw Failure(
+        fmt::format("the source is a replica. Name its master {}:{}, whose writers must be stopped",
+                    look.info.text("master_host"), look.info.text("master_port")));
+  }
+}
+
+int confirm_switch_over(Environment& environment, Source& source, Cluster& cluster) {
+  const ImportRecord record(import_status(cluster));
+  if (!record.is_switched()) {
     throw Failure("the cluster follows no server. Run `holdfast import " + source.url() +
                   " --follow` first, or add --follow");
   }
-  Link link(environment, source);
-  if (info_of(link, "replication").text("role") != "master") {
-    throw Failure(link.name() + " is a replica. Name its master, whose writers must be stopped");
-  }
-  Fence fence(link);
-  await_small_lag(environment, link, cluster);
-  const auto begin = environment.now();
-  const Position last = stop_writers(environment, fence, link, cluster);
-  // From here on the cluster may take writes, so the source stays closed whatever happens.
-  std::chrono::duration<double, std::milli> pause{};
-  bool is_saved = false;
+  Look look;
   try {
-    const resp::Value reply = cluster.call({"IMPORT", "END", last.id, std::to_string(last.offset)});
-    if (reply.is_error()) throw Failure(*error_in(reply));
-    pause = environment.now() - begin;
-    fence.end_pause();
-    is_saved = !link.call({"CONFIG", "REWRITE"}).is_error();
-  } catch (const Failure& failure) {
-    throw Failure(
-        std::string(failure.what()) +
-        ". The source refuses writes. If `holdfast status` still shows the import, repeat "
-        "this command, or send these to the source:\n" +
-        fence.undo_text());
+    Link link = source.connect();
+    look = look_at(link);
+  } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the source is no longer needed
   }
-  environment.print(
-      fmt::format("Switched over at offset {}, with a pause of {:.0f} ms. Point your clients to "
-                  "the cluster.\n"
-                  "The source now refuses writes{}.\nTo undo that, send it:\n{}{}",
-                  last.offset, pause.count(),
-                  is_saved ? ", also after a restart"
-                           : ", until it is restarted: it could not save its settings",
-                  fence.undo_text(), is_saved ? "  CONFIG REWRITE\n" : ""));
+  const std::string done =
+      fmt::format("The cluster was switched over from {} at offset {}, so nothing was changed.",
+                  record.url, record.position.offset);
+  const bool is_same = record.is_of(source, look);
+  if (!is_same || (look.is_fenced == false && !look.is_replica())) {
+    throw Failure(
+        fmt::format("{} {}. {}", done,
+                    is_same ? "But the source takes writes again, which the cluster does not get"
+                            : "This server may have other data",
+                    record.how_to_start_over()));
+  }
+  environment.print(done + "\n" + record.how_to_start_over() + ".\n");
   return 0;
+}
+
+int switch_over(Environment& environment, const Server& server, Cluster& cluster,
+                const Options& options) {
+  Source source(environment, server, options.sentinel_master);
+  try {
+    const ImportRecord record = active_import(cluster);
+    Link link = source.connect();
+    const Look look = look_at(link);
+    require_switchable(look);
+    if (!record.position.id.empty() && !look.info.fields.empty() &&
+        !look.has_history(record.position.id)) {
+      throw Failure("the cluster follows " + record.url + ", and " + link.name() +
+                    " has another history, so nothing was changed");
+    }
+    if (options.copies_users) copy_users(environment, link, cluster);
+    name_differences(environment, link, look, cluster);
+    Fence fence(environment, std::move(link), look);
+    return SwitchOver(environment, source, cluster, fence).run();
+  } catch (const ImportEnded&) {
+    return confirm_switch_over(environment, source, cluster);
+  }
 }
 
 int end_import(Environment& environment, Cluster& cluster) {

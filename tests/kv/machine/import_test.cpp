@@ -93,6 +93,29 @@ TEST_F(Importing, StateFromASnapshot_GoesOnAtTheSamePosition) {
   EXPECT_EQ(machine_.read({"GET", "a"}), b("2"));
 }
 
+TEST_F(Importing, EndedImport_IsRememberedThroughASnapshot) {
+  ASSERT_FALSE(machine_.run({"IMPORT", "BEGIN", "redis://new:6379"}).is_error());
+  begin();
+  ASSERT_FALSE(step(1, {{"SET", "a", "1"}}).is_error());
+  EXPECT_EQ(machine_.run({"IMPORT", "END"}), n(1));
+  auto restored = state_from(snapshot_of(machine_.state()));
+  ASSERT_TRUE(restored);
+  EXPECT_EQ(restored->digest(), machine_.state().digest());
+  EXPECT_EQ(restored->import_state().source, "redis://old:6379 redis://new:6379");
+  EXPECT_EQ(restored->import_state().phase_name(), "none");
+  EXPECT_TRUE(has(machine_.run({"IMPORT", "END", "id", "100"}), "IMPORTBEHIND"));
+}
+
+TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
+  Machine machine;
+  machine.raise_rules(kRulesAtRealSize);
+  EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379", "IF", "none", "0"}),
+            Reply::error("ERR syntax error"));
+  ASSERT_FALSE(machine.run({"IMPORT", "BEGIN", "redis://old:6379"}).is_error());
+  EXPECT_EQ(machine.run({"IMPORT", "END"}), n(1));
+  EXPECT_EQ(machine.state().import_state().source, "");
+}
+
 TEST(ImportCommands, UnderOlderRules_AreRefused) {
   Machine machine;
   machine.raise_rules(kRulesBeyondStrings);

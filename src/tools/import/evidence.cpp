@@ -1,0 +1,95 @@
+#include "tools/import/evidence.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/planted.hpp"
+
+namespace holdfast::tools::importing {
+
+ImportRecord::ImportRecord(const Fields& status)
+    : phase(status.text("phase")),
+      url(status.text("source")),
+      number(status.number("owner")),
+      position{status.text("replication-id"), status.number("offset")},
+      takes_condition(status.fields.contains("earlier-sources")) {
+  const std::string earlier = status.text("earlier-sources");
+  for (const auto word : std::views::split(earlier, ' ')) {
+    earlier_urls.emplace_back(word.begin(), word.end());
+  }
+}
+
+bool ImportRecord::is_of(const Source& source, const Look& look) const {
+  return url == source.url() || look.has_history(position.id);
+}
+
+std::string ImportRecord::how_to_start_over() const {
+  return fmt::format("`--follow --start-over {}` deletes the cluster's data, and copies anew",
+                     number);
+}
+
+Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source& source,
+                 const Look& look, const Options& options) {
+  const bool remembers = !record.url.empty();
+  if (remembers && options.starts_over == record.number) return Plan::kReplace;
+  if (record.is_active() && record.is_of(source, look)) return Plan::kResume;
+  if (planted(Bug::kReplaceAfterSwitchOver) && options.replaces) return Plan::kReplace;
+  const auto refusal = [&](const std::string& reason) {
+    return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
+  };
+  // A saved fence gives away a source that has come back with another address and history.
+  const bool is_known = record.is_of(source, look) || (remembers && look.is_fenced == true) ||
+                        std::ranges::count(record.earlier_urls, source.url()) > 0;
+  if (is_known) {
+    // An empty cluster may only have run out of work. But somebody has ended a trial if the same
+    // process of the source takes writes again.
+    const bool is_reopened = look.is_fenced == false && look.position().id == record.position.id;
+    if (is_cluster_empty && (record.is_switched() ? is_reopened : !record.is_active())) {
+      return Plan::kFill;
+    }
+    if (record.is_switched()) return Plan::kNothing;
+    throw refusal("the cluster has copied this server before, and may have newer data");
+  }
+  if (options.replaces && !(remembers && look.is_empty)) return Plan::kReplace;
+  if (is_cluster_empty && !record.is_active()) return Plan::kFill;
+  if (options.replaces) {
+    throw refusal("the source is empty, and the cluster has the data of " + record.url);
+  }
+  throw Failure(record.is_active()
+                    ? "the cluster follows " + record.url +
+                          ". Add --replace to delete its data and follow this server instead"
+                    : "the cluster has keys or functions, and following begins by deleting them. "
+                      "Add --replace if that is what you want");
+}
+
+void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
+                          const Look& look, bool has_moved) {
+  const Position& stored = record.position;
+  if (stored.id.empty()
+          ? is_cluster_empty || !look.is_empty
+          : stored.id == look.position().id && stored.offset <= look.position().offset) {
+    return;
+  }
+  if (stored.id == look.position().id && look.is_replica()) {
+    throw LinkLost("the source is a replica that has not got as far as the cluster yet");
+  }
+  if (stored.id != look.position().id && look.has_history(stored.id)) {
+    // The old history ends before this offset. The applications go on with a replica that the
+    // sentinels have promoted, even if it lacks the last writes. Unlike a server that has loaded a
+    // file, such a replica has a backlog from the old history, until new writes displace it.
+    const std::uint64_t fork = look.info.number("second_repl_offset");
+    const bool was_replica = has_moved || look.info.number("repl_backlog_first_byte_offset") < fork;
+    if (stored.offset < fork || (source.has_sentinel() && was_replica)) return;
+  }
+  throw Failure(fmt::format(
+      "the source {}, so the cluster keeps its copy, which may be the only one. {}",
+      look.is_empty                 ? "has come back empty"
+      : look.has_history(stored.id) ? "has lost its last writes"
+                                    : "has another history, as after a restart or after "
+                                      "repl-backlog-ttl without a replica",
+      record.how_to_start_over()));
+}
+
+}  // namespace holdfast::tools::importing

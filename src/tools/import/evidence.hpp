@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/import/file_import.hpp"
+#include "tools/import/source.hpp"
+
+// Decides whether an import may delete the cluster's data. A supervisor may repeat a command line
+// at any time, so --replace counts only for a source that the cluster does not remember. All else
+// needs --start-over with the number of the cluster's last import, which a new one changes.
+namespace holdfast::tools::importing {
+
+// The reply to IMPORT STATUS.
+struct ImportRecord {
+  explicit ImportRecord(const Fields& status);
+
+  bool is_active() const { return phase == "copying" || phase == "following"; }
+  bool is_switched() const { return phase == "switched"; }
+  // Whether the last import came from this server, or from one with the same history.
+  bool is_of(const Source& source, const Look& look) const;
+  // Returns the sentence that tells how to delete the data and copy anew.
+  std::string how_to_start_over() const;
+
+  std::string phase;
+  std::string url;  // empty if the cluster remembers no import
+  std::uint64_t number;
+  Position position;
+  Words earlier_urls;
+  bool takes_condition;  // the rules in force have IMPORT BEGIN … IF
+};
+
+enum class Plan : std::uint8_t {
+  kResume,
+  kFill,  // the cluster must be empty
+  kReplace,
+  kNothing,  // the cluster has been switched over from this source
+};
+
+// Throws Failure if the cluster must not follow this source.
+Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source& source,
+                 const Look& look, const Options& options);
+
+// Throws Failure unless a snapshot of the source may replace the copy of an active import. That is
+// so if the source has all the writes that the cluster has got. `has_moved` says that the sentinels
+// have named another master since the cluster got them.
+void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
+                          const Look& look, bool has_moved);
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "tools/import/source.hpp"
+
+namespace holdfast::tools::importing {
+
+// Makes a server refuse all writes. A pause would end by itself, so the server is told to need more
+// replicas than it can have. Its keys still expire, and a sentinel sees no reason for a failover.
+//
+// A switch-over opens the cluster only behind a fence. So a fence may be lifted only if no other
+// switch-over relies on it, as in this schedule:
+//  1. A sets the fence, and loses the cluster.
+//  2. B finds the fence, and opens the cluster.
+//  3. A gives up, and lifts the fence.
+// Therefore a switch-over sends all its commands over one connection, which is the only one with
+// its name, and never lifts a fence that it has found. In step 2, B waits for A, or disconnects it.
+class Fence {
+ public:
+  // Throws Failure if the server can't be fenced.
+  Fence(Environment& environment, Link link, const Look& look);
+
+  // Waits until no other switch-over is connected. Call it before the functions below.
+  void take_turn();
+  // Makes writers wait. Returns false if the server can't do that, as before Redis 6.2.
+  bool pause(Duration time);
+  void end_pause();
+  // Returns the end of the replication stream. Throws Failure if the server is a replica.
+  Position position();
+
+  // From now on, writers are refused even during a pause.
+  void raise();
+  // Before Redis 7, scripts can write although replicas are missing. So such a server also becomes
+  // a replica of a port that can't exist. This disconnects the import, and therefore comes last.
+  bool has_unchecked_scripts() const { return has_unchecked_scripts_; }
+  void stop_scripts();
+  // Writes the fence to the server's configuration file, if it has one.
+  void save();
+  bool is_saved() const { return is_saved_; }
+
+  bool may_stand() const { return !undo_.empty(); }
+  bool may_be_lifted() const { return is_own_; }
+  void lift();
+  std::string undo_text() const;  // the commands of lift(), one on each line
+
+ private:
+  resp::Value ask(const Words& words);
+  resp::Value demand(const Words& words);
+  std::string setting(const std::string& name);
+  void change(const Words& words, Words undo);
+  bool disconnect_others(bool must);
+
+  Environment& environment_;
+  Link link_;
+  std::size_t replies_due_ = 0;
+  bool has_unchecked_scripts_;
+  bool is_own_ = false;
+  bool is_paused_ = false;
+  bool is_saved_ = false;
+  std::string replicas_before_;
+  bool ignores_lag_ = false;
+  std::vector<Words> undo_;
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,185 @@
+#include "tools/import/left_behind.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <ranges>
+#include <set>
+
+namespace holdfast::tools::importing {
+namespace {
+
+// A setting on which applications rely. It is not worth a word if the source has the usual value.
+struct ReliedSetting {
+  const char* name;
+  const char* usual;
+};
+constexpr auto kReliedSettings = std::to_array<ReliedSetting>({
+    {"notify-keyspace-events", ""},
+    {"maxmemory-policy", "none is usual"},
+    {"maxmemory", "0"},
+    {"databases", "16"},
+    {"proto-max-bulk-len", "536870912"},
+    {"timeout", "0"},
+});
+
+using UserRules = std::map<std::string, Words>;
+
+UserRules users_in(const resp::Value& acl_list) {
+  UserRules users;
+  for (const resp::Value& item : items_in(acl_list)) {
+    const std::string line = text_in(item);
+    Words words;
+    for (const auto word : std::views::split(line, ' '))
+      words.emplace_back(word.begin(), word.end());
+    if (words.size() >= 2) users[words[1]].assign(words.begin() + 2, words.end());
+  }
+  return users;
+}
+
+// Leaves out the words that only some versions print, and that grant nothing.
+std::set<std::string> essence_of(const Words& rules) {
+  std::set<std::string> essence;
+  for (std::string rule : rules) {
+    std::erase_if(rule, [](char c) { return c == '(' || c == ')'; });
+    essence.insert(std::move(rule));
+  }
+  for (const char* word :
+       {"alldbs", "resetchannels", "sanitize-payload", "skip-sanitize-payload"}) {
+    essence.erase(word);
+  }
+  return essence;
+}
+
+// The answers of one side.
+struct Setup {
+  explicit Setup(Link& server) : acl_list(server.call({"ACL", "LIST"})) {
+    for (const ReliedSetting& setting : kReliedSettings) {
+      if (const auto value = setting_of(server, setting.name)) settings[setting.name] = *value;
+    }
+    // A cluster of Holdfast says that it is one, unless an option changes that.
+    is_standalone =
+        Fields::of_info(server.call({"INFO", "cluster"})).text("cluster_enabled") == "0";
+  }
+
+  resp::Value acl_list;
+  std::map<std::string, std::string> settings;
+  bool is_standalone = false;
+};
+
+void compare_users(const Setup& source, const Setup& cluster, Words& lines) {
+  if (lacks_command(source.acl_list)) return;
+  if (source.acl_list.is_error()) {
+    lines.emplace_back("the source refuses ACL LIST: check that its users exist in the cluster");
+    return;
+  }
+  const UserRules present = users_in(cluster.acl_list);
+  Words missing;
+  Words different;
+  for (const auto& [name, rules] : users_in(source.acl_list)) {
+    const auto found = present.find(name);
+    if (found == present.end()) {
+      missing.push_back(in_quotes(name));
+    } else if (essence_of(rules) != essence_of(found->second)) {
+      different.push_back(in_quotes(name));
+    }
+  }
+  if (!missing.empty()) {
+    lines.push_back(fmt::format("users that the cluster {}: {}. --copy-users creates them",
+                                cluster.acl_list.is_error() ? "may lack" : "lacks",
+                                fmt::join(missing, ", ")));
+  }
+  if (!different.empty()) {
+    lines.push_back(fmt::format("users with other passwords or rights in the cluster: {}",
+                                fmt::join(different, ", ")));
+  }
+}
+
+void compare_settings(const Setup& source, const Setup& cluster, Words& lines) {
+  if (source.settings.empty()) {
+    lines.emplace_back(
+        "the source refuses CONFIG GET: check notify-keyspace-events and maxmemory-policy "
+        "yourself");
+  }
+  for (const auto& [name, usual] : kReliedSettings) {
+    const auto theirs = source.settings.find(name);
+    const auto ours = cluster.settings.find(name);
+    if (theirs == source.settings.end() || theirs->second == usual) continue;
+    const bool is_known = ours != cluster.settings.end();
+    if (is_known && ours->second == theirs->second) continue;
+    lines.push_back(fmt::format("{} is {} at the source, and {} in the cluster", name,
+                                in_quotes(theirs->second),
+                                is_known ? in_quotes(ours->second) : "unknown"));
+  }
+  if (source.is_standalone && !cluster.is_standalone) {
+    lines.emplace_back(
+        "the source is a single server, and the nodes say that they are a Redis Cluster. An "
+        "application that asks may then use other keys or commands; start the nodes with "
+        "--redis-mode standalone for it");
+  } else if (cluster.is_standalone && !source.is_standalone) {
+    lines.emplace_back("clients of a Redis Cluster need nodes with --redis-mode cluster");
+  }
+}
+
+// INFO describes each replica as "ip=…,port=…,state=…".
+Words replicas_in(const Fields& info) {
+  Words replicas;
+  for (std::size_t i = 0; info.fields.contains("slave" + std::to_string(i)); ++i) {
+    const std::string text = "," + info.text("slave" + std::to_string(i)) + ",";
+    const auto part = [&](const std::string& name) {
+      const std::size_t at = text.find("," + name + "=");
+      const std::string rest = at == std::string::npos ? "" : text.substr(at + name.size() + 2);
+      return rest.substr(0, rest.find(','));
+    };
+    const std::string port = part("port");
+    if (port != "0" && port != kAnnouncedPort) replicas.push_back(part("ip") + ":" + port);
+  }
+  return replicas;
+}
+
+}  // namespace
+
+void copy_users(Environment& environment, Link& source, Cluster& cluster) {
+  const UserRules present = users_in(cluster.demand({"ACL", "LIST"}));
+  std::size_t refused = 0;
+  for (auto [name, words] : users_in(source.demand({"ACL", "LIST"}))) {
+    if (present.contains(name)) continue;
+    words.insert(words.begin(), {"ACL", "SETUSER", name, "reset"});
+    const resp::Value reply = cluster.call(words);
+    refused += reply.is_error() ? 1 : 0;
+    environment.notice(reply.is_error() ? "the cluster refuses the user " + in_quotes(name) + ": " +
+                                              *error_in(reply)
+                                        : "copied the user " + in_quotes(name));
+  }
+  if (refused > 0) {
+    throw Failure(std::to_string(refused) +
+                  " users were refused. Create them in the cluster with " +
+                  "other rules, or leave out --copy-users, and repeat this command");
+  }
+}
+
+void name_differences(Environment& environment, Link& source, const Look& look, Cluster& cluster) {
+  Setup theirs(source);
+  theirs.is_standalone = look.info.text("cluster_enabled") != "1";
+  const Setup ours = cluster.run({}, [](Cluster::Node& node) { return Setup(node.link); });
+  Words lines;
+  compare_users(theirs, ours, lines);
+  compare_settings(theirs, ours, lines);
+  if (look.info.number("number_of_cached_scripts") > 0) {
+    lines.emplace_back("cached scripts may not arrive: clients must load them again at NOSCRIPT");
+  }
+  if (const Words replicas = replicas_in(look.info); !replicas.empty()) {
+    lines.push_back(fmt::format(
+        "the source has replicas: {}. One that is promoted takes writes that never reach the "
+        "cluster, also after a switch-over. Then stop them, or send them CONFIG SET {} {}",
+        fmt::join(replicas, ", "), kFenceSetting, kFenceValue));
+  }
+  if (lines.empty()) return;
+  environment.notice(fmt::format("before applications use the cluster, mind these:\n  - {}",
+                                 fmt::join(lines, "\n  - ")));
+}
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/import/replica_link.hpp"
+#include "tools/import/servers.hpp"
+
+namespace holdfast::tools::importing {
+
+// A switch-over makes the source refuse writes by giving this setting this value.
+inline constexpr const char* kFenceSetting = "min-replicas-to-write";
+inline constexpr const char* kFenceValue = "1000000";
+
+// What a Redis server has said about itself at one moment.
+struct Look {
+  Fields info = {};                    // empty if the server refuses INFO
+  bool is_empty = false;               // false if that is not known
+  bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
+  std::optional<bool> is_fenced = {};  // nullopt if it refuses CONFIG
+
+  Position position() const;
+  // Whether the server writes the replication stream with this id, or one that continues it.
+  bool has_history(const std::string& id) const;
+  // The fence of a server before Redis 7 makes it a replica of port 0, which does not count.
+  bool is_replica() const { return info.number("master_port") != 0; }
+};
+
+// Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
+Look look_at(Link& server);
+
+// The server from which data comes. The user names it, or a sentinel that knows it.
+class Source {
+ public:
+  // `master` chooses among the masters of a sentinel. It may be empty if there is only one.
+  Source(Environment& environment, Server named, const std::string& master);
+
+  // Connects to the server that has the data now.
+  Link connect();
+  const Server& named() const { return named_; }
+  const Server& server() const { return server_; }  // of the last connect()
+  // It stays the same through failovers, and has no password.
+  const std::string& url() const { return url_; }
+
+  // Receives the snapshot that the server has announced. Throws NoSnapshot if it can't save one.
+  File receive_snapshot(ReplicaLink& replica);
+
+  bool has_sentinel() const { return !sentinels_.empty(); }
+  // Whether the sentinels name another server than server(), or are about to.
+  bool is_failing_over();
+  // Returns a task that ends when the sentinels name another server, or null without sentinels.
+  std::unique_ptr<Task> watch_for_failover() const;
+
+ private:
+  struct Master {
+    Address address;
+    bool is_in_doubt = false;
+  };
+  Master ask_sentinels(Environment& environment);
+  Master ask_sentinel(Link& sentinel);
+
+  Environment* environment_;
+  Server named_;
+  Server server_;
+  std::string master_;
+  std::string url_;
+  std::vector<Server> sentinels_;  // the one that has answered last comes first
+};
+
+}  // namespace holdfast::tools::importing
