@@ -475,6 +475,14 @@ class Filters(Files):
                              [[b"new", b"new", b"new", b"old"], -1, 2000, LATER, 6])
         self.assertEqual(len(self.node.do("XINFO GROUPS lost:stream")), 1)
 
+    def test_OnlyMissing_LargeStreamOfAFormerFeed_ComesBackWithoutAnExpiry(self):
+        self.node.must(["FEED CREATE former price: VALUES 1000",
+                        *(["SET", "price:a", os.urandom(1000)] for _ in range(60))])
+        exported = self.export()
+        self.node.must(["FEED DROP former"])
+        self.load(exported, "--only-missing")
+        self.assertEqual(self.node.do_all(["XLEN former", "TTL former", "DBSIZE"]), [60, -1, 2])
+
     def test_OnlyMissing_TakesSnapshotsButNoLogOfWrites(self):
         self.assertIn("--only-missing", self.refused(encoded("SET a 1", "INCR a"), "--only-missing"))
         self.node.must(["MSET greeting new live new"])

@@ -100,9 +100,9 @@ void OnlyMissing::add(const Place& place, Args args) {
                       {args[0], args[1], args[2], temporary_, args[at + 1], args[at + 2]});
       key_ = args[at];
       place_ = place;
-      has_value_ = true;
+      has_value_ = may_end_ = true;
     }
-    return end_key();
+    return;
   }
   const std::size_t at = name.empty() ? 0 : only_key_of(call);
   const bool goes_on = at > 0 && key_ == args[at];
@@ -122,13 +122,13 @@ void OnlyMissing::add(const Place& place, Args args) {
   has_value_ = !deletes;
   words[at] = temporary_;
   next_.add(place, words);
-  if (name == "persist" || name == "pexpireat") end_key();
+  may_end_ = name == "persist" || name == "pexpireat";
 }
 
 void OnlyMissing::end_key(bool is_whole) {
   const auto key = std::exchange(key_, std::nullopt);
   if (!key || !std::exchange(has_value_, false)) return;
-  if (is_whole) next_.add_words(place_.uncounted(), {"RENAMENX", temporary_, *key});
+  if (is_whole || may_end_) next_.add_words(place_.uncounted(), {"RENAMENX", temporary_, *key});
   next_.add_words(place_.uncounted(), {"UNLINK", temporary_});
 }
 

@@ -50,6 +50,7 @@ class OnlyMissing : public Destination {
   std::optional<std::string> key_;  // that is being rebuilt
   Place place_;                     // of its last command
   bool has_value_ = false;
+  bool may_end_ = false;  // its last command shows that the value is whole
 };
 
 // Keeps an import from replacing the stream of a feed by an older copy.
