@@ -29,7 +29,8 @@ std::optional<EntryView> get_entry_view(Reader& in);
 //   1. the id of the cluster, as 16 hexadecimal digits
 //   2. the first entry that this node's log has
 //   3. the last entry that this node knows to be committed
-//   4. the present time, in milliseconds of Unix time
+//   4. the cluster time of the last write or linearizable read on this node, in milliseconds.
+//      Before 0.4.0 it is the time of the wall clocks, if that is later
 //   5. and further strings, which are to be joined: the entries from the wanted one on, at least
 //      one and about kReplyBytes. There are none if the wanted one is not between 2. and 3.
 class EntryReads {

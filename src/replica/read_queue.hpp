@@ -49,6 +49,8 @@ class ReadQueue {
   // that a pipeline of reads does not delay the other clients by their sum.
   void answer(const kv::StateMachine& state, bool notes_keys);
   bool has_ready() const { return !ready_.empty(); }  // answer() must be called again
+  // The cluster time at which the leader confirmed the last read that was answered.
+  std::uint64_t cluster_time_ms() const { return cluster_time_ms_; }
   // A client has one long read at a time. Its further reads wait until that one is done.
   std::vector<LongRead> take_long_reads() { return std::exchange(long_reads_, {}); }
   void long_read_done(Completion completion);

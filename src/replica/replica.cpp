@@ -246,7 +246,7 @@ void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request
   State& s = *state_;
   s.now = now;
   if (s.refuses(key, s.refuse_all())) return;
-  const std::uint64_t unix_ms = std::max(s.agreed_unix_ms(), s.machine.cluster_time_ms());
+  const std::uint64_t unix_ms = std::max(s.reads.cluster_time_ms(), s.machine.cluster_time_ms());
   s.snapshots.entry_reads().read(now, key, request.first, unix_ms);
 }
 

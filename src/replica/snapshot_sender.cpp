@@ -33,7 +33,7 @@ std::string describe_failure(NodeId peer, std::uint32_t failures) {
 }  // namespace
 
 void SnapshotSender::step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
-                          Output& output) {
+                          std::vector<storage::SnapshotId> leased, Output& output) {
   const std::vector<NodeId> behind = core.peers_behind_log();
   std::erase_if(transfers_, [&](const auto& transfer) {
     return std::ranges::find(behind, transfer.first) == behind.end();
@@ -52,12 +52,11 @@ void SnapshotSender::step(Instant now, raft::Core& core, const storage::Snapshot
     if (!is_begun || is_overtaken || transfer.paused_until) begin(core, peer, transfer, newest);
     send(now, core, peer, transfer, output);
   }
-  pin(output);
+  pin(std::move(leased), output);
 }
 
 // Pins the files that peers have accepted. A peer that has not answered yet can get a newer one.
-void SnapshotSender::pin(Output& output) {
-  std::vector<storage::SnapshotId> pinned;
+void SnapshotSender::pin(std::vector<storage::SnapshotId> pinned, Output& output) {
   for (const auto& [peer, transfer] : transfers_) {
     if (!transfer.is_accepted || transfer.paused_until) continue;
     if (std::ranges::find(pinned, transfer.id) == pinned.end()) pinned.push_back(transfer.id);

@@ -32,8 +32,9 @@ class SnapshotSender {
   explicit SnapshotSender(const Config& config) : config_(config) {}
 
   // Begins transfers, sends what is due and ends those that are finished. On a follower it only
-  // ends the transfers.
-  void step(Instant now, raft::Core& core, const storage::SnapshotId& newest, Output& output);
+  // ends the transfers. It also pins the snapshots in `leased`.
+  void step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
+            std::vector<storage::SnapshotId> leased, Output& output);
   // Returns true if the peer received the whole file but could not use it: the file may be damaged.
   bool on(Instant now, raft::Core& core, NodeId from, const wire::SnapshotAck& ack, Output& output);
   // A part of a file was read, or could not be. A failed read of the newest snapshot counts as a
@@ -59,7 +60,7 @@ class SnapshotSender {
     std::uint32_t failures = 0;  // in a row
     std::optional<Instant> paused_until;  // the end of the pause after a failure
   };
-  void pin(Output& output);
+  void pin(std::vector<storage::SnapshotId> pinned, Output& output);
   void begin(raft::Core& core, NodeId peer, Transfer& transfer, const storage::SnapshotId& newest);
   void send(Instant now, const raft::Core& core, NodeId peer, Transfer& transfer, Output& output);
   void fail(Instant now, raft::Core& core, NodeId peer, Transfer& transfer,

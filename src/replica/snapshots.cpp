@@ -23,11 +23,17 @@ void Snapshots::step(Instant now, bool is_disk_full) {
   maker_.set_disk_full(is_disk_full);
   if (core_.has_unreadable_entries()) maker_.replace();
   if (has_keys() && !is_ahead_of_core_) maker_.step(now, core_, machine_, output_.snapshot_jobs);
-  sender_.step(now, core_, newest_, output_);
+  sender_.step(now, core_, newest_, leases_.step(now, is_disk_full), output_);
 }
 
 Instant Snapshots::next_deadline() const {
-  return std::min(maker_.next_deadline(), sender_.next_deadline());
+  return std::min({maker_.next_deadline(), sender_.next_deadline(), leases_.next_deadline()});
+}
+
+void Snapshots::fetch(RequestKey key, FetchRequest request) {
+  if (request.number == 0) request.number = newest_.number;
+  leases_.renew(key.client, request, newest_);
+  output_.snapshot_jobs.emplace_back(job::Fetch{key, request});
 }
 
 // Only the leader of the current term may send a snapshot: that of an earlier leader may be

@@ -6,6 +6,7 @@
 
 #include "replica/entry_reads.hpp"
 #include "replica/output.hpp"
+#include "replica/snapshot_leases.hpp"
 #include "replica/snapshot_maker.hpp"
 #include "replica/snapshot_receiver.hpp"
 #include "replica/snapshot_sender.hpp"
@@ -37,9 +38,7 @@ class Snapshots {
   // present state, or of a later one, is durable.
   void request(RequestKey key) { maker_.request(key); }
   // Completes the request with a part of a snapshot's file; see Replica::submit_fetch.
-  void fetch(RequestKey key, const FetchRequest& request) {
-    output_.snapshot_jobs.emplace_back(job::Fetch{key, request});
-  }
+  void fetch(RequestKey key, FetchRequest request);
   EntryReads& entry_reads() { return entry_reads_; }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
@@ -87,6 +86,7 @@ class Snapshots {
 
   SnapshotMaker maker_;
   SnapshotSender sender_;
+  SnapshotLeases leases_;
   SnapshotReceiver receiver_;
   EntryReads entry_reads_;
   Keys keys_ = Keys::kPresent;

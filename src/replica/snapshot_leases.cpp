@@ -1,0 +1,28 @@
+#include "replica/snapshot_leases.hpp"
+
+#include <algorithm>
+
+namespace holdfast::replica {
+
+void SnapshotLeases::renew(std::uint64_t client, const FetchRequest& request,
+                           const storage::SnapshotId& newest) {
+  const auto known = std::ranges::find(leases_, request.number,
+                                       [](const Lease& lease) { return lease.id.number; });
+  const storage::SnapshotId id = known == leases_.end() ? newest : known->id;
+  std::erase_if(leases_, [&](const Lease& lease) { return lease.client == client; });
+  if (id.number != request.number || request.offset + request.size >= id.bytes) return;
+  if (leases_.size() == kLeasesMax) leases_.erase(leases_.begin());
+  leases_.push_back({client, id});
+}
+
+std::vector<storage::SnapshotId> SnapshotLeases::step(Instant now, bool is_disk_full) {
+  std::erase_if(leases_, [&](const Lease& lease) { return is_disk_full || lease.end <= now; });
+  std::vector<storage::SnapshotId> ids;
+  for (Lease& lease : leases_) {
+    lease.end = std::min(lease.end, now + kLeaseTime);
+    ids.push_back(lease.id);
+  }
+  return ids;
+}
+
+}  // namespace holdfast::replica
