@@ -42,6 +42,18 @@ Duration read_keep(const std::string& text) {
   }
 }
 
+std::uint64_t read_archive_limit(const std::string& text) {
+  try {
+    Remarks remarks;
+    const std::uint64_t bytes = read_size(text, remarks);
+    if (bytes != 0 && bytes < 1 << 20) throw BadValue("it must be at least 1mb, or 0 for no limit");
+    for (const auto& remark : remarks) std::cerr << "holdfast: --max-size: " << remark << "\n";
+    return bytes;
+  } catch (const BadValue& error) {
+    throw CLI::ValidationError("--max-size", error.what());
+  }
+}
+
 void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                         const std::string& until_help) {
   // An empty variable in a script must not restore the mistake, too.
@@ -153,12 +165,20 @@ void add_backup_command(CLI::App& app, int& exit_code) {
           "first 7d")
       ->type_name("TIME")
       ->needs("--follow");
+  command
+      ->add_option_function<std::string>(
+          "--max-size",
+          [archive](const std::string& text) { archive->bytes_max = read_archive_limit(text); },
+          "With --follow: remove the oldest moments if the\narchive would grow beyond this size. "
+          "The default is\nits last setting, at first 0 for no limit")
+      ->type_name("SIZE")
+      ->needs("--follow");
   command->callback([follows, settings, archive, endpoints, &exit_code] {
     const auto save = [&](tools::Environment& environment) {
       return tools::back_up(environment, *endpoints, *settings);
     };
     const auto follow = [&](tools::Environment& environment) {
-      return tools::keep_archive(environment, *endpoints, *archive);
+      return tools::follow_cluster(environment, *endpoints, *archive);
     };
     archive->dir = settings->file;
     exit_code = *follows ? tools::run_in_process(follow, tools::Signals::kInterrupt)

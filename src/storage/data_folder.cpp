@@ -151,9 +151,10 @@ Outcome create(Disk& disk, const std::string& dir, const Identity& identity) {
   return make_identity(disk, dir, identity);
 }
 
-Outcome expect_empty(Disk& disk, const std::string& dir) {
+Outcome expect_empty(Disk& disk, const std::string& dir, std::string_view own_name = {}) {
   auto names = disk.list(dir);
   if (!names) return std::unexpected(names.error());
+  std::erase(*names, own_name);
   std::erase(*names, "lost+found");  // a new file system has it
   if (names->empty()) return {};
   return refuse(Kind::kForeign, dir + " is not empty: it contains " + names->front() +
@@ -214,6 +215,8 @@ std::expected<DataFolder, StorageError> DataFolder::create_filled(Disk& disk,
   if (auto empty = expect_empty(disk, dir); !empty) return std::unexpected(empty.error());
   auto lock = disk.lock(dir + "/lock");
   if (!lock) return std::unexpected(lock.error());
+  // Another process may have filled the folder before this one got the lock.
+  if (auto empty = expect_empty(disk, dir, "lock"); !empty) return std::unexpected(empty.error());
   if (auto done = sync_parents(disk, dir); !done) return std::unexpected(done.error());
   if (auto done = make_subdirs(disk, dir); !done) return std::unexpected(done.error());
   if (auto done = make_first_segment(disk, dir, identity); !done) {

@@ -222,7 +222,7 @@ IoResult<void> PosixDisk::sync_dir(const std::string& dir) {
 }
 
 IoResult<std::unique_ptr<Lock>> PosixDisk::lock(const std::string& path) {
-  Descriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  Descriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!fd.ok()) return failed(errno, path, "open");
   if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return failed(errno, path, "lock");

@@ -10,6 +10,11 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::uint64_t kUnknownEnd = INT64_MAX;
+// A process may usually open 1024 files. The oldest ones are held, because they are removed first.
+constexpr std::size_t kLogsHeldMax = 600;
+constexpr std::size_t kBasesHeldMax = 200;
+constexpr int kLoadsMax = 10;
+constexpr std::uint64_t kClockErrorMaxMs = 10'000;
 
 Failure missing_entries(const std::string& dir, Index first) {
   return damage(fmt::format("{} lacks the log file with entry {}.", dir, first.value()));
@@ -17,31 +22,87 @@ Failure missing_entries(const std::string& dir, Index first) {
 
 }  // namespace
 
-// The head is read first. The files that it counts on are older, so the list has them.
-Archive::Archive(storage::Disk& disk, std::string dir) : disk_(&disk), dir_(std::move(dir)) {
+Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms)
+    : disk_(&disk), dir_(std::move(dir)) {
+  for (int loads = 1; !load() && loads < kLoadsMax;) ++loads;
+  correct_ends(now_ms);
+}
+
+// The head is read first. The files that it counts on are older, so the list has them, unless they
+// were removed. A base backup is removed before its log, and is therefore opened after it.
+bool Archive::load() {
+  head_ = {};
+  head_damage_.reset();
+  bases_.clear();
+  logs_.clear();
+  gaps_.clear();
+  held_.clear();
   try {
-    head_ = read_archive_head(disk, dir_);
+    head_ = read_archive_head(*disk_, dir_);
   } catch (const Failure& error) {
     if (!is_damage(error)) throw;
     head_damage_ = error;
     head_.last = head_.log = Index(kUnknownEnd);
     head_.complete_ms = kUnknownEnd;
   }
-  ArchiveFiles files = list_archive(disk, dir_);
-  bases_ = std::move(files.bases);
-  std::erase_if(bases_, [this](const BaseFile& base) { return base.index > head_.last; });
+  const ArchiveFiles files = list_archive(*disk_, dir_);
+  bool has_all = files.bases.empty() || files.bases.front().index <= head_.last;
   for (const LogFile& file : files.logs) {
-    if (file.first <= head_.log) add_log(file);
+    if (file.first > head_.log) break;
+    const auto opened = open_if_present(file.path, logs_.size() < kLogsHeldMax);
+    if (opened) add_log(file, *opened);
+    has_all = has_all && opened;
+  }
+  for (const BaseFile& base : files.bases) {
+    if (base.index > head_.last) break;
+    const auto opened = open_if_present(base.path, bases_.size() < kBasesHeldMax);
+    if (opened) bases_.push_back(base);
+    has_all = has_all && opened;
+  }
+  return has_all;
+}
+
+std::shared_ptr<storage::File> Archive::open_if_present(const std::string& path, bool holds) {
+  auto opened = disk_->open(path, storage::OpenMode::kRead);
+  if (!opened && opened.error().kind == storage::IoError::Kind::kNotFound) return nullptr;
+  std::shared_ptr<storage::File> file = or_throw(std::move(opened));
+  if (holds) held_[path] = file;
+  return file;
+}
+
+std::shared_ptr<storage::File> Archive::open(const std::string& path) const {
+  if (const auto held = held_.find(path); held != held_.end()) return held->second;
+  return or_throw(disk_->open(path, storage::OpenMode::kRead));
+}
+
+// A span that claims to end after the next one has begun, or in the future, ends with its last
+// entry. The first block after a gap has the time of that entry.
+void Archive::correct_ends(std::uint64_t now_ms) {
+  const auto is_after = [](std::uint64_t ms, std::uint64_t other_ms) {
+    return ms > other_ms && ms - other_ms > kClockErrorMaxMs;
+  };
+  if (!head_damage_ && is_after(head_.complete_ms, now_ms)) head_.complete_ms = head_.last_ms;
+  for (ArchiveLogHeader& gap : gaps_) {
+    const auto next = std::ranges::lower_bound(bases_, gap.first.prev(), {}, &BaseFile::index);
+    if (!is_after(gap.previous_ms, next == bases_.end() ? head_.complete_ms : next->time_ms))
+      continue;
+    gap.previous_ms = head_.last < gap.first ? head_.last_ms : 0;
+    if (head_.last < gap.first) continue;
+    try {
+      const std::string path = log_file_path(dir_, gap.first);
+      gap.previous_ms =
+          read_archive_block(*open(path), path, kArchiveLogHeaderBytes, head_.cluster).before_ms;
+    } catch (const Failure& error) {
+      // read_log() reports the damage if the file is needed.
+      if (!is_damage(error)) throw;
+    }
   }
 }
 
-void Archive::add_log(const LogFile& file) {
-  const auto opened = disk_->open(file.path, storage::OpenMode::kRead);
-  if (!opened && opened.error().kind == storage::IoError::Kind::kNotFound) return;  // just pruned
-  if (!opened) throw failure_of(opened.error());
+void Archive::add_log(const LogFile& file, storage::File& opened) {
   Index previous = file.first.prev();
   try {
-    const ArchiveLogHeader header = read_archive_log_header(**opened, file.path);
+    const ArchiveLogHeader header = read_archive_log_header(opened, file.path);
     if (head_.cluster == 0) head_.cluster = header.cluster;
     if (header.cluster == head_.cluster && header.first == file.first && header.follows_gap()) {
       previous = header.previous;
@@ -110,7 +171,7 @@ void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& 
 
 bool Archive::read_log(const Log& log, Index first, const EntryVisitor& visit) const {
   const std::string& path = log.file.path;
-  const auto file = or_throw(disk_->open(path, storage::OpenMode::kRead));
+  const auto file = open(path);
   const ArchiveLogHeader header = read_archive_log_header(*file, path);
   if (header.cluster != head_.cluster || header.first != log.file.first) {
     throw failure_of(storage::damaged_at(path, 0, "the file has another name or another archive"));

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -32,15 +34,18 @@ struct ArchiveSpan {
   }
 };
 
-// Reads an archive as it was when this object was made. It needs no lock, so `backup --follow` may
-// go on meanwhile. Errors are thrown as Failure.
+// Reads an archive as it was when this object was made. It holds the files open, and needs no lock
+// and no right to write. So `backup --follow` may go on meanwhile, and may remove these files.
+// Errors are thrown as Failure.
 class Archive {
  public:
   // Returns false to end the reading.
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
   using DamageVisitor = std::function<void(const Failure&)>;
 
-  Archive(storage::Disk& disk, std::string dir);
+  // An end of the archive that is far after `now_ms` is not believed: 0.3.0 took it from the nodes'
+  // wall clocks.
+  Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX);
 
   const std::string& dir() const { return dir_; }
   // If the head is damaged, its `last` and `complete_ms` are beyond all others.
@@ -52,6 +57,7 @@ class Archive {
   // whose `previous` is zero.
   const std::vector<ArchiveLogHeader>& gaps() const { return gaps_; }
 
+  std::shared_ptr<storage::File> open(const std::string& path) const;
   ArchiveSpan span_of(const BaseFile& base) const;
   std::vector<ArchiveSpan> spans() const;  // the longest ones
   // Says in a line for each span and each gap what can be restored.
@@ -69,7 +75,12 @@ class Archive {
     LogFile file;
     Index last;
   };
-  void add_log(const LogFile& file);
+  // Returns false if a file has been removed meanwhile.
+  bool load();
+  // Holds the file open if `holds` is set. Returns null if it does not exist.
+  std::shared_ptr<storage::File> open_if_present(const std::string& path, bool holds);
+  void add_log(const LogFile& file, storage::File& opened);
+  void correct_ends(std::uint64_t now_ms);
   bool read_log(const Log& log, Index first, const EntryVisitor& visit) const;
 
   storage::Disk* disk_;
@@ -79,6 +90,7 @@ class Archive {
   std::vector<BaseFile> bases_;
   std::vector<Log> logs_;
   std::vector<ArchiveLogHeader> gaps_;
+  std::map<std::string, std::shared_ptr<storage::File>> held_;  // by path
 };
 
 // Returns a sentence without a full stop. REQUIRES: the header follows a gap.

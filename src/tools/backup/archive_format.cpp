@@ -78,7 +78,7 @@ std::string encode(const ArchiveHead& head) {
   std::string bytes = begin_header(kHeadMagic);
   for (const std::uint64_t number :
        {head.cluster, head.last.value(), head.last_checksum, head.last_ms, head.complete_ms,
-        head.log.value(), head.log_bytes, head.keep_ms}) {
+        head.log.value(), head.log_bytes, head.keep_ms, head.bytes_max}) {
     Writer(bytes).put(number);
   }
   return with_checksum(std::move(bytes));
@@ -92,8 +92,15 @@ ArchiveHead read_archive_head(storage::Disk& disk, const std::string& dir) {
   }
   const std::string bytes = or_throw(or_throw(std::move(file))->read(0, kHeadBytesMax));
   Reader in = open_header(bytes, kHeadMagic, path);
-  return {in.u64(), in.id<Index>(), in.u64(), in.u64(),
-          in.u64(), in.id<Index>(), in.u64(), in.u64()};
+  return {in.u64(),
+          in.id<Index>(),
+          in.u64(),
+          in.u64(),
+          in.u64(),
+          in.id<Index>(),
+          in.u64(),
+          in.u64(),
+          in.at_end() ? 0 : in.u64()};  // 0.3.0 does not write the last field, and ignores it
 }
 
 std::string encode(const ArchiveLogHeader& header) {

@@ -43,10 +43,10 @@ std::string request_text(const LoggedRequest& request) {
 
 // The scripts follow the header, so the rest of the file need not be read. If it is damaged, the
 // search knows fewer scripts.
-void note_scripts_of(storage::Disk& disk, const BaseFile& base, LogSearch& search) {
+void note_scripts_of(const Archive& archive, const BaseFile& base, LogSearch& search) {
   kv::StateReader reader;
   [[maybe_unused]] const auto ended =
-      storage::read_snapshot(disk, base.path, [&](std::string_view chunk) {
+      storage::read_snapshot(*archive.open(base.path), base.path, [&](std::string_view chunk) {
         const auto contents = reader.read(chunk);
         if (!contents) return false;
         const auto* scripts = std::get_if<std::vector<kv::ScriptSource>>(&*contents);
@@ -129,7 +129,7 @@ PrintedArchive print_archive(Environment& environment, const TextSink& out, cons
   }
   for (const BaseFile& base : archive.bases()) {
     if (search.needs_scripts() && base.index.next() >= first)
-      note_scripts_of(environment.disk(), base, search);
+      note_scripts_of(archive, base, search);
   }
   if (options.from.index && !search.needs_scripts()) first = options.from.index;
   PrintedArchive printed;

@@ -25,7 +25,7 @@ void await_moment(Environment& environment, Archive& archive, const Moment& mome
   const auto end = environment.now() + std::chrono::milliseconds(kRecentMs);
   while (archive.head().complete_ms < moment.unix_ms && environment.now() < end) {
     environment.pause(kPause);
-    archive = Archive(environment.disk(), archive.dir());
+    archive = Archive(environment.disk(), archive.dir(), now_ms);
   }
 }
 
@@ -39,7 +39,7 @@ std::pair<Replay, Index> load_best_base(Environment& environment, const Archive&
     if (!span.contains(moment)) continue;
     try {
       environment.notice("loading " + base.path);
-      Replay replay = load_backup(environment.disk(), base.path);
+      Replay replay = load_backup(*archive.open(base.path), base.path);
       archive.check_base(base, replay.end(), replay.state().cluster_time_ms());
       return {std::move(replay), span.last};
     } catch (const Failure& error) {
@@ -88,7 +88,7 @@ Replay replay_archive(Environment& environment, const Archive& archive, const Mo
 
 void save_moment(Environment& environment, const std::string& dir, const ReplayOptions& options,
                  storage::SnapshotDraft& draft) {
-  Archive archive(environment.disk(), dir);
+  Archive archive(environment.disk(), dir, environment.unix_ms());
   const Moment moment =
       options.until.empty()
           ? Moment{.index = archive.head().last.next()}

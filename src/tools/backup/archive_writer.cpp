@@ -20,6 +20,12 @@ constexpr std::uint64_t kBaseAgeMinMs = 1000;
 constexpr std::uint64_t kBaseAgeMaxMs = 24 * 3600 * 1000;
 constexpr std::uint64_t kLogBytesPerBaseMin = 256 << 20;
 constexpr std::uint64_t kLogBytesPerBaseByte = 4;
+// With a limit of size, it is also due when the log has taken a quarter of that.
+constexpr std::uint64_t kBasesInLimit = 4;
+// On a disk that is filling up, it is due while it still fits. A shorter --keep can then make room.
+constexpr std::uint64_t kLogBytesOnFullDiskMin = 1 << 20;
+// A new leader's cluster time may be a second behind that of the one before it.
+constexpr std::uint64_t kTimeGoesBackMaxMs = 2000;
 
 std::uint64_t in_ms(Duration time) {
   return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
@@ -65,11 +71,13 @@ std::uint64_t size_of_file(storage::Disk& disk, const std::string& path) {
 
 }  // namespace
 
-ArchiveWriter::ArchiveWriter(storage::Disk& disk, std::string dir, std::optional<Duration> keep)
+ArchiveWriter::ArchiveWriter(storage::Disk& disk, std::string dir, std::optional<Duration> keep,
+                             std::optional<std::uint64_t> bytes_max)
     : disk_(disk), dir_(std::move(dir)), lock_(lock_archive(disk, dir_)) {
   head_.keep_ms = in_ms(kDefaultKeep);
+  const bool is_new = !is_archive(disk_, dir_);
   try {
-    if (is_archive(disk_, dir_)) open_existing();
+    if (!is_new) open_existing();
   } catch (const Failure& error) {
     if (!is_damage(error)) throw;
     throw damage(std::string(error.what()) +
@@ -77,7 +85,19 @@ ArchiveWriter::ArchiveWriter(storage::Disk& disk, std::string dir, std::optional
                  "begin a new one in another folder.");
   }
   if (keep) head_.keep_ms = in_ms(*keep);
-  write_head();
+  if (bytes_max) head_.bytes_max = *bytes_max;
+  if (is_new) write_head();
+}
+
+void ArchiveWriter::reopen() {
+  const ArchiveHead settings = head_;
+  base_.reset();
+  gap_end_ = {};
+  log_bytes_since_base_ = 0;
+  is_head_stored_ = false;
+  open_existing();
+  head_.keep_ms = settings.keep_ms;
+  head_.bytes_max = settings.bytes_max;
 }
 
 // A crash may have left bytes and files that the head does not count. The bytes are overwritten.
@@ -121,7 +141,7 @@ ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster) {
 }
 
 void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) {
-  if (entries.empty() && complete_ms <= head_.complete_ms) return;
+  const ArchiveHead before = head_;
   if (!entries.empty()) {
     if (head_.log_bytes >= kLogFileBytes) begin_log(head_.last.next());
     ArchiveBlock block{.first = head_.last.next(), .before_ms = head_.last_ms};
@@ -132,22 +152,32 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
       head_.last_ms = cluster_time_after(last = *entry, head_.last_ms);
     }
     const std::string bytes = encode_archive_block(block, entries, head_.cluster, compressor_);
-    or_throw(log_->write_at(head_.log_bytes, bytes));
-    or_throw(log_->sync());
+    written(log_->write_at(head_.log_bytes, bytes));
+    written(log_->sync());
     head_.last = head_.last.plus(block.count);
     head_.last_checksum = entry_checksum(last);
     head_.log_bytes += bytes.size();
     log_bytes_since_base_ += bytes.size();
+    spare_bytes_ -= std::min<std::uint64_t>(spare_bytes_, bytes.size());
   }
-  head_.complete_ms = std::max({head_.complete_ms, head_.last_ms, complete_ms});
-  write_head();
+  // An end that lies after the cluster's present, or after a new entry, came from a wrong clock.
+  const std::uint64_t reached_ms = std::max(head_.last_ms, complete_ms);
+  const bool is_disproved = (complete_ms != 0 || head_.last_ms != before.last_ms) &&
+                            head_.complete_ms > reached_ms + kTimeGoesBackMaxMs;
+  head_.complete_ms = is_disproved ? reached_ms : std::max(head_.complete_ms, reached_ms);
+  if (!entries.empty() || head_.complete_ms != before.complete_ms || !is_head_stored_) write_head();
 }
 
 bool ArchiveWriter::needs_base() const {
   if (!head_.log) return false;
   if (!has_base()) return true;
   const auto age_ms = std::clamp(head_.keep_ms / kBasesInKeep, kBaseAgeMinMs, kBaseAgeMaxMs);
-  const auto log_bytes = std::max(kLogBytesPerBaseMin, kLogBytesPerBaseByte * base_bytes_);
+  std::uint64_t log_bytes =
+      std::max(std::clamp(disk_.space(dir_).free, kLogBytesOnFullDiskMin, kLogBytesPerBaseMin),
+               kLogBytesPerBaseByte * base_bytes_);
+  if (head_.bytes_max != 0) {
+    log_bytes = std::min(log_bytes, std::max(head_.bytes_max / kBasesInLimit, base_bytes_ / 2));
+  }
   return head_.last > base_->index &&
          (head_.complete_ms > base_->time_ms + age_ms || log_bytes_since_base_ > log_bytes);
 }
@@ -162,24 +192,50 @@ void ArchiveWriter::add_base(storage::SnapshotDraft& draft, const BackupSummary&
   const std::uint64_t time_ms = backup.state.cluster_time_ms;
   CHECK(index <= head_.last);
   base_ = {index, time_ms, base_file_path(dir_, index, time_ms)};
-  or_throw(draft.publish(base_->path));
+  written(draft.publish(base_->path));
   base_bytes_ = backup.file_bytes;
   log_bytes_since_base_ = 0;
-  // Only whole files can be removed, so each base backup ends one.
+  end_log_file();
+}
+
+void ArchiveWriter::end_log_file() {
   if (head_.last >= head_.log) begin_log(head_.last.next());
 }
 
-// The archive's own time counts if it is earlier, so that nothing is removed while the cluster is
-// down, and a single clock that jumps does no harm.
-void ArchiveWriter::prune(std::uint64_t now_ms) {
-  const ArchiveFiles files = list_archive(disk_, dir_);
-  const std::uint64_t end_ms = std::min(now_ms, head_.complete_ms);
+ArchiveWriter::Room ArchiveWriter::fit_limit(const ArchiveFiles& files, std::size_t& oldest) {
+  // The files are added up from the newest one on. The next base backup needs room, too.
+  std::uint64_t bytes = base_bytes_;
+  std::size_t log = files.logs.size();
+  for (std::size_t base = files.bases.size(); base-- > oldest;) {
+    bytes += size_of_file(disk_, files.bases[base].path);
+    const Index first = files.bases[base].index.next();
+    while (log > 0 && (log == files.logs.size() || files.logs[log].first > first)) {
+      bytes += size_of_file(disk_, files.logs[--log].path);
+    }
+    if (bytes > head_.bytes_max) {
+      const bool is_newest = base + 1 == files.bases.size();
+      oldest = is_newest ? base : base + 1;
+      return is_newest ? Room::kTooSmall : Room::kShortensKeep;
+    }
+    spare_bytes_ = head_.bytes_max - bytes + 1;
+  }
+  return Room::kEnough;
+}
+
+// The earlier of the two times counts. So nothing is removed while the cluster is down, or because
+// the clock of this machine or the cluster time has jumped.
+ArchiveWriter::Room ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
+  ArchiveFiles files = list_archive(disk_, dir_);
+  std::erase_if(files.bases, [this](const BaseFile& base) { return base.index > head_.last; });
+  spare_bytes_ = head_.bytes_max;
+  if (files.bases.empty()) return Room::kEnough;
+  const std::uint64_t end_ms = std::min(now_ms, std::max(head_.last_ms, cluster_ms));
   std::size_t needed = 0;  // the newest base backup before the oldest promised moment
   while (needed + 1 < files.bases.size() &&
          files.bases[needed + 1].time_ms + head_.keep_ms < end_ms) {
     ++needed;
   }
-  if (files.bases.empty()) return;
+  const Room room = head_.bytes_max == 0 ? Room::kEnough : fit_limit(files, needed);
   for (std::size_t i = 0; i < needed; ++i) or_throw(disk_.remove(files.bases[i].path));
   // A base backup must not come back after a power loss when its log is gone.
   or_throw(disk_.sync_dir(dir_));
@@ -188,11 +244,12 @@ void ArchiveWriter::prune(std::uint64_t now_ms) {
     or_throw(disk_.remove(files.logs[i].path));
     or_throw(disk_.sync_dir(dir_));
   }
+  return room;
 }
 
 void ArchiveWriter::begin_log(Index first) {
   const ArchiveLogHeader header{head_.cluster, first, head_.last, head_.complete_ms};
-  log_ = or_throw(storage::create_durably(disk_, log_file_path(dir_, first), encode(header)));
+  log_ = written(storage::create_durably(disk_, log_file_path(dir_, first), encode(header)));
   head_.last = first.prev();
   head_.log = first;
   head_.log_bytes = kArchiveLogHeaderBytes;
@@ -200,7 +257,8 @@ void ArchiveWriter::begin_log(Index first) {
 }
 
 void ArchiveWriter::write_head() {
-  or_throw(storage::create_durably(disk_, archive_head_path(dir_), encode(head_)));
+  written(storage::create_durably(disk_, archive_head_path(dir_), encode(head_)));
+  is_head_stored_ = true;
 }
 
 }  // namespace holdfast::tools

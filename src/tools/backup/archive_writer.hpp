@@ -15,13 +15,25 @@ namespace holdfast::tools {
 // Adds entries and base backups to an archive, and removes those that are too old. Each change is
 // durable when its function returns, and a crash at any point leaves a sound archive.
 //
-// Errors are thrown as Failure. The object may only be destroyed then.
+// Errors are thrown as Failure. The object may only be destroyed then, except that
+// reopen() may follow DiskFull.
 class ArchiveWriter {
  public:
   static constexpr Duration kDefaultKeep = std::chrono::days(7);
 
-  // Creates the archive if necessary, and locks it. Without `keep`, the last setting stays.
-  ArchiveWriter(storage::Disk& disk, std::string dir, std::optional<Duration> keep);
+  // How the limit of size affects the archive.
+  enum class Room : std::uint8_t {
+    kEnough,
+    kShortensKeep,  // files were removed that the time to keep asks for
+    kTooSmall,      // even for the newest base backup, its log, and the next base backup
+  };
+
+  // Creates the archive if necessary, and locks it. A setting that is left out stays as it was. The
+  // next append() stores the others, so that prune() can make room before.
+  ArchiveWriter(storage::Disk& disk, std::string dir, std::optional<Duration> keep,
+                std::optional<std::uint64_t> bytes_max = {});
+  // Goes back to what is durable. REQUIRES: no draft of a base backup exists.
+  void reopen();
 
   const std::string& dir() const { return dir_; }
   const ArchiveHead& head() const { return head_; }
@@ -41,11 +53,19 @@ class ArchiveWriter {
   storage::SnapshotDraft draft_base() const;
   // REQUIRES: the backup does not reach beyond head().last.
   void add_base(storage::SnapshotDraft& draft, const BackupSummary& backup);
-  // Removes the files that no moment since `now_ms` minus the time to keep needs.
-  void prune(std::uint64_t now_ms);
+  // Begins a new log file, unless the newest one is empty. Only whole files can be removed.
+  void end_log_file();
+  // Removes the files that no moment within the time to keep needs, and then the oldest ones until
+  // the limit of size is met. The newest base backup and its log always stay. `now_ms` is the time
+  // of this machine, and `cluster_ms` one that the cluster has reached, or zero.
+  Room prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
+  // Whether the archive has outgrown its limit since the last prune().
+  bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }
 
  private:
   void open_existing();
+  // Advances `oldest`, the first base backup to stay, as far as the limit of size demands.
+  Room fit_limit(const ArchiveFiles& files, std::size_t& oldest);
   void begin_log(Index first);
   void write_head();
 
@@ -53,12 +73,14 @@ class ArchiveWriter {
   std::string dir_;
   std::unique_ptr<storage::Lock> lock_;
   ArchiveHead head_;
+  bool is_head_stored_ = false;
   std::unique_ptr<storage::File> log_;
   storage::Compressor compressor_;
   Index gap_end_;                 // the first entry after the newest gap
   std::optional<BaseFile> base_;  // the newest one
   std::uint64_t base_bytes_ = 0;
   std::uint64_t log_bytes_since_base_ = 0;
+  std::uint64_t spare_bytes_ = 0;  // that may be appended before the limit is looked at again
 };
 
 }  // namespace holdfast::tools

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include "base/integer.hpp"
+#include "storage/data_folder.hpp"
 #include "tools/backup/archive_restore.hpp"
 #include "tools/backup/backup_fetch.hpp"
 #include "tools/backup/backup_folder.hpp"
 #include "tools/backup/backup_streams.hpp"
+#include "tools/backup/folder_owner.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -40,12 +42,64 @@ DraftedBackup draft_backup(Environment& environment, const Endpoints& endpoints,
   return {options.data, or_throw(read_backup(draft.file(), draft.path())), std::move(draft)};
 }
 
-std::string describe_backup(const std::string& name, const DraftedBackup& backup) {
-  const auto& [file, state, bytes] = backup.summary;
+std::string describe_backup(const std::string& name, const std::string& source,
+                            const BackupSummary& summary) {
+  const auto& [file, state, bytes] = summary;
   return fmt::format(
       "{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}, from {}\n", name,
       state.keys, state.sessions, bytes, file.meta.last.index.value(), file.meta.last.term.value(),
-      backup.source);
+      source);
+}
+
+// Keeps a second command from writing the same backup. A file system without locks goes without.
+class DraftLock {
+ public:
+  DraftLock(storage::Disk& disk, const std::string& file)
+      : disk_(disk), path_(file + ".part.lock"), lock_(disk.lock(path_)) {
+    // The other command may have removed the file just before this one got its lock.
+    if (lock_ && !exists(disk, path_)) {
+      lock_->reset();
+      lock_ = disk.lock(path_);
+    }
+    if (!lock_ && lock_.error().kind == storage::IoError::Kind::kLocked) {
+      throw Failure("another `holdfast backup` is writing " + file);
+    }
+  }
+  ~DraftLock() { [[maybe_unused]] const auto removed = disk_.remove(path_); }
+  DraftLock(const DraftLock&) = delete;
+  DraftLock& operator=(const DraftLock&) = delete;
+
+ private:
+  storage::Disk& disk_;
+  std::string path_;
+  storage::IoResult<std::unique_ptr<storage::Lock>> lock_;
+};
+
+// Returns the line for the user.
+std::string back_up_to_stream(Environment& environment, const Endpoints& endpoints,
+                              const BackupOptions& options, const BackupOutput& output) {
+  const auto make_draft = [&] {
+    try {
+      return make_spool(environment);
+    } catch (const Failure& failure) {
+      if (options.data.empty()) throw DiskFull(failure.what());
+      return make_spool(environment, options.data);
+    }
+  };
+  try {
+    make_draft();  // no node needs to make a snapshot if this fails
+    DraftedBackup backup = draft_backup(environment, endpoints, options, make_draft);
+    output.deliver(backup.draft);
+    return describe_backup(output.name(), backup.source, backup.summary);
+  } catch (const DiskFull&) {
+    environment.notice(
+        "no temporary folder takes the backup, so it is verified while it is written");
+  }
+  Cluster cluster(environment, endpoints);
+  const auto [source, summary] =
+      stream_backup(environment, cluster, [&](std::string_view bytes) { output.write(bytes); });
+  output.finish();
+  return describe_backup(output.name(), source, summary);
 }
 
 }  // namespace
@@ -57,28 +111,43 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
   if (disk.list(path)) {
     throw Failure(path + " is a folder; name a file, or add --follow for an archive");
   }
+  const DraftLock lock(disk, path);
   if (!options.force && exists(disk, path)) {
     throw Failure(path + " already exists; use --force to replace it");
   }
-  DraftedBackup backup = draft_backup(environment, endpoints, options, [&] {
+  const auto make_draft = [&] {
     return or_throw(storage::SnapshotDraft::create(disk, path + ".part"));
-  });
+  };
+  make_draft();  // a path that can't be written is found before a node makes a snapshot
+  DraftedBackup backup = draft_backup(environment, endpoints, options, make_draft);
   or_throw(backup.draft.publish(path));
-  environment.print(describe_backup(path, backup));
+  environment.print(describe_backup(path, backup.source, backup.summary));
   return 0;
 }
 
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options) {
   const BackupOutput output(environment, options.file);
-  if (!output.is_stream()) return back_up_to_file(environment, endpoints, options);
   if (output.is_terminal()) {
     throw Failure(output.name() + " is a terminal; pipe the backup into a program, or name a file");
   }
-  DraftedBackup backup =
-      draft_backup(environment, endpoints, options, [&] { return output.draft(); });
-  output.deliver(backup.draft);
-  environment.print_error(describe_backup(output.name(), backup));
+  const auto work = [&] {
+    if (output.is_stream()) {
+      environment.print_error(back_up_to_stream(environment, endpoints, options, output));
+    } else {
+      back_up_to_file(environment, endpoints, options);
+    }
+  };
+  // Opening a node's log adds files to its folder.
+  const bool opens_log =
+      !options.data.empty() && exists(environment.disk(), storage::identity_path(options.data));
+  opens_log ? write_for_owner(environment, options.data, work) : work();
   return 0;
+}
+
+int follow_cluster(Environment& environment, const Endpoints& endpoints,
+                   const ArchiveOptions& options) {
+  expect_own_file(archive_head_path(options.dir));
+  return keep_archive(environment, endpoints, options);
 }
 
 }  // namespace holdfast::tools

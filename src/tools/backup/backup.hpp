@@ -29,7 +29,9 @@ struct BackupOptions {
 
 struct ArchiveOptions {
   std::string dir;
-  std::optional<Duration> keep = {};  // without it, the last setting stays
+  // Without these, the last settings stay.
+  std::optional<Duration> keep = {};
+  std::optional<std::uint64_t> bytes_max = {};  // zero: no limit
 };
 
 struct RestoreOptions {
@@ -57,7 +59,9 @@ int keep_archive(Environment& environment, const Endpoints& endpoints,
 int verify_archive(Environment& environment, const std::string& dir, bool json = false);
 int print_log(Environment& environment, const LogOptions& options);
 
-// These also take pipes, devices and the standard streams of the process.
+// These also know the owners of files, pipes, devices and the standard streams of the process.
+int follow_cluster(Environment& environment, const Endpoints& endpoints,
+                   const ArchiveOptions& options);
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
 int restore(Environment& environment, const RestoreOptions& options);

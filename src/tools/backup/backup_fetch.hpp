@@ -2,6 +2,8 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "tools/backup/backup_file.hpp"
 
@@ -21,5 +23,10 @@ using DraftMaker = std::function<storage::SnapshotDraft()>;
 // tries the followers first, and the leader last.
 DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
                            const DraftMaker& make_draft);
+
+// Does the same without a file: `out` gets each part when it is verified, and the end only if the
+// whole backup is sound. Returns the source and the summary.
+std::pair<std::string, BackupSummary> stream_backup(
+    Environment& environment, Cluster& cluster, const std::function<void(std::string_view)>& out);
 
 }  // namespace holdfast::tools

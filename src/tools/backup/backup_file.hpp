@@ -17,6 +17,18 @@ inline bool is_damage(const Failure& failure) {
   return failure.kind == Failure::Kind::kDamaged;
 }
 
+struct DiskFull : Failure {
+  using Failure::Failure;
+};
+// Like or_throw(), but throws DiskFull if that is the cause.
+template <class T>
+T written(storage::IoResult<T> result) {
+  if (!result && result.error().kind == storage::IoError::Kind::kNoSpace) {
+    throw DiskFull(result.error().message());
+  }
+  return or_throw(std::move(result));
+}
+
 bool exists(storage::Disk& disk, const std::string& path);
 
 // Describes a backup, the file that `holdfast backup` writes.

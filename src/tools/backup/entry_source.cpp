@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
 #include "base/planted.hpp"
+#include "kv/core/rules.hpp"
 
 namespace holdfast::tools {
 
@@ -69,6 +71,11 @@ NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
   return answer;
 }
 
+// Before 0.4.0, a node answers RAFT ENTRIES with the time of the wall clocks.
+bool tells_cluster_time(const Cluster::Node& node) {
+  return node.status.number("rules_known") >= kv::kRulesOfSafeTools;
+}
+
 Refusal was_set_back(std::string_view sign) {
   return Refusal(
       fmt::format("{}, so the cluster was set back to old folders; begin a new archive", sign));
@@ -98,7 +105,7 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
           is_caught_up_ = false;
           check_history(node.link, head);
         }
-        Delivery delivery = read(node.link, head, confirms);
+        Delivery delivery = read(node, head, confirms);
         checked_ = node.link.address();
         // A node that is cut off from the others answers, too, but has nothing new.
         if (!delivery.entries.empty() || delivery.complete_ms != 0) note_success(node.link, head);
@@ -116,16 +123,34 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
   }
 }
 
-EntrySource::Delivery EntrySource::read(Link& link, const ArchiveHead& head, bool confirms) {
-  const Index next = head.log ? head.last.next() : Index();
-  std::uint64_t confirmed_ms = 0;
-  if (confirms && is_caught_up_) {
-    // DBSIZE is a linearizable read. Afterwards the node knows all entries that were committed
-    // before this time.
-    confirmed_ms = ask_entries(link, Index(), head).unix_ms;
-    if (!planted(Bug::kArchiveClaimsTooMuch)) ask_node(link, {"DBSIZE"}, kBarrierTime);
+// DBSIZE is a linearizable read. The first one tells the node the present cluster time. After the
+// second one, the node knows all entries that were committed before that time.
+std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head) {
+  if (planted(Bug::kArchiveClaimsTooMuch)) return environment_.unix_ms();
+  ask_node(node.link, {"DBSIZE"}, kBarrierTime);
+  std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
+  if (!tells_cluster_time(node)) {
+    // Wall clocks may be wrong. The cluster time is at most a tenth faster than real time.
+    time_ms = std::min(time_ms, environment_.unix_ms());
+    if (confirmed_) {
+      const auto passed_ms =
+          (environment_.now() - confirmed_->first) / std::chrono::milliseconds(1);
+      time_ms = std::min(time_ms, std::max(confirmed_->second, head.last_ms) +
+                                      static_cast<std::uint64_t>(passed_ms + passed_ms / 10));
+    }
   }
+  confirmed_ = {environment_.now(), time_ms};
+  ask_node(node.link, {"DBSIZE"}, kBarrierTime);
+  return time_ms;
+}
+
+EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& head,
+                                        bool confirms) {
+  Link& link = node.link;
+  const Index next = head.log ? head.last.next() : Index();
+  const std::uint64_t confirmed_ms = confirms && is_caught_up_ ? confirm(node, head) : 0;
   NodeEntries answer = ask_entries(link, next, head);
+  if (tells_cluster_time(node)) cluster_ms_ = answer.unix_ms;
   if (next < answer.first_in_log) {
     ask_node(link, {"DBSIZE"}, kBarrierTime);  // only a working cluster may start the archive anew
     answer = ask_entries(link, next, head);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "tools/backup/archive_format.hpp"
 #include "tools/common/environment.hpp"
@@ -28,6 +29,8 @@ class EntrySource {
   // Asks each node at most once, and returns nothing new if all fail. With `confirms`, it also
   // tries to find out `complete_ms`. Throws Failure if further calls can't help.
   Delivery poll(const ArchiveHead& head, bool confirms);
+  // A time that the cluster has reached; zero if no node has said one that can be trusted.
+  std::uint64_t cluster_ms() const { return cluster_ms_; }
 
  private:
   // What the nodes have said in one call of poll().
@@ -37,7 +40,9 @@ class EntrySource {
     Delivery after_gap = {};
   };
 
-  Delivery read(Link& link, const ArchiveHead& head, bool confirms);
+  // Returns a time before which no entry was committed that the node does not know afterwards.
+  std::uint64_t confirm(Cluster::Node& node, const ArchiveHead& head);
+  Delivery read(Cluster::Node& node, const ArchiveHead& head, bool confirms);
   void note_success(const Link& link, const ArchiveHead& head);
   Delivery end_round(const LinkLost& lost);
 
@@ -49,6 +54,8 @@ class EntrySource {
   bool has_worked_ = false;
   std::string reported_;  // the last notice
   std::optional<Instant> gap_since_;
+  std::uint64_t cluster_ms_ = 0;
+  std::optional<std::pair<Instant, std::uint64_t>> confirmed_;  // when, and which time
 };
 
 }  // namespace holdfast::tools

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "tools/backup/archive_writer.hpp"
@@ -20,6 +21,9 @@ constexpr std::size_t kBusyBytes = 256 << 10;
 constexpr auto kPollPause = 100ms;
 constexpr auto kConfirmInterval = 500ms;
 constexpr auto kPruneInterval = 1min;
+constexpr auto kFullDiskPause = 1s;
+constexpr auto kWarningInterval = 1h;
+constexpr std::uint64_t kClockDifferenceMaxMs = 60'000;
 constexpr auto kStopTime = 5s;  // for the last entries
 constexpr Duration kBaseRetryMin = 1s;
 constexpr Duration kBaseRetryMax = 5min;
@@ -36,6 +40,7 @@ class BaseFetcher {
     if (task_) return false;
     if (fetched_) return try_add();
     if (!archive_.needs_base() || environment_.now() < not_before_) return false;
+    archive_.end_log_file();  // the base backup will need no entry of this file
     task_ = environment_.spawn([this, group = cluster_.group()](Environment& own) {
       Cluster cluster(own, group, cluster_.access());
       fetched_.emplace(fetch_backup(own, cluster, [this] { return archive_.draft_base(); }));
@@ -43,20 +48,29 @@ class BaseFetcher {
     return false;
   }
 
+  // Frees the space of a base backup that is not in the archive yet.
+  void abandon() {
+    if (task_ || fetched_) put_off();
+  }
+
  private:
+  void put_off() {
+    task_.reset();
+    fetched_.reset();
+    not_before_ = environment_.now() + retry_pause_;
+    retry_pause_ = std::min(2 * retry_pause_, kBaseRetryMax);
+  }
+
   void take_result() {
     try {
       std::exchange(task_, nullptr)->join();
       if (fetched_.value().summary.file.meta.membership.cluster != archive_.head().cluster) {
         throw Failure("the snapshot belongs to another cluster");
       }
-      retry_pause_ = kBaseRetryMin;
     } catch (const Failure& failure) {
-      fetched_.reset();
       environment_.notice(fmt::format("no base backup was made (next attempt in {}): {}",
                                       time_as_text(retry_pause_), failure.what()));
-      not_before_ = environment_.now() + retry_pause_;
-      retry_pause_ = std::min(2 * retry_pause_, kBaseRetryMax);
+      put_off();
     }
   }
 
@@ -69,6 +83,7 @@ class BaseFetcher {
     environment_.notice(fmt::format("made a base backup of {} keys, {} bytes, up to entry {}",
                                     backup.state.keys, backup.file_bytes, last.value()));
     fetched_.reset();
+    retry_pause_ = kBaseRetryMin;
     return true;
   }
 
@@ -86,20 +101,24 @@ class Archiver {
   Archiver(Environment& environment, const Endpoints& endpoints, const ArchiveOptions& options)
       : environment_(environment),
         cluster_(environment, endpoints),
-        archive_(environment.disk(), options.dir, options.keep),
+        archive_(environment.disk(), options.dir, options.keep, options.bytes_max),
         source_(environment, cluster_),
         bases_(environment, cluster_, archive_) {}
 
   // It ends only by an exception.
   void follow() {
-    const std::chrono::milliseconds keep(archive_.head().keep_ms);
-    environment_.notice(fmt::format("{} keeps the last {}", archive_.dir(), time_as_text(keep)));
-    for (Instant prune_due;;) {
-      if (bases_.step() || environment_.now() >= prune_due) {
-        archive_.prune(environment_.unix_ms());
-        prune_due = environment_.now() + std::min<Duration>(kPruneInterval, keep / 4);
+    const std::uint64_t limit = archive_.head().bytes_max;
+    environment_.notice(fmt::format("{} keeps the last {}{}", archive_.dir(), time_as_text(keep()),
+                                    limit == 0 ? "" : ", in at most " + size_as_text(limit)));
+    for (prune();;) {
+      try {
+        const bool has_new_base = !is_disk_full_ && bases_.step();
+        if (has_new_base || archive_.needs_pruning() || environment_.now() >= prune_due_) prune();
+        if (!copy_entries(environment_.now() >= confirm_due_).is_much)
+          environment_.pause(kPollPause);
+      } catch (const DiskFull& full) {
+        await_room(full);
       }
-      if (!copy_entries(environment_.now() >= confirm_due_).is_much) environment_.pause(kPollPause);
     }
   }
 
@@ -113,7 +132,9 @@ class Archiver {
       if (!copied.is_much && !(is_confirmed && archive_.has_base())) environment_.pause(kPollPause);
     }
     if (!is_confirmed) environment_.notice("the cluster may have later entries");
-    environment_.notice("stopped; " + Archive(environment_.disk(), archive_.dir()).describe());
+    environment_.notice(
+        "stopped; " +
+        Archive(environment_.disk(), archive_.dir(), environment_.unix_ms()).describe());
     return archive_.has_base() ? 0 : 1;
   }
 
@@ -122,6 +143,55 @@ class Archiver {
     bool is_much = false;
     bool is_confirmed = false;  // the archive has all that was acknowledged before the call
   };
+
+  enum class Warning : std::uint8_t { kDiskFull, kLimitShortensKeep, kLimitTooSmall, kWrongClock };
+
+  Duration keep() const { return std::chrono::milliseconds(archive_.head().keep_ms); }
+
+  void warn(Warning warning, const std::string& text) {
+    if (environment_.now() < warning_due_[warning]) return;
+    warning_due_[warning] = environment_.now() + kWarningInterval;
+    environment_.notice(text);
+  }
+
+  void prune() {
+    const ArchiveWriter::Room room = archive_.prune(environment_.unix_ms(), source_.cluster_ms());
+    prune_due_ = environment_.now() + std::min<Duration>(kPruneInterval, keep() / 4);
+    const std::string limit = "--max-size " + size_as_text(archive_.head().bytes_max);
+    if (room == ArchiveWriter::Room::kShortensKeep) {
+      warn(Warning::kLimitShortensKeep,
+           fmt::format("{} shortens --keep {}; the archive now {}", limit, time_as_text(keep()),
+                       Archive(environment_.disk(), archive_.dir()).describe()));
+    } else if (room == ArchiveWriter::Room::kTooSmall) {
+      warn(Warning::kLimitTooSmall,
+           limit +
+               " shortens --keep to the time since the newest base backup. The archive may "
+               "exceed the limit, which is too small for two base backups and a log");
+    }
+  }
+
+  // What --keep promises is not removed to make room.
+  void await_room(const DiskFull& full) {
+    is_disk_full_ = true;
+    bases_.abandon();
+    archive_.reopen();
+    prune();
+    warn(Warning::kDiskFull,
+         fmt::format("the disk is full ({}). The archive falls behind until there is room: free "
+                     "some space, or start again with a shorter --keep, or with --max-size",
+                     full.what()));
+    environment_.pause(kFullDiskPause);
+  }
+
+  void check_clock(std::uint64_t cluster_ms) {
+    const std::uint64_t own_ms = environment_.unix_ms();
+    const std::uint64_t difference_ms = std::max(own_ms, cluster_ms) - std::min(own_ms, cluster_ms);
+    if (difference_ms <= kClockDifferenceMaxMs) return;
+    warn(Warning::kWrongClock,
+         fmt::format("this machine's clock is {} s {} the cluster time; check NTP. Old files are "
+                     "removed by the earlier of the two",
+                     difference_ms / 1000, own_ms < cluster_ms ? "behind" : "ahead of"));
+  }
 
   Copied copy_entries(bool confirms) {
     const EntrySource::Delivery delivery = source_.poll(archive_.head(), confirms);
@@ -135,7 +205,15 @@ class Archiver {
       return {};
     }
     archive_.append(delivery.entries, delivery.complete_ms);
-    if (delivery.complete_ms != 0) confirm_due_ = environment_.now() + kConfirmInterval;
+    if (delivery.complete_ms != 0) {
+      confirm_due_ = environment_.now() + kConfirmInterval;
+      check_clock(delivery.complete_ms);
+    }
+    const bool has_written = !delivery.entries.empty() || delivery.complete_ms != 0;
+    if (has_written && std::exchange(is_disk_full_, false)) {
+      environment_.notice("the disk has room again");
+      warning_due_.erase(Warning::kDiskFull);
+    }
     return {delivery.entries.size() >= kBusyBytes, delivery.complete_ms != 0};
   }
 
@@ -145,6 +223,9 @@ class Archiver {
   EntrySource source_;
   BaseFetcher bases_;
   Instant confirm_due_;
+  Instant prune_due_;
+  bool is_disk_full_ = false;
+  std::map<Warning, Instant> warning_due_;
 };
 
 }  // namespace

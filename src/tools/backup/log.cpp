@@ -67,7 +67,7 @@ ArchivePrintOptions read_range(Environment& environment, const LogOptions& given
 // These two return the number of entries that were found.
 std::uint64_t search_archive(Environment& environment, const TextSink& out, const LogOptions& given,
                              LogSearch& search) {
-  const Archive archive(environment.disk(), given.dir);
+  const Archive archive(environment.disk(), given.dir, environment.unix_ms());
   const PrintedArchive printed = print_archive(
       environment, out, archive, search, read_range(environment, given, archive.last_known()));
   given.json ? environment.print_error(archive.describe()) : out(archive.describe());

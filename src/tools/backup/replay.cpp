@@ -51,9 +51,13 @@ void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
 }
 
 Replay load_backup(storage::Disk& disk, const std::string& path) {
+  return load_backup(*or_throw(disk.open(path, storage::OpenMode::kRead)), path);
+}
+
+Replay load_backup(storage::File& file, const std::string& path) {
   kv::StateBuilder builder;
   bool is_newer = false;
-  auto header = storage::read_snapshot(disk, path, [&](std::string_view chunk) {
+  auto header = storage::read_snapshot(file, path, [&](std::string_view chunk) {
     is_newer = kv::is_from_newer_version(chunk);
     return !is_newer && builder.add(chunk);
   });

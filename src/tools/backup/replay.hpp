@@ -34,5 +34,6 @@ class Replay {
 
 // Reads a backup into memory.
 Replay load_backup(storage::Disk& disk, const std::string& path);
+Replay load_backup(storage::File& file, const std::string& path);
 
 }  // namespace holdfast::tools

@@ -4,6 +4,7 @@
 
 #include "tools/backup/archive_restore.hpp"
 #include "tools/backup/backup_streams.hpp"
+#include "tools/backup/folder_owner.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -23,12 +24,6 @@ BackupSummary restore_file(Environment& environment, storage::File& file, const 
 }
 
 void restore_archive(Environment& environment, const RestoreOptions& options) {
-  // The replay may take long, so the most likely mistake is found before it.
-  if (exists(environment.disk(), storage::identity_path(options.data))) {
-    throw Failure(options.data +
-                  " is not empty: it has a node's data. Name an empty folder, or one that does "
-                  "not exist yet.");
-  }
   storage::SnapshotDraft spool = make_spool(environment, options.data);
   save_moment(environment, options.file, options.replay, spool);
   const BackupSummary backup = restore_file(environment, spool.file(), spool.path(), options);
@@ -37,9 +32,7 @@ void restore_archive(Environment& environment, const RestoreOptions& options) {
                                 backup.file.meta.last.index.next().value()));
 }
 
-}  // namespace
-
-int restore(Environment& environment, const RestoreOptions& options) {
+void restore_any(Environment& environment, const RestoreOptions& options) {
   if (is_archive(environment.disk(), options.file)) {
     restore_archive(environment, options);
   } else {
@@ -51,6 +44,18 @@ int restore(Environment& environment, const RestoreOptions& options) {
     }
     restore_file(environment, input.file(), input.name(), options);
   }
+}
+
+}  // namespace
+
+int restore(Environment& environment, const RestoreOptions& options) {
+  // A repeated command ends here, before its spool takes room on the disk of a running node.
+  if (exists(environment.disk(), storage::identity_path(options.data))) {
+    throw Failure(options.data +
+                  " is not empty: it has a node's data. Name an empty folder, or one that does "
+                  "not exist yet.");
+  }
+  write_for_owner(environment, options.data, [&] { restore_any(environment, options); });
   environment.print(
       "Start it with the same --id and --data, and with --cluster, which names all nodes of the "
       "new cluster.\n");

@@ -8,6 +8,7 @@
 #include "tools/backup/archive.hpp"
 #include "tools/backup/backup.hpp"
 #include "tools/backup/backup_streams.hpp"
+#include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
 
@@ -89,24 +90,29 @@ std::string archive_json(const Archive& archive, std::uint64_t entries) {
 }  // namespace
 
 int verify_archive(Environment& environment, const std::string& dir, bool json) {
-  const Archive archive(environment.disk(), dir);
+  const Archive archive(environment.disk(), dir, environment.unix_ms());
   int exit_code = 0;
   const auto report = [&](const Failure& error) {
     environment.notice(error.what());
     exit_code = std::max<int>(exit_code, std::to_underlying(error.kind));
   };
+  StatusLine line(environment);
   for (const BaseFile& base : archive.bases()) {
+    if (line.is_due()) line.show("verifying " + base.path);
     try {
-      const auto file = or_throw(environment.disk().open(base.path, storage::OpenMode::kRead));
-      const BackupSummary backup = or_throw(read_backup(*file, base.path));
+      const BackupSummary backup = or_throw(read_backup(*archive.open(base.path), base.path));
       archive.check_base(base, backup.file.meta, backup.state.cluster_time_ms);
     } catch (const Failure& error) {
       report(error);
     }
   }
   std::uint64_t entries = 0;
-  archive.read(
-      Index(1), [&](const ArchivedEntry&) { return ++entries > 0; }, report);
+  const auto count = [&](const ArchivedEntry& entry) {
+    if (line.is_due()) line.show("verifying the log: " + local_time_text(entry.time_ms));
+    return ++entries > 0;
+  };
+  archive.read(Index(1), count, report);
+  if (environment.has_terminal()) line.show("");
   if (exit_code != 0) return exit_code;
   if (archive.head_damage()) throw Failure(*archive.head_damage());
   if (archive.bases().empty()) throw Failure(archive.dir() + " has no base backup yet");

@@ -108,5 +108,28 @@ TEST(Archive, AnyByteOfTheLogOrTheHeadChanges_IsNoticed) {
   }
 }
 
+// 0.3.0 has taken such ends from the wall clocks of the nodes.
+TEST(Archive, EndsThatAWrongClockHasGiven_AreNotBelievedAndAreMended) {
+  constexpr std::uint64_t kWrongMs = 1'000'000'000;
+  sim::VirtualDisk disk;
+  Index durable;
+  continue_archive(disk, durable);
+  ArchiveWriter writer(disk, "/a", std::nullopt);
+  writer.append({}, kWrongMs);
+  EXPECT_EQ(Archive(disk, "/a", 20'000).spans().back().until_ms, 1000 * kLastArchived);
+
+  writer.skip_to(Index(30), kArchivedCluster);
+  std::string entries;
+  Writer out(entries);
+  replica::put_entry_view({Term(1), raft::EntryKind::kCommand, archived_payload(Index(30))}, out);
+  writer.append(entries, 0);
+  EXPECT_EQ(writer.head().complete_ms, 30'000U);
+  EXPECT_EQ(Archive(disk, "/a").spans().back().until_ms, 1000 * kLastArchived) << "before the gap";
+
+  writer.append({}, kWrongMs);
+  writer.append({}, 31'000);
+  EXPECT_EQ(Archive(disk, "/a").head().complete_ms, 31'000U);
+}
+
 }  // namespace
 }  // namespace holdfast::tools

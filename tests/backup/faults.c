@@ -1,0 +1,35 @@
+// Faults for a program that is started with this library in LD_PRELOAD. They are switched by
+// symbolic links in the folder $FAULTS, so a test can change them while the program runs:
+//
+//   clock -> N   the wall clock is N seconds ahead
+//   full -> 1    each write to a file fails, because the disk is full
+#define _GNU_SOURCE
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static long fault(const char* name) {
+  const char* folder = getenv("FAULTS");
+  if (folder == NULL) return 0;
+  const int earlier_error = errno;
+  char path[4096], value[32] = "";
+  snprintf(path, sizeof(path), "%s/%s", folder, name);
+  const ssize_t size = readlink(path, value, sizeof(value) - 1);
+  errno = earlier_error;
+  return size > 0 ? atol(value) : 0;
+}
+
+int clock_gettime(clockid_t clock, struct timespec* time) {
+  const long result = syscall(SYS_clock_gettime, clock, time);
+  if (result == 0 && clock == CLOCK_REALTIME) time->tv_sec += fault("clock");
+  return (int)result;
+}
+
+ssize_t pwrite(int file, const void* bytes, size_t size, off_t offset) {
+  if (fault("full") == 0) return syscall(SYS_pwrite64, file, bytes, size, offset);
+  errno = ENOSPC;
+  return -1;
+}
