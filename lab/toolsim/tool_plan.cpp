@@ -105,6 +105,7 @@ void add_tool(Plan& plan, std::string_view name) {
   plan.nodes = rng.pick(std::vector<std::size_t>{1, 3, 3, 3, 3, 4, 5});
   if (name == "member") plan.spares = 3;
   plan.restored = false;
+  plan.begins_old = false;  // under the oldest rules, there are no feeds and no imports
   plan.has_low_limits = false;
   plan.skew_ppm_max = 0;
   plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
