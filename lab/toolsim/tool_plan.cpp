@@ -107,6 +107,8 @@ void add_tool(Plan& plan, std::string_view name) {
   plan.restored = false;
   plan.begins_old = false;  // under the oldest rules, there are no feeds and no imports
   plan.has_low_limits = false;
+  // A real node has room for several steps of an import.
+  if (name == "import") plan.replica.pending_bytes_max = replica::Config().pending_bytes_max;
   plan.skew_ppm_max = 0;
   plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
 
