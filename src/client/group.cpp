@@ -37,6 +37,7 @@ Group::Verdict Group::admit(const Address& address, std::optional<std::uint64_t>
     return node.verdict.emplace(is_named ? Verdict::kMember : Verdict::kUnproven);
   }
   if (*cluster == 0) return node.verdict.emplace(Verdict::kUnborn);
+  if (*cluster == cluster_) foreign_rounds_ = 0;
   const bool is_member = *cluster == cluster_ || planted(Bug::kForeignNodeAccepted);
   return node.verdict.emplace(is_member ? Verdict::kMember : Verdict::kForeign);
 }
@@ -147,17 +148,20 @@ std::optional<Duration> Group::failed(const std::string& reason) {
   return pause;
 }
 
+// A cluster that was restored on fewer nodes looks like one that is down beside a reused address.
+// Only time tells them apart.
 void Group::end_round() {
-  const auto is_taken = [](const Node& node) {
+  constexpr std::size_t kRoundsOfAnOutage = 40;
+  const auto given = std::ranges::count(nodes_, Node::Origin::kGiven, &Node::origin);
+  const auto taken = std::ranges::count_if(nodes_, [](const Node& node) {
     return node.origin == Node::Origin::kGiven && node.verdict == Verdict::kForeign;
-  };
+  });
   const bool has_member = std::ranges::any_of(
       nodes_, [](const Node& node) { return node.verdict == Verdict::kMember; });
-  is_gone_ = !has_member && std::ranges::all_of(nodes_, [&](const Node& node) {
-    return node.origin != Node::Origin::kGiven || is_taken(node);
-  });
-  if (options_.follows_restore && !has_member && std::ranges::any_of(nodes_, is_taken))
-    cluster_ = 0;
+  foreign_rounds_ = has_member || taken == 0 ? 0 : foreign_rounds_ + 1;
+  is_gone_ = !has_member && taken == given;
+  const bool is_replaced = 2 * taken > given || foreign_rounds_ >= kRoundsOfAnOutage;
+  if (options_.follows_restore && !has_member && is_replaced) cluster_ = 0;
   for (Node& node : nodes_) {
     node.turn = Node::Turn::kDue;
     node.verdict.reset();

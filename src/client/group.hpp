@@ -28,8 +28,9 @@ struct GroupOptions {
   Duration pause_max = std::chrono::milliseconds(250);
   std::uint64_t seed = 0;
   bool begins_anywhere = false;  // with a random one of the given addresses, not with the first
-  // Whether another cluster at the given addresses is accepted once a whole round has found no
-  // node of the known one. A restored cluster has a new id.
+  // Whether another cluster at the given addresses is accepted when no node of the known one
+  // answers: at once if it has most of them, and otherwise after many rounds. A restored cluster
+  // has a new id.
   bool follows_restore = false;
 };
 
@@ -117,6 +118,7 @@ class Group {
   std::size_t target_ = 0;
   std::size_t redirects_ = 0;  // of this request
   std::size_t open_attempts_ = 0;
+  std::size_t foreign_rounds_ = 0;  // in a row, which have found only other clusters
   Duration pause_;
   bool is_gone_ = false;
 };

@@ -105,6 +105,18 @@ TEST(Group, OneAddressIsReused_NoRestoreIsAssumedWhileAMemberAnswers) {
   }
 }
 
+TEST(Group, OneAddressIsReusedDuringAnOutage_ItIsAcceptedOnlyAfterManyRounds) {
+  Group group({kFirst, kSecond}, {.follows_restore = true});
+  group.pin(7);
+  int rounds = 0;
+  for (; rounds < 100 && !group.failed("down") && group.admit(kSecond, 8) == Verdict::kForeign;
+       ++rounds) {
+    group.failed("foreign");
+  }
+  EXPECT_EQ(rounds, 40);
+  EXPECT_EQ(group.cluster(), 8U);
+}
+
 TEST(Group, RefusalAfterALostReply_TheOutcomeStaysUnknown) {
   Group group({kFirst});
   group.sent();
