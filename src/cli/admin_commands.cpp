@@ -66,13 +66,11 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
                                          "Exit code 3: there are only warnings");
   const auto endpoints = add_endpoints(*command);
   const auto is_json = add_switch(*command, "--json", "One JSON object, for programs");
-  command->callback([endpoints, is_json, &exit_code] {
-    exit_code = tools::run_in_process([&](Environment& environment) {
-      const tools::Diagnosis diagnosis = tools::diagnose(environment, *endpoints);
-      environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.problems)
-                                 : diagnosis.text());
-      return diagnosis.exit_code();
-    });
+  set_tool(*command, exit_code, [endpoints, is_json](Environment& environment) {
+    const tools::Diagnosis diagnosis = tools::diagnose(environment, *endpoints);
+    environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.problems)
+                               : diagnosis.text());
+    return diagnosis.exit_code();
   });
 }
 
@@ -89,10 +87,8 @@ void add_status_command(CLI::App& app, int& exit_code) {
                                  "applied the same log entries have equal digests.\n"
                                  "This takes time: a node has to read all data that\n"
                                  "changed since its last digest");
-  command->callback([endpoints, json, digest, &exit_code] {
-    exit_code = tools::run_in_process([&](Environment& environment) {
-      return tools::show_status(environment, *endpoints, *json, *digest);
-    });
+  set_tool(*command, exit_code, [endpoints, json, digest](Environment& environment) {
+    return tools::show_status(environment, *endpoints, *json, *digest);
   });
 }
 

@@ -30,39 +30,48 @@ int run_replaying(tools::ReplayOptions& replay,
   }
 }
 
-Duration read_keep(const std::string& text) {
-  try {
-    Remarks remarks;
-    const Duration keep = read_time(text, BareTime::kRefused, remarks);
-    if (keep < std::chrono::seconds(1)) throw BadValue("it must be at least 1s");
-    for (const auto& remark : remarks) std::cerr << "holdfast: --keep: " << remark << "\n";
-    return keep;
-  } catch (const BadValue& error) {
-    throw CLI::ValidationError("--keep", error.what());
-  }
+void add_required(CLI::App& command, const char* name, std::string& text, const char* help) {
+  command.add_option(name, text, help)->required();
 }
 
-std::uint64_t read_archive_limit(const std::string& text) {
-  try {
-    Remarks remarks;
+// Each occurrence of the option takes one word, so it does not swallow the arguments after it.
+CLI::Option* add_repeated(CLI::App& command, const char* name, const char* type,
+                          std::vector<std::string>& texts, const char* help) {
+  return command.add_option(name, texts, help)->type_name(type)->allow_extra_args(false);
+}
+
+void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
+  const auto set_keep = [&archive](const std::string& text, Remarks& remarks) {
+    archive.keep = read_time(text, BareTime::kRefused, remarks);
+    if (archive.keep < std::chrono::seconds(1)) throw BadValue("it must be at least 1s");
+  };
+  add_value(command, "--keep",
+            "With --follow: how far back the archive reaches.\n"
+            "The default is its last setting, at first 7d",
+            set_keep)
+      ->type_name("TIME")
+      ->needs("--follow");
+  const auto set_limit = [&archive](const std::string& text, Remarks& remarks) {
     const std::uint64_t bytes = read_size(text, remarks);
     if (bytes != 0 && bytes < 1 << 20) throw BadValue("it must be at least 1mb, or 0 for no limit");
-    for (const auto& remark : remarks) std::cerr << "holdfast: --max-size: " << remark << "\n";
-    return bytes;
-  } catch (const BadValue& error) {
-    throw CLI::ValidationError("--max-size", error.what());
-  }
+    archive.bytes_max = bytes;
+  };
+  add_value(command, "--max-size",
+            "With --follow: remove the oldest moments if the\n"
+            "archive would grow beyond this size. The default is\n"
+            "its last setting, at first 0 for no limit",
+            set_limit)
+      ->type_name("SIZE")
+      ->needs("--follow");
 }
 
 void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                         const std::string& until_help) {
   // An empty variable in a script must not restore the mistake, too.
-  const auto set_until = [&target](const std::string& text) {
-    if (text.empty()) throw CLI::ValidationError("--until", "the value is empty");
+  add_value(command, "--until", until_help, [&target](const std::string& text, Remarks&) {
+    if (text.empty()) throw BadValue("the value is empty");
     target.until = text;
-  };
-  command.add_option_function<std::string>("--until", set_until, until_help)
-      ->type_name("INDEX|TIME");
+  })->type_name("INDEX|TIME");
   command.add_flag(
       "--stop-at-damage", target.stops_at_damage,
       "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
@@ -70,9 +79,8 @@ void add_target_options(CLI::App& command, tools::ReplayOptions& target,
 
 void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                          node::Options& options) {
-  command
-      .add_option("FILE", settings.file, "The backup, - for stdin, or the folder of an\narchive")
-      ->required();
+  add_required(command, "FILE", settings.file,
+               "The backup, - for stdin, or the folder of an\narchive");
   add_target_options(command, settings.replay,
                      "For an archive: leave out this log entry and all\n"
                      "later ones, or those from this time on, such as\n"
@@ -97,11 +105,8 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
 }
 
 void add_export_options(CLI::App& command, tools::ExportOptions& options) {
-  command
-      .add_option("--prefix", options.prefixes,
-                  "Only the keys that begin with this text, and no\nfunctions. It may be repeated")
-      ->allow_extra_args(false)
-      ->type_name("TEXT");
+  add_repeated(command, "--prefix", "TEXT", options.prefixes,
+               "Only the keys that begin with this text, and no\nfunctions. It may be repeated");
   command
       .add_option_function<std::string>(
           "--format", [&options](const std::string& name) { options.is_rdb = name == "rdb"; },
@@ -134,11 +139,9 @@ void add_backup_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<tools::BackupOptions>();
   const auto archive = std::make_shared<tools::ArchiveOptions>();
   const auto follows = std::make_shared<bool>();
-  command
-      ->add_option(
-          "FILE", settings->file,
-          "The backup file to write, or - for stdout. With\n--follow, the folder of the archive")
-      ->required();
+  add_required(
+      *command, "FILE", settings->file,
+      "The backup file to write, or - for stdout. With\n--follow, the folder of the archive");
   const auto endpoints = add_endpoints(*command);
   as_path(command->add_option(
               "--data", settings->data,
@@ -158,21 +161,7 @@ void add_backup_command(CLI::App& app, int& exit_code) {
                  "Add each committed log entry to an archive, with a\nnew base backup from time to "
                  "time, until stopped")
       ->excludes("--data");
-  command
-      ->add_option_function<std::string>(
-          "--keep", [archive](const std::string& text) { archive->keep = read_keep(text); },
-          "With --follow: how far back the archive reaches.\nThe default is its last setting, at "
-          "first 7d")
-      ->type_name("TIME")
-      ->needs("--follow");
-  command
-      ->add_option_function<std::string>(
-          "--max-size",
-          [archive](const std::string& text) { archive->bytes_max = read_archive_limit(text); },
-          "With --follow: remove the oldest moments if the\narchive would grow beyond this size. "
-          "The default is\nits last setting, at first 0 for no limit")
-      ->type_name("SIZE")
-      ->needs("--follow");
+  add_archive_options(*command, *archive);
   command->callback([follows, settings, archive, endpoints, &exit_code] {
     const auto save = [&](tools::Environment& environment) {
       return tools::back_up(environment, *endpoints, *settings);
@@ -193,15 +182,12 @@ void add_verify_command(CLI::App& app, int& exit_code) {
                                          "Exit code 3: it is damaged or incomplete");
   const auto file = std::make_shared<std::string>();
   const auto json = std::make_shared<bool>();
-  command
-      ->add_option(
-          "FILE", *file,
-          "A backup, - for stdin, the folder of an archive, or\na snapshot file in a data folder")
-      ->required();
+  add_required(
+      *command, "FILE", *file,
+      "A backup, - for stdin, the folder of an archive, or\na snapshot file in a data folder");
   command->add_flag("--json", *json, "One JSON object, for programs");
-  command->callback([file, json, &exit_code] {
-    exit_code = tools::run_in_process(
-        [&](tools::Environment& environment) { return tools::verify(environment, *file, *json); });
+  set_tool(*command, exit_code, [file, json](tools::Environment& environment) {
+    return tools::verify(environment, *file, *json);
   });
 }
 
@@ -239,14 +225,12 @@ void add_export_command(CLI::App& app, int& exit_code) {
       command->add_option("-o,--output", settings->output, "Write to this file instead of stdout"))
       ->type_name("FILE");
   add_export_options(*command, *settings);
-  command->callback([command, settings, endpoints, &exit_code] {
+  set_tool(*command, exit_code, [command, settings, endpoints](tools::Environment& environment) {
     if (!settings->is_rdb && (settings->server != nullptr || settings->drops_field_expiries)) {
       throw CLI::ValidationError("--for and --drop-field-expiries need --format rdb");
     }
     settings->has_endpoints = command->count("--endpoints") > 0;
-    exit_code = tools::run_in_process([&](tools::Environment& environment) {
-      return tools::export_data(environment, *endpoints, *settings);
-    });
+    return tools::export_data(environment, *endpoints, *settings);
   });
 }
 
@@ -257,25 +241,17 @@ void add_log_command(CLI::App& app, int& exit_code) {
                                          "Exit code 1: a search has found nothing\n"
                                          "Exit code 3: the log is damaged");
   const auto settings = std::make_shared<tools::LogOptions>();
-  command
-      ->add_option(
-          "DIR", settings->dir,
-          "The data folder of a server (its --data), or an\narchive of `holdfast backup --follow`")
-      ->required();
+  add_required(
+      *command, "DIR", settings->dir,
+      "The data folder of a server (its --data), or an\narchive of `holdfast backup --follow`");
   command->add_flag("--json", settings->json, "One JSON object per line, for programs");
-  command
-      ->add_option(
-          "--command", settings->commands,
-          "Find this command, also in transactions, and\nscripts that name it. May be repeated")
-      ->type_name("NAME")
-      ->delimiter(',')
-      ->allow_extra_args(false);
-  command
-      ->add_option(
-          "--key", settings->keys,
-          "Find the writes to this key, or to those that match\nthis pattern. May be repeated")
-      ->type_name("KEY")
-      ->allow_extra_args(false);
+  add_repeated(
+      *command, "--command", "NAME", settings->commands,
+      "Find this command, also in transactions, and\nscripts that name it. May be repeated")
+      ->delimiter(',');
+  add_repeated(
+      *command, "--key", "KEY", settings->keys,
+      "Find the writes to this key, or to those that match\nthis pattern. May be repeated");
   command
       ->add_option(
           "--from", settings->from,
@@ -286,9 +262,8 @@ void add_log_command(CLI::App& app, int& exit_code) {
   as_number(command->add_option("--limit", settings->limit, "Print at most this many entries"), 0,
             INT64_MAX)
       ->type_name("N");
-  command->callback([settings, &exit_code] {
-    exit_code = tools::run_in_process(
-        [&](tools::Environment& environment) { return tools::print_log(environment, *settings); });
+  set_tool(*command, exit_code, [settings](tools::Environment& environment) {
+    return tools::print_log(environment, *settings);
   });
 }
 

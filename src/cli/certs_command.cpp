@@ -87,7 +87,7 @@ void make_certificates(const CertsSettings& settings) {
 
 }  // namespace
 
-void add_certs_command(CLI::App& app, int& exit_code) {
+void add_certs_command(CLI::App& app) {
   CLI::App* command = app.add_subcommand("certs",
                                          "Make certificates for TLS: an authority (ca), one\n"
                                          "certificate for each node, and one for clients. If\n"
@@ -106,10 +106,7 @@ void add_certs_command(CLI::App& app, int& exit_code) {
                    "Further names and IP addresses at which clients\nreach the nodes")
       ->delimiter(',')
       ->type_name("HOST,…");
-  command->callback([settings, &exit_code] {
-    make_certificates(*settings);
-    exit_code = 0;
-  });
+  command->callback([settings] { make_certificates(*settings); });
 }
 
 }  // namespace holdfast::cli

@@ -19,18 +19,13 @@ using client::Clerk;
 using client::ClerkError;
 
 // Called with the reason of each failed attempt. After a second, prints the reason once.
-class DelayNotice {
- public:
-  void operator()(const std::string& reason) {
-    if (Clock::now() - begin_ < std::chrono::seconds(1) || std::exchange(is_printed_, true)) return;
+Clerk::Report delay_notice() {
+  const auto due = client::Clock::now() + std::chrono::seconds(1);
+  return [due, is_printed = false](const std::string& reason) mutable {
+    if (client::Clock::now() < due || std::exchange(is_printed, true)) return;
     std::cerr << "holdfast: no node answers yet, trying again: " << reason << std::endl;
-  }
-
- private:
-  using Clock = std::chrono::steady_clock;
-  Clock::time_point begin_ = Clock::now();
-  bool is_printed_ = false;
-};
+  };
+}
 
 struct Call {
   std::string key;
@@ -41,25 +36,18 @@ struct Call {
   Clerk clerk() const {
     client::ClerkOptions options{.access = endpoints->access, .follows_restore = false};
     options.deadline = Duration(static_cast<std::int64_t>(timeout_seconds * 1e6));
-    return Clerk(endpoints->addresses, options, DelayNotice());
+    return Clerk(endpoints->addresses, options, delay_notice());
   }
 };
 
 int report_clerk_error(const ClerkError& error) {
-  switch (error.kind) {
-    case ClerkError::Kind::kUnknown:
-    case ClerkError::Kind::kSessionExpired:
-      std::cerr << "holdfast: the command may or may not have been executed: " << error.text
-                << "\n";
-      return 4;
-    case ClerkError::Kind::kNotExecuted:
-      std::cerr << "holdfast: not executed: " << error.text << "\n";
-      return 1;
-    case ClerkError::Kind::kRefused:
-    case ClerkError::Kind::kProtocol:
-      std::cerr << "holdfast: " << error.text << "\n";
-      return 1;
+  using enum ClerkError::Kind;
+  if (error.kind == kUnknown || error.kind == kSessionExpired) {
+    std::cerr << "holdfast: the command may or may not have been executed: " << error.text << "\n";
+    return 4;
   }
+  const char* outcome = error.kind == kNotExecuted ? "not executed: " : "";
+  std::cerr << "holdfast: " << outcome << error.text << "\n";
   return 1;
 }
 

@@ -51,7 +51,7 @@ int run(int argc, char** argv) {
   add_export_command(app, exit_code);
   add_import_command(app, exit_code);
   add_log_command(app, exit_code);
-  add_certs_command(app, exit_code);
+  add_certs_command(app);
   add_commands_command(app);
   add_lab_commands(app);
   add_manual_command(app);

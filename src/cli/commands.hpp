@@ -6,7 +6,6 @@
 
 namespace CLI {
 class App;
-class Option;
 }  // namespace CLI
 
 // The subcommands of `holdfast`. Each function adds one or more to `app`; a subcommand that runs
@@ -30,13 +29,13 @@ void add_restore_command(CLI::App& app, int& exit_code);
 void add_export_command(CLI::App& app, int& exit_code);
 void add_import_command(CLI::App& app, int& exit_code);
 void add_log_command(CLI::App& app, int& exit_code);
-void add_certs_command(CLI::App& app, int& exit_code);
+void add_certs_command(CLI::App& app);
 void add_commands_command(CLI::App& app);
 void add_manual_command(CLI::App& app);
 void add_completion_command(CLI::App& app);
 
 // The --cluster option of the commands that prepare the start of servers.
-CLI::Option& add_cluster_option(CLI::App& command, node::Options& options, const std::string& help);
+void add_cluster_option(CLI::App& command, node::Options& options, const std::string& help);
 
 // The text of docs/commands.md, generated from the tables that describe the commands.
 std::string commands_page();

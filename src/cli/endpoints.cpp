@@ -32,9 +32,7 @@ void add_tls(ClientSettings& client) {
 
 void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
   Settings& settings = client.settings;
-  settings.collect();
-  settings.read();
-  print_warnings(settings);
+  read_and_warn(settings);
   client::Access& access = endpoints.access;
   if (!client.servers.addresses.empty()) endpoints.addresses = client.servers.addresses;
   take_login(client.servers, settings.source_of("endpoints"),
@@ -70,18 +68,23 @@ std::shared_ptr<Endpoints> add_endpoints(CLI::App& command) {
   return endpoints;
 }
 
+void set_tool(CLI::App& command, int& exit_code, std::function<int(tools::Environment&)> tool,
+              tools::Signals signals) {
+  command.callback([&exit_code, tool = std::move(tool), signals] {
+    exit_code = tools::run_in_process(tool, signals);
+  });
+}
+
 void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout,
                       ClusterTool tool, tools::Signals signals) {
   const auto endpoints = add_endpoints(command);
   const auto seconds = std::make_shared<double>(timeout.seconds);
   add_timeout(command, *seconds, timeout.help);
-  command.callback([endpoints, seconds, tool = std::move(tool), signals, &exit_code] {
-    const auto run = [&](tools::Environment& environment) {
-      client::Cluster cluster(environment, *endpoints);
-      return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
-    };
-    exit_code = tools::run_in_process(run, signals);
-  });
+  const auto run = [endpoints, seconds, tool = std::move(tool)](tools::Environment& environment) {
+    client::Cluster cluster(environment, *endpoints);
+    return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
+  };
+  set_tool(command, exit_code, run, signals);
 }
 
 }  // namespace holdfast::cli

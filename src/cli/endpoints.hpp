@@ -17,6 +17,10 @@ using client::Endpoints;
 // Adds --endpoints, and the options for the user, the password and TLS, to a command.
 std::shared_ptr<Endpoints> add_endpoints(CLI::App& command);
 
+// Makes the command run a tool.
+void set_tool(CLI::App& command, int& exit_code, std::function<int(tools::Environment&)> tool,
+              tools::Signals signals = tools::Signals::kEndProcess);
+
 struct TimeoutOption {
   double seconds = 0;  // the default
   std::string help = "Give up after this time: seconds, or with a unit";

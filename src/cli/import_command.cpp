@@ -42,9 +42,7 @@ struct SourceSettings {
       master = url.substr(mark + 1);
       url.resize(mark);
     }
-    settings.collect();
-    settings.read();
-    print_warnings(settings);
+    read_and_warn(settings);
     ServerList servers;
     try {
       servers = read_servers(url);
@@ -133,13 +131,10 @@ void add_compare_command(CLI::App& app, int& exit_code) {
   add_source_database(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
-  command->callback([settings, &exit_code] {
-    exit_code = tools::run_in_process([&](tools::Environment& environment) {
-      client::Cluster cluster(environment, *settings->endpoints);
-      const auto source =
-          settings->source->read(settings->input, settings->options.sentinel_master);
-      return importing::compare(environment, source, cluster, settings->options);
-    });
+  set_tool(*command, exit_code, [settings](tools::Environment& environment) {
+    client::Cluster cluster(environment, *settings->endpoints);
+    const auto source = settings->source->read(settings->input, settings->options.sentinel_master);
+    return importing::compare(environment, source, cluster, settings->options);
   });
 }
 
@@ -195,11 +190,10 @@ void add_import_command(CLI::App& app, int& exit_code) {
   add_source_database(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
-  command->callback([settings, &exit_code] {
-    exit_code = tools::run_in_process(
-        [&](tools::Environment& environment) { return run_import(environment, *settings); },
-        tools::Signals::kInterrupt);
-  });
+  const auto run = [settings](tools::Environment& environment) {
+    return run_import(environment, *settings);
+  };
+  set_tool(*command, exit_code, run, tools::Signals::kInterrupt);
   add_compare_command(app, exit_code);
 }
 

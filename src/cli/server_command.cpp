@@ -13,6 +13,7 @@
 
 #include "base/version.hpp"
 #include "cli/commands.hpp"
+#include "cli/settings/arguments.hpp"
 #include "cli/version.hpp"
 #include "kv/core/cache_settings.hpp"
 #include "kv/core/call.hpp"
@@ -100,15 +101,11 @@ void add_failover_options(Settings& settings, Options& options) {
   add_address(settings, "advertise-replica",
               "Address at which clients reach --replica-listen,\nif it differs",
               options.advertise_replica);
-  settings
-      .add_choice(
-          "redis-mode",
-          "The mode that INFO, HELLO and CLUSTER show. Choose\n"
-          "standalone for libraries that take cluster mode\n"
-          "from that, and then refuse commands on several keys",
-          {"cluster", "standalone"},
-          [&options](const std::string& mode) { options.is_standalone = mode == "standalone"; })
-      ->default_str("cluster");
+  settings.add_either("redis-mode",
+                      "The mode that INFO, HELLO and CLUSTER show. Choose\n"
+                      "standalone for libraries that take cluster mode\n"
+                      "from that, and then refuse commands on several keys",
+                      "cluster", "standalone", options.is_standalone);
   settings.add_flag("announce-moves",
                     "Before this node stops, tell clients that support\n"
                     "MOVING the address of another one. They never\n"
@@ -131,14 +128,11 @@ void add_cluster_options(Settings& settings, Options& options, ServerList& membe
       "of an existing cluster. If this node has no data\n"
       "yet, they add it to the cluster. Not with --cluster",
       [&members](const Given& given, Remarks&) { members = read_servers(given.text); });
-  settings
-      .add_choice("join-as",
-                  "What a node that joins becomes. voter: it gets a\n"
-                  "vote when it has caught up. learner: it gets all\n"
-                  "data and serves clients, but has no vote",
-                  {"voter", "learner"},
-                  [&options](const std::string& as) { options.join_as_learner = as == "learner"; })
-      ->default_str("voter");
+  settings.add_either("join-as",
+                      "What a node that joins becomes. voter: it gets a\n"
+                      "vote when it has caught up. learner: it gets all\n"
+                      "data and serves clients, but has no vote",
+                      "voter", "learner", options.join_as_learner);
   settings.add_flag("repair",
                     "If this node's data is damaged, move it to the\n"
                     "folder damaged-N in --data, and get the data from\n"
@@ -309,29 +303,22 @@ void add_timeouts(Settings& settings, Options& options) {
 }
 
 void add_modes(Settings& settings, Options& options) {
-  settings
-      .add_choice("read-mode",
-                  "How a node makes sure that a read returns the\n"
-                  "newest data. read-index: the leader asks a\n"
-                  "majority. lease: the leader need not ask, since a\n"
-                  "majority has promised not to elect another one for\n"
-                  "a while; this is safe only if the nodes' clocks\n"
-                  "never stop and differ in speed by less than 10 %.\n"
-                  "Set the same mode on all nodes",
-                  {"read-index", "lease"},
-                  [&options](const std::string& mode) {
-                    options.replica.raft.lease_reads = mode == "lease";
-                  })
-      ->default_str("read-index");
+  settings.add_either("read-mode",
+                      "How a node makes sure that a read returns the\n"
+                      "newest data. read-index: the leader asks a\n"
+                      "majority. lease: the leader need not ask, since a\n"
+                      "majority has promised not to elect another one for\n"
+                      "a while; this is safe only if the nodes' clocks\n"
+                      "never stop and differ in speed by less than 10 %.\n"
+                      "Set the same mode on all nodes",
+                      "read-index", "lease", options.replica.raft.lease_reads);
   settings
       .add_choice("log-level", "Log messages of this level and above to stderr",
                   {"debug", "info", "warn", "error"},
                   [&options](const std::string& level) { options.log_level = level; })
       ->default_str(options.log_level);
-  settings
-      .add_choice("log-format", "json: each line of the log is a JSON object", {"text", "json"},
-                  [&options](const std::string& format) { options.logs_json = format == "json"; })
-      ->default_str("text");
+  settings.add_either("log-format", "json: each line of the log is a JSON object", "text", "json",
+                      options.logs_json);
   settings.add_flag("enable-fault-injection",
                     "For tests: allow RAFT CUT and RAFT HEAL, which\n"
                     "simulate a network failure between nodes",
@@ -417,17 +404,11 @@ void start_logging(const Options& options) {
 
 }  // namespace
 
-CLI::Option& add_cluster_option(CLI::App& command, node::Options& options,
-                                const std::string& help) {
-  const auto set = [&options](const std::string& text) {
-    try {
-      options.cluster = read_cluster(text);
-    } catch (const BadValue& error) {
-      throw CLI::ValidationError("--cluster", error.what());
-    }
+void add_cluster_option(CLI::App& command, node::Options& options, const std::string& help) {
+  const auto set = [&options](const std::string& text, Remarks&) {
+    options.cluster = read_cluster(text);
   };
-  return *command.add_option_function<std::string>("--cluster", set, help)
-              ->type_name("ID=HOST:PORT,…");
+  add_value(command, "--cluster", help, set)->type_name("ID=HOST:PORT,…");
 }
 
 ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {

@@ -57,9 +57,7 @@ std::unique_ptr<ChildServers> reserve_servers(const LocalSettings& local,
 }
 
 int run_local(LocalSettings& local) {
-  local.settings.collect();
-  local.settings.read();
-  print_warnings(local.settings);
+  read_and_warn(local.settings);
   if (local.folder.empty()) throw CLI::ValidationError("--data", "it is empty");
   if (local.password.contains('\0')) {
     throw CLI::ValidationError("--password-file", "a password can't have a zero byte here");

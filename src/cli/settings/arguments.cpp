@@ -77,6 +77,16 @@ CLI::Option* as_path(CLI::Option* option) {
   });
 }
 
+CLI::Option* add_value(CLI::App& command, const std::string& name, const std::string& help,
+                       const std::function<void(const std::string&, Remarks&)>& read) {
+  CLI::Option* option = command.add_option_function<std::string>(
+      name, [](const auto&) {}, help);
+  return read_with(option, [read](const std::string& text, Remarks& remarks) {
+    read(text, remarks);
+    return text;
+  });
+}
+
 void add_timeout(CLI::App& command, double& seconds, const std::string& help) {
   CLI::Option* option = command.add_option("--timeout", seconds, help);
   option->type_name("TIME")->default_str(std::to_string(static_cast<int>(seconds)) + "s");

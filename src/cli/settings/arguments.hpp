@@ -1,8 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
+
+#include "cli/settings/values.hpp"
 
 namespace CLI {
 class App;
@@ -16,6 +19,10 @@ namespace holdfast::cli {
 // These make the option read a whole number from `min` to `max`, or a path, and return it.
 CLI::Option* as_number(CLI::Option* option, std::uint64_t min, std::uint64_t max);
 CLI::Option* as_path(CLI::Option* option);
+
+// Adds an option whose text goes to `read`, which may add remarks for the user or throw BadValue.
+CLI::Option* add_value(CLI::App& command, const std::string& name, const std::string& help,
+                       const std::function<void(const std::string&, Remarks&)>& read);
 
 // Adds --timeout, which takes seconds or a time with a unit. Its default is the value of `seconds`.
 void add_timeout(CLI::App& command, double& seconds, const std::string& help);

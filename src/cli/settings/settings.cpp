@@ -106,6 +106,12 @@ CLI::Option* Settings::add_choice(const std::string& name, const std::string& he
              });
 }
 
+void Settings::add_either(const std::string& name, const std::string& help,
+                          const std::string& usual, const std::string& other, bool& is_other) {
+  const auto set = [other, &is_other](const std::string& word) { is_other = word == other; };
+  add_choice(name, help, {usual, other}, set)->default_str(usual);
+}
+
 void Settings::add_secret(const std::string& name, SecretKind kind, const std::string& help,
                           const std::string& file_help, std::string& secret) {
   const Reader plain = [&secret, kind](const Given& given, Remarks& remarks) {
@@ -306,7 +312,9 @@ void Settings::refuse(const std::string& text) const {
   throw CLI::ValidationError(message);
 }
 
-void print_warnings(const Settings& settings) {
+void read_and_warn(Settings& settings) {
+  settings.collect();
+  settings.read();
   for (const Settings::Note& note : settings.notes()) {
     if (note.is_warning) std::cerr << "holdfast: " << note.text << "\n";
   }

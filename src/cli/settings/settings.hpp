@@ -53,6 +53,9 @@ class Settings {
   CLI::Option* add_choice(const std::string& name, const std::string& help,
                           const std::vector<std::string>& choices,
                           std::function<void(const std::string&)> set);
+  // A choice between two words, of which `usual` is the default.
+  void add_either(const std::string& name, const std::string& help, const std::string& usual,
+                  const std::string& other, bool& is_other);
   // Adds two ways to give one secret: NAME and NAME-file. If one source has both, the file counts.
   // If `help` is empty, NAME is only a variable.
   void add_secret(const std::string& name, SecretKind kind, const std::string& help,
@@ -112,7 +115,7 @@ class Settings {
   std::vector<Note> notes_;
 };
 
-// Prints the warnings among the notes to stderr, for a command that has no log.
-void print_warnings(const Settings& settings);
+// Collects and reads the settings of a command that has no log, and prints the warnings to stderr.
+void read_and_warn(Settings& settings);
 
 }  // namespace holdfast::cli
