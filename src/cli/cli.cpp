@@ -1,23 +1,93 @@
 #include "cli/cli.hpp"
 
+#include <fmt/format.h>
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <exception>
+#include <filesystem>
 #include <iostream>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 
+#include "base/version.hpp"
 #include "cli/commands.hpp"
-#include "cli/lab_commands.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/secrets.hpp"
-#include "cli/version.hpp"
+#include "kv/core/batch.hpp"
+#include "storage/legacy_formats.hpp"
+#include "wire/messages.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
+// Returns the text that `holdfast --version` prints.
+std::string version_text() {
+  namespace legacy = storage::legacy;
+  return fmt::format(
+      "holdfast {}\n"
+      "commit: {}\n"
+      "data folder formats: {} to {}\n"
+      "log formats: {} to {}\n"
+      "snapshot and backup formats: {} to {}\n"
+      "rules: 1 to {}\n"
+      "peer protocol: {}",
+      version_number(), commit(), legacy::kOldFolderVersion, storage::kConvertedFolderVersion,
+      legacy::kOldLogVersion, storage::kLogVersion, legacy::kOldSnapshotVersion,
+      storage::kSnapshotVersion, kv::kRules, wire::kVersion);
+}
+
+// The program holdfast-lab executes these subcommands.
+struct LabCommand {
+  std::string_view name;
+  std::string_view summary;
+};
+constexpr std::array kLabCommands = {
+    LabCommand{"sim", "Simulate clusters with faults"},
+    LabCommand{"check", "Check a history for linearizability"},
+    LabCommand{"explore", "Explore the states of a small cluster"},
+};
+
+// Lists them in the help of `app`.
+void add_lab_commands(CLI::App& app) {
+  for (const auto& [name, summary] : kLabCommands) {
+    app.add_subcommand(std::string(name), std::string(summary) + ".\nRuns holdfast-lab")
+        ->callback([] { throw CLI::ValidationError("The subcommand must be the first argument"); });
+  }
+}
+
+// If the arguments name one of them, replaces this process by holdfast-lab with the same arguments.
+// Returns an exit code if that fails, and nothing for all other arguments.
+std::optional<int> maybe_run_lab(int argc, char** argv) {
+  const auto is_named = [&](const LabCommand& command) { return command.name == argv[1]; };
+  if (argc < 2 || std::ranges::none_of(kLabCommands, is_named)) return std::nullopt;
+
+  const std::string name = "holdfast-lab";
+  std::string called = "holdfast";  // holdfast-lab then uses the exit codes of this program
+  std::vector<char*> args(argv, argv + argc + 1);  // includes the null pointer at the end
+  args[0] = called.data();
+  // The program beside this one is of the same version, so it is tried first.
+  std::error_code unknown;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  if (!unknown) ::execv((self.parent_path() / name).c_str(), args.data());
+  if (unknown || errno == ENOENT) ::execvp(name.c_str(), args.data());
+  const std::string reason = std::generic_category().message(errno);
+  std::cerr << "holdfast: `holdfast " << argv[1]
+            << "` needs the program holdfast-lab, beside holdfast or in PATH: " << reason
+            << ".\nBuild it in Holdfast's source tree with: scripts/build release holdfast-lab\n";
+  // These are the codes for wrong input. 1 would mean that a check has failed.
+  return argv[1] == std::string_view("check") ? 3 : 2;
+}
+
+constexpr int kFailed = 1;
 constexpr int kUsageError = 2;
 
 }  // namespace
@@ -37,13 +107,7 @@ int run(int argc, char** argv) {
   add_server_command(app, exit_code);
   add_local_command(app, exit_code);
   add_clerk_commands(app, exit_code);
-  add_watch_command(app, exit_code);
-  add_doctor_command(app, exit_code);
-  add_status_command(app, exit_code);
-  add_member_command(app, exit_code);
-  add_transfer_command(app, exit_code);
-  add_wait_command(app, exit_code);
-  add_snapshot_command(app, exit_code);
+  add_admin_commands(app, exit_code);
   add_demo_command(app, exit_code);
   add_backup_command(app, exit_code);
   add_verify_command(app, exit_code);

@@ -2,11 +2,12 @@
 
 namespace holdfast::cli {
 
-// Exit code of a subcommand that failed.
-inline constexpr int kFailed = 1;
-
 // Runs the subcommand that the arguments name. Returns the exit code of the process: 0 for success,
-// kFailed, 2 for a wrong command line or setting, or another code of that subcommand.
+// 1 for failure, 2 for a wrong command line or setting, or another code of that subcommand.
 int run(int argc, char** argv);
+
+// The commit that the program was built from, or "unknown". cmake/Commit.cmake writes the
+// definition.
+const char* commit();
 
 }  // namespace holdfast::cli

@@ -15,13 +15,7 @@ namespace holdfast::cli {
 void add_server_command(CLI::App& app, int& exit_code);
 void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
-void add_watch_command(CLI::App& app, int& exit_code);
-void add_status_command(CLI::App& app, int& exit_code);
-void add_doctor_command(CLI::App& app, int& exit_code);
-void add_member_command(CLI::App& app, int& exit_code);
-void add_transfer_command(CLI::App& app, int& exit_code);
-void add_wait_command(CLI::App& app, int& exit_code);
-void add_snapshot_command(CLI::App& app, int& exit_code);
+void add_admin_commands(CLI::App& app, int& exit_code);  // also watch
 void add_demo_command(CLI::App& app, int& exit_code);
 void add_backup_command(CLI::App& app, int& exit_code);
 void add_verify_command(CLI::App& app, int& exit_code);

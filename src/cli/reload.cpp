@@ -1,5 +1,3 @@
-#include "cli/reload.hpp"
-
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
@@ -8,6 +6,7 @@
 #include <filesystem>
 #include <set>
 
+#include "cli/server_command.hpp"
 #include "server/monitoring/log_format.hpp"
 
 namespace holdfast::cli {

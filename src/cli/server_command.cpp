@@ -12,9 +12,9 @@
 #include <thread>
 
 #include "base/version.hpp"
+#include "cli/cli.hpp"
 #include "cli/commands.hpp"
 #include "cli/settings/arguments.hpp"
-#include "cli/version.hpp"
 #include "kv/core/cache_settings.hpp"
 #include "kv/core/call.hpp"
 #include "node/options.hpp"

@@ -56,7 +56,7 @@ std::string milliseconds_since(LocalCluster::Time begin);
 template <class T>
 T expect_done(std::expected<T, client::ClerkError> result, const std::string& what) {
   expect(result.has_value(), what + " to succeed", result ? "" : result.error().text);
-  return std::move(*result);
+  return *std::move(result);
 }
 
 }  // namespace holdfast::cli

@@ -5,8 +5,6 @@
 #include <iostream>
 #include <utility>
 
-#include "cli/settings/paths.hpp"
-#include "cli/settings/suggestion.hpp"
 #include "cli/settings/values.hpp"
 
 namespace holdfast::cli {

@@ -7,7 +7,6 @@
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
-#include "cli/settings/suggestion.hpp"
 #include "cli/settings/values.hpp"
 
 namespace holdfast::cli {

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "base/text_file.hpp"
-#include "cli/settings/paths.hpp"
-#include "cli/settings/suggestion.hpp"
+#include "cli/settings/values.hpp"
 
 namespace holdfast::cli {
 
