@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "tools/backup/archive_restore.hpp"
 #include "tools/backup/backup.hpp"
+#include "tools/backup/replay.hpp"
 #include "toolsim/trials.hpp"
 
 namespace holdfast::sim {

@@ -11,7 +11,6 @@
 #include "cli/settings/values.hpp"
 #include "server/entry_watch.hpp"
 #include "tools/backup/backup.hpp"
-#include "tools/backup/export.hpp"
 
 namespace holdfast::cli {
 

@@ -4,11 +4,9 @@
 
 #include "base/integer.hpp"
 #include "storage/data_folder.hpp"
-#include "tools/backup/archive_restore.hpp"
 #include "tools/backup/backup_fetch.hpp"
-#include "tools/backup/backup_folder.hpp"
 #include "tools/backup/backup_streams.hpp"
-#include "tools/backup/folder_owner.hpp"
+#include "tools/backup/replay.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {

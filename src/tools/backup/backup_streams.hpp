@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,7 +10,8 @@
 #include "storage/disk/descriptor.hpp"
 #include "tools/common/files.hpp"
 
-// Backups and exports in files, pipes and the standard streams. Errors are thrown as Failure.
+// Backups and exports in files, pipes and the standard streams, and the owners of files. Errors are
+// thrown as Failure.
 namespace holdfast::tools {
 
 // The place to which a command writes: a file, or a stream such as "-", a pipe or a device.
@@ -21,8 +23,6 @@ class BackupOutput {
   bool is_stream() const { return stream_.has_value(); }
   bool is_terminal() const;
 
-  // Returns an empty file that collects the output: NAME.part, or a spool for a stream.
-  storage::SnapshotDraft draft() const;
   // Gives the draft its final name, or copies it to the stream.
   void deliver(storage::SnapshotDraft& draft) const;
 
@@ -53,5 +53,14 @@ class BackupInput {
   std::unique_ptr<storage::File> file_;
   std::optional<storage::SnapshotDraft> spool_;
 };
+
+// Runs `work`, which creates files in a data folder that may belong to another user, as it does
+// with sudo. That user gets the files afterwards. If this process can't give them away, it throws
+// Failure before the work begins. A folder that does not exist counts as its parent does.
+void write_for_owner(Environment& environment, const std::string& dir,
+                     const std::function<void()>& work);
+
+// Throws Failure if the file belongs to a user who could not use it after this one has replaced it.
+void expect_own_file(const std::string& path);
 
 }  // namespace holdfast::tools

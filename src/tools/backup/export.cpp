@@ -1,5 +1,3 @@
-#include "tools/backup/export.hpp"
-
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +11,7 @@
 #include "kv/acl/users.hpp"
 #include "kv/store/feeds.hpp"
 #include "resp/reply_writer.hpp"
+#include "tools/backup/backup.hpp"
 #include "tools/backup/backup_fetch.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/rdb_export.hpp"
@@ -42,7 +41,10 @@ class Export {
         }));
     if (!feeds_.restore(summary.state.feeds)) throw damage(name + " has malformed feeds");
     if (rdb_) rdb_->put_header(buffer_);
-    if (!destination_.is_stream()) draft_.emplace(destination_.draft());
+    if (!destination_.is_stream()) {
+      const std::string path = destination_.name() + ".part";
+      draft_.emplace(or_throw(storage::SnapshotDraft::create(environment_.disk(), path)));
+    }
     total_bytes_ = std::exchange(done_bytes_, 0);
     or_throw(read_backup(
         backup, name, [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },

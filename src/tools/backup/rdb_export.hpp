@@ -8,7 +8,7 @@
 
 #include "kv/rdb/rdb_value.hpp"
 #include "kv/store/snapshot_chunk.hpp"
-#include "tools/backup/export.hpp"
+#include "tools/backup/backup.hpp"
 
 namespace holdfast::tools {
 

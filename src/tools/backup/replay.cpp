@@ -1,9 +1,20 @@
 #include "tools/backup/replay.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "base/check.hpp"
+#include "base/checksum.hpp"
 #include "kv/machine/state_builder.hpp"
+#include "raft/log.hpp"
+#include "replica/persistent_state.hpp"
+#include "storage/data_folder.hpp"
+#include "storage/legacy_formats.hpp"
 #include "tools/backup/backup_file.hpp"
+#include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
 
@@ -17,6 +28,68 @@ class IgnoredReplies final : public kv::ApplyEvents {
   void gap(NodeId, Index, std::uint64_t) override {}
   void opened(NodeId, std::uint64_t, Index) override {}
 };
+
+// Applies the log before `until` to the state of the snapshot.
+void apply_log(raft::Restored restored, Index until, Replay& replay,
+               std::atomic<std::uint64_t>* executing) {
+  const raft::Position snapshot = replay.end().last;
+  const raft::Log log(restored.base, std::move(restored.entries));
+  // The node crashed after it had received the snapshot, and before it had dropped its old log.
+  if (log.term_at(snapshot.index) != snapshot.term) return;
+  for (const raft::Entry& entry : log.from(snapshot.index.next())) {
+    if (replay.end().last.index.next() == until) break;
+    replay.apply({entry.term, entry.kind, entry.payload.view()}, executing);
+  }
+}
+
+Failure log_is_too_short(const std::string& folder, Index last, Index until) {
+  return Failure(
+      fmt::format("the log in {} ends with entry {}, so it lacks entries before {}. Use the "
+                  "folder of another node, or leave out --until to save what this one has.",
+                  folder, last.value(), until.value()));
+}
+
+// `backup --follow` is a little behind the cluster. If it seems to be running, this waits for a
+// moment that has just passed.
+void await_moment(Environment& environment, Archive& archive, const Moment& moment) {
+  constexpr std::uint64_t kRecentMs = 5'000;
+  constexpr auto kPause = std::chrono::milliseconds(100);
+  const std::uint64_t now_ms = environment.unix_ms();
+  if (moment.index || moment.unix_ms > now_ms || archive.head().complete_ms + kRecentMs < now_ms) {
+    return;
+  }
+  const auto end = environment.now() + std::chrono::milliseconds(kRecentMs);
+  while (archive.head().complete_ms < moment.unix_ms && environment.now() < end) {
+    environment.pause(kPause);
+    archive = Archive(environment.disk(), archive.dir(), now_ms);
+  }
+}
+
+// Loads the newest base backup that is sound and leads to the moment. Returns the last entry that
+// follows it without a gap, too.
+std::pair<Replay, Index> load_best_base(Environment& environment, const Archive& archive,
+                                        const Moment& moment) {
+  bool has_damage = false;
+  for (const BaseFile& base : archive.bases() | std::views::reverse) {
+    const ArchiveSpan span = archive.span_of(base);
+    if (!span.contains(moment)) continue;
+    try {
+      environment.notice("loading " + base.path);
+      Replay replay = load_backup(*archive.open(base.path), base.path);
+      archive.check_base(base, replay.end(), replay.state().cluster_time_ms());
+      return {std::move(replay), span.last};
+    } catch (const Failure& error) {
+      if (!is_damage(error)) throw;
+      environment.notice(error.what());
+      has_damage = true;
+    }
+  }
+  if (has_damage) {
+    throw damage(archive.dir() + " has no sound base backup that leads to this moment.");
+  }
+  throw Failure(fmt::format("{} does not have the state before {}; choose with --until:\n{}",
+                            archive.dir(), moment.to_string(), archive.describe()));
+}
 
 }  // namespace
 
@@ -68,6 +141,83 @@ Replay load_backup(storage::File& file, const std::string& path) {
     throw failure_of(storage::incomplete_state(path));
   }
   return {std::move(*state), std::move(meta), path};
+}
+
+Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until,
+                     std::atomic<std::uint64_t>* executing) {
+  const auto identity = or_throw(storage::read_identity(disk, folder));
+  if (!identity) throw Failure(folder + " is not a node's data folder");
+  // A backup must not make the folder useless for the version that runs on it.
+  if (identity->version == storage::legacy::kOldFolderVersion) {
+    throw Failure(folder +
+                  " was written by the first release of Holdfast. Start `holdfast server` once on "
+                  "it, or on a copy of it, which converts the folder. Then make the backup.");
+  }
+  const auto opened = or_throw(storage::DataFolder::open(disk, folder, identity->identity));
+  auto stored =
+      or_throw(replica::open_persistent_state(disk, folder, {.identity = opened.identity()}, {}));
+  const Index snapshot = stored.restored.snapshot.last.index;
+  const Index last = std::max(snapshot, stored.restored.last_index());
+  if (until && until <= snapshot) {
+    throw Failure(
+        fmt::format("the snapshot in {} already includes entry {}, so the state before that entry "
+                    "is gone. The lowest value of --until for this folder is {}. The folder of "
+                    "another node may have an older snapshot.",
+                    folder, until.value(), snapshot.next().value()));
+  }
+  if (until > last.next()) throw log_is_too_short(folder, last, until);
+  Replay replay(std::move(stored.initial.state).value_or(kv::StateMachine()),
+                stored.restored.snapshot, folder);
+  apply_log(std::move(stored.restored), until, replay, executing);
+  const Index end = replay.end().last.index;
+  if (until > end.next()) {  // the log conflicts with the snapshot
+    throw log_is_too_short(folder, end, until);
+  }
+  if (!end) throw Failure(folder + (until ? " has no data before entry 1" : " has no data yet"));
+  return replay;
+}
+
+Replay replay_archive(Environment& environment, const Archive& archive, const Moment& moment,
+                      const ReplayOptions& options) {
+  auto loaded = load_best_base(environment, archive, moment);
+  Replay& replay = loaded.first;
+  const Index last = moment.index ? moment.index.prev() : loaded.second;
+  StatusLine line(environment);
+  const auto apply = [&](const ArchivedEntry& next) {
+    if (moment.is_reached_by(next.index, next.time_ms)) return false;
+    CHECK(next.index == replay.end().last.index.next());
+    replay.apply(next.entry, options.executing);
+    if (line.is_due()) line.show("applying the log: " + local_time_text(next.time_ms));
+    return next.index < last;
+  };
+  try {
+    const Index base = replay.end().last.index;
+    if (base != last) archive.read(base.next(), apply, [](const Failure& error) { throw error; });
+  } catch (const Failure& error) {
+    if (!is_damage(error)) throw;
+    const std::string text = fmt::format("{} The last sound entry is {}, at {}.", error.what(),
+                                         replay.end().last.index.value(),
+                                         local_time_text(replay.state().cluster_time_ms()));
+    if (!options.stops_at_damage) {
+      throw damage(text + " To restore up to there and lose the rest, add --stop-at-damage.");
+    }
+    environment.notice(text + " All later ones are left out.");
+  }
+  return std::move(replay);
+}
+
+void save_moment(Environment& environment, const std::string& dir, const ReplayOptions& options,
+                 storage::SnapshotDraft& draft) {
+  Archive archive(environment.disk(), dir, environment.unix_ms());
+  const Moment moment =
+      options.until.empty()
+          ? Moment{.index = archive.head().last.next()}
+          : read_moment_option(environment, "--until", options.until, archive.last_known());
+  await_moment(environment, archive, moment);
+  Replay replay = replay_archive(environment, archive, moment, options);
+  const raft::Position end = replay.end().last;
+  const std::string name = fmt::format("{}-{}", end.index.value(), end.term.value());
+  replay.save(draft, checksum(name, archive.head().cluster) | 1);
 }
 
 }  // namespace holdfast::tools

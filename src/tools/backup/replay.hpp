@@ -7,6 +7,8 @@
 #include "kv/machine/state_machine.hpp"
 #include "replica/entry_reads.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
+#include "tools/backup/archive.hpp"
+#include "tools/backup/backup.hpp"
 
 namespace holdfast::tools {
 
@@ -35,5 +37,21 @@ class Replay {
 // Reads a backup into memory.
 Replay load_backup(storage::Disk& disk, const std::string& path);
 Replay load_backup(storage::File& file, const std::string& path);
+
+// Returns the data of a node that is not running: its newest snapshot and the whole log after it.
+// The log may end with writes that were never acknowledged. If `until` is not zero, that entry and
+// all later ones are left out. Throws Failure.
+Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until = {},
+                     std::atomic<std::uint64_t>* executing = nullptr);
+
+// Returns the state at a moment. Throws Failure if the archive does not have it. `options.until` is
+// not read.
+Replay replay_archive(Environment& environment, const Archive& archive, const Moment& moment,
+                      const ReplayOptions& options = {});
+
+// Writes a backup of the state at `options.until` to an empty draft. All backups of the same entry
+// have the same number, so nodes that were restored from them form one cluster.
+void save_moment(Environment& environment, const std::string& dir, const ReplayOptions& options,
+                 storage::SnapshotDraft& draft);
 
 }  // namespace holdfast::tools

@@ -1,10 +1,8 @@
-#include "storage/restore.hpp"
-
 #include <fmt/format.h>
 
-#include "tools/backup/archive_restore.hpp"
+#include "storage/restore.hpp"
 #include "tools/backup/backup_streams.hpp"
-#include "tools/backup/folder_owner.hpp"
+#include "tools/backup/replay.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -33,17 +31,14 @@ void restore_archive(Environment& environment, const RestoreOptions& options) {
 }
 
 void restore_any(Environment& environment, const RestoreOptions& options) {
-  if (is_archive(environment.disk(), options.file)) {
-    restore_archive(environment, options);
-  } else {
-    BackupInput input(environment, options.file, options.data);
-    if (!options.replay.until.empty() || options.replay.stops_at_damage) {
-      throw BadValue(
-          "--until and --stop-at-damage need an archive of `holdfast backup --follow`; a backup "
-          "has only one moment");
-    }
-    restore_file(environment, input.file(), input.name(), options);
+  if (is_archive(environment.disk(), options.file)) return restore_archive(environment, options);
+  BackupInput input(environment, options.file, options.data);
+  if (!options.replay.until.empty() || options.replay.stops_at_damage) {
+    throw BadValue(
+        "--until and --stop-at-damage need an archive of `holdfast backup --follow`; a backup "
+        "has only one moment");
   }
+  restore_file(environment, input.file(), input.name(), options);
 }
 
 }  // namespace

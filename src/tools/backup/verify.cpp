@@ -87,8 +87,6 @@ std::string archive_json(const Archive& archive, std::uint64_t entries) {
   return boost::json::serialize(object) + "\n";
 }
 
-}  // namespace
-
 int verify_archive(Environment& environment, const std::string& dir, bool json) {
   const Archive archive(environment.disk(), dir, environment.unix_ms());
   int exit_code = 0;
@@ -123,6 +121,8 @@ int verify_archive(Environment& environment, const std::string& dir, bool json) 
                          archive.describe()));
   return 0;
 }
+
+}  // namespace
 
 int verify(Environment& environment, const std::string& path, bool json) {
   if (is_archive(environment.disk(), path)) return verify_archive(environment, path, json);

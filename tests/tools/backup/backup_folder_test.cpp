@@ -1,4 +1,4 @@
-#include "tools/backup/backup_folder.hpp"
+#include "tools/backup/replay.hpp"
 
 #include <gmock/gmock.h>
 
