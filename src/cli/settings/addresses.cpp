@@ -6,6 +6,7 @@
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
 #include "cli/settings/values.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::cli {
 
@@ -66,7 +67,7 @@ std::string percent_decoded(std::string_view text) {
 
 // No message quotes the URL, because any part of a malformed one may belong to its password.
 ServerList read_url(std::string_view text) {
-  const std::string scheme = in_lower_case(text.substr(0, text.find(kSchemeEnd)));
+  const std::string scheme = kv::lower_case(text.substr(0, text.find(kSchemeEnd)));
   ServerList url;
   url.uses_tls = scheme == "rediss" || scheme == "valkeys";
   if (!url.uses_tls && scheme != "redis" && scheme != "valkey") {

@@ -6,6 +6,7 @@
 #include <cctype>
 
 #include "cli/settings/values.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::cli {
 
@@ -36,7 +37,7 @@ std::map<std::string, std::string> setting_variables() {
     if (!entry.starts_with(kVariablePrefix) || equals == std::string_view::npos) continue;
     const std::string_view name = entry.substr(0, equals);
     const std::string_view value = entry.substr(equals + 1);
-    std::string setting = in_lower_case(name.substr(kVariablePrefix.size()));
+    std::string setting = kv::lower_case(name.substr(kVariablePrefix.size()));
     std::ranges::replace(setting, '_', '-');
     if (value.empty() || variable_of(setting) != name || describes_a_service(name, value)) continue;
     variables.emplace(setting, value);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/text_file.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::cli {
 
@@ -47,7 +48,7 @@ std::string folder_named(const std::string& name) {
 }
 
 std::string letters_of(std::string_view name) {
-  std::string letters = in_lower_case(name);
+  std::string letters = kv::lower_case(name);
   std::erase_if(letters, [](char c) { return c == '-' || c == '_'; });
   return letters;
 }

@@ -12,7 +12,6 @@ namespace holdfast::cli {
 
 using tools::BadValue;
 using tools::BareTime;
-using tools::in_lower_case;
 using tools::read_choice;
 using tools::read_number;
 using tools::read_size;

@@ -19,17 +19,16 @@ auto at_leader(Environment& environment, Cluster& cluster, Instant deadline, con
   try {
     return work(Attempts{Choice::kLeader, deadline - environment.now(), true});
   } catch (const Failure& failure) {
-    if (cluster.group().may_be_executed() &&
-        (failure.reply.empty() || failure.error().is_passing())) {
+    if (!failure.reply.empty() && !failure.error().is_passing()) {
+      throw Failure("refused: " + failure.reply);
+    }
+    if (cluster.group().may_be_executed()) {
       throw Failure(fmt::format("not finished in time, but it may still be carried out: {}\nIt is "
                                 "safe to run the same command again.",
                                 failure.what()),
                     Failure::Kind::kUnknown);
     }
-    if (failure.reply.empty() || failure.error().is_passing()) {
-      throw Failure(std::string("not done: ") + failure.what());
-    }
-    throw Failure("refused: " + failure.reply);
+    throw Failure(std::string("not done: ") + failure.what());
   }
 }
 

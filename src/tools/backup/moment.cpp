@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/text_file.hpp"
+#include "kv/core/text.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -134,7 +135,7 @@ std::string Moment::to_string() const {
 }
 
 Moment read_moment(std::string_view text, std::uint64_t now_ms, Index last_entry) {
-  const std::string lower = in_lower_case(without_edge_blanks(text));
+  const std::string lower = kv::lower_case(without_edge_blanks(text));
   const std::uint64_t number = number_or_zero(lower);
   if (number > 0 && (number < kUnixSecondsMin || Index(number - 1) <= last_entry)) {
     return {.index = Index(number)};

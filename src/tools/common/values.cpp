@@ -11,6 +11,7 @@
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::tools {
 
@@ -113,7 +114,7 @@ std::string separators_hint(std::string_view text) {
 
 std::string shown(std::string_view text) {
   constexpr std::size_t kShownBytesMax = 200;
-  const std::string lower = in_lower_case(text);
+  const std::string lower = kv::lower_case(text);
   const bool assigns_secret =
       (lower.contains("pass") || lower.contains("secret")) && lower.contains('=');
   // A URL with a password has an @, or was cut before it. A key has several lines.
@@ -124,22 +125,16 @@ std::string shown(std::string_view text) {
   return "'" + std::string(text) + "'";
 }
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
-
 std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
                           Remarks& remarks) {
-  const auto number = whole_number(in_lower_case(without_edge_blanks(text)), remarks);
+  const auto number = whole_number(kv::lower_case(without_edge_blanks(text)), remarks);
   if (number && *number >= min && *number <= max) return *number;
   throw BadValue(shown(text) + " is not a whole number from " + std::to_string(min) + " to " +
                  std::to_string(max));
 }
 
 std::uint64_t read_size(std::string_view text, Remarks& remarks) {
-  const std::string lower = in_lower_case(without_edge_blanks(text));
+  const std::string lower = kv::lower_case(without_edge_blanks(text));
   const auto [digits, name] = split_unit(lower);
   const auto unit = size_unit(name);
   const auto malformed = [&] {
@@ -181,7 +176,7 @@ std::uint64_t read_size(std::string_view text, Remarks& remarks) {
 Duration read_time(std::string_view text, BareTime bare, Remarks& remarks) {
   constexpr double kMicrosecondsMax = 1e15;
   constexpr std::size_t kTextBytesMax = 100;
-  std::string lower = in_lower_case(without_edge_blanks(text));
+  std::string lower = kv::lower_case(without_edge_blanks(text));
   if (lower.ends_with("µs")) lower.replace(lower.rfind("µs"), std::string::npos, "us");
   std::optional<double> microseconds;
   if (lower.find_first_not_of("0123456789.+-e") == std::string::npos) {
@@ -204,13 +199,13 @@ Duration read_time(std::string_view text, BareTime bare, Remarks& remarks) {
 }
 
 bool read_switch(std::string_view text) {
-  const auto is_on = switch_of(in_lower_case(without_edge_blanks(text)));
+  const auto is_on = switch_of(kv::lower_case(without_edge_blanks(text)));
   if (!is_on) throw BadValue(shown(text) + " is neither yes nor no");
   return *is_on;
 }
 
 std::string read_choice(std::string_view text, const std::vector<std::string>& choices) {
-  std::string word = in_lower_case(without_edge_blanks(text));
+  std::string word = kv::lower_case(without_edge_blanks(text));
   std::ranges::replace(word, '_', '-');
   if (const auto is_on = switch_of(word)) word = *is_on ? "yes" : "no";
   for (const auto& [other, usual] : {std::pair{"warning", "warn"},

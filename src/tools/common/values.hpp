@@ -21,7 +21,6 @@ using Remarks = std::vector<std::string>;
 
 // Returns the text in quotes for a message, or "this value" if it may contain a secret.
 std::string shown(std::string_view text);
-std::string in_lower_case(std::string_view text);
 
 // A whole number. As in C, "0x10" is 16 and "010" is 8.
 std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
-#include "tools/common/terminal.hpp"
+#include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -16,18 +16,11 @@ Fields cache_facts(Cluster& cluster) {
   return Fields::of_info(cluster.call({"INFO", "caches", "memory"}));
 }
 
-// A line of INFO CACHES ends with ",budget=…,policy=…,keys=…,bytes=…".
-std::string part_of_cache(const std::string& line, const std::string& name) {
-  const std::size_t at = line.rfind("," + name + "=");
-  if (at == std::string::npos) return {};
-  const std::string rest = line.substr(at + name.size() + 2);
-  return rest.substr(0, rest.find(','));
-}
-
-// This follows replica::Evictor and DataLimit.
+// This follows replica::Evictor and DataLimit. A line of INFO CACHES ends with
+// ",budget=…,policy=…,keys=…,bytes=…".
 bool is_about_to_evict(const std::string& line, const Fields& facts) {
   const auto number = [&](const std::string& name) {
-    return parse_unsigned<std::uint64_t>(part_of_cache(line, name)).value_or(0);
+    return parse_unsigned<std::uint64_t>(part_of_info(line, name)).value_or(0);
   };
   std::uint64_t bytes = number("bytes");
   std::uint64_t budget = number("budget");

@@ -128,14 +128,10 @@ void compare_settings(const Setup& source, const Setup& cluster, Words& lines) {
 Words replicas_in(const Fields& info) {
   Words replicas;
   for (std::size_t i = 0; info.fields.contains("slave" + std::to_string(i)); ++i) {
-    const std::string text = "," + info.text("slave" + std::to_string(i)) + ",";
-    const auto part = [&](const std::string& name) {
-      const std::size_t at = text.find("," + name + "=");
-      const std::string rest = at == std::string::npos ? "" : text.substr(at + name.size() + 2);
-      return rest.substr(0, rest.find(','));
-    };
-    const std::string port = part("port");
-    if (port != "0" && port != kAnnouncedPort) replicas.push_back(part("ip") + ":" + port);
+    const std::string line = info.text("slave" + std::to_string(i));
+    const std::string port = part_of_info(line, "port");
+    if (port == "0" || port == kAnnouncedPort) continue;
+    replicas.push_back(part_of_info(line, "ip") + ":" + port);
   }
   return replicas;
 }

@@ -52,8 +52,11 @@ bool lacks_command(const resp::Value& reply) {
          is_error(reply, resp::ErrorCode::kUnknownSubcommand);
 }
 
-Fields info_of(Link& link, const std::string& section) {
-  return Fields::of_info(link.demand({"INFO", section}));
+std::string part_of_info(const std::string& line, const std::string& name) {
+  const std::size_t at = ("," + line).rfind("," + name + "=");
+  if (at == std::string::npos) return {};
+  const std::string rest = line.substr(at + name.size() + 1);
+  return rest.substr(0, rest.find(','));
 }
 
 std::optional<std::string> setting_of(Link& link, const std::string& name) {

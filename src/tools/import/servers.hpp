@@ -15,7 +15,8 @@ namespace holdfast::tools::importing {
 using client::Server;
 
 bool lacks_command(const resp::Value& reply);
-Fields info_of(Link& link, const std::string& section);
+// Returns a value from a field of INFO of the form "name=value,name=value".
+std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
 std::vector<std::uint32_t> databases_of(Link& link);  // those that have keys

@@ -38,8 +38,6 @@ class StepWriter : public Destination, Pipeline::Guard {
   }
   // The one that is selected after the last whole write.
   std::uint32_t database() const { return database_; }
-  // The writer's own connection, for Cluster::while_waiting().
-  Cluster& cluster() { return pipeline_.cluster(); }
 
  private:
   Words first_command(std::uint64_t first, Pipeline::Writes writes) override;

@@ -36,12 +36,9 @@ FeedReader::~FeedReader() {
 }
 
 std::vector<Fields> FeedReader::list_feeds() {
-  std::vector<Fields> feeds;
-  const resp::Value reply = node_.call({"FEED", "LIST"});
-  for (const resp::Value& item : items_in(reply)) {
-    Fields feed = Fields::of_pairs(item);
-    if (feed.number("database") == options_.database) feeds.push_back(std::move(feed));
-  }
+  std::vector<Fields> feeds = Fields::of_rows(node_.call({"FEED", "LIST"}));
+  std::erase_if(feeds,
+                [&](const Fields& one) { return one.number("database") != options_.database; });
   return feeds;
 }
 
