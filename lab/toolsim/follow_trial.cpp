@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "tools/import/server_import.hpp"
+#include "tools/import/import.hpp"
 #include "toolsim/redis_source.hpp"
 #include "toolsim/trials.hpp"
 

@@ -10,7 +10,6 @@
 #include "frontend/settings.hpp"
 #include "server/monitoring/documents.hpp"
 #include "tools/admin/admin.hpp"
-#include "tools/admin/doctor.hpp"
 #include "tools/watch/watch.hpp"
 
 namespace holdfast::cli {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "tools/common/process.hpp"
+#include "tools/common/environment.hpp"
 
 namespace CLI {
 class App;

@@ -1,15 +1,14 @@
-#include "cli/commands.hpp"
-
 #include <CLI/CLI.hpp>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "cli/commands.hpp"
 #include "cli/endpoints.hpp"
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/settings.hpp"
-#include "tools/import/server_import.hpp"
+#include "tools/import/import.hpp"
 
 namespace holdfast::cli {
 

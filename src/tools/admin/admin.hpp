@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
+#include "health/checks.hpp"
 #include "tools/common/environment.hpp"
 
 // The commands that show and change the nodes of a cluster. Each prints its result, and returns its
@@ -31,5 +33,17 @@ int wait_for_members(Environment& environment, Cluster& cluster, bool for_all, D
 // These two ask only the nodes that the user has named. Here `timeout` is for each node.
 int make_snapshots(Environment& environment, Cluster& cluster, Duration timeout);
 int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
+
+struct Diagnosis {
+  health::View view;  // has no members if no node has answered
+  std::vector<health::Problem> problems;
+  std::vector<std::string> notes;  // about members that only the others hear
+
+  std::string text() const;
+  int exit_code() const;
+};
+
+// Asks the nodes that the user has named, and then the other members.
+Diagnosis diagnose(Environment& environment, const Endpoints& endpoints);
 
 }  // namespace holdfast::tools

@@ -1,5 +1,3 @@
-#include "tools/admin/doctor.hpp"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +5,7 @@
 #include <sstream>
 
 #include "health/text.hpp"
+#include "tools/admin/admin.hpp"
 
 namespace holdfast::tools {
 

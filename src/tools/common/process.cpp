@@ -1,5 +1,3 @@
-#include "tools/common/process.hpp"
-
 #include <poll.h>
 #include <unistd.h>
 
@@ -18,6 +16,7 @@
 
 #include "base/prng.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "tools/common/environment.hpp"
 
 namespace holdfast::tools {
 namespace {

@@ -1,5 +1,3 @@
-#include "tools/import/decompression.hpp"
-
 #include <bzlib.h>
 #include <lz4frame.h>
 #include <lzma.h>
@@ -11,6 +9,7 @@
 #include <string>
 
 #include "tools/import/destination.hpp"
+#include "tools/import/input.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

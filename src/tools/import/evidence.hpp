@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/import/file_import.hpp"
+#include "tools/import/import.hpp"
 #include "tools/import/source.hpp"
 
 // Decides whether an import may delete the cluster's data. A supervisor may repeat a command line

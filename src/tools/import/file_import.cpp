@@ -1,5 +1,3 @@
-#include "tools/import/file_import.hpp"
-
 #include <algorithm>
 #include <memory>
 #include <new>
@@ -11,8 +9,9 @@
 #include "kv/rdb/dump.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
-#include "tools/import/decompression.hpp"
+#include "tools/import/import.hpp"
 #include "tools/import/importer.hpp"
+#include "tools/import/input.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

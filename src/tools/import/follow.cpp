@@ -5,8 +5,8 @@
 
 #include "tools/import/command_reader.hpp"
 #include "tools/import/evidence.hpp"
-#include "tools/import/left_behind.hpp"
-#include "tools/import/server_import.hpp"
+#include "tools/import/import.hpp"
+#include "tools/import/source.hpp"
 #include "tools/import/step_writer.hpp"
 
 namespace holdfast::tools::importing {

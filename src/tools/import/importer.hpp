@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "tools/import/eviction_watch.hpp"
 #include "tools/import/filters.hpp"
 #include "tools/import/pipeline.hpp"
+#include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
 

@@ -8,10 +8,96 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
+#include <map>
+#include <string_view>
 
+#include "base/text_file.hpp"
 #include "kv/rdb/rdb_reader.hpp"
+#include "resp/inline_args.hpp"
+#include "tools/common/terminal.hpp"
 
 namespace holdfast::tools::importing {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+// Redis writes a new manifest under a temporary name first.
+bool is_manifest_name(const fs::path& path) {
+  return path.extension() == ".manifest" && !path.filename().string().starts_with("temp-");
+}
+
+bool is_rdb_name(const fs::path& path) {
+  return path.extension() == ".rdb" || path.stem().extension() == ".rdb";
+}
+
+fs::path find_manifest(Environment& environment, const fs::path& folder) {
+  std::vector<fs::path> found;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(folder, error)) {
+    if (is_manifest_name(entry.path())) found.push_back(entry.path());
+  }
+  if (error) throw Failure(folder.string() + ": " + error.message());
+  if (found.size() == 1) return found.front();
+  if (found.size() > 1) {
+    throw Failure(folder.string() +
+                  " has several manifests of append-only files: name one of them");
+  }
+  if (fs::is_directory(folder / "appendonlydir", error)) {
+    environment.notice("reading " + (folder / "appendonlydir").string());
+    return find_manifest(environment, folder / "appendonlydir");
+  }
+  throw Failure(folder.string() +
+                " is a folder without the manifest of an append-only file. Name a file in it, such "
+                "as dump.rdb or appendonly.aof");
+}
+
+// A line has names and values: file NAME seq NUMBER type b|i|h. The types are the base, an
+// increment, and a file that a rewrite has made obsolete.
+std::vector<InputFile> open_listed_files(Environment& environment, const fs::path& manifest) {
+  const auto bytes = read_small_file(manifest);
+  if (!bytes) throw Failure(manifest.string() + ": " + bytes.error());
+  const std::string text = plain_text(*bytes);
+  std::vector<InputFile> files;
+  std::size_t number = 0;
+  bool has_base = false;
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::size_t end = std::min(rest.find('\n'), rest.size() - 1);
+    const std::string_view line = without_edge_blanks(rest.substr(0, end + 1));
+    rest.remove_prefix(end + 1);
+    ++number;
+    if (line.empty() || line.starts_with('#')) continue;
+    std::string words;
+    std::vector<resp::Range> ranges;
+    std::map<std::string, std::string> values;
+    if (line.contains('\0') || !resp::split_inline(line, words, ranges)) ranges.clear();
+    for (std::size_t i = 0; i + 1 < ranges.size(); i += 2) {
+      values[words.substr(ranges[i].offset, ranges[i].size)] =
+          words.substr(ranges[i + 1].offset, ranges[i + 1].size);
+    }
+    const std::string& name = values["file"];
+    const std::string& type = values["type"];
+    const bool is_repeated = std::ranges::count(files, name, &InputFile::name) > 0 ||
+                             (type == "b" && std::exchange(has_base, true));
+    if (is_repeated || name.empty() || name.contains('/') ||
+        (type != "b" && type != "i" && type != "h")) {
+      throw Failure(manifest.string() + ": line " + std::to_string(number) + " is malformed");
+    }
+    if (type == "h") continue;
+    const fs::path path = fs::absolute(manifest).parent_path() / name;
+    files.insert(type == "b" ? files.begin() : files.end(),
+                 {name, File::open(environment, path), is_rdb_name(path)});
+  }
+  if (files.empty()) throw Failure(manifest.string() + ": the manifest names no file");
+  return files;
+}
+
+bool begins_like_manifest(Input& input) {
+  return input.starts_with("file ") && input.peek().contains(" seq ");
+}
+
+}  // namespace
 
 File File::open(Environment& environment, const std::string& path) {
   File file(environment);
@@ -104,6 +190,46 @@ bool Input::read_more() {
   unread_ = {buffer_.data(), kept + size};
   if (size == 0) source_ = nullptr;  // a terminal would be read again after its end
   return size > 0;
+}
+
+std::vector<InputFile> open_input_files(Environment& environment, const std::string& path) {
+  std::error_code ignored;
+  if (path != "-" && fs::is_directory(path, ignored))
+    return open_listed_files(environment, find_manifest(environment, path));
+  std::vector<InputFile> files;
+  files.push_back({"", File::open(environment, path), is_rdb_name(path)});
+  if (path == "-" || files[0].file.is_pipe()) return files;
+  FileSource source(files[0].file);
+  Input input(source);
+  if (is_manifest_name(path) || begins_like_manifest(input))
+    return open_listed_files(environment, path);
+  return files;
+}
+
+void refuse_other_formats(Input& input) {
+  constexpr std::size_t kTarMarkOffset = 257;
+  const std::string_view head = input.peek();
+  if (is_utf16(head)) {
+    throw Failure("the input has the encoding UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`");
+  }
+  const bool is_tar = head.size() > kTarMarkOffset && head[kTarMarkOffset - 1] == '\0' &&
+                      !head.starts_with("REDIS") && !head.starts_with("VALKEY") && head[0] != '*' &&
+                      head.substr(kTarMarkOffset).starts_with("ustar");
+  if (is_tar || input.starts_with("PK\x03\x04")) {
+    throw Failure("the input is an archive (tar or zip): unpack it first");
+  }
+  // The first field of a snapshot follows a header of nine bytes.
+  if (head.substr(std::min<std::size_t>(head.size(), 9)).starts_with('\xfa') &&
+      head.substr(0, 32).contains("-ver") && !head.starts_with("REDIS0") &&
+      !head.starts_with("VALKEY0")) {
+    throw Failure("the snapshot is damaged: its header, at offset 0, is wrong");
+  }
+  if (input.starts_with("HOLDSNAP")) {
+    throw Failure("the input is a backup, not commands: pipe it through holdfast export");
+  }
+  if (begins_like_manifest(input)) {
+    throw Failure("the input is the manifest of an append-only folder: name that folder instead");
+  }
 }
 
 }  // namespace holdfast::tools::importing

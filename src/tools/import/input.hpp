@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "tools/common/files.hpp"
 
@@ -98,5 +99,23 @@ class Input {
   std::optional<std::uint64_t> checksum_;
   std::uint64_t checksum_offset_ = 0;  // checksum_ covers the bytes before it
 };
+
+// Returns the decompressed bytes of the input, or null if it does not begin like a file of gzip,
+// zstd, xz, bzip2 or lz4. The source throws CutOff or Failure if the input is not sound.
+std::unique_ptr<ByteSource> decompressed(Input& input);
+
+struct InputFile {
+  std::string name;  // empty if it is the only one
+  File file;
+  bool is_named_rdb = false;  // so it must not be empty
+};
+
+// Opens a file, or the files of an append-only folder of Redis 7 in their order. `path` may name
+// the folder, its manifest, or the server's folder above it. All are opened at once, because a
+// running server may delete them. Throws Failure.
+std::vector<InputFile> open_input_files(Environment& environment, const std::string& path);
+
+// Throws Failure if the input begins like something that can't be imported, and says what it is.
+void refuse_other_formats(Input& input);
 
 }  // namespace holdfast::tools::importing

@@ -1,5 +1,3 @@
-#include "tools/import/left_behind.hpp"
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -8,6 +6,8 @@
 #include <map>
 #include <ranges>
 #include <set>
+
+#include "tools/import/source.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

@@ -1,10 +1,10 @@
 #include <utility>
 
+#include "tools/import/dumped_key.hpp"
 #include "tools/import/evidence.hpp"
+#include "tools/import/import.hpp"
 #include "tools/import/importer.hpp"
-#include "tools/import/key_reader.hpp"
-#include "tools/import/left_behind.hpp"
-#include "tools/import/server_import.hpp"
+#include "tools/import/source.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "base/planted.hpp"
-#include "tools/import/eviction_watch.hpp"
 #include "tools/import/evidence.hpp"
 #include "tools/import/fence.hpp"
-#include "tools/import/left_behind.hpp"
-#include "tools/import/server_import.hpp"
+#include "tools/import/import.hpp"
+#include "tools/import/servers.hpp"
+#include "tools/import/source.hpp"
 #include "tools/import/step_writer.hpp"
 
 namespace holdfast::tools::importing {

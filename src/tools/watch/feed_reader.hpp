@@ -1,15 +1,55 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
-#include "tools/watch/nodes.hpp"
-#include "tools/watch/printer.hpp"
 #include "tools/watch/watch.hpp"
 
 namespace holdfast::tools::watching {
+
+// A key as a change has left it, or as a scan has found it.
+struct Change {
+  std::string event;
+  std::string key;
+  std::uint64_t revision = 0;
+  std::string type;  // as TYPE replies it
+  // A string, or the elements of a collection; nullopt if they are not known.
+  std::optional<std::vector<std::string>> value = {};
+  std::uint64_t more = 0;  // further changes by the same request
+};
+
+// The feed does not tell all that has happened, so the reader must begin again with the state.
+struct TrackLost : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Sends the commands of a watch to any node, which needs no rights of an operator.
+class Nodes {
+ public:
+  // `timeout` is for the first answer. Once a node has served, a call goes on until it is
+  // interrupted.
+  Nodes(Cluster& cluster, std::uint32_t database, Duration timeout)
+      : cluster_(cluster), select_{"SELECT", std::to_string(database)}, patience_(timeout) {}
+
+  // Sends a pipeline, and returns its replies. Throws an error reply, except WRONGTYPE, as Failure.
+  // Throws TrackLost if another cluster has taken the place of the old one, as after a restore.
+  // REQUIRES: the commands may be executed several times.
+  std::vector<resp::Value> call_all(std::vector<Words> commands);
+  resp::Value call(const Words& words) { return std::move(call_all({words}).front()); }
+  // Tries each node at most once. Returns false if none has served.
+  bool try_call(const Words& words);
+
+ private:
+  std::vector<resp::Value> exchange(std::vector<Words> commands, Duration patience);
+
+  Cluster& cluster_;
+  Words select_;
+  Duration patience_;
+};
 
 // Reads the feed of --feed, or one that it creates and drops itself.
 class FeedReader {

@@ -1,14 +1,103 @@
 #include "tools/watch/watch.hpp"
 
-#include <map>
-#include <span>
-#include <utility>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <boost/locale/utf.hpp>
+#include <cstdint>
+#include <exception>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/escape.hpp"
+#include "tools/common/environment.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/watch/feed_reader.hpp"
 
 namespace holdfast::tools::watching {
+
 namespace {
+
+namespace utf = boost::locale::utf;
+
+// Returns a string of JSON, or one that redis-cli reads. JSON has no string for bytes that are not
+// UTF-8, so these become an object.
+std::string as_string(std::string_view bytes, bool json) {
+  std::string text = "\"";
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const auto* end = rest.begin();
+    const utf::code_point code = utf::utf_traits<char>::decode(end, rest.end());
+    const bool is_valid = code != utf::illegal && code != utf::incomplete;
+    if (!is_valid && json) {
+      return fmt::format(R"({{"hex":"{:02x}"}})", fmt::join(std::as_bytes(std::span(bytes)), ""));
+    }
+    const std::string_view character(rest.begin(), is_valid ? end : rest.begin() + 1);
+    rest.remove_prefix(character.size());
+    const bool is_control = code != '\n' && (code < ' ' || (code >= 0x7f && code < 0xa0));
+    if (json && is_control) {
+      text += fmt::format("\\u{:04x}", code);
+    } else {
+      text += is_valid && code >= 0xa0 ? character : with_escapes(character, "\"\\\n");
+    }
+  }
+  return text + '"';
+}
+
+std::string text_line(const Change& change) {
+  const std::string key = as_string(change.key, false);
+  const bool is_plain = !change.key.empty() && key.size() == change.key.size() + 2 &&
+                        change.key.find_first_of(" '") == std::string::npos;
+  std::string line = change.event + " " + (is_plain ? change.key : key);
+  if (change.type == "none") return line;
+  if (change.type != "string" || !change.value) line += " (" + change.type + ")";
+  if (!change.value) return line;
+  for (const std::string& element : *change.value) line += " " + as_string(element, false);
+  return line;
+}
+
+std::string json_line(const Change& change) {
+  std::string line =
+      fmt::format(R"({{"event":{},"key":{},"revision":{},"type":{})", as_string(change.event, true),
+                  as_string(change.key, true), change.revision, as_string(change.type, true));
+  if (change.value) {
+    std::string elements;
+    for (const std::string& element : *change.value) {
+      elements += (elements.empty() ? "" : ",") + as_string(element, true);
+    }
+    line += R"(,"value":)" + (change.type == "string" ? elements : "[" + elements + "]");
+  }
+  return line + fmt::format(R"(,"more":{}}})", change.more);
+}
+
+// Writes the lines of `holdfast watch` to stdout. They are valid UTF-8 without control characters,
+// whatever the keys and values are.
+class Printer {
+ public:
+  Printer(Environment& environment, bool json) : environment_(environment), json_(json) {}
+
+  void print(const Change& change) {
+    constexpr std::size_t kBufferBytes = 64 << 10;
+    lines_ += (json_ ? json_line(change) : text_line(change)) + "\n";
+    if (lines_.size() >= kBufferBytes) flush();
+  }
+
+  void print_mark(std::string_view event) {
+    lines_ += json_ ? fmt::format("{{\"event\":\"{}\"}}\n", event) : std::string(event) + "\n";
+  }
+
+  // Throws OutputClosed if the reader has gone, even if there is nothing to write.
+  void flush() { environment_.print(std::exchange(lines_, {})); }
+
+ private:
+  Environment& environment_;
+  bool json_;
+  std::string lines_;
+};
 
 constexpr std::size_t kElementsMax = 100;  // larger collections are shown without their elements
 constexpr std::size_t kKeysAtOnce = 500;
@@ -54,17 +143,130 @@ class Watch {
         feed_(environment, node, options),
         printer_(environment, options.json) {}
 
-  [[noreturn]] void run();
+  [[noreturn]] void run() {
+    for (bool has_printed = false;;) {
+      try {
+        print_state();
+        has_printed = true;
+        while (true) print_changes();
+      } catch (const TrackLost& lost) {
+        environment_.notice(std::string(lost.what()) + "; reading the state again");
+        if (std::exchange(has_printed, false)) printer_.print_mark("reset");
+        printer_.flush();
+      }
+    }
+  }
 
  private:
   using Keys = std::map<std::string, Change>;
 
-  void print_state();
-  Keys scan();
-  void add_keys(const Words& names, Keys& keys);
-  void fetch_values(const std::vector<Change*>& changes);
-  void fetch_some_values(std::span<Change* const> changes);
-  void print_changes();
+  // Keys change while they are scanned. The feed has all those changes, so with them the result is
+  // the state at one moment.
+  void print_state() {
+    feed_.begin_now();
+    Keys keys = scan();
+    feed_.note_end();
+    std::map<std::string, Change> changed;
+    while (feed_.is_behind() || feed_.is_inside_request()) {
+      for (Change& change : feed_.read()) changed[change.key] = change;
+    }
+    std::vector<Change*> remaining;
+    for (auto& [key, change] : changed) {
+      keys.erase(key);
+      if (change.type != "none") remaining.push_back(&(keys[key] = std::move(change)));
+    }
+    fetch_values(remaining);
+    for (auto& [key, change] : keys) {
+      change.event = "state";
+      change.more = 0;
+      printer_.print(change);
+    }
+    printer_.print_mark("ready");
+    printer_.flush();
+  }
+
+  Keys scan() {
+    Keys keys;
+    StatusLine status(environment_);
+    const std::string pattern = pattern_for(options_.prefix);
+    for (std::string cursor; cursor != "0";) {
+      feed_.keep_alive();
+      if (status.is_due()) status.show("scanning: " + std::to_string(keys.size()) + " keys so far");
+      const resp::Value page =
+          node_.call({"SCAN", cursor.empty() ? "0" : cursor, "MATCH", pattern, "COUNT", "1000"});
+      cursor = text_in(items_in(page).at(0));
+      Words names;
+      for (const resp::Value& item : items_in(items_in(page).at(1))) {
+        std::string name = text_in(item);
+        if (name.starts_with(options_.prefix) && !feed_.is_stream(name)) {
+          names.push_back(std::move(name));
+        }
+      }
+      if (!names.empty()) add_keys(names, keys);
+    }
+    return keys;
+  }
+
+  void add_keys(const Words& names, Keys& keys) {
+    std::vector<Words> commands;
+    for (const std::string& name : names) {
+      commands.push_back({"REVISION", name});
+      commands.push_back({"TYPE", name});
+    }
+    const auto replies = node_.call_all(commands);
+    std::vector<Change*> added;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const auto* type = std::get_if<resp::Value::Status>(&replies[2 * i + 1].value);
+      if (type == nullptr || type->text == "none") continue;
+      keys[names[i]] = {.event = {},
+                        .key = names[i],
+                        .revision = number_in(replies[2 * i]).value_or(0),
+                        .type = type->text};
+      added.push_back(&keys[names[i]]);
+    }
+    fetch_values(added);
+  }
+
+  void fetch_values(const std::vector<Change*>& changes) {
+    std::vector<Change*> lacking;
+    for (Change* change : changes) {
+      if (!change->value && !command_for_value(*change).empty()) lacking.push_back(change);
+    }
+    for (std::size_t at = 0; at < lacking.size(); at += kKeysAtOnce) {
+      fetch_some_values(std::span(lacking).subspan(at, std::min(kKeysAtOnce, lacking.size() - at)));
+    }
+  }
+
+  // A value belongs to a change only if the key still has the revision of the change afterwards.
+  // Otherwise the change stays without a value, and the feed has a later one.
+  void fetch_some_values(std::span<Change* const> changes) {
+    feed_.keep_alive();
+    std::vector<Words> commands;
+    for (const Change* change : changes) {
+      commands.push_back(command_for_value(*change));
+      commands.push_back({"REVISION", change->key});
+    }
+    const auto replies = node_.call_all(commands);
+    for (std::size_t i = 0; i < changes.size(); ++i) {
+      Change& change = *changes[i];
+      if (number_in(replies[2 * i + 1]).value_or(0) == change.revision &&
+          !replies[2 * i].is_error()) {
+        change.value = value_in(replies[2 * i], change.type);
+      }
+    }
+  }
+
+  void print_changes() {
+    std::vector<Change> changes = feed_.read();
+    std::map<std::string_view, Change*> last_by_key;
+    for (Change& change : changes) last_by_key[change.key] = &change;
+    std::vector<Change*> newest;
+    newest.reserve(last_by_key.size());
+    for (const auto& [key, change] : last_by_key) newest.push_back(change);
+    fetch_values(newest);
+    for (const Change& change : changes) printer_.print(change);
+    printer_.flush();
+  }
 
   Environment& environment_;
   const WatchOptions& options_;
@@ -73,129 +275,8 @@ class Watch {
   Printer printer_;
 };
 
-void Watch::run() {
-  for (bool has_printed = false;;) {
-    try {
-      print_state();
-      has_printed = true;
-      while (true) print_changes();
-    } catch (const TrackLost& lost) {
-      environment_.notice(std::string(lost.what()) + "; reading the state again");
-      if (std::exchange(has_printed, false)) printer_.print_mark("reset");
-      printer_.flush();
-    }
-  }
-}
-
-// Keys change while they are scanned. The feed has all those changes, so with them the result is
-// the state at one moment.
-void Watch::print_state() {
-  feed_.begin_now();
-  Keys keys = scan();
-  feed_.note_end();
-  std::map<std::string, Change> changed;
-  while (feed_.is_behind() || feed_.is_inside_request()) {
-    for (Change& change : feed_.read()) changed[change.key] = change;
-  }
-  std::vector<Change*> remaining;
-  for (auto& [key, change] : changed) {
-    keys.erase(key);
-    if (change.type != "none") remaining.push_back(&(keys[key] = std::move(change)));
-  }
-  fetch_values(remaining);
-  for (auto& [key, change] : keys) {
-    change.event = "state";
-    change.more = 0;
-    printer_.print(change);
-  }
-  printer_.print_mark("ready");
-  printer_.flush();
-}
-
-Watch::Keys Watch::scan() {
-  Keys keys;
-  StatusLine status(environment_);
-  const std::string pattern = pattern_for(options_.prefix);
-  for (std::string cursor; cursor != "0";) {
-    feed_.keep_alive();
-    if (status.is_due()) status.show("scanning: " + std::to_string(keys.size()) + " keys so far");
-    const resp::Value page =
-        node_.call({"SCAN", cursor.empty() ? "0" : cursor, "MATCH", pattern, "COUNT", "1000"});
-    cursor = text_in(items_in(page).at(0));
-    Words names;
-    for (const resp::Value& item : items_in(items_in(page).at(1))) {
-      std::string name = text_in(item);
-      if (name.starts_with(options_.prefix) && !feed_.is_stream(name)) {
-        names.push_back(std::move(name));
-      }
-    }
-    if (!names.empty()) add_keys(names, keys);
-  }
-  return keys;
-}
-
-void Watch::add_keys(const Words& names, Keys& keys) {
-  std::vector<Words> commands;
-  for (const std::string& name : names) {
-    commands.push_back({"REVISION", name});
-    commands.push_back({"TYPE", name});
-  }
-  const auto replies = node_.call_all(commands);
-  std::vector<Change*> added;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    const auto* type = std::get_if<resp::Value::Status>(&replies[2 * i + 1].value);
-    if (type == nullptr || type->text == "none") continue;
-    keys[names[i]] = {.event = {},
-                      .key = names[i],
-                      .revision = number_in(replies[2 * i]).value_or(0),
-                      .type = type->text};
-    added.push_back(&keys[names[i]]);
-  }
-  fetch_values(added);
-}
-
-void Watch::fetch_values(const std::vector<Change*>& changes) {
-  std::vector<Change*> lacking;
-  for (Change* change : changes) {
-    if (!change->value && !command_for_value(*change).empty()) lacking.push_back(change);
-  }
-  for (std::size_t at = 0; at < lacking.size(); at += kKeysAtOnce) {
-    fetch_some_values(std::span(lacking).subspan(at, std::min(kKeysAtOnce, lacking.size() - at)));
-  }
-}
-
-// A value belongs to a change only if the key still has the revision of the change afterwards.
-// Otherwise the change stays without a value, and the feed has a later one.
-void Watch::fetch_some_values(std::span<Change* const> changes) {
-  feed_.keep_alive();
-  std::vector<Words> commands;
-  for (const Change* change : changes) {
-    commands.push_back(command_for_value(*change));
-    commands.push_back({"REVISION", change->key});
-  }
-  const auto replies = node_.call_all(commands);
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    Change& change = *changes[i];
-    if (number_in(replies[2 * i + 1]).value_or(0) == change.revision &&
-        !replies[2 * i].is_error()) {
-      change.value = value_in(replies[2 * i], change.type);
-    }
-  }
-}
-
-void Watch::print_changes() {
-  std::vector<Change> changes = feed_.read();
-  std::map<std::string_view, Change*> last_by_key;
-  for (Change& change : changes) last_by_key[change.key] = &change;
-  std::vector<Change*> newest;
-  newest.reserve(last_by_key.size());
-  for (const auto& [key, change] : last_by_key) newest.push_back(change);
-  fetch_values(newest);
-  for (const Change& change : changes) printer_.print(change);
-  printer_.flush();
-}
-
 }  // namespace
+
 }  // namespace holdfast::tools::watching
 
 int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "tools/common/process.hpp"
+#include "tools/common/environment.hpp"
 #include "tools/import/translator.hpp"
 
 namespace holdfast::tools::importing {
