@@ -1,7 +1,6 @@
 // The flags and the help of the commands that show or change the nodes, and of `watch`.
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <memory>
 
 #include "cli/commands.hpp"

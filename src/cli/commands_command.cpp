@@ -3,7 +3,6 @@
 #include <CLI/CLI.hpp>
 #include <iostream>
 #include <map>
-#include <utility>
 
 #include "frontend/local_command.hpp"
 #include "frontend/redis_commands.hpp"

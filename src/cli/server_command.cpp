@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <future>
 #include <memory>
-#include <string>
 #include <thread>
 
 #include "base/version.hpp"
@@ -17,10 +16,8 @@
 #include "cli/settings/arguments.hpp"
 #include "kv/core/cache_settings.hpp"
 #include "kv/core/call.hpp"
-#include "node/options.hpp"
 #include "server/monitoring/hangup_watch.hpp"
 #include "server/monitoring/log_format.hpp"
-#include "server/server.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/legacy_formats.hpp"

@@ -13,8 +13,6 @@
 #include <cstdlib>
 #include <deque>
 #include <fstream>
-#include <memory>
-#include <stdexcept>
 #include <system_error>
 
 namespace holdfast::cli {

@@ -5,7 +5,6 @@
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <iostream>
-#include <mutex>
 #include <thread>
 
 #include "cli/commands.hpp"

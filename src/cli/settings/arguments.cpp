@@ -5,8 +5,6 @@
 #include <iostream>
 #include <utility>
 
-#include "cli/settings/values.hpp"
-
 namespace holdfast::cli {
 
 namespace {

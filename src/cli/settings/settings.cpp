@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/text_file.hpp"
-#include "cli/settings/values.hpp"
 
 namespace holdfast::cli {
 

@@ -6,8 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <string>
-#include <utility>
 
 #include "base/check.hpp"
 #include "base/planted.hpp"

@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "storage/disk/descriptor.hpp"
 #include "tools/backup/backup_file.hpp"
 #include "tools/common/terminal.hpp"
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <utility>
 
 #include "base/planted.hpp"
 #include "kv/core/rules.hpp"

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "frontend/local_command.hpp"
-#include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

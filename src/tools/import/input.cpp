@@ -10,7 +10,6 @@
 #include <cstring>
 #include <filesystem>
 #include <map>
-#include <string_view>
 
 #include "base/text_file.hpp"
 #include "kv/rdb/rdb_reader.hpp"

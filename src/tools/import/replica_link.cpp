@@ -1,7 +1,6 @@
 #include "tools/import/replica_link.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/integer.hpp"
 

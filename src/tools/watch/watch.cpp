@@ -4,18 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <boost/locale/utf.hpp>
-#include <cstdint>
-#include <exception>
 #include <map>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/escape.hpp"
-#include "tools/common/environment.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/watch/feed_reader.hpp"
 
