@@ -38,6 +38,7 @@ Group::Verdict Group::admit(const Address& address, std::optional<std::uint64_t>
   }
   if (*cluster == 0) return node.verdict.emplace(Verdict::kUnborn);
   if (*cluster == cluster_) foreign_rounds_ = 0;
+  if (*cluster != cluster_ && is_named) foreign_cluster_ = *cluster;
   const bool is_member = *cluster == cluster_ || planted(Bug::kForeignNodeAccepted);
   return node.verdict.emplace(is_member ? Verdict::kMember : Verdict::kForeign);
 }
@@ -159,9 +160,8 @@ void Group::end_round() {
   const bool has_member = std::ranges::any_of(
       nodes_, [](const Node& node) { return node.verdict == Verdict::kMember; });
   foreign_rounds_ = has_member || taken == 0 ? 0 : foreign_rounds_ + 1;
-  is_gone_ = !has_member && taken == given;
-  const bool is_replaced = 2 * taken > given || foreign_rounds_ >= kRoundsOfAnOutage;
-  if (options_.follows_restore && !has_member && is_replaced) cluster_ = 0;
+  is_gone_ = !has_member && 2 * taken > given;
+  if (options_.follows_restore && (is_gone_ || foreign_rounds_ >= kRoundsOfAnOutage)) cluster_ = 0;
   for (Node& node : nodes_) {
     node.turn = Node::Turn::kDue;
     node.verdict.reset();

@@ -80,8 +80,10 @@ class Group {
   std::optional<Duration> failed(const std::string& reason);
   // Names each address with its latest failure.
   std::string reasons() const;
-  // Whether the last round has found other clusters at all given addresses.
+  // Whether the last round has found no member, and other clusters at most given addresses.
   bool is_gone() const { return is_gone_; }
+  // The other cluster that was last found at a given address.
+  std::uint64_t foreign_cluster() const { return foreign_cluster_; }
 
   // Begins with a new round and short pauses, at the present target.
   void begin_request();
@@ -114,6 +116,7 @@ class Group {
   GroupOptions options_;
   Prng prng_;
   std::uint64_t cluster_ = 0;
+  std::uint64_t foreign_cluster_ = 0;
   std::vector<Node> nodes_;
   std::size_t target_ = 0;
   std::size_t redirects_ = 0;  // of this request

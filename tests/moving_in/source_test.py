@@ -50,7 +50,7 @@ class Repeating(OneNode):
             for url in (self.source.url, elsewhere.url):
                 for options in (["--follow", "--replace"], ["--switch-over"], ["--follow", "--switch-over"]):
                     self.assertIn("nothing was changed", Tool(cluster, "import", url, *options).finish())
-        self.assertIn("switched over", Tool(cluster, "import", self.source.url).finish(1))
+        self.assertIn("newer data", Tool(cluster, "import", self.source.url).finish(1))
         Tool(cluster, "import", "--end").finish()
         self.restart_source("SET stock 5")
         self.assertIn("takes writes again", Tool(cluster, *self.command).finish(1))
@@ -65,6 +65,15 @@ class Repeating(OneNode):
             Tool(cluster, "import", "--end").finish()
             follower.finish(1)
         self.node.must(["DECR stock"])
+        self.assertIn("--start-over", Tool(cluster, *self.command).finish(1))
+        self.assertIn("newer data", Tool(cluster, "import", self.source.url).finish(1))
+        self.assertEqual(self.node.do("DECR stock"), 3)
+
+    def test_AfterAScan_ARepeatKeepsLaterWritesThoughPsyncIsAllowedThen(self):
+        self.source.client.must(["ACL SETUSER default -psync"])
+        self.assertIn("SCAN", Tool(cluster, *self.command).finish())
+        self.node.must(["DECR stock"])
+        self.source.client.must(["ACL SETUSER default +psync"])
         self.assertIn("--start-over", Tool(cluster, *self.command).finish(1))
         self.assertEqual(self.node.do("DECR stock"), 3)
 
@@ -154,6 +163,12 @@ class KindsOfSources(OneNode):
                 self.assertIn(f":{replica.port}", Tool(cluster, "import", master.url, "--switch-over").finish())
                 follower.finish()
             self.assertEqual(self.node.do("INCR a"), 2)
+
+    def test_ReplicaWhoseMasterIsGone_IsCompared(self):
+        with Redis(program) as replica:
+            replica.client.must(["SET a 1", "REPLICAOF 127.0.0.1 1"])
+            self.node.must(["SET a 1"])
+            self.assertIn("0 differences", Tool(cluster, "compare", replica.url).finish())
 
     def test_ReplicaThatNeverHadAMaster_IsRefused(self):
         with Redis(program, "--replicaof", "127.0.0.1", "1", "--rename-command", "PSYNC", "") as replica:

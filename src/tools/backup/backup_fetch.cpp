@@ -156,17 +156,28 @@ resp::Value ask_source(Link& link, const Words& words, Duration time = kAnswerTi
   return reply;
 }
 
+// A node whose disk hangs still answers. So at first, each node gets only the time that a slow disk
+// needs for its data.
+Duration usual_snapshot_time(Link& link) {
+  constexpr std::uint64_t kBytesPerSecond = 5 << 20;
+  const auto bytes =
+      Fields::of_info(link.call({"INFO", "memory"}, kAnswerTime)).maybe_number("used_memory");
+  if (!bytes) return kSnapshotTime;
+  return std::chrono::seconds(15 + *bytes / kBytesPerSecond);
+}
+
 // Returns the name of the node.
 std::string download_from(Environment& environment, Cluster& cluster, Link& link,
-                          const DownloadReader& read) {
+                          bool is_first_round, const DownloadReader& read) {
   // DBSIZE is a linearizable read: once the node answers, it has applied every write that was
   // acknowledged before. The snapshot must reach at least as far.
   if (!planted(Bug::kBackupOfStaleNode)) ask_source(link, {"DBSIZE"});
   const Fields status = Fields::of_pairs(ask_source(link, {"RAFT", "STATUS"}));
   environment.notice(fmt::format("fetching a snapshot from node {} at {} ({})", status.number("id"),
                                  link.name(), status.text("role")));
+  const Duration snapshot_time = is_first_round ? usual_snapshot_time(link) : kSnapshotTime;
   for (int tried = 0; tried < kSnapshotsTried; ++tried) {
-    ask_source(link, {"RAFT", "SNAPSHOT"}, kSnapshotTime);
+    ask_source(link, {"RAFT", "SNAPSHOT"}, snapshot_time);
     try {
       SnapshotDownload download(environment, cluster, link);
       if (download.last_entry() < status.number("applied_index")) continue;
@@ -188,7 +199,7 @@ std::string download_snapshot(Environment& environment, Cluster& cluster,
   for (Duration patience{};;) {
     try {
       return cluster.run({Choice::kFollowerFirst, patience}, [&](Cluster::Node& node) {
-        return download_from(environment, cluster, node.link, read);
+        return download_from(environment, cluster, node.link, patience == Duration(), read);
       });
     } catch (const LinkLost& lost) {
       if (patience != Duration()) {

@@ -344,8 +344,17 @@ int copy_hosted_server(Environment& environment, Source& source, Cluster& cluste
   const resp::ErrorCode code = refusal.error().code;
   const bool is_hosted =
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
-  if (is_hosted && may_scan)
+  if (is_hosted && may_scan) {
+    // The cluster must remember this source. Otherwise a repeat with --replace would take it for a
+    // new one as soon as it allows PSYNC.
+    const ImportRecord record(import_status(cluster));
+    if (record.takes_condition && !record.is_active()) {
+      cluster.demand(
+          {"IMPORT", "BEGIN", source.url(), "IF", record.phase, std::to_string(record.number)});
+      cluster.demand({"IMPORT", "END"});
+    }
     return copy_by_scanning(environment, source, cluster, options, refusal.what());
+  }
   throw Failure(std::string(refusal.what()) +
                 ", so it can't be followed, and nothing is deleted. Stop its writers, empty the "
                 "cluster if its keys are to go, and import without --follow and --switch-over");

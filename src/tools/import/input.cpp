@@ -100,8 +100,10 @@ bool begins_like_manifest(Input& input) {
 
 File File::open(Environment& environment, const std::string& path) {
   File file(environment);
-  file.named_.reset(path == "-" ? ::fdopen(::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0), "r")
-                                : std::fopen(path.c_str(), "re"));
+  // Without O_NONBLOCK, a named pipe would wait here for its writer, and not notice Ctrl-C.
+  const int opened = path == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                 : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (opened >= 0) file.named_.reset(::fdopen(opened, "r"));
   if (!file.named_) throw Failure(path + ": " + std::strerror(errno));
   const int descriptor = ::fileno(file.named_.get());
   struct ::stat status {};

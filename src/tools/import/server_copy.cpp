@@ -56,12 +56,12 @@ void copy_keys(Environment& environment, Link& source, Translator& translator) {
 }
 
 // The old values would overwrite what clients have written since.
-void refuse_after_switch_over(Cluster& cluster, const Source& source, const Look& look) {
+void refuse_after_following(Cluster& cluster, const Source& source, const Look& look) {
   const ImportRecord record(Fields::of_pairs(cluster.call({"IMPORT", "STATUS"})));
-  if (!record.is_switched() || !record.is_of(source, look)) return;
+  if (record.is_active() || !record.is_of(source, look)) return;
   if (cluster.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); })) return;
   throw Failure(
-      "the cluster has been switched over from this server, and may have newer data, so nothing "
+      "the cluster has taken over from this server, and may have newer data, so nothing "
       "was changed. " +
       record.how_to_start_over());
 }
@@ -98,7 +98,7 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
   Source source(environment, server, options.sentinel_master);
   Link link = source.connect();
   const Look look = look_at(link);
-  refuse_after_switch_over(cluster, source, look);
+  refuse_after_following(cluster, source, look);
   if (look.is_shard) {
     environment.notice(link.name() +
                        " has only a part of the keys of a Redis Cluster: import each master");

@@ -154,7 +154,8 @@ void check_limits(Link& node, const Target& target, const Extremes& extremes) {
                   std::to_string(target.value_bytes_max) +
                   ". The servers' option --max-value-bytes sets the limit");
   }
-  if (refusal_of(node, {"EXISTS", extremes.longest_key}).contains("longer than")) {
+  if (resp::classify_error(refusal_of(node, {"EXISTS", extremes.longest_key})).code ==
+      resp::ErrorCode::kTooLong) {
     throw Failure("the key " + in_quotes(extremes.longest_key) + " has " +
                   std::to_string(extremes.longest_key.size()) +
                   " bytes, which is too long. The servers' option --max-key-bytes sets the limit");

@@ -41,9 +41,8 @@ Look look_at(Link& server) {
   Look look{.info = Fields::of_info(info),
             .is_empty = text_in(info).contains("# Keyspace") && !text_in(info).contains(":keys=")};
   if (look.info.number("loading") != 0) throw LinkLost(server.name() + " is loading its data");
-  if (look.is_replica() && look.info.text("master_link_status") != "up") {
-    throw LinkLost(server.name() + " is a replica without a link to its master, so its data may " +
-                   "be old or missing");
+  if (look.is_replica() && look.is_empty && look.info.text("master_link_status") != "up") {
+    throw LinkLost(server.name() + " is an empty replica without a link to its master");
   }
   if (look.info.text("cluster_enabled") != "0") {
     const Fields cluster = Fields::of_info(ask_if_allowed(server, {"CLUSTER", "INFO"}));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/planted.hpp"
+#include "replica/restored_cluster.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/common/terminal.hpp"
 
@@ -54,8 +55,10 @@ std::vector<resp::Value> Nodes::call_all(std::vector<Words> commands) {
     return replies;
   } catch (const Failure&) {
     if (!cluster_.group().is_gone()) throw;
-    cluster_.group().pin(0);
-    throw TrackLost("the cluster is gone, and another one answers at all its endpoints");
+    const std::uint64_t successor = cluster_.group().foreign_cluster();
+    if (!replica::is_restored_cluster(successor)) throw;
+    cluster_.group().pin(successor);
+    throw TrackLost("a restored cluster has taken the place of the old one");
   }
 }
 
