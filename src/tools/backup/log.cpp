@@ -258,7 +258,8 @@ int print_log(Environment& environment, const LogOptions& options) {
   constexpr std::size_t kPrintedAtOnce = 4096;
   std::string lines;
   const TextSink out = [&](const std::string& text) {
-    if ((lines += text).size() >= kPrintedAtOnce) environment.print(std::exchange(lines, {}));
+    lines += text;
+    if (lines.size() >= kPrintedAtOnce) environment.print(std::exchange(lines, {}));
   };
   LogSearch search(options.commands, options.keys);
   const auto find =
