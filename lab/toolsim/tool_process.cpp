@@ -215,7 +215,8 @@ ToolProcess::ToolProcess(Cluster& cluster, Rng rng, std::unique_ptr<VirtualDisk>
       disk_(std::move(disk)),
       router_(std::move(router)),
       waited_(std::move(waited)) {
-  static_cast<void>(disk_->make_dir("/tmp"));  // an earlier run may have made it
+  // NOLINTNEXTLINE(bugprone-unused-return-value): an earlier run may have made it
+  static_cast<void>(disk_->make_dir("/tmp"));
   add_thread([this, main = std::move(main)](auto& environment) { run_main(main, environment); },
              nullptr);
 }

@@ -113,7 +113,7 @@ std::expected<CacheRule, std::string> parse_cache(const std::vector<std::string_
 }  // namespace
 
 std::string CacheRule::scope_text() const {
-  const std::string database = "db=" + (scope.database ? std::to_string(*scope.database) : "*");
+  std::string database = "db=" + (scope.database ? std::to_string(*scope.database) : "*");
   if (scope.prefix.empty()) return database;
   return database + " prefix=" + with_escapes(scope.prefix, {}, kEscapedInPrefix);
 }
