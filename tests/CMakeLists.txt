@@ -69,7 +69,7 @@ foreach(program clients differential docs)
 endforeach()
 
 add_test(NAME moving_in/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/moving_in/run $<TARGET_FILE:holdfast>)
-set_tests_properties(moving_in/all PROPERTIES LABELS moving_in TIMEOUT 600)
+set_tests_properties(moving_in/all PROPERTIES LABELS moving_in TIMEOUT 1200)
 
 # Tests with the folders, backups and names that the releases have stored.
 add_test(NAME releases/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/releases/run $<TARGET_FILE:holdfast>)

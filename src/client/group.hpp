@@ -34,7 +34,7 @@ struct GroupOptions {
   bool follows_restore = false;
 };
 
-// What a client knows of a cluster, without sockets or a clock: its id, the addresses of its
+// A client's knowledge of a cluster, without sockets or a clock: its id, the addresses of its
 // nodes, which node to try next, how long to pause, and whether a request may have been executed.
 //
 // The client tries the nodes in rounds. It connects to target(), and passes the id of the cluster

@@ -59,7 +59,7 @@ enum class ErrorCode : std::uint8_t {
 };
 
 struct ErrorRow {
-  // What became of this attempt. An error says nothing about earlier attempts.
+  // The outcome of this attempt. An error says nothing about earlier attempts.
   enum class Executed : std::uint8_t { kNo, kPerhaps };
   enum class Repeat : std::uint8_t {
     kUseless,    // every node would answer the same

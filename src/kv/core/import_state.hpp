@@ -12,11 +12,11 @@ namespace holdfast::kv {
 // active, only its steps may write, and nothing expires: the source sends a DEL for each key that
 // expires there. See kv/machine/import_commands.cpp.
 struct ImportState {
-  // Snapshots contain these numbers.
+  // Snapshots contain these numbers, and 4 for kNone after an import that the cluster remembers.
   enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched };
 
   Phase phase = Phase::kNone;
-  std::string source = {};       // a URL without a password
+  std::string source = {};       // a URL without a password; see import_commands.cpp
   std::uint64_t owner = 0;       // identifies the process that has sent the last IMPORT BEGIN
   std::uint64_t writes = 0;      // of that process that were executed
   std::uint64_t stepped_ms = 0;  // cluster time of its last step

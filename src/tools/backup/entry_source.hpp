@@ -33,7 +33,7 @@ class EntrySource {
   std::uint64_t cluster_ms() const { return cluster_ms_; }
 
  private:
-  // What the nodes have said in one call of poll().
+  // The answers of the nodes in one call of poll().
   struct Round {
     std::size_t refusals = 0;  // that last until somebody changes something
     std::size_t gaps = 0;      // the node has dropped the next entry

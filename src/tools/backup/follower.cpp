@@ -170,7 +170,7 @@ class Archiver {
     }
   }
 
-  // What --keep promises is not removed to make room.
+  // Files that --keep promises are not removed to make room.
   void await_room(const DiskFull& full) {
     is_disk_full_ = true;
     bases_.abandon();

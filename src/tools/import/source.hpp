@@ -14,7 +14,7 @@ namespace holdfast::tools::importing {
 inline constexpr const char* kFenceSetting = "min-replicas-to-write";
 inline constexpr const char* kFenceValue = "1000000";
 
-// What a Redis server has said about itself at one moment.
+// A Redis server's description of itself at one moment.
 struct Look {
   Fields info = {};                    // empty if the server refuses INFO
   bool is_empty = false;               // false if that is not known
