@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "kv/core/batch.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "raft/effects.hpp"
 #include "resp/reply_writer.hpp"
 #include "resp/request_parser.hpp"

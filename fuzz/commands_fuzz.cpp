@@ -11,7 +11,7 @@
 #include "frontend/node.hpp"
 #include "kv/machine.hpp"
 #include "kv/machine/state_builder.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/reply_parser.hpp"
 
 namespace holdfast {

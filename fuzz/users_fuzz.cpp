@@ -8,7 +8,7 @@
 
 #include "base/check.hpp"
 #include "kv/acl/users.hpp"
-#include "kv/machine/command_table.hpp"
+#include "kv/request/command_table.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 #include "resp/errors.hpp"
 #include "scenarios/kv_suite.hpp"
 #include "sim/conversation.hpp"

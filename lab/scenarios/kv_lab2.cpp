@@ -6,8 +6,8 @@
 // each session, and waiting writes. The log is not counted, because it keeps all writes until there
 // is a snapshot.
 
-#include "kv/machine/sessions.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "kv/state/sessions.hpp"
 #include "scenarios/kv_suite.hpp"
 
 namespace holdfast::sim {

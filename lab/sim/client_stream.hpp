@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "node/clients.hpp"
+#include "node/clients/clients.hpp"
 #include "sim/streams.hpp"
 
 namespace holdfast::sim {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "node/lifecycle/recovery.hpp"
 #include "node/node.hpp"
-#include "node/recovery.hpp"
 #include "sim/disk.hpp"
 
 namespace holdfast::sim {

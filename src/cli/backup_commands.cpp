@@ -9,7 +9,7 @@
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/values.hpp"
-#include "server/entry_watch.hpp"
+#include "server/entry_monitor.hpp"
 #include "tools/backup/backup.hpp"
 
 namespace holdfast::cli {
@@ -19,12 +19,12 @@ namespace {
 // Runs a tool that may apply log entries. An entry that ends the process is named.
 int run_replaying(tools::ReplayOptions& replay,
                   const std::function<int(tools::Environment&)>& tool) {
-  const server::EntryWatch watch([](const std::string& line) { std::cerr << line + "\n"; });
-  replay.executing = &server::EntryWatch::entry();
+  const server::EntryMonitor watch([](const std::string& line) { std::cerr << line + "\n"; });
+  replay.executing = &server::EntryMonitor::entry();
   try {
     return tools::run_in_process(tool);
   } catch (const std::exception& error) {
-    server::EntryWatch::exit_if_executing(error);
+    server::EntryMonitor::exit_if_executing(error);
     throw;
   }
 }

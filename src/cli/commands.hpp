@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 
 namespace CLI {
 class App;

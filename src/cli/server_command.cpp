@@ -16,7 +16,7 @@
 #include "cli/settings/arguments.hpp"
 #include "kv/core/cache_settings.hpp"
 #include "kv/core/call.hpp"
-#include "server/monitoring/hangup_watch.hpp"
+#include "server/monitoring/hangup_thread.hpp"
 #include "server/monitoring/log_format.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
@@ -445,7 +445,7 @@ void add_server_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<ServerSettings>(*command);
   command->callback([settings, &exit_code] {
     const Options& options = settings->read();
-    server::HangupWatch::block_signal();
+    server::HangupThread::block_signal();
     start_logging(options);
     for (const auto& [is_warning, text] : settings->notes()) {
       spdlog::log(is_warning ? spdlog::level::warn : spdlog::level::info, "{}", text);

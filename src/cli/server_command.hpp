@@ -6,7 +6,7 @@
 
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/settings.hpp"
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 #include "server/server.hpp"
 
 namespace holdfast::cli {

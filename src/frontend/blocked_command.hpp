@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 
 namespace holdfast::frontend {
 
@@ -15,7 +15,7 @@ namespace holdfast::frontend {
 // The functions that return an optional reply leave it to the caller to complete request() with it.
 class BlockedCommand {
  public:
-  explicit BlockedCommand(Conversation& conversation) : c_(conversation) {}
+  explicit BlockedCommand(ConnectionContext& context) : c_(context) {}
 
   bool exists() const { return wait_.has_value(); }
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
@@ -52,7 +52,7 @@ class BlockedCommand {
   void finish();
   void leave_unanswered();
 
-  Conversation& c_;
+  ConnectionContext& c_;
   std::optional<Wait> wait_;
 };
 

@@ -9,7 +9,7 @@
 #include "frontend/multi_exec.hpp"
 #include "frontend/reporting.hpp"
 #include "frontend/text.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -128,7 +128,7 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
     replies.complete(request, kv::Reply::null());  // is not sent
     return process_input();
   }
-  if (const auto* watch = std::get_if<ReplyQueue::Watch>(&purpose.kind)) {
+  if (const auto* watch = std::get_if<ReplyQueue::WatchRead>(&purpose.kind)) {
     reply = finish_watch(c_, *watch, std::move(reply));
   }
   if (login_.have_rights_changed_since(request)) {
@@ -388,7 +388,7 @@ Hold Connection::run_command(ClientCall& call) {
 }
 
 // `watch` is set for the read that WATCH makes.
-Hold Connection::run_data(ClientCall& call, ReplyQueue::Watch* watch) {
+Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   const kv::Command& spec = *call.outer();
   const kv::StateMachine& machine = c_.services.machine;
   call.database = c_.client.database;
@@ -480,7 +480,7 @@ Hold Connection::run_watch(kv::Args args) {
       c_.settings.transaction_bytes_max) {
     return c_.add_reply(transaction_too_large(c_.settings)), Hold::kNone;
   }
-  ReplyQueue::Watch watch;
+  ReplyQueue::WatchRead watch;
   for (const auto key : args.subspan(1))
     watch.keys.push_back({c_.client.database, std::string(key)});
   std::vector<std::string_view> words(args.begin(), args.end());

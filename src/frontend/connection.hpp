@@ -139,7 +139,7 @@ class Connection {
   bool may_parse() const;
   bool is_released();
   Hold run_command(ClientCall& call);
-  Hold run_data(ClientCall& call, ReplyQueue::Watch* watch = nullptr);
+  Hold run_data(ClientCall& call, ReplyQueue::WatchRead* watch = nullptr);
   Hold run_local(const ClientCall& call);
   Hold run_watch(kv::Args args);
   // Gives the reply to a request its place, after it was counted.
@@ -147,7 +147,7 @@ class Connection {
   void close_if_slow();
   void close_as_slow(std::size_t unread);
 
-  Conversation c_;
+  ConnectionContext c_;
   LoginGuard login_{c_};
   BlockedCommand blocked_{c_};
   Subscriber subscriber_{c_};

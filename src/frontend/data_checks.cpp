@@ -6,7 +6,7 @@
 #include "frontend/redis_commands.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
-#include "kv/machine/rights.hpp"
+#include "kv/request/rights.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -52,7 +52,7 @@ std::string_view reason_of(const Denial& denial) {
 }
 
 // Tells the node if the client asked for a command of Redis that Holdfast does not have.
-void report_missing(const Conversation& c, std::string_view command) {
+void report_missing(const ConnectionContext& c, std::string_view command) {
   if (command.empty() || !c.client.authenticated || c.services.is_sentinel()) return;
   std::string client = c.client.address;
   for (const std::string& label : {c.client.name, c.client.lib_name}) {
@@ -62,7 +62,7 @@ void report_missing(const Conversation& c, std::string_view command) {
 }
 
 // The checks that commands on data and local ones have in common.
-std::optional<Reply> refuse_any(const Conversation& c, const kv::Call& call) {
+std::optional<Reply> refuse_any(const ConnectionContext& c, const kv::Call& call) {
   const kv::Command& spec = *call.outer();
   if (!spec.accepts(call.words.size())) return kv::wrong_arity(spec.name);
   if (!c.client.authenticated && !spec.has(kv::flag::kNoAuth)) {
@@ -80,7 +80,7 @@ std::optional<Reply> refuse_any(const Conversation& c, const kv::Call& call) {
 
 // Whether the command must wait for the end of CLIENT PAUSE WRITE. As in Redis, PFCOUNT counts as a
 // write, and the commands that load or remove scripts don't.
-bool is_paused_write(const Conversation& c, const kv::Call& call) {
+bool is_paused_write(const ConnectionContext& c, const kv::Call& call) {
   const kv::Command* spec = call.outer();
   if (spec == nullptr || !spec->accepts(call.words.size()) || spec->has(kv::flag::kOnlyCaches)) {
     return false;
@@ -91,7 +91,7 @@ bool is_paused_write(const Conversation& c, const kv::Call& call) {
 
 }  // namespace
 
-std::optional<Reply> refuse_access(const Conversation& c, const kv::Call& call) {
+std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& call) {
   // An internal command comes from WATCH, which was checked.
   if (!c.client.is_restricted || call.outer()->is_internal()) return std::nullopt;
   const kv::User* user = c.services.machine.users().find(c.client.user);
@@ -109,10 +109,10 @@ std::optional<Reply> refuse_access(const Conversation& c, const kv::Call& call) 
   return kv::no_permission(*denial);
 }
 
-std::optional<Reply> refuse_data(const Conversation& c, const ClientCall& call) {
+std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& call) {
   if (auto refusal = refuse_any(c, call)) return refusal;
   if (call.row == nullptr) {
-    // Names that begin with '|' are for the nodes' own commands (kv/machine/transaction.hpp).
+    // Names that begin with '|' are for the nodes' own commands (kv/request/transaction.hpp).
     if (call.args[0].starts_with('|')) return kv::unknown_command(call.args);
     if (call.first == nullptr) return std::nullopt;
     return Reply::error("ERR " + frontend::quoted(lower(call.args[0])) +
@@ -136,7 +136,7 @@ std::optional<Reply> refuse_data(const Conversation& c, const ClientCall& call) 
   return moved(*first_key, c.client, c.settings, c.services);
 }
 
-std::optional<Reply> refuse_local(const Conversation& c, const ClientCall& call) {
+std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& call) {
   const kv::Args args = call.args;
   if (call.local != nullptr)
     return refuse_any(c, {.words = args, .row = &call.local->spec, .args = args});
@@ -165,7 +165,7 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const NodeServices&
 }
 
 // CLIENT UNPAUSE always runs. In Redis, nobody can end a pause of all commands.
-bool is_paused(const Conversation& c, const ClientCall& call) {
+bool is_paused(const ConnectionContext& c, const ClientCall& call) {
   const auto& pause = c.services.shared.pause;
   if (!pause || pause->until <= c.now) return false;
   if (!pause->only_writes) return call.args.size() != 2 || !call.is(LocalCommand::Kind::kUnpause);

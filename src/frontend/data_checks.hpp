@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 
 namespace holdfast::frontend {
 
@@ -11,12 +11,12 @@ namespace holdfast::frontend {
 
 // Checks the arity, the login, the rights, the sizes of the keys and, for a cluster client, whether
 // this node leads. REQUIRES: call.is_on_data().
-std::optional<kv::Reply> refuse_data(const Conversation& c, const ClientCall& call);
+std::optional<kv::Reply> refuse_data(const ConnectionContext& c, const ClientCall& call);
 // The same for any other call, which may be of an unknown command.
-std::optional<kv::Reply> refuse_local(const Conversation& c, const ClientCall& call);
+std::optional<kv::Reply> refuse_local(const ConnectionContext& c, const ClientCall& call);
 // Checks only the rights of the client's user.
-std::optional<kv::Reply> refuse_access(const Conversation& c, const kv::Call& call);
-inline std::optional<kv::Reply> refuse_access(const Conversation& c, const kv::Command& row,
+std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const kv::Call& call);
+inline std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const kv::Command& row,
                                               kv::Args args) {
   return refuse_access(c, {.words = args, .row = &row, .args = args});
 }
@@ -25,7 +25,7 @@ inline std::optional<kv::Reply> refuse_access(const Conversation& c, const kv::C
 std::optional<kv::Reply> refuse_for_memory(const kv::Call& call, const NodeServices& services);
 
 // Whether the command must wait for the end of CLIENT PAUSE.
-bool is_paused(const Conversation& c, const ClientCall& call);
+bool is_paused(const ConnectionContext& c, const ClientCall& call);
 
 // Returns what limits the scripts that the client sends now. It has a view of the user's name.
 kv::ScriptLimits script_limits(const ClientState& client, const NodeServices& services);

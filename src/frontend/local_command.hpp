@@ -8,7 +8,7 @@
 #include "frontend/client_state.hpp"
 #include "frontend/node_services.hpp"
 #include "frontend/settings.hpp"
-#include "kv/machine/command_table.hpp"
+#include "kv/request/command_table.hpp"
 
 namespace holdfast::frontend {
 

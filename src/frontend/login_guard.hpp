@@ -2,14 +2,14 @@
 
 #include <optional>
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 
 namespace holdfast::frontend {
 
 // Keeps a client's login valid while users change at other nodes, and slows down guesses.
 class LoginGuard {
  public:
-  explicit LoginGuard(Conversation& conversation) : c_(conversation) {}
+  explicit LoginGuard(ConnectionContext& context) : c_(context) {}
 
   enum class Verdict : std::uint8_t { kSuffices, kIsBeingConfirmed, kRefused };
   // Called before each command of a client whose login is unconfirmed; see ClientState.
@@ -37,7 +37,7 @@ class LoginGuard {
   void ask_for_users(bool confirms);
   bool hears_forbidden(const kv::User& user) const;
 
-  Conversation& c_;
+  ConnectionContext& c_;
   std::optional<Instant> login_at_;        // when the login that has arrived may be tried
   bool has_asked_for_user_ = false;        // for the login that has arrived
   std::optional<kv::Reply> confirmation_;  // the reply to the read of confirm()

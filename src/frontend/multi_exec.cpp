@@ -8,7 +8,7 @@
 #include "frontend/subscriber.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -38,7 +38,7 @@ std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const 
   return first != nullptr && first->takes_out() ? std::nullopt : refusal;
 }
 
-std::optional<Reply> refuse_queued(const Conversation& c, const ClientCall& call) {
+std::optional<Reply> refuse_queued(const ConnectionContext& c, const ClientCall& call) {
   if (auto refusal = call.is_on_data() ? refuse_data(c, call) : refuse_local(c, call))
     return refusal;
   bool is_refused = call.spec()->has(kv::flag::kAlone);
@@ -56,7 +56,7 @@ std::optional<Reply> refuse_queued(const Conversation& c, const ClientCall& call
 // A command that was allowed when it was queued may be refused now, for example because another
 // node leads. If the client repeats `ONCE … EXEC`, it must get the recorded reply, however much
 // memory is used.
-std::optional<Reply> refuse_exec(const Conversation& c, const Transaction& transaction,
+std::optional<Reply> refuse_exec(const ConnectionContext& c, const Transaction& transaction,
                                  const kv::Call& exec) {
   const bool is_answered = has_recorded_reply(exec, c.services);
   if (transaction.has_failed() || (transaction.was_out_of_memory() && !is_answered)) {
@@ -80,7 +80,7 @@ std::optional<Reply> refuse_exec(const Conversation& c, const Transaction& trans
 }
 
 // Runs the local commands, and makes the words for the log. It stops if these are too long.
-kv::TransactionWords combine(Conversation& c, const Transaction& transaction,
+kv::TransactionWords combine(ConnectionContext& c, const Transaction& transaction,
                              ReplyQueue::Exec& exec) {
   kv::TransactionWords words(transaction.watches().size());
   for (const auto& [watched, version] : transaction.watches()) {
@@ -112,7 +112,7 @@ kv::TransactionWords combine(Conversation& c, const Transaction& transaction,
 
 }  // namespace
 
-void queue(Conversation& c, const ClientCall& call) {
+void queue(ConnectionContext& c, const ClientCall& call) {
   Transaction& transaction = c.client.transaction;
   if (auto refusal = refuse_queued(c, call)) {
     transaction.mark_failed();
@@ -124,7 +124,7 @@ void queue(Conversation& c, const ClientCall& call) {
   c.add_reply(refusal ? std::move(*refusal) : Reply::status("QUEUED"));
 }
 
-Hold run_exec(Conversation& c, const ClientCall& call) {
+Hold run_exec(ConnectionContext& c, const ClientCall& call) {
   const auto answer = [&](Reply reply) { return c.add_reply(std::move(reply)), Hold::kNone; };
   if (!c.client.transaction.is_open()) return answer(Reply::error("ERR EXEC without MULTI"));
   const bool waits = c.pending_watches > 0 ||
@@ -159,7 +159,7 @@ Hold run_exec(Conversation& c, const ClientCall& call) {
   return Hold::kNone;
 }
 
-Reply finish_watch(Conversation& c, const ReplyQueue::Watch& watch, Reply reply) {
+Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, Reply reply) {
   --c.pending_watches;
   const auto* versions = std::get_if<Reply::Array>(&reply.value);
   if (versions == nullptr) {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 
 namespace holdfast::frontend {
 
@@ -9,13 +9,13 @@ namespace holdfast::frontend {
 // node answers without the log, such as PING, runs at EXEC; its reply takes its place in the
 // transaction. SUBSCRIBE and its relatives run when the transaction is answered.
 
-inline bool must_queue(const Conversation& c, const ClientCall& call) {
+inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
   return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
 }
-void queue(Conversation& c, const ClientCall& call);
+void queue(ConnectionContext& c, const ClientCall& call);
 // Runs EXEC, or `ONCE … EXEC`.
-Hold run_exec(Conversation& c, const ClientCall& call);
+Hold run_exec(ConnectionContext& c, const ClientCall& call);
 // Takes the versions of the keys from the reply, and returns the reply to WATCH.
-kv::Reply finish_watch(Conversation& c, const ReplyQueue::Watch& watch, kv::Reply reply);
+kv::Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, kv::Reply reply);
 
 }  // namespace holdfast::frontend

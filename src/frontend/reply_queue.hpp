@@ -34,7 +34,7 @@ class ReplyQueue {
   struct LoginRead {  // tells that the node knows the newest users
     bool confirms = false;
   };
-  struct Watch {
+  struct WatchRead {
     std::vector<Transaction::WatchedKey> keys;
   };
   struct Subscribe {
@@ -48,7 +48,7 @@ class ReplyQueue {
     Form form = {};  // of the reply to EXEC
   };
   struct Purpose {
-    std::variant<std::monostate, LoginRead, Watch, Subscribe, Exec> kind;
+    std::variant<std::monostate, LoginRead, WatchRead, Subscribe, Exec> kind;
     std::optional<kv::KeyNames> cached_keys;  // for the client's own cache; see CLIENT TRACKING
   };
 

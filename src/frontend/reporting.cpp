@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "frontend/text.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -41,7 +41,7 @@ bool is_notable(const Tunables& bounds, Duration took) {
 
 // Counts the commands inside a transaction. Each of them was answered together with the whole. The
 // commands that this node has answered by itself were counted when they ran.
-void count_transaction(const Conversation& c, const kv::Call& call, const kv::Reply& reply,
+void count_transaction(const ConnectionContext& c, const kv::Call& call, const kv::Reply& reply,
                        Duration took) {
   const auto transaction = kv::parse_transaction(call.args);
   const auto* replies = std::get_if<kv::Reply::Array>(&reply.value);
@@ -55,7 +55,7 @@ void count_transaction(const Conversation& c, const kv::Call& call, const kv::Re
 
 }  // namespace
 
-void count_request(const Conversation& c, const kv::Command& row, const kv::Reply& reply,
+void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings) {
   Statistics& statistics = c.services.shared.statistics;
   const bool is_measured = timings.asked > Instant();
@@ -77,7 +77,7 @@ void count_request(const Conversation& c, const kv::Command& row, const kv::Repl
   note_time(c, call.outer(), call.words, spent);
 }
 
-void note_time(const Conversation& c, const kv::Command* row, kv::Args args,
+void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent) {
   Statistics& statistics = c.services.shared.statistics;
   const Tunables& bounds = statistics.tunables;
@@ -95,7 +95,7 @@ void note_time(const Conversation& c, const kv::Command* row, kv::Args args,
 }
 
 // As in Redis, commands that are refused are not shown.
-void tell_monitors(const Conversation& c, const ClientCall& call) {
+void tell_monitors(const ConnectionContext& c, const ClientCall& call) {
   const kv::Command* spec = call.spec();
   const bool is_refused = spec == nullptr || !spec->accepts(call.words.size());
   if (is_refused || spec->has(kv::flag::kHasPassword)) return;
@@ -104,7 +104,7 @@ void tell_monitors(const Conversation& c, const ClientCall& call) {
                                                   kv::without_passwords(spec, call.words)));
 }
 
-void report_change(const Conversation& c, const kv::Command& spec, kv::Args args) {
+void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args args) {
   if (!spec.has(kv::flag::kLogged)) return;
   constexpr std::size_t kBytesMax = 1024;
   std::string command;

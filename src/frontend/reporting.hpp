@@ -1,6 +1,6 @@
 #pragma once
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 
 namespace holdfast::frontend {
 
@@ -8,12 +8,12 @@ namespace holdfast::frontend {
 // log.
 
 // A request that was submitted is answered.
-void count_request(const Conversation& c, const kv::Command& row, const kv::Reply& reply,
+void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings);
 // Tells the slow log and LATENCY how long a request took. They only keep those that took long.
-void note_time(const Conversation& c, const kv::Command* row, kv::Args args,
+void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent);
-void tell_monitors(const Conversation& c, const ClientCall& call);
-void report_change(const Conversation& c, const kv::Command& spec, kv::Args args);
+void tell_monitors(const ConnectionContext& c, const ClientCall& call);
+void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args args);
 
 }  // namespace holdfast::frontend

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "frontend/conversation.hpp"
+#include "frontend/connection_context.hpp"
 #include "frontend/subscription_changes.hpp"
 
 namespace holdfast::frontend {
@@ -13,7 +13,7 @@ namespace holdfast::frontend {
 // client's own cache (CLIENT TRACKING).
 class Subscriber {
  public:
-  explicit Subscriber(Conversation& conversation) : c_(conversation) {}
+  explicit Subscriber(ConnectionContext& context) : c_(context) {}
 
   // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
   void run(const LocalCommand& command, kv::Args args);
@@ -42,7 +42,7 @@ class Subscriber {
   void confirm(const LocalCommand& command, std::optional<std::string_view> name,
                std::string& out) const;
 
-  Conversation& c_;
+  ConnectionContext& c_;
   std::unique_ptr<SubscriptionChanges> changes_;
 };
 

@@ -27,21 +27,21 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 
 Node::Node(const Options& options, Start start, Environment& environment)
     : node_(options, start, environment),
-      services_(node_, clients_, delivery_, shutdown_, one_server_, vitals_, start),
+      services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, start),
       identity_(node_, shutdown_, start),
-      birth_(node_, identity_, start) {
+      founder_(node_, identity_, start) {
   frontend::Tunables& tunables = shared_.statistics.tunables;
   tunables.maxmemory = options.maxmemory;
   tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
   if (options.sentinel_listen) {
-    sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, one_server_.questions);
+    sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);
   }
 }
 
 void Node::start() {
   follow_rules();
   identity_.follow(node_.raft().membership());
-  birth_.maybe_begin_cluster();
+  founder_.maybe_begin_cluster();
 }
 
 Client* Node::accept(std::string address, ClientStream& stream,
@@ -62,7 +62,7 @@ Client* Node::accept(std::string address, ClientStream& stream,
   return client;
 }
 
-SlowCommands Node::slow_commands(Visitor visitor) {
+SlowlogView Node::slow_commands(HttpUser visitor) {
   visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
   return show_slow_commands(node_.now(), visitor, settings_, for_clients_);
 }
@@ -92,7 +92,7 @@ void Node::end_turn() {
   if (node_.exit) return;
   identity_.end_if_excluded();
   if (node_.exit) return;
-  birth_.maybe_begin_cluster();
+  founder_.maybe_begin_cluster();
   if (node_.replica.is_behind()) send_urgent();
   process();
   if (write_log()) {
@@ -138,10 +138,10 @@ void Node::process() {
   node_.replica.turn_took(now, node_.now());
   report(output);
   distribute(std::move(output));
-  vitals_.end_turn(now);
+  health_.end_turn(now);
   cache_options_.end_turn(now);
   follow_presence(now);
-  one_server_.questions.end_turn(now);
+  cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
   tell_peers(now);
   // A busy leader starts the disk write before it answers clients, so that both happen at once.
@@ -158,7 +158,7 @@ void Node::follow_presence(Instant now) {
   const frontend::Link before = node_.link;
   const bool has_listeners = !shared_.subscriptions.empty() || shared_.waiters.size() > 0 ||
                              !shared_.tracking.clients().empty();
-  if (!presence_.end_turn(now, has_listeners)) return;
+  if (!peer_monitor_.end_turn(now, has_listeners)) return;
   if (node_.link != before) delivery_.link_changed(node_.link == frontend::Link::kUp);
   if (sentinel_) {
     sentinel_->publish_changes(now);
@@ -174,11 +174,11 @@ void Node::follow_presence(Instant now) {
 // leader before that client can tell anybody to publish.
 void Node::tell_peers(Instant now) {
   if (node_.exit) return;
-  if (one_server_.subscribers.end_turn(now)) {
+  if (cross_node_.subscribers.end_turn(now)) {
     note_memory();
     distribute(node_.replica.take_urgent(node_.now()));
   }
-  one_server_.waiters.end_turn(now);
+  cross_node_.waiters.end_turn(now);
   if (!node_.outbox.empty()) node_.environment.send(std::exchange(node_.outbox, {}));
 }
 
@@ -211,7 +211,7 @@ void Node::distribute(replica::Output output) {
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
-  one_server_.subscribers.completed(output.completions);
+  cross_node_.subscribers.completed(output.completions);
   cache_options_.completed(output.completions);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
@@ -220,9 +220,10 @@ void Node::distribute(replica::Output output) {
 
 Instant Node::next_deadline() const {
   if (node_.has_work || clients_.has_work()) return Instant();
-  return std::min({node_.replica.next_deadline(), birth_.next_deadline(), clients_.next_deadline(),
-                   delivery_.next_deadline(), shutdown_.next_deadline(), presence_.next_deadline(),
-                   one_server_.waiters.next_deadline(), one_server_.subscribers.next_deadline(),
+  return std::min({node_.replica.next_deadline(), founder_.next_deadline(),
+                   clients_.next_deadline(), delivery_.next_deadline(), shutdown_.next_deadline(),
+                   peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
+                   cross_node_.subscribers.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
@@ -293,8 +294,8 @@ void Node::peer_introduced(const wire::Hello& hello) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
   }
-  presence_.introduced(hello.from);
-  one_server_.waiters.link_reset(hello.from);
+  peer_monitor_.introduced(hello.from);
+  cross_node_.waiters.link_reset(hello.from);
   node_.replica.peer_connected(hello.from, hello.directory);
   // This node may be elected before the peer sends its clock again.
   node_.replica.receive(node_.now(), hello.from, wire::WallClock{hello.unix_ms});
@@ -308,16 +309,16 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   const bool has_new_cluster = node_.raft().membership().cluster != node_.peers.cluster();
   if (node_.exit || has_new_cluster || !node_.peers.accepts_messages_of(from)) return;
   const Instant now = node_.now();
-  presence_.heard(from, now);
+  peer_monitor_.heard(from, now);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
-    presence_.receive(from, *report);
-    vitals_.note_clock(from, report->unix_ms);
+    peer_monitor_.receive(from, *report);
+    health_.note_clock(from, report->unix_ms);
   } else if (const auto* waiters = std::get_if<wire::Waiters>(&message)) {
-    one_server_.waiters.receive(from, *waiters);
+    cross_node_.waiters.receive(from, *waiters);
   } else if (const auto* question = std::get_if<wire::Question>(&message)) {
-    one_server_.questions.receive(from, *question);
+    cross_node_.questions.receive(from, *question);
   } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
-    one_server_.questions.receive(from, *answer);
+    cross_node_.questions.receive(from, *answer);
   } else {
     node_.replica.receive(now, from, std::move(message));
   }
@@ -325,12 +326,12 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
 
 void Node::peer_link_reset(NodeId peer) {
   node_.replica.link_reset(node_.now(), peer);
-  one_server_.waiters.link_reset(peer);
+  cross_node_.waiters.link_reset(peer);
 }
 
 void Node::peer_is_sending(NodeId from) {
   if (!node_.peers.accepts_messages_of(from)) return;
-  presence_.heard(from, node_.now());
+  peer_monitor_.heard(from, node_.now());
   node_.replica.peer_is_sending(node_.now(), from);
 }
 

@@ -1,12 +1,12 @@
 #pragma once
 
-#include "node/birth.hpp"
-#include "node/cache_options.hpp"
-#include "node/presence.hpp"
-#include "node/recovery.hpp"
+#include "node/clients/slowlog_view.hpp"
+#include "node/exchange/cache_options.hpp"
+#include "node/exchange/peer_monitor.hpp"
+#include "node/lifecycle/cluster_founder.hpp"
+#include "node/lifecycle/recovery.hpp"
 #include "node/sentinel.hpp"
 #include "node/services.hpp"
-#include "node/slow_commands.hpp"
 
 namespace holdfast::node {
 
@@ -81,8 +81,8 @@ class Node final : public PeerEvents {
   void close_clients();
 
   // For the HTTP port.
-  health::Sample sample() { return vitals_.sample(clients_); }
-  SlowCommands slow_commands(Visitor visitor);
+  health::Sample sample() { return health_.sample(clients_); }
+  SlowlogView slow_commands(HttpUser visitor);
   // Settings that can change while the node runs have got new values in its options.
   void options_changed(const Options& before);
 
@@ -118,14 +118,14 @@ class Node final : public PeerEvents {
   Clients clients_{node_.options.max_clients, settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   Shutdown shutdown_{node_, clients_};
-  OneServer one_server_{node_, shared_, settings_, for_clients_};
-  Vitals vitals_{node_, shutdown_, settings_, for_clients_};
+  CrossNodeClients cross_node_{node_, shared_, settings_, for_clients_};
+  HealthCollector health_{node_, shutdown_, settings_, for_clients_};
   Services services_;
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_};
   Identity identity_;
-  Birth birth_;
-  Presence presence_{node_};
+  ClusterFounder founder_;
+  PeerMonitor peer_monitor_{node_};
   CacheOptions cache_options_{node_};
   std::optional<Sentinel> sentinel_;
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "frontend/sentinel_view.hpp"
-#include "node/peer_questions.hpp"
+#include "node/exchange/peer_questions.hpp"
 
 namespace holdfast::node {
 

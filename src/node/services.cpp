@@ -16,7 +16,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
   std::visit(
       Overload{
           [&](const frontend::Write& write) {
-            one_server_.subscribers.submit_changes();
+            cross_node_.subscribers.submit_changes();
             kv::Call call = write.call;
             call.sender = sender_of(key.client);
             node_.replica.submit_write(now(write.at), key, call);
@@ -34,7 +34,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
           [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
           [&](replica::EntriesRequest wanted) { node_.replica.submit_entries(now(), key, wanted); },
-          [&](const frontend::AskPeers& ask) { one_server_.questions.ask(clients_, key, ask); },
+          [&](const frontend::AskPeers& ask) { cross_node_.questions.ask(clients_, key, ask); },
       },
       request);
 }

@@ -1,10 +1,10 @@
 #pragma once
 
 #include "kv/core/call.hpp"
-#include "node/delivery.hpp"
-#include "node/one_server.hpp"
-#include "node/shutdown.hpp"
-#include "node/vitals.hpp"
+#include "node/clients/delivery.hpp"
+#include "node/exchange/cross_node_clients.hpp"
+#include "node/health_collector.hpp"
+#include "node/lifecycle/shutdown.hpp"
 
 namespace holdfast::node {
 
@@ -14,13 +14,13 @@ class Services final : public frontend::LocalReplica,
                        public frontend::Process {
  public:
   Services(Context& node, Clients& clients, Delivery& delivery, Shutdown& shutdown,
-           OneServer& one_server, Vitals& vitals, const Start& start)
+           CrossNodeClients& cross_node, HealthCollector& health, const Start& start)
       : node_(node),
         clients_(clients),
         delivery_(delivery),
         shutdown_(shutdown),
-        one_server_(one_server),
-        vitals_(vitals),
+        cross_node_(cross_node),
+        health_(health),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users) {}
 
@@ -39,7 +39,7 @@ class Services final : public frontend::LocalReplica,
   }
   frontend::NodeState state_of(NodeId node) const override;
   frontend::Link link() const override { return node_.link; }
-  health::View health_view() override { return vitals_.view(); }
+  health::View health_view() override { return health_.view(); }
   kv::Reply transfer_leadership(NodeId target) override;
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
 
@@ -56,8 +56,8 @@ class Services final : public frontend::LocalReplica,
   Clients& clients_;
   Delivery& delivery_;
   Shutdown& shutdown_;
-  OneServer& one_server_;
-  Vitals& vitals_;
+  CrossNodeClients& cross_node_;
+  HealthCollector& health_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the log that the node has found at its start
 };

@@ -30,7 +30,7 @@ class DataLimit {
   std::uint64_t smallest_bytes() const;
 
  private:
-  struct Told {
+  struct MemberLimit {
     std::uint64_t bytes = 0;
     Instant at;
   };
@@ -39,7 +39,7 @@ class DataLimit {
 
   const kv::StateMachine& machine_;
   std::uint64_t own_bytes_ = 0;
-  std::map<NodeId, Told> peers_;
+  std::map<NodeId, MemberLimit> peers_;
   // The least overhead in the present period and in the one before it.
   std::uint64_t overhead_ = UINT64_MAX;
   std::uint64_t earlier_overhead_ = UINT64_MAX;

@@ -5,7 +5,7 @@
 #include <string>
 #include <tuple>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {

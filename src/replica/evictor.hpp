@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 #include "raft/core.hpp"
 #include "replica/data_limit.hpp"
 #include "replica/output.hpp"

@@ -3,7 +3,7 @@
 #include <stop_token>
 #include <utility>
 
-#include "kv/machine/detached_read.hpp"
+#include "kv/request/detached_read.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::replica {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "storage/log/recovery.hpp"
 
 namespace holdfast::replica {

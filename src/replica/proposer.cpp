@@ -6,7 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "replica/restored_cluster.hpp"
 
 namespace holdfast::replica {

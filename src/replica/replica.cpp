@@ -6,7 +6,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/planted.hpp"
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 #include "replica/replica_state.hpp"
 #include "resp/errors.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 #include "replica/replica_state.hpp"
 
 namespace holdfast::replica {

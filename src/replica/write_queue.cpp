@@ -7,7 +7,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "base/reserve.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {

@@ -27,7 +27,7 @@ class Arena {
 
  public:
   // The garbage collector has to visit these.
-  struct Census {
+  struct ObjectCounts {
     std::size_t blocks = 0;
     std::size_t slot_bytes =
         0;  // of the blocks that may be arrays of values, to judge by their size
@@ -35,7 +35,7 @@ class Arena {
   struct Image {
     std::string bytes;
     FreeLists free = {};
-    Census census;
+    ObjectCounts census;
     lua_State* lua = nullptr;
   };
   static constexpr std::size_t kBytes = kMemoryBytesMax + (16 << 20);  // of address space at most
@@ -76,7 +76,7 @@ class Arena {
   void release(void* block, std::size_t bytes);
   void* resize(void* block, std::size_t old_bytes, std::size_t new_bytes);
 
-  const Census& census() const { return census_; }
+  const ObjectCounts& census() const { return census_; }
 
   lua_State* lua = nullptr;  // lies in the arena
   Run* run = nullptr;        // the current run; null while an image is made
@@ -93,7 +93,7 @@ class Arena {
   std::int64_t steps_max_ = 0;
   std::int64_t steps_left_ = 0;
   FreeLists free_ = {};
-  Census census_;
+  ObjectCounts census_;
 };
 
 inline Arena& Arena::get() {

@@ -45,7 +45,7 @@ void charge_strings(const LuaGlobals& globals) {
 // A cycle of the collector visits all objects, and all slots of tables and stacks.
 void charge_collection(const LuaGlobals& globals) {
   const Arena& arena = Arena::get();
-  const Arena::Census& census = arena.census();
+  const Arena::ObjectCounts& census = arena.census();
   const std::int64_t block = cost::kCollectedBlock + cost::cache_miss(census.blocks * 64) / 12;
   charge_strings(globals);
   charge_real(block * static_cast<std::int64_t>(census.blocks) +

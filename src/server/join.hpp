@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/leader_call.hpp"
-#include "node/recovery.hpp"
+#include "node/lifecycle/recovery.hpp"
 #include "raft/types.hpp"
 
 namespace holdfast::server {

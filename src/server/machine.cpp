@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/prng.hpp"
-#include "server/entry_watch.hpp"
+#include "server/entry_monitor.hpp"
 #include "server/process_info.hpp"
 #include "server/service_manager.hpp"
 
@@ -32,7 +32,7 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
                     .initial = std::move(parts.recovered.stored.initial),
                     .seed = random_number()};
   if (options.sentinel_listen) start.replica_address = start.client_address;
-  for (const Machine::FurtherPort& further : parts.further_ports) {
+  for (const Machine::ExtraPort& further : parts.further_ports) {
     const bool is_sentinel = further.port == node::Port::kSentinel;
     const auto& listen = is_sentinel ? options.sentinel_listen : options.replica_listen;
     (is_sentinel ? start.sentinel_address : start.replica_address) = advertised_port(
@@ -65,7 +65,7 @@ Machine::Machine(EventLoop& loop, const node::Options& options, Parts parts)
       log_(std::move(parts.recovered.stored.wal), *this, parts.sensors) {
   if (parts.io_threads > 0) io_threads_.emplace(loop, parts.io_threads);
   add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
-  for (FurtherPort& further : parts.further_ports) {
+  for (ExtraPort& further : parts.further_ports) {
     add_port(further.port, std::move(further.acceptor), std::move(further.security));
   }
 }
@@ -90,7 +90,7 @@ node::Exit Machine::run() {
   try {
     while (!node_.exit()) run_turn();
   } catch (const std::exception& error) {
-    EntryWatch::exit_if_executing(error);
+    EntryMonitor::exit_if_executing(error);
     throw;
   }
   node_.close_clients();

@@ -26,7 +26,7 @@ namespace holdfast::server {
 // execute long reads, report to the same loop.
 class Machine final : private node::Environment, private LogThread::Events {
  public:
-  struct FurtherPort {
+  struct ExtraPort {
     node::Port port;
     tcp::acceptor acceptor;
     std::optional<Security> security;
@@ -37,7 +37,7 @@ class Machine final : private node::Environment, private LogThread::Events {
     node::Recovered recovered;
     std::optional<Security> client_security = {};
     std::optional<Security> peer_security = {};
-    std::vector<FurtherPort> further_ports = {};  // for clients
+    std::vector<ExtraPort> further_ports = {};  // for clients
     std::size_t io_threads = 0;
     Sensors* sensors = nullptr;  // must outlive the machine
   };

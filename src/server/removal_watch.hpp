@@ -3,7 +3,7 @@
 #include <functional>
 #include <thread>
 
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 #include "raft/types.hpp"
 
 namespace holdfast::server {

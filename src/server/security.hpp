@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/access.hpp"
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 #include "server/net/transport.hpp"
 
 namespace holdfast::server {

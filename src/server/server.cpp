@@ -8,15 +8,15 @@
 #include <utility>
 
 #include "base/prng.hpp"
-#include "kv/machine/scripts.hpp"
 #include "kv/machine/self_test.hpp"
-#include "node/recovery.hpp"
+#include "kv/state/scripts.hpp"
+#include "node/lifecycle/recovery.hpp"
 #include "server/cgroup.hpp"
-#include "server/entry_watch.hpp"
+#include "server/entry_monitor.hpp"
 #include "server/heap.hpp"
 #include "server/join.hpp"
 #include "server/machine.hpp"
-#include "server/monitoring/hangup_watch.hpp"
+#include "server/monitoring/hangup_thread.hpp"
 #include "server/monitoring/http_port.hpp"
 #include "server/net/listener.hpp"
 #include "server/security.hpp"
@@ -46,9 +46,9 @@ void warn_of_memory_limits() {
 }
 
 // Opens --sentinel-listen and --replica-listen, if they are set.
-std::expected<std::vector<Machine::FurtherPort>, std::string> open_further_ports(
+std::expected<std::vector<Machine::ExtraPort>, std::string> open_further_ports(
     EventLoop& loop, const node::Options& options) {
-  std::vector<Machine::FurtherPort> ports;
+  std::vector<Machine::ExtraPort> ports;
   for (const auto& [port, address, flag] :
        {std::tuple(node::Port::kSentinel, options.sentinel_listen, "--sentinel-listen"),
         std::tuple(node::Port::kReplica, options.replica_listen, "--replica-listen")}) {
@@ -80,13 +80,13 @@ void fit_clients_to_open_files(node::Options& options) {
 // A pool opens all its connections at once, for example after a failover. Each unfinished handshake
 // takes a file, so the limit is raised only if the process may open that many more.
 void allow_bursts(const node::Options& options, std::optional<Security>& clients,
-                  std::vector<Machine::FurtherPort>& further_ports) {
+                  std::vector<Machine::ExtraPort>& further_ports) {
   constexpr std::size_t kHandshakesMax = 2048;
   const std::size_t files = (options.sentinel_listen ? 2 : 1) * options.max_clients +
                             (1 + further_ports.size()) * kHandshakesMax;
   if (!clients || make_room_for_clients(files) < files) return;
   clients->handshakes_max = kHandshakesMax;
-  for (Machine::FurtherPort& further : further_ports) {
+  for (Machine::ExtraPort& further : further_ports) {
     if (further.security) further.security->handshakes_max = kHandshakesMax;
   }
 }
@@ -261,11 +261,11 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
   spdlog::info("Holdfast node {}, data in {}", options.id.value(), options.data);
   if (!passes_self_test()) return Exit::kFailed;
   prepare_memory(options);
-  const EntryWatch entry_watch([](const std::string& line) { spdlog::info("{}", line); });
-  options.replica.entry_in_execution = &EntryWatch::entry();
+  const EntryMonitor entry_watch([](const std::string& line) { spdlog::info("{}", line); });
+  options.replica.entry_in_execution = &EntryMonitor::entry();
   Monitoring monitoring(options);
   if (const auto code = open_http_port(options, monitoring.http)) return *code;
-  const HangupWatch hangups(std::bind_front(reload, changer_of(options, monitoring.mailbox)));
+  const HangupThread hangups(std::bind_front(reload, changer_of(options, monitoring.mailbox)));
   const std::vector<Address> given = options.join;
   for (bool joins_again = false;; joins_again = true) {
     Rejoin rejoin;

@@ -2,14 +2,14 @@
 
 #include <functional>
 
-#include "node/exit.hpp"
-#include "node/options.hpp"
+#include "node/core/exit.hpp"
+#include "node/core/options.hpp"
 
 namespace holdfast::server {
 
 // Changes a running server's options by a function, which is called later on the node's thread.
 using ChangeOptions = std::function<void(std::function<void(node::Options&)>)>;
-// Is called for each SIGHUP, on a thread of its own; see HangupWatch::block_signal().
+// Is called for each SIGHUP, on a thread of its own; see HangupThread::block_signal().
 using ReloadSettings = std::function<void(const ChangeOptions&)>;
 
 // Runs a server: opens the data folder, recovers the state, and serves until SIGTERM or SIGINT. If

@@ -27,7 +27,7 @@ std::optional<raft::Membership> parse_members(std::string_view text, std::uint64
 }
 
 // The first byte of a command's payload is the version of its header. The value 1 makes the state
-// machine execute the entry as the first release did; see kv/machine/first_release.hpp.
+// machine execute the entry as the first release did; see kv/compat/first_release.hpp.
 std::optional<Payload> as_first_release(const Payload& commands) {
   constexpr char kWritten = 2, kOfFirstRelease = 1;
   std::string bytes(commands.view());

@@ -137,7 +137,7 @@ struct CacheReport {
 // The following messages concern neither the log nor the state. They are sent to every member whose
 // hello names version 5 of the rules or a newer one, whichever rules are in force.
 
-// The sender's own state, which it tells all members several times a second; see node::Presence.
+// The sender's own state, which it tells all members several times a second; see node::PeerMonitor.
 // Newer versions of Holdfast may add fields at the end, which older ones ignore.
 struct Report {
   Index applied;

@@ -17,7 +17,7 @@ struct ConnectionParts : testing::Test {
 
   FakeNode node;
   Settings settings;
-  Conversation c{settings, node.services, Instant()};
+  ConnectionContext c{settings, node.services, Instant()};
 };
 
 TEST_F(ConnectionParts, BlockedCommandFindsNothing_WaitsAndEndsWithItsTimeout) {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "frontend/node.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::frontend {
 namespace {

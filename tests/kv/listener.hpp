@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/store/notifier.hpp"
 
 namespace holdfast::kv {

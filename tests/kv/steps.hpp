@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 // For tests of transactions and scripts that meet limits.
 

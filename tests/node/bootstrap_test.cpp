@@ -1,4 +1,4 @@
-#include "node/bootstrap.hpp"
+#include "node/lifecycle/bootstrap.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

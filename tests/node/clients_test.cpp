@@ -1,4 +1,4 @@
-#include "node/clients.hpp"
+#include "node/clients/clients.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "frontend/node.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::node {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "frontend/node.hpp"
-#include "node/clients.hpp"
-#include "node/context.hpp"
+#include "node/clients/clients.hpp"
+#include "node/core/context.hpp"
 
 namespace holdfast::node {
 

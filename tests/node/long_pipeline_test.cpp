@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "frontend/node.hpp"
-#include "node/clients.hpp"
+#include "node/clients/clients.hpp"
 
 namespace holdfast::node {
 namespace {

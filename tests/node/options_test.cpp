@@ -1,4 +1,4 @@
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

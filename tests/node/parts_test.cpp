@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/birth.hpp"
 #include "node/empty_node.hpp"
+#include "node/lifecycle/cluster_founder.hpp"
 #include "node/services.hpp"
 
 namespace holdfast::node {
@@ -26,7 +26,7 @@ struct FirstNode : EmptyNode {
 
   Shutdown shutdown{context, clients};
   Identity identity{context, shutdown, start};
-  Birth birth{context, identity, start};
+  ClusterFounder birth{context, identity, start};
 };
 
 // A client that never reads its replies, or one that reads them at once.
@@ -44,7 +44,7 @@ struct RecordingStream final : ClientStream {
   bool reads = true;
 };
 
-TEST(Birth, NodeIsMissing_WaitsAndSaysSoOnce) {
+TEST(ClusterFounder, NodeIsMissing_WaitsAndSaysSoOnce) {
   FirstNode node(1, 2);
   node.birth.maybe_begin_cluster();
   node.birth.maybe_begin_cluster();
@@ -52,7 +52,7 @@ TEST(Birth, NodeIsMissing_WaitsAndSaysSoOnce) {
   EXPECT_THAT(node.environment.lines, ElementsAre(HasSubstr("Missing: 2 at node2:7000")));
 }
 
-TEST(Birth, AllNodesAreConnected_OnlyTheFirstBegins) {
+TEST(ClusterFounder, AllNodesAreConnected_OnlyTheFirstBegins) {
   FirstNode one(1, 2);
   FirstNode two(2, 2);
   one.meet(two);
@@ -63,7 +63,7 @@ TEST(Birth, AllNodesAreConnected_OnlyTheFirstBegins) {
   EXPECT_EQ(two.cluster(), 0U);
 }
 
-TEST(Birth, SingleNodeThatMayHaveHadMembers_GivesThemTimeToConnect) {
+TEST(ClusterFounder, SingleNodeThatMayHaveHadMembers_GivesThemTimeToConnect) {
   FirstNode node;
   node.options.id_is_given = true;
   node.birth.maybe_begin_cluster();
@@ -153,9 +153,9 @@ TEST(Delivery, NoLeaderForTooLong_WaitingClientGetsAnError) {
 TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
   FirstNode node;
   Delivery delivery(node.context, node.fake.shared, node.clients);
-  OneServer one_server(node.context, node.fake.shared, node.settings, node.fake.services);
-  Vitals vitals(node.context, node.shutdown, node.settings, node.fake.services);
-  Services services(node.context, node.clients, delivery, node.shutdown, one_server, vitals,
+  CrossNodeClients cross_node(node.context, node.fake.shared, node.settings, node.fake.services);
+  HealthCollector health(node.context, node.shutdown, node.settings, node.fake.services);
+  Services services(node.context, node.clients, delivery, node.shutdown, cross_node, health,
                     node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());
   EXPECT_TRUE(services.cut_peers({}).is_error());

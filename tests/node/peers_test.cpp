@@ -1,4 +1,4 @@
-#include "node/peers.hpp"
+#include "node/core/peers.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 #include "replica/test_cluster.hpp"
 
 namespace holdfast::replica {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "replica/snapshot_sent.hpp"
 
 namespace holdfast::replica {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::replica {
 namespace {

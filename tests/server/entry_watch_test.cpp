@@ -1,4 +1,4 @@
-#include "server/entry_watch.hpp"
+#include "server/entry_monitor.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -47,11 +47,11 @@ TEST(CostlyEntries, EntryTakesASecond_IsReported) {
 
 // Runs `execute` as log entry 7.
 void execute_watched(const std::function<void()>& execute) {
-  const EntryWatch watch([](const std::string& line) {
+  const EntryMonitor watch([](const std::string& line) {
     std::cerr << line << "\n";
     static_cast<void>(std::raise(SIGKILL));
   });
-  EntryWatch::entry() = 7;
+  EntryMonitor::entry() = 7;
   execute();
 }
 
@@ -66,7 +66,7 @@ TEST(EntryWatchDeathTest, InvalidMemoryAccess_LastLineNamesTheEntry) {
 }
 
 TEST(EntryWatchDeathTest, AllocationFails_LastLineNamesTheEntry) {
-  EXPECT_EXIT(execute_watched([] { EntryWatch::exit_if_executing(std::bad_alloc()); }),
+  EXPECT_EXIT(execute_watched([] { EntryMonitor::exit_if_executing(std::bad_alloc()); }),
               testing::ExitedWithCode(1), "out of memory. while it executes log entry 7");
 }
 

@@ -1,4 +1,4 @@
-#include "tls/certificate_watch.hpp"
+#include "tls/certificate_reloader.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -51,7 +51,7 @@ class OwnCertificate : public testing::Test {
   const CustomCertificate middle_{{.name = "middle", .last_day = 500, .is_authority = true},
                                   &root_};
   const CustomCertificate good_{{}, &middle_};
-  std::optional<CertificateWatch> watch_;
+  std::optional<CertificateReloader> watch_;
 };
 
 TEST_F(OwnCertificate, NearingItsEnd_IsReportedOnceADayAndAgainWhenItHasExpired) {
@@ -116,7 +116,7 @@ TEST_F(OwnCertificate, OtherHost_IsOnlyAWarning) {
   start({.host = "store.example"});
   const auto notices = watch_->check(wall_time_now());
   ASSERT_EQ(notices.size(), 1);
-  EXPECT_EQ(notices.front().level, CertificateWatch::Notice::Level::kWarning);
+  EXPECT_EQ(notices.front().level, CertificateReloader::Notice::Level::kWarning);
   EXPECT_THAT(notices.front().text, HasSubstr("store.example"));
 }
 

@@ -13,7 +13,7 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
 #include "frontend/text.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {

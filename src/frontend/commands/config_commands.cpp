@@ -8,7 +8,7 @@
 #include "frontend/text.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/memory_amount.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::frontend {
 namespace {

@@ -11,7 +11,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "kv/machine/subscribers.hpp"
+#include "kv/state/subscribers.hpp"
 
 namespace holdfast::frontend {
 

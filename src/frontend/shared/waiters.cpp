@@ -75,7 +75,7 @@ std::vector<std::uint64_t> Waiters::take_expired(Instant now) {
 bool Waiters::has_idle(const std::vector<kv::Awaited>& awaited) const {
   return std::ranges::any_of(awaited, [&](const kv::Awaited& key) {
     const auto queue = queues_.find(key);
-    return (queue != queues_.end() && !queue->second.idle.empty()) || rivals_.wait_for(key);
+    return (queue != queues_.end() && !queue->second.idle.empty()) || remote_.wait_for(key);
   });
 }
 
@@ -103,13 +103,13 @@ Waiters::KeyCounts Waiters::count_keys() const {
   return counts;
 }
 
-void Waiters::set_rivals(NodeId node, const kv::Awaited& awaited, Rivals::Places places) {
+void Waiters::set_remote(NodeId node, const kv::Awaited& awaited, RemoteWaiters::Places places) {
   for (const std::uint64_t place : places) last_place_ = std::max(last_place_, place);
-  if (rivals_.set(node, awaited, std::move(places))) look_again(awaited);
+  if (remote_.set(node, awaited, std::move(places))) look_again(awaited);
 }
 
-void Waiters::forget_rivals(NodeId node) {
-  for (const kv::Awaited& awaited : rivals_.awaited_at(node)) set_rivals(node, awaited, {});
+void Waiters::forget_remote(NodeId node) {
+  for (const kv::Awaited& awaited : remote_.awaited_at(node)) set_remote(node, awaited, {});
 }
 
 std::set<kv::Awaited> Waiters::contested_keys() const {
@@ -120,11 +120,11 @@ std::set<kv::Awaited> Waiters::contested_keys() const {
   return keys;
 }
 
-Rivals::Places Waiters::first_places(const kv::Awaited& awaited) const {
+RemoteWaiters::Places Waiters::first_places(const kv::Awaited& awaited) const {
   const auto found = queues_.find(awaited);
   if (found == queues_.end()) return {};
   const Queue& queue = found->second;
-  Rivals::Places places;
+  RemoteWaiters::Places places;
   for (const std::uint64_t place : queue.trying | std::views::take(kPlacesToldMax)) {
     places.push_back(place);
   }

@@ -12,7 +12,7 @@
 
 #include "base/planted.hpp"
 #include "base/time.hpp"
-#include "frontend/shared/rivals.hpp"
+#include "frontend/shared/remote_waiters.hpp"
 #include "kv/commands/waiting.hpp"
 
 namespace holdfast::frontend {
@@ -25,8 +25,8 @@ namespace holdfast::frontend {
 //
 // Places order the clients of all nodes, as the tickets in Lamport's bakery algorithm do: a new one
 // is higher than all that this node has heard of, and ends with the node's id. An element is left
-// to the clients with earlier places at other nodes (Rivals). Otherwise the leader's clients would
-// get every element, because the leader sees it first.
+// to the clients with earlier places at other nodes (RemoteWaiters). Otherwise the leader's clients
+// would get every element, because the leader sees it first.
 //
 // Nothing here takes time while no awaited key changes.
 class Waiters {
@@ -55,17 +55,17 @@ class Waiters {
     return deadlines_.empty() ? Instant::max() : deadlines_.begin()->first;
   }
   // When take_ready() must be called even if no key changes; Instant::max() if never.
-  Instant yielding_ends_at() const { return rivals_.next_deadline(); }
+  Instant yielding_ends_at() const { return remote_.next_deadline(); }
 
   // For node::WaiterExchange. Keys are contested if one client takes from the others.
-  void set_rivals(NodeId node, const kv::Awaited& awaited, Rivals::Places places);
-  void forget_rivals(NodeId node);
-  bool has_rivals() const { return !rivals_.empty(); }
+  void set_remote(NodeId node, const kv::Awaited& awaited, RemoteWaiters::Places places);
+  void forget_remote(NodeId node);
+  bool has_remote() const { return !remote_.empty(); }
   std::set<kv::Awaited> contested_keys() const;
   // The contested keys that have changed, or whose clients have, since the last call.
   std::set<kv::Awaited> take_news() { return std::exchange(news_, {}); }
   bool has_news() const { return !news_.empty(); }
-  Rivals::Places first_places(const kv::Awaited& awaited) const;
+  RemoteWaiters::Places first_places(const kv::Awaited& awaited) const;
 
   // Whether a client that came now would have to wait behind others.
   bool has_idle(const std::vector<kv::Awaited>& awaited) const;
@@ -116,7 +116,7 @@ class Waiters {
   Queues queues_;
   std::vector<Queues::iterator> changed_;
   NodeId node_;
-  Rivals rivals_;
+  RemoteWaiters remote_;
   std::set<kv::Awaited> news_;
 };
 
@@ -125,22 +125,22 @@ class Waiters {
 // takes something from one key only. When it has finished, all of them count as changed.
 template <class Available>
 std::vector<std::uint64_t> Waiters::take_ready(Instant now, const Available& available) {
-  for (const kv::Awaited& awaited : rivals_.take_overdue(now)) look_again(awaited);
+  for (const kv::Awaited& awaited : remote_.take_overdue(now)) look_again(awaited);
   std::vector<std::uint64_t> ready(without_keys_.begin(), without_keys_.end());
   for (const Queues::iterator at : std::exchange(changed_, {})) {
     Queue& queue = at->second;
     queue.is_changed = false;
     const std::uint64_t wanted = queue.idle.empty() ? 0 : available(at->first);
     const auto has_next = [&] { return queue.trying.size() < wanted && !queue.idle.empty(); };
-    const auto rivals_ahead = [&] {
+    const auto remote_ahead = [&] {
       return planted(Bug::kRivalsIgnored) ? 0
-                                          : rivals_.ahead_of(at->first, queue.idle.begin()->first);
+                                          : remote_.ahead_of(at->first, queue.idle.begin()->first);
     };
-    while (has_next() && queue.trying.size() + rivals_ahead() < wanted) {
+    while (has_next() && queue.trying.size() + remote_ahead() < wanted) {
       ready.push_back(queue.idle.begin()->second);
       begin_to_try(waiters_.at(ready.back()));
     }
-    rivals_.set_yielding(now, at->first, has_next());
+    remote_.set_yielding(now, at->first, has_next());
     if (queue.idle.empty() && queue.trying.empty()) queues_.erase(at);
   }
   return ready;

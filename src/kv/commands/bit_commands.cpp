@@ -316,12 +316,13 @@ std::uint64_t bytes_in_range(std::uint64_t size, Args range) {
 // `kRangeAt` is the position of the range's start.
 template <std::size_t kRangeAt>
 constexpr Work kOnBytesInRange{
-    .on_data = work_of_values, .in_step = [](const Sizing& call, std::uint64_t bytes) {
+    .on_data = work_of_values, .as_part = [](const EstimatedCall& call, std::uint64_t bytes) {
       return bytes_in_range(bytes, call.args.subspan(kRangeAt)) / kCopiedBytesInUnit;
     }};
-constexpr Work kOnCombinedBytes{
-    .on_data = work_of_values,
-    .in_step = [](const Sizing&, std::uint64_t bytes) { return bytes / kCopiedBytesInUnit; }};
+constexpr Work kOnCombinedBytes{.on_data = work_of_values,
+                                .as_part = [](const EstimatedCall&, std::uint64_t bytes) {
+                                  return bytes / kCopiedBytesInUnit;
+                                }};
 
 }  // namespace
 

@@ -93,7 +93,7 @@ Reply do_restore(Execution& execution, Args args) {
 }
 
 // The payload may be compressed. RESTORE has a limit and an error of its own.
-std::uint64_t work_of_payload(const Sizing& call) {
+std::uint64_t work_of_payload(const EstimatedCall& call) {
   const std::uint64_t work = unpacked_size(call.args[3]);
   return call.rules < kRulesBeyondStrings ? work : std::min(work, kWorkMax);
 }

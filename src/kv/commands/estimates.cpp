@@ -11,7 +11,7 @@ namespace holdfast::kv {
 namespace {
 
 // The sizes of the keys that a command combines.
-std::vector<std::uint64_t> sizes_of_sources(const Sizing& call) {
+std::vector<std::uint64_t> sizes_of_sources(const EstimatedCall& call) {
   std::vector<std::uint64_t> sizes;
   for_each_key(call.row.keys, call.args, [&](std::size_t at) {
     if (at > 1 || !call.row.is_write()) sizes.push_back(elements_at(call.keyspace, call.args[at]));
@@ -44,7 +44,7 @@ std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key) {
                                         : kVisitWork * count_in(entry->content());
 }
 
-std::uint64_t work_of_values(const Sizing& call) {
+std::uint64_t work_of_values(const EstimatedCall& call) {
   std::uint64_t sum = 0;
   for (const std::string_view key : call.args.subspan(1)) sum += work_of_value(call.keyspace, key);
   return sum;
@@ -61,7 +61,7 @@ std::uint64_t scan_count(Args words) {
 }
 
 // Each byte of a key is compared with 64 bytes of the pattern at a time; see Glob.
-std::uint64_t work_of_keys(const Sizing& call, std::uint64_t fixed, std::uint64_t count) {
+std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count) {
   const std::uint64_t keys = call.keyspace.size(), bytes = call.keyspace.key_bytes();
   if (call.rules < kRulesBeyondStrings)
     return kAllSlotsWork + kVisitWork * keys + kCompareWork * bytes;
@@ -71,7 +71,7 @@ std::uint64_t work_of_keys(const Sizing& call, std::uint64_t fixed, std::uint64_
 }
 
 // With a negative count, an element may be picked any number of times.
-std::uint64_t count_picks(const Sizing& call) {
+std::uint64_t count_picks(const EstimatedCall& call) {
   const Args words = call.args;
   const std::int64_t count = words.size() > 2 ? parse_integer(words[2]).value_or(0) : 0;
   const bool is_out_of_range = count < -(INT64_MAX / 2);  // the command has its own error for it
@@ -81,18 +81,18 @@ std::uint64_t count_picks(const Sizing& call) {
   return std::min(static_cast<std::uint64_t>(std::abs(count)), count < 0 ? kWorkMax : size);
 }
 
-std::uint64_t work_of_intersection(const Sizing& call) {
+std::uint64_t work_of_intersection(const EstimatedCall& call) {
   const auto sizes = sizes_of_sources(call);
   return sizes.empty() ? 0 : kFindWork * sizes.size() * std::ranges::min(sizes);
 }
 
-std::uint64_t work_of_difference(const Sizing& call) {
+std::uint64_t work_of_difference(const EstimatedCall& call) {
   const auto sizes = sizes_of_sources(call);
   return sizes.empty() ? 0 : kFindWork * sizes.size() * sizes[0];
 }
 
 // To add members to a set takes no work for those that it has, unless their scores change.
-std::uint64_t work_of_union(const Sizing& call, Type result) {
+std::uint64_t work_of_union(const EstimatedCall& call, Type result) {
   const Args words = call.args;
   bool extends_destination = false;
   for_each_key(call.row.keys, words, [&](std::size_t at) {
@@ -115,7 +115,7 @@ std::uint64_t limited_by(Args words, std::size_t at, std::uint64_t size) {
 
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words) {
-  const Sizing call{command, keyspace, words, rules};
+  const EstimatedCall call{command, keyspace, words, rules};
   if (rules < kRulesBeyondStrings && command.has(flag::kMovesValue)) return work_of_values(call);
   return command.work.on_data == nullptr ? 0 : command.work.on_data(call);
 }
@@ -144,8 +144,8 @@ PartWork work_of_part(const Command& command, const Keyspace& keyspace, Args wor
   std::uint64_t work = writes ? kWriteWork + kWrittenWordWork * words.size() : kReadWork;
   for (const std::string_view word : words) work += word.size() / kCopiedBytesInUnit;
   std::uint64_t on_data = work_of(command, keyspace, kRulesAtRealSize, words);
-  if (command.work.in_step != nullptr) {
-    on_data = command.work.in_step({command, keyspace, words, kRulesAtRealSize}, on_data);
+  if (command.work.as_part != nullptr) {
+    on_data = command.work.as_part({command, keyspace, words, kRulesAtRealSize}, on_data);
   }
   return {work + work_to_descend(command, keyspace, words), on_data};
 }

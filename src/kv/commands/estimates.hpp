@@ -36,32 +36,35 @@ std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, 
 // The size of a collection, in which long elements count as several.
 std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key);
-std::uint64_t work_of_values(const Sizing& call);  // of all arguments, as if they were keys
+std::uint64_t work_of_values(const EstimatedCall& call);  // of all arguments, as if they were keys
 // The option COUNT of SCAN and similar commands.
 std::uint64_t scan_count(Args words);
 // The work to look at so many keys, and to compare them with a pattern among the arguments.
-std::uint64_t work_of_keys(const Sizing& call, std::uint64_t fixed, std::uint64_t count);
+std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count);
 // The elements that a command picks whose second argument is their number.
-std::uint64_t count_picks(const Sizing& call);
+std::uint64_t count_picks(const EstimatedCall& call);
 // These are for commands that combine sets or sorted sets. `result` is the type that they store.
-std::uint64_t work_of_intersection(const Sizing& call);
-std::uint64_t work_of_difference(const Sizing& call);
-std::uint64_t work_of_union(const Sizing& call, Type result);
+std::uint64_t work_of_intersection(const EstimatedCall& call);
+std::uint64_t work_of_difference(const EstimatedCall& call);
+std::uint64_t work_of_union(const EstimatedCall& call, Type result);
 
 inline constexpr Work kOnValues{work_of_values,
-                                [](const Sizing&, std::uint64_t size) { return size; }};
+                                [](const EstimatedCall&, std::uint64_t size) { return size; }};
 inline constexpr Work kOnIntersection{work_of_intersection};
 inline constexpr Work kOnDifference{work_of_difference};
 template <Type kResult>
-inline constexpr Work kOnUnion{[](const Sizing& call) { return work_of_union(call, kResult); }};
+inline constexpr Work kOnUnion{
+    [](const EstimatedCall& call) { return work_of_union(call, kResult); }};
 inline constexpr Work kOnScannedPart{
-    [](const Sizing& call) {
+    [](const EstimatedCall& call) {
       return kVisitWork * std::min(scan_count(call.args), elements_at(call.keyspace, call.args[1]));
     },
-    [](const Sizing& call, std::uint64_t size) { return std::min(size, scan_count(call.args)); }};
+    [](const EstimatedCall& call, std::uint64_t size) {
+      return std::min(size, scan_count(call.args));
+    }};
 inline constexpr Work kOnRandomPicks{
-    .on_data = [](const Sizing& call) { return kInsertWork * count_picks(call); },
-    .replied = [](const Sizing& call, std::uint64_t) { return count_picks(call); },
+    .on_data = [](const EstimatedCall& call) { return kInsertWork * count_picks(call); },
+    .replied = [](const EstimatedCall& call, std::uint64_t) { return count_picks(call); },
     .fills_memory = true};
 
 // For Work::replied: the argument `at` limits the reply, unless it is zero or negative.

@@ -7,7 +7,7 @@
 #include "kv/core/call.hpp"
 #include "kv/core/common_replies.hpp"
 #include "kv/core/import_state.hpp"
-#include "kv/core/step.hpp"
+#include "kv/core/request_budget.hpp"
 #include "kv/store/databases.hpp"
 
 namespace holdfast::kv {
@@ -48,11 +48,11 @@ struct Execution {
   // is what is left for the other commands of the transaction or script.
   std::uint64_t work_left = kWorkMax;
   ScriptLimits limits = {};
-  bool is_of_first_release = false;  // of the log entry; see kv/machine/first_release.hpp
+  bool is_of_first_release = false;  // of the log entry; see kv/compat/first_release.hpp
   // These are set from kRulesAtRealSize on.
   MemoryBudget memory = {};
   const User* user = nullptr;          // who sent the request; null: one who has all rights
-  Step* step = nullptr;                // of the transaction or script that is being executed
+  RequestBudget* budget = nullptr;     // of the transaction or script that is being executed
   bool is_refused_for_memory = false;  // the outcome of the last execute_request()
   // These two are set by a command for the rest of its request. With the first one, an error ends
   // and undoes a transaction. The second one becomes `import` if the transaction is committed.
@@ -77,7 +77,7 @@ struct Reading {
   std::uint32_t database;
   ScriptLimits limits;
   ReadContext context;
-  Step* step = nullptr;  // as in Execution
+  RequestBudget* budget = nullptr;  // as in Execution
 };
 inline Reading reading_of(const Execution& execution, const ReadContext& context) {
   return {.databases = execution.databases,
@@ -91,12 +91,12 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
           .database = execution.database,
           .limits = execution.limits,
           .context = context,
-          .step = execution.step};
+          .budget = execution.budget};
 }
 
 // Must be called if --max-value-bytes refuses a string that Redis accepts by default.
 inline void stop_for_value_size(const Execution& execution) {
-  if (execution.step != nullptr) execution.step->stop(Limit::kValueSize);
+  if (execution.budget != nullptr) execution.budget->stop(Limit::kValueSize);
 }
 // `size` is needed only if it may be above the limit of Redis.
 inline Reply too_long(const Execution& execution, std::uint64_t size = 0) {

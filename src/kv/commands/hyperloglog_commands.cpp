@@ -93,7 +93,7 @@ Reply do_pfmerge(Execution& execution, Args args) {
 constexpr std::uint64_t kRegisterByteWork = 3;
 constexpr Work kOnRegisters{
     .on_data = work_of_values,
-    .in_step = [](const Sizing&, std::uint64_t bytes) { return kRegisterByteWork * bytes; }};
+    .as_part = [](const EstimatedCall&, std::uint64_t bytes) { return kRegisterByteWork * bytes; }};
 
 }  // namespace
 

@@ -251,7 +251,7 @@ Reply do_import_xnack(Execution& execution, Args args) {
   return size_reply(released);
 }
 
-std::uint64_t work_of_restored_values(const Sizing& call) {
+std::uint64_t work_of_restored_values(const EstimatedCall& call) {
   std::uint64_t work = 0;
   for (std::size_t at = 5; at < call.args.size(); at += 3) {
     work += std::min(unpacked_size(call.args[at]), kWorkMax);
@@ -259,7 +259,7 @@ std::uint64_t work_of_restored_values(const Sizing& call) {
   return work;
 }
 
-std::uint64_t work_of_appended_value(const Sizing& call) {
+std::uint64_t work_of_appended_value(const EstimatedCall& call) {
   return std::min(unpacked_size(call.args[4]), kWorkMax);
 }
 

@@ -170,10 +170,10 @@ Reply do_swapdb(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-std::uint64_t work_of_slot(const Sizing& call) {
+std::uint64_t work_of_slot(const EstimatedCall& call) {
   return work_of_keys(call, 0, parse_unsigned<std::uint64_t>(call.args[3]).value_or(0));
 }
-constexpr Work kOnAllSlots{[](const Sizing&) { return kAllSlotsWork; }};
+constexpr Work kOnAllSlots{[](const EstimatedCall&) { return kAllSlotsWork; }};
 
 // Redis reads the number of a database as a 32-bit integer.
 std::optional<std::int64_t> database_number(std::string_view word) {

@@ -134,7 +134,7 @@ Reply do_lcs(const Keyspace& keyspace, Args args) {
 
 // An empty value counts as one byte, because LCS still processes the other value. LCS has a limit
 // and an error of its own.
-std::uint64_t work_of_pairs(const Sizing& call) {
+std::uint64_t work_of_pairs(const EstimatedCall& call) {
   constexpr std::uint64_t kPairWork = 16;
   const std::uint64_t work = kPairWork * (work_of_value(call.keyspace, call.args[1]) + 1) *
                              (work_of_value(call.keyspace, call.args[2]) + 1);

@@ -325,7 +325,7 @@ Reply do_ltrim(Execution& execution, Args args) {
 
 // LINSERT and LREM often find their element near the end at which they begin. So this looks
 // at a part of a long list, which takes little time compared with a search of the whole.
-std::uint64_t work_to_find(const Sizing& call, std::uint64_t /*work*/) {
+std::uint64_t work_to_find(const EstimatedCall& call, std::uint64_t /*work*/) {
   const Args args = call.args;
   constexpr std::uint64_t kShortCount = 256, kPartDivisor = 8, kBytesOfElement = 256;
   const List* list = find_typed<List>(call.keyspace, args[1]).value_or(nullptr);
@@ -342,12 +342,12 @@ std::uint64_t work_to_find(const Sizing& call, std::uint64_t /*work*/) {
   return found ? 2 * kListElementWork * (is_backward ? begin - *found : *found) : all;
 }
 
-std::uint64_t work_to_compare_all(const Sizing& call) {
+std::uint64_t work_to_compare_all(const EstimatedCall& call) {
   return kCompareWork * elements_at(call.keyspace, call.args[1]);
 }
-constexpr Work kOnOneSearch{.on_data = work_to_compare_all, .in_step = work_to_find};
+constexpr Work kOnOneSearch{.on_data = work_to_compare_all, .as_part = work_to_find};
 
-std::uint64_t count_in_range(const Sizing& call, std::uint64_t size) {
+std::uint64_t count_in_range(const EstimatedCall& call, std::uint64_t size) {
   const auto range = resolve_indexes(parse_integer(call.args[2]).value_or(0),
                                      parse_integer(call.args[3]).value_or(0), size);
   return range ? range->count : 0;

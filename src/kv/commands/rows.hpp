@@ -10,7 +10,7 @@
 
 namespace holdfast::kv {
 
-// The rows of one file, in any order. kv/machine/command_table.cpp collects them, and adds the
+// The rows of one file, in any order. kv/request/command_table.cpp collects them, and adds the
 // flags that follow from other columns: kWrite, kReadonly, kBlocking and kMovableKeys.
 struct Rows {
   const Group& group;

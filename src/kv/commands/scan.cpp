@@ -162,15 +162,17 @@ Reply do_scan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
 }
 
 constexpr Work kOnAllKeys{
-    [](const Sizing& call) { return work_of_keys(call, kAllSlotsWork, UINT64_MAX); }};
+    [](const EstimatedCall& call) { return work_of_keys(call, kAllSlotsWork, UINT64_MAX); }};
 // Among many keys, a scan meets few empty slots.
-constexpr Work kOnSomeKeys{
-    .on_data =
-        [](const Sizing& call) { return work_of_keys(call, kSlotCount, scan_count(call.args)); },
-    .in_step =
-        [](const Sizing& call, std::uint64_t work) {
-          return call.keyspace.size() > kSlotCount ? work - kSlotCount : work;
-        }};
+constexpr Work kOnSomeKeys{.on_data =
+                               [](const EstimatedCall& call) {
+                                 return work_of_keys(call, kSlotCount, scan_count(call.args));
+                               },
+                           .as_part =
+                               [](const EstimatedCall& call, std::uint64_t work) {
+                                 return call.keyspace.size() > kSlotCount ? work - kSlotCount
+                                                                          : work;
+                               }};
 
 }  // namespace
 

@@ -240,7 +240,7 @@ Reply do_sort_ro(const Keyspace& keyspace, std::uint32_t rules, Args args) {
 }
 
 // A pattern adds a look-up for each element, and a long pattern counts as several.
-std::uint64_t work_of_sort(const Sizing& call) {
+std::uint64_t work_of_sort(const EstimatedCall& call) {
   const Args args = call.args;
   const auto options = parse_sort_options(args.subspan(2), true);
   const Entry* entry = call.keyspace.find(args[1]);

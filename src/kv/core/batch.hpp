@@ -99,7 +99,7 @@ struct EntryHeader {
 };
 inline constexpr std::size_t kEntryHeaderBytes = 17;
 // The version in the header of an entry that the first release has written; see
-// kv/machine/first_release.hpp. The layout is that of version 2.
+// kv/compat/first_release.hpp. The layout is that of version 2.
 inline constexpr std::uint8_t kEntryOfFirstRelease = 1;
 void put_entry_header(const EntryHeader& header, Writer& out);
 std::optional<EntryHeader> get_entry_header(Reader& in);

@@ -119,7 +119,7 @@ using ScriptHandler = Reply (*)(const Reading& reading, Execution* execution, Ar
 // Dispatch, rights, limits, COMMAND and docs/commands.md are all made from these rows.
 struct Command {
   // In lower case. A subcommand is "container|subcommand". Names that begin with '|' belong to
-  // internal commands, which only nodes can send; see kv/machine/transaction.hpp.
+  // internal commands, which only nodes can send; see kv/request/transaction.hpp.
   std::string_view name;
   int arity = 0;  // number of words with the name; negative: at least as many
   Flags flags = 0;

@@ -10,7 +10,7 @@ namespace holdfast::kv {
 
 // Says whether the cluster follows a Redis server, and how far it has got. While an import is
 // active, only its steps may write, and nothing expires: the source sends a DEL for each key that
-// expires there. See kv/machine/import_commands.cpp.
+// expires there. See kv/request/import_commands.cpp.
 struct ImportState {
   // Snapshots contain these numbers, and 4 for kNone after an import that the cluster remembers.
   enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched };

@@ -26,7 +26,7 @@ inline constexpr std::uint64_t kShortReadWorkMax = kWorkMax / 2048;
 inline constexpr std::uint64_t kLongReadWorkMax = 8 * kWorkMax;
 
 // A call whose work is to be estimated. REQUIRES: `args` match the command's arity.
-struct Sizing {
+struct EstimatedCall {
   const Command& row;
   const Keyspace& keyspace;
   Args args;
@@ -37,12 +37,12 @@ struct Sizing {
 // functions if it can't take long while its arguments are short.
 struct Work {
   // The work on data besides its arguments and its reply.
-  std::uint64_t (*on_data)(const Sizing& call) = nullptr;
+  std::uint64_t (*on_data)(const EstimatedCall& call) = nullptr;
   // At most how many elements its reply has, if its collections have `size`. No rule depends on it.
-  std::uint64_t (*replied)(const Sizing& call, std::uint64_t size) = nullptr;
+  std::uint64_t (*replied)(const EstimatedCall& call, std::uint64_t size) = nullptr;
   // Corrects the result of on_data() for a transaction or script. These add up the work of many
   // commands, while on_data() only has to keep one command from taking seconds.
-  std::uint64_t (*in_step)(const Sizing& call, std::uint64_t work) = nullptr;
+  std::uint64_t (*as_part)(const EstimatedCall& call, std::uint64_t work) = nullptr;
   bool fills_memory = false;  // even a tiny collection can give a huge reply
 
   constexpr bool may_be_long() const { return on_data != nullptr || replied != nullptr; }

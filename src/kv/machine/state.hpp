@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/machine/eviction.hpp"
-#include "kv/machine/request.hpp"
-#include "kv/machine/sessions.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "kv/request/request.hpp"
+#include "kv/state/eviction.hpp"
+#include "kv/state/sessions.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
@@ -76,7 +76,7 @@ struct State {
     std::uint64_t draws = 0;  // see Execution
   };
   std::optional<Pause> pause;
-  bool entry_is_of_first_release = false;  // see kv/machine/first_release.hpp
+  bool entry_is_of_first_release = false;  // see kv/compat/first_release.hpp
   Index index_before;                      // of the entry before it
   std::uint32_t rules = kFirstRules;       // the rules in force; see kRules
   // A chain of checksums: each entry's is seeded with the one before. At a checkpoint the chain

@@ -9,10 +9,10 @@
 #include "base/overload.hpp"
 #include "base/planted.hpp"
 #include "kv/commands/estimates.hpp"
-#include "kv/machine/first_release.hpp"
-#include "kv/machine/rights.hpp"
+#include "kv/compat/first_release.hpp"
 #include "kv/machine/state.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/rights.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -11,9 +11,9 @@
 #include "kv/commands/waiting.hpp"
 #include "kv/core/import_state.hpp"
 #include "kv/core/request_limits.hpp"
-#include "kv/machine/command_table.hpp"
-#include "kv/machine/detached_read.hpp"
-#include "kv/machine/subscribers.hpp"
+#include "kv/request/command_table.hpp"
+#include "kv/request/detached_read.hpp"
+#include "kv/state/subscribers.hpp"
 #include "kv/store/apply_events.hpp"
 #include "kv/store/session.hpp"
 

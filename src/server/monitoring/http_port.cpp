@@ -38,8 +38,8 @@ bool is_direct(const std::string& host_header) {
   return !error || host == "localhost";
 }
 
-HttpResponse slowlog_response(const node::SlowCommands& commands) {
-  using enum node::SlowCommands::Verdict;
+HttpResponse slowlog_response(const node::SlowlogView& commands) {
+  using enum node::SlowlogView::Verdict;
   switch (commands.verdict) {
     case kAllowed:
       return {200, slowlog_json(commands.entries), kJsonType};
@@ -151,12 +151,12 @@ void HttpPort::slowlog(const HttpRequest& request, HttpServer::Respond respond) 
   if (sampler_.newest() == nullptr) return respond({503, std::string(kStarting) + "\n"});
   if (slowlog_requests_ >= kSlowlogRequestsMax) return respond({503, "too many requests wait\n"});
   ++slowlog_requests_;
-  const node::Visitor visitor{.address = request.address,
-                              .credentials = basic_credentials(request.authorization),
-                              .certificate_name = request.certificate_name,
-                              .needs_password = !request.is_encrypted && !is_direct(request.host)};
+  const node::HttpUser visitor{.address = request.address,
+                               .credentials = basic_credentials(request.authorization),
+                               .certificate_name = request.certificate_name,
+                               .needs_password = !request.is_encrypted && !is_direct(request.host)};
   mailbox_.post([this, visitor, respond = std::move(respond)](node::Node& node) {
-    node::SlowCommands commands = node.slow_commands(visitor);
+    node::SlowlogView commands = node.slow_commands(visitor);
     const auto timer = std::make_shared<asio::steady_timer>(io_, commands.delay);
     timer->async_wait([this, timer, respond, commands = std::move(commands)](const ErrorCode&) {
       --slowlog_requests_;

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 
 namespace holdfast::server {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "node/environment.hpp"
+#include "node/core/environment.hpp"
 #include "server/net/client_socket.hpp"
 #include "server/net/event_loop.hpp"
 
@@ -73,7 +73,7 @@ class ClientSession final : public node::ClientStream,
   Events* client_ = nullptr;
   State state_ = State::kOpen;
   bool is_reading_ = true;
-  std::optional<Poller::Watch> watch_;  // until the socket is closed
+  std::optional<Poller::Registration> watch_;  // until the socket is closed
   std::string unsent_;
   std::size_t sent_ = 0;  // bytes of unsent_
   std::optional<asio::steady_timer> linger_timer_;

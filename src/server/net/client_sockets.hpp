@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "node/clients.hpp"
-#include "node/options.hpp"
+#include "node/clients/clients.hpp"
+#include "node/core/options.hpp"
 #include "server/net/client_sessions.hpp"
 #include "server/net/io_threads.hpp"
 #include "server/net/transport.hpp"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "node/environment.hpp"
+#include "node/core/environment.hpp"
 #include "server/net/io_thread.hpp"
 
 namespace holdfast::server {

@@ -53,7 +53,7 @@ class PeerInbox final : public std::enable_shared_from_this<PeerInbox>, private 
   void write_then(std::string_view bytes, const std::string& reason_to_close);
 
   ClientSocket socket_;
-  std::optional<Poller::Watch> watch_;  // until the socket is closed
+  std::optional<Poller::Registration> watch_;  // until the socket is closed
   NodeId certified_;
   asio::steady_timer hello_timer_;
   Events& events_;

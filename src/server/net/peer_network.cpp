@@ -6,7 +6,7 @@
 #include <ranges>
 #include <utility>
 
-#include "node/options.hpp"
+#include "node/core/options.hpp"
 
 namespace holdfast::server {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "node/environment.hpp"
+#include "node/core/environment.hpp"
 #include "server/net/peer_inbox.hpp"
 #include "server/net/peer_link.hpp"
 #include "server/net/refusal_log.hpp"

@@ -33,7 +33,7 @@ int milliseconds_until(Instant deadline) {
 
 }  // namespace
 
-Poller::Watch::Watch(Poller& poller, int socket, Events& events, Urgency urgency)
+Poller::Registration::Registration(Poller& poller, int socket, Events& events, Urgency urgency)
     : poller_(poller),
       events_(events),
       id_(std::uint64_t{++poller.generation_} << 32 | static_cast<std::uint32_t>(socket)) {
@@ -42,12 +42,12 @@ Poller::Watch::Watch(Poller& poller, int socket, Events& events, Urgency urgency
   poller.watches_[socket_of(id_)] = this;
 }
 
-Poller::Watch::~Watch() {
+Poller::Registration::~Registration() {
   poller_.watches_[socket_of(id_)] = nullptr;
   std::erase(poller_.urgent_, id_);
 }
 
-bool Poller::Watch::set(Interest interest) {
+bool Poller::Registration::set(Interest interest) {
   if (is_registered_ && interest == interest_) return true;
   interest_ = interest;
   epoll_event event{};
@@ -98,7 +98,7 @@ void Poller::report_next() {
 }
 
 void Poller::report_to(std::uint64_t id, bool is_broken) {
-  const Watch* watch = watches_[socket_of(id)];
+  const Registration* watch = watches_[socket_of(id)];
   if (watch != nullptr && watch->id_ == id) watch->events_.ready(is_broken);
 }
 

@@ -37,12 +37,12 @@ class Poller {
 
   // Reports one socket, which must be closed when the object is destroyed. That may happen in any
   // call of Events::ready(). REQUIRES: the poller outlives this object.
-  class Watch {
+  class Registration {
    public:
-    Watch(Poller& poller, int socket, Events& events, Urgency urgency = Urgency::kNormal);
-    ~Watch();
-    Watch(const Watch&) = delete;
-    Watch& operator=(const Watch&) = delete;
+    Registration(Poller& poller, int socket, Events& events, Urgency urgency = Urgency::kNormal);
+    ~Registration();
+    Registration(const Registration&) = delete;
+    Registration& operator=(const Registration&) = delete;
 
     // Returns false if the kernel refuses, for example because it has no memory left.
     [[nodiscard]] bool set(Interest interest);
@@ -72,8 +72,8 @@ class Poller {
   void report_to(std::uint64_t id, bool is_broken);
 
   storage::Descriptor epoll_;
-  std::vector<Watch*> watches_;        // by socket
-  std::vector<std::uint64_t> urgent_;  // ids
+  std::vector<Registration*> watches_;  // by socket
+  std::vector<std::uint64_t> urgent_;   // ids
   std::uint32_t generation_ = 0;
   bool is_crowded_ = false;            // the last call of epoll_wait() has filled ready_
   std::span<epoll_event> unreported_;  // the events in ready_ that were not reported yet

@@ -13,7 +13,7 @@
 #include "server/net/handshake.hpp"
 #include "server/net/listener.hpp"
 #include "server/net/refusal_log.hpp"
-#include "tls/certificate_watch.hpp"
+#include "tls/certificate_reloader.hpp"
 
 namespace holdfast::server {
 
@@ -43,8 +43,8 @@ std::string host_of(const std::string& address) {
   return address.substr(0, address.rfind(':'));
 }
 
-spdlog::level::level_enum log_level_of(const tls::CertificateWatch::Notice& notice) {
-  using Level = tls::CertificateWatch::Notice::Level;
+spdlog::level::level_enum log_level_of(const tls::CertificateReloader::Notice& notice) {
+  using Level = tls::CertificateReloader::Notice::Level;
   switch (notice.level) {
     case Level::kInfo:
       return spdlog::level::info;
@@ -193,7 +193,7 @@ class Transport::Secure {
   const std::shared_ptr<Accepted> accepted_;  // only the node's loop calls and destroys it
   RefusalLog refusals_;
   const std::string remote_;
-  std::optional<tls::CertificateWatch> watch_;  // absent with a secret
+  std::optional<tls::CertificateReloader> watch_;  // absent with a secret
   asio::io_context io_{1};
   asio::steady_timer watch_timer_{io_};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_;

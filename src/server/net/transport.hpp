@@ -24,7 +24,7 @@ struct Channel {
 struct Security {
   tls::Context context;
   // The files from which the context was made. When they change, new connections use their new
-  // content, unless it is worse: see tls::CertificateWatch. Absent: it was made from a secret.
+  // content, unless it is worse: see tls::CertificateReloader. Absent: it was made from a secret.
   std::optional<tls::Files> files;
   tls::Demand demand = tls::Demand::kNone;  // as in Context::from_files()
   tls::Use use = {};                        // of the certificate in `files`

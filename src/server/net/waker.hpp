@@ -23,7 +23,7 @@ class Waker final : private Poller::Events {
   void ready(bool) override { is_woken_ = false; }
 
   storage::Descriptor event_;
-  Poller::Watch watch_;
+  Poller::Registration watch_;
   std::atomic<bool> is_woken_ = false;
 };
 

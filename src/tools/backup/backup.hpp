@@ -18,7 +18,7 @@ namespace holdfast::tools {
 struct ReplayOptions {
   std::string until = {};  // as the user has typed it; empty: to the end
   bool stops_at_damage = false;
-  // If it is set, it has the index of an entry while that is executed; see server::EntryWatch.
+  // If it is set, it has the index of an entry while that is executed; see server::EntryMonitor.
   std::atomic<std::uint64_t>* executing = nullptr;
 };
 

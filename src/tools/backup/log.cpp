@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/legacy_formats.hpp"
 #include "storage/legacy_log.hpp"

@@ -7,7 +7,7 @@
 #include "base/escape.hpp"
 #include "base/overload.hpp"
 #include "kv/acl/users.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::tools {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "script/sha1.hpp"
 
 namespace holdfast::tools {

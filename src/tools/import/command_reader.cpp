@@ -6,7 +6,7 @@
 
 #include "frontend/local_command.hpp"
 #include "kv/core/text.hpp"
-#include "kv/machine/command_table.hpp"
+#include "kv/request/command_table.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

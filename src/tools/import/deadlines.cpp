@@ -7,9 +7,9 @@
 #include "base/codec.hpp"
 #include "base/integer.hpp"
 #include "kv/core/import_state.hpp"
-#include "kv/machine/command_table.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
+#include "kv/request/command_table.hpp"
 
 namespace holdfast::tools::importing {
 namespace {

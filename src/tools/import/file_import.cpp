@@ -5,8 +5,8 @@
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
-#include "kv/machine/command_table.hpp"
 #include "kv/rdb/dump.hpp"
+#include "kv/request/command_table.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/import.hpp"

@@ -14,7 +14,7 @@ struct ImportEnded : Failure {
 };
 
 // Sends the writes of a source to a cluster that follows it. IMPORT STEP guards the steps; see
-// kv/machine/import_commands.cpp. It waits for the cluster as long as that takes. A write that
+// kv/request/import_commands.cpp. It waits for the cluster as long as that takes. A write that
 // fails is thrown as Failure, and the cluster stays just before it.
 class StepWriter : public Destination, Pipeline::Guard {
  public:

@@ -130,9 +130,9 @@ std::optional<Words> value_in(const resp::Value& reply, const std::string& type)
   return elements.size() <= most ? std::optional(std::move(elements)) : std::nullopt;
 }
 
-class Watch {
+class KeyWatcher {
  public:
-  Watch(Environment& environment, Nodes& node, const WatchOptions& options)
+  KeyWatcher(Environment& environment, Nodes& node, const WatchOptions& options)
       : environment_(environment),
         options_(options),
         node_(node),
@@ -279,7 +279,7 @@ int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,
                                   const WatchOptions& options, Duration timeout) {
   watching::Nodes nodes(cluster, options.database, timeout);
   try {
-    watching::Watch(environment, nodes, options).run();
+    watching::KeyWatcher(environment, nodes, options).run();
   } catch (const Interrupted&) {
     return 0;
   } catch (const OutputClosed&) {

@@ -54,23 +54,23 @@ TEST_F(WaitersTest, AsManyTryAsThereAreElements_InTheOrderOfTheirArrival) {
 }
 
 TEST_F(WaitersTest, EarlierClientAtAnotherNode_GetsTheFirstElement) {
-  waiters.set_rivals(NodeId(2), list("k"), {0x70002});
+  waiters.set_remote(NodeId(2), list("k"), {0x70002});
   EXPECT_TRUE(waiters.has_idle({list("k")}));
   add(1, {"k"});
   add(2, {"k"});
   set("k", 2);
   EXPECT_THAT(ready(), ElementsAre(1));
-  waiters.set_rivals(NodeId(2), list("k"), {0xf0002});  // it has left, and a later one has come
+  waiters.set_remote(NodeId(2), list("k"), {0xf0002});  // it has left, and a later one has come
   EXPECT_THAT(ready(), ElementsAre(2));
 }
 
-TEST_F(WaitersTest, RivalThatTakesNothing_IsPassedOverAfterAWhile) {
-  waiters.set_rivals(NodeId(2), list("k"), {0x70002});
+TEST_F(WaitersTest, RemoteWaiterThatTakesNothing_IsPassedOverAfterAWhile) {
+  waiters.set_remote(NodeId(2), list("k"), {0x70002});
   add(1, {"k"});
   set("k", 1);
   EXPECT_THAT(ready(), IsEmpty());
-  ASSERT_EQ(waiters.yielding_ends_at(), now + Rivals::kPatience);
-  now += Rivals::kPatience;
+  ASSERT_EQ(waiters.yielding_ends_at(), now + RemoteWaiters::kPatience);
+  now += RemoteWaiters::kPatience;
   EXPECT_THAT(ready(), ElementsAre(1));
   EXPECT_EQ(waiters.yielding_ends_at(), Instant::max());
 }

@@ -2,7 +2,7 @@
 
 #include "kv/listener.hpp"
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 // Tests of lists that tests/differential cannot do.
 

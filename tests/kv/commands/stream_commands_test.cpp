@@ -2,7 +2,7 @@
 
 #include "kv/listener.hpp"
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 // Tests of streams that tests/differential cannot do: they set the clock, or need a newer version
 // of Redis than 7.0.

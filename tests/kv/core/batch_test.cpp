@@ -4,7 +4,7 @@
 
 #include "base/prng.hpp"
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::kv {
 namespace {

@@ -1,4 +1,4 @@
-#include "kv/machine/eviction.hpp"
+#include "kv/state/eviction.hpp"
 
 #include <gmock/gmock.h>
 

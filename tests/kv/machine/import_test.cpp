@@ -1,5 +1,5 @@
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 
 namespace holdfast::kv {

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "kv/machine.hpp"
-#include "kv/machine/scripts.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
+#include "kv/state/scripts.hpp"
 #include "script/sha1.hpp"
 
 // EVAL, SCRIPT, FUNCTION and FCALL. tests/script has the tests of the interpreter.

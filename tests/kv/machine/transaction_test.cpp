@@ -1,4 +1,4 @@
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

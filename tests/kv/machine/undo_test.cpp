@@ -7,7 +7,7 @@
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
-// A transaction or script that reaches a limit leaves nothing; see kv/machine/journal.hpp.
+// A transaction or script that reaches a limit leaves nothing; see kv/state/journal.hpp.
 
 namespace holdfast::kv {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "kv/machine.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/store/databases.hpp"
 

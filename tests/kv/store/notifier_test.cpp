@@ -6,7 +6,7 @@
 #include <set>
 
 #include "kv/listener.hpp"
-#include "kv/machine/transaction.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 
 namespace holdfast::kv {

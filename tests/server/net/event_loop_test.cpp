@@ -32,7 +32,7 @@ struct WatchedSource final : Poller::Events {
   }
 
   storage::Descriptor event;
-  Poller::Watch watch;
+  Poller::Registration watch;
   int reports = 0;
   std::function<void()> on_ready;
 };

@@ -3,7 +3,7 @@
 #include <map>
 #include <memory>
 
-#include "node/peers.hpp"
+#include "node/core/peers.hpp"
 #include "server/net/peer_network.hpp"
 
 namespace holdfast::server {

@@ -205,7 +205,7 @@ Reply do_geodist(const Keyspace& keyspace, Args args) {
   return distance_reply(distance(place_of(*from), place_of(*to)) / *unit);
 }
 
-std::uint64_t work_in_area(const Sizing& call) {
+std::uint64_t work_in_area(const EstimatedCall& call) {
   const Args args = call.args;
   constexpr std::uint64_t kFew = 256;  // not worth parsing the query twice
   const std::string_view name = call.row.name;

@@ -188,7 +188,7 @@ std::uint64_t count_selected(const Keyspace& keyspace, Args words, Selection sel
   return count;
 }
 
-std::uint64_t count_in_reply(const Sizing& call, std::uint64_t /*size*/) {
+std::uint64_t count_in_reply(const EstimatedCall& call, std::uint64_t /*size*/) {
   Selection selection;
   if (call.row.name.starts_with("zrev")) selection.is_reversed = true;
   if (call.row.name.ends_with("byscore")) selection.by = RangeBy::kScore;
@@ -197,7 +197,7 @@ std::uint64_t count_in_reply(const Sizing& call, std::uint64_t /*size*/) {
 }
 constexpr Work kOnRange{.replied = count_in_reply};
 
-std::uint64_t work_to_store(const Sizing& call) {
+std::uint64_t work_to_store(const EstimatedCall& call) {
   return kInsertWork * count_selected(call.keyspace, call.args.subspan(2), {.is_stored = true});
 }
 

@@ -197,7 +197,7 @@ Reply do_xsetid(Execution& execution, Args args) {
 // The keys after STREAMS. The word is not among the first arguments of XREADGROUP, which may have a
 // group with this name.
 
-std::uint64_t count_in_ids(const Sizing& call, std::uint64_t /*size*/) {
+std::uint64_t count_in_ids(const EstimatedCall& call, std::uint64_t /*size*/) {
   const Args args = call.args;
   const bool is_forward = same_word(args[0], "xrange");
   const auto ids = parse_id_range(args[is_forward ? 2 : 3], args[is_forward ? 3 : 2]);
@@ -208,7 +208,7 @@ std::uint64_t count_in_ids(const Sizing& call, std::uint64_t /*size*/) {
 }
 
 // With DELREF or ACKED, trimming looks for each entry among the pending ones.
-std::uint64_t work_of_trimming(const Sizing& call) {
+std::uint64_t work_of_trimming(const EstimatedCall& call) {
   const Args args = call.args;
   if (std::ranges::none_of(args, [](auto word) { return parse_pending(word).has_value(); }))
     return 0;

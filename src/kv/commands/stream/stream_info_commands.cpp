@@ -204,7 +204,7 @@ Reply do_xinfo_consumers(const Keyspace& keyspace, const ReadContext& context, A
   return Reply::array(std::move(consumers));
 }
 
-constexpr Work kOnFullInfo{.replied = [](const Sizing& call, std::uint64_t size) {
+constexpr Work kOnFullInfo{.replied = [](const EstimatedCall& call, std::uint64_t size) {
   return limited_by(call.args, 5, size);
 }};
 

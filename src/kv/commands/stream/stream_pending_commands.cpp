@@ -294,14 +294,14 @@ Reply do_xautoclaim(Execution& execution, Args args) {
 }
 
 // With the option IDLE, XPENDING may look at all pending entries of the group.
-std::uint64_t work_to_find_idle(const Sizing& call) {
+std::uint64_t work_to_find_idle(const EstimatedCall& call) {
   if (call.args.size() < 4 || !same_word(call.args[3], "idle")) return 0;
   const auto stream = find_typed<collection::Stream>(call.keyspace, call.args[1]);
   const auto* group = find_group(stream.value_or(nullptr), call.args[2]);
   return group == nullptr ? 0 : kCompareWork * group->pending();
 }
 
-std::uint64_t count_pending(const Sizing& call, std::uint64_t size) {
+std::uint64_t count_pending(const EstimatedCall& call, std::uint64_t size) {
   return limited_by(call.args, call.args.size() > 7 ? 7 : 5, size);
 }
 

@@ -185,7 +185,7 @@ std::optional<Waiting> waits_for_entries(const Keyspace& keyspace, Args args,
   return waiting;
 }
 
-std::uint64_t count_new_entries(const Sizing& call, std::uint64_t /*size*/) {
+std::uint64_t count_new_entries(const EstimatedCall& call, std::uint64_t /*size*/) {
   const auto reading = parse_stream_reading(call.args);
   std::uint64_t count = 0;
   for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {

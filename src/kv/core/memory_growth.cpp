@@ -1,0 +1,43 @@
+#include "kv/core/memory_growth.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::kv {
+
+void MemoryGrowth::note_write(const Command& spec, const Write& write) {
+  now_ = write.footprint;
+  has_added_lasting_key_ |= write.has_added_lasting_key;
+  has_growing_command_ |= spec.has(flag::kDenyOom);
+  if (write.has_changed_keys && !std::exchange(has_changed_keys_, true)) {
+    has_taken_first_ = spec.takes_out();
+  }
+}
+
+// A request may copy data before it deletes the original, so it gets some room above the limit.
+bool MemoryGrowth::is_running_away() const {
+  constexpr std::uint64_t kRoomBytes = 16 << 20;
+  const std::uint64_t limit = std::max(first_, budget_.footprint_max);
+  return has_growing_command_ && now_ > limit && now_ - limit > kRoomBytes + first_ / 2;
+}
+
+bool MemoryGrowth::has_grown_beyond_limit() const {
+  return has_growing_command_ && !may_exceed_ && now_ > std::max(first_, budget_.footprint_max);
+}
+
+// A worker must write a lock or an event for each job, or a full queue never becomes empty. So
+// there are two reserves above the limit. The smaller one is for steps that only do such
+// bookkeeping. The larger one is for steps that begin by taking something out, so producers can't
+// use it up.
+bool MemoryGrowth::is_too_much() const {
+  constexpr std::uint64_t kBookkeepingBytes = 1024;
+  constexpr std::uint64_t kBookkeepingDivisor = 32, kTakingDivisor = 8;
+  if (!has_grown_beyond_limit()) return false;
+  const std::uint64_t excess = now_ - budget_.footprint_max;
+  if (has_taken_first_ && budget_.maxmemory < kRealMaxmemoryMin) return false;
+  if (has_taken_first_) return excess > budget_.maxmemory / kTakingDivisor;
+  const bool is_bookkeeping = !has_added_lasting_key_ && now_ - first_ <= kBookkeepingBytes;
+  return !is_bookkeeping || excess > budget_.maxmemory / kBookkeepingDivisor;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,76 @@
+#include "kv/core/request_budget.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "kv/core/common_replies.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// `maxmemory` tells how small the machine is, so it also bounds the memory of a script.
+std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
+  constexpr std::uint64_t kLeastBytes = 256 << 20;
+  if (!budget.is_set()) return limits.script_memory_bytes;
+  return std::min(limits.script_memory_bytes, std::max(budget.maxmemory, kLeastBytes));
+}
+
+std::string how_to_raise(std::string_view setting) {
+  return "CONFIG SET " + std::string(setting) + " raises the limit";
+}
+
+}  // namespace
+
+RequestBudget::RequestBudget(const RequestLimits& limits, const MemoryGrowth& growth)
+    : limits_(limits),
+      work_left_(limits.work()),
+      script_memory_bytes_(memory_for_scripts(limits, growth.budget())),
+      growth_(growth) {}
+
+Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
+  const std::string it = is_transaction ? "the transaction" : "the script";
+  const std::string reply_bytes = std::to_string(limits_.reply_bytes) + " bytes.";
+  std::string cause, remedy = how_to_raise(kReplySetting);
+  switch (limit) {
+    case Limit::kWork:
+      cause = it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
+      remedy = how_to_raise(kWorkSetting);
+      break;
+    case Limit::kReplies:
+      cause = "the replies of " + it + " exceed " + reply_bytes;
+      break;
+    case Limit::kOneReply:
+      cause = "a reply of " + it + " exceeds " + std::to_string(kReplyBytesMax) + " bytes.";
+      remedy = "No setting raises this limit: read the data in parts";
+      break;
+    case Limit::kMessages:
+      cause = "the messages of " + it + " exceed " + reply_bytes;
+      break;
+    case Limit::kScriptMemory:
+      cause = it + " needs more than " + std::to_string(script_memory_bytes_) +
+              " bytes of memory in Lua.";
+      remedy = how_to_raise(
+          script_memory_bytes_ < limits_.script_memory_bytes ? "maxmemory" : kScriptMemorySetting);
+      break;
+    case Limit::kValueSize:
+      cause = "string exceeds maximum allowed size in " + it + ".";
+      remedy = "--max-value-bytes raises the limit";
+      break;
+    case Limit::kOfCommand:
+      cause = error_.substr(error_.find(' ') + 1) + ", in " + it + ".";
+      remedy = "No setting raises this limit";
+      break;
+    case Limit::kMemory:
+      cause = kOutOfMemoryCause;
+      remedy = how_to_raise("maxmemory");
+      break;
+  }
+  const Reply error = limit == Limit::kMemory
+                          ? Reply::error(resp::ErrorCode::kOutOfMemory,
+                                         {cause + " Nothing of it was executed. " + remedy})
+                          : Reply::error(resp::ErrorCode::kStepUndone, {cause, remedy});
+  return is_transaction ? discarded_because_of(std::get<Reply::Error>(error.value).text) : error;
+}
+
+}  // namespace holdfast::kv

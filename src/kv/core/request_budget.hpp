@@ -1,0 +1,77 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "kv/core/memory_growth.hpp"
+#include "kv/core/reply.hpp"
+#include "kv/core/request_limits.hpp"
+
+namespace holdfast::kv {
+
+// The limits of Holdfast's own that can end a transaction or a script.
+enum class Limit : std::uint8_t {
+  kWork,
+  kReplies,   // of all commands of a transaction together
+  kOneReply,  // see kReplyBytesMax
+  kMessages,
+  kScriptMemory,
+  kMemory,  // maxmemory
+  kValueSize,
+  kOfCommand,  // a fixed limit of one command; see stop_for()
+};
+
+// Counts what one transaction or script has used of its limits. The scripts in a transaction share
+// its budget. Once a limit is reached, no further command is executed, and the
+// whole request is undone; see kv/request/request.cpp.
+class RequestBudget {
+ public:
+  RequestBudget(const RequestLimits& limits, const MemoryGrowth& growth);
+
+  // Work is in the unit of kv/core/work.hpp. spend() returns false if a limit is reached.
+  bool spend(std::uint64_t work) {
+    if (work > work_left_) stop(Limit::kWork);
+    work_left_ -= std::min(work, work_left_);
+    return !reached_;
+  }
+  void give_back(std::uint64_t work) { work_left_ += work; }  // of what spend() has taken
+  std::uint64_t work_left() const { return work_left_; }
+  std::uint64_t work_done() const { return limits_.work() - work_left_; }
+
+  void add_reply(std::size_t bytes) {
+    reply_bytes_ += bytes;
+    if (reply_bytes_ > limits_.reply_bytes) stop(Limit::kReplies);
+  }
+  // `bytes` is the size of all messages so far.
+  void note_messages(std::size_t bytes) {
+    if (bytes > limits_.reply_bytes) stop(Limit::kMessages);
+  }
+  std::uint64_t script_memory_bytes() const { return script_memory_bytes_; }
+  MemoryGrowth& growth() { return growth_; }
+
+  // The first limit that was reached counts.
+  void stop(Limit limit) {
+    if (!reached_) reached_ = limit;
+  }
+  // A command has replied with this error because of a limit that Redis does not have.
+  void stop_for(const std::string& error) {
+    if (!reached_) error_ = error;
+    stop(Limit::kOfCommand);
+  }
+  std::optional<Limit> reached() const { return reached_; }
+  // The reply to a request that has reached this limit.
+  Reply refusal(Limit limit, bool is_transaction) const;
+
+ private:
+  const RequestLimits& limits_;
+  std::uint64_t work_left_;
+  std::uint64_t reply_bytes_ = 0;
+  std::uint64_t script_memory_bytes_;
+  MemoryGrowth growth_;
+  std::optional<Limit> reached_;
+  std::string error_;
+};
+
+}  // namespace holdfast::kv

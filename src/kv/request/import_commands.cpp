@@ -1,0 +1,193 @@
+// The commands with which `holdfast import --follow` makes the cluster follow a Redis server.
+//
+// The tool numbers the source's writes, and sends them in steps. A step is a transaction that
+// begins with IMPORT STEP, which carries the numbers of its writes and the position after them in
+// the source's replication stream. The writes and the position are stored together or not at all,
+// so the tool may send a step any number of times, and another process of the tool can continue at
+// the stored position.
+//
+// From kRulesOfSafeTools on, the cluster remembers its imports, so that the tool can tell a
+// repeated command from a new one: IMPORT END keeps the source and the position, and
+// ImportState::source goes on with the URLs of earlier sources, each after a blank.
+
+#include <algorithm>
+#include <ranges>
+#include <string>
+
+#include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
+#include "kv/request/request.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+using Phase = ImportState::Phase;
+
+std::string last_source(const ImportState& state) {
+  return state.source.substr(0, state.source.find(' '));
+}
+
+Reply describe_import(const ImportState& state, std::uint32_t rules) {
+  const std::string source = last_source(state);
+  std::vector<Reply> fields{Reply::bulk("phase"),          Reply::bulk_of(state.phase_name()),  //
+                            Reply::bulk("source"),         Reply::bulk(source),                 //
+                            Reply::bulk("owner"),          size_reply(state.owner),             //
+                            Reply::bulk("writes"),         size_reply(state.writes),            //
+                            Reply::bulk("replication-id"), Reply::bulk(state.replication_id),   //
+                            Reply::bulk("offset"),         size_reply(state.offset),            //
+                            Reply::bulk("database"),       size_reply(state.database)};
+  if (rules >= kRulesOfSafeTools) {
+    fields.push_back(Reply::bulk("earlier-sources"));
+    fields.push_back(
+        Reply::bulk(state.source.substr(std::min(source.size() + 1, state.source.size()))));
+  }
+  return Reply::map(std::move(fields));
+}
+
+// Puts the URL in front of the sources that the cluster remembers.
+std::string with_earlier_sources(std::string_view url, std::string_view sources) {
+  constexpr std::size_t kBytesMax = 4096;
+  std::string all(url);
+  for (const auto part : std::views::split(sources, ' ')) {
+    const std::string_view earlier(part);
+    if (earlier != url && all.size() < kBytesMax) all.append(" ").append(earlier);
+  }
+  return all;
+}
+
+// The text appears in errors and in INFO, whose fields are lines.
+bool is_plain_url(std::string_view text) {
+  constexpr std::size_t kBytesMax = 512;
+  return text.size() <= kBytesMax && text.contains("://") &&
+         std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+// IMPORT BEGIN url [REPLACE] [IF phase owner]. If an import is active, the sender takes it over.
+// With IF, the state must still be the one that IMPORT STATUS has shown to the sender.
+Reply do_import_begin(Execution& execution, Args args) {
+  OptionReader in(args.subspan(3));
+  const bool replaces = in.take("replace");
+  const bool remembers = execution.rules >= kRulesOfSafeTools;
+  const Args expected = remembers && in.take("if", 2) ? in.words(2) : Args();
+  if (auto error = in.finish()) return std::move(*error);
+  if (!is_plain_url(args[2])) return Reply::error("ERR the source must be a URL");
+  ImportState& state = execution.import;
+  if (!expected.empty() &&
+      (expected[0] != state.phase_name() || expected[1] != std::to_string(state.owner))) {
+    return Reply::error(resp::ErrorCode::kImportTaken, {"the state of the import has changed"});
+  }
+  std::string sources = with_earlier_sources(args[2], remembers ? state.source : "");
+  const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
+  if (!state.is_active()) {
+    const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
+    if (!is_empty && !replaces)
+      return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
+    state = {.phase = Phase::kCopying};
+    execution.databases.hold_expiry(true);
+  }
+  state.source = std::move(sources);
+  state.owner = owner;
+  state.writes = 0;
+  state.stepped_ms = execution.keyspace().now_ms();
+  return describe_import(state, execution.rules);
+}
+
+// IMPORT STEP owner first last replication-id offset database [LENIENT]. An error of any command
+// takes the whole transaction back, except with LENIENT.
+Reply do_import_step(Execution& execution, Args args) {
+  if (execution.budget == nullptr) return Reply::error("ERR IMPORT STEP without MULTI");
+  execution.aborts_at_error = true;
+  OptionReader in(args.subspan(2));
+  const std::uint64_t owner = in.count(kSyntaxError);
+  const std::uint64_t first = in.count(kSyntaxError);
+  const std::uint64_t last = in.count(kSyntaxError, static_cast<std::int64_t>(first));
+  const std::string_view replication_id = in.word();
+  const std::uint64_t offset = in.count(kSyntaxError);
+  const auto database = static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
+  const bool is_lenient = in.take("lenient");
+  if (auto error = in.finish()) return std::move(*error);
+
+  const ImportState& state = execution.import;
+  if (!state.is_active())
+    return Reply::error(resp::ErrorCode::kImportEnded, {"no import is active"});
+  if (owner != state.owner)
+    return Reply::error(resp::ErrorCode::kImportTaken, {"another process has taken over"});
+  if (first != state.writes + 1) {
+    return Reply::error(resp::ErrorCode::kImportAt, {std::to_string(state.writes)});
+  }
+  execution.aborts_at_error = !is_lenient;
+  execution.import_after = {.phase = replication_id.empty() ? Phase::kCopying : Phase::kFollowing,
+                            .source = state.source,
+                            .owner = owner,
+                            .writes = last,
+                            .stepped_ms = execution.keyspace().now_ms(),
+                            .replication_id = std::string(replication_id),
+                            .offset = offset,
+                            .database = database};
+  return Reply::ok();
+}
+
+// IMPORT END [replication-id offset]. With a position, it ends only an import that has got so far.
+Reply do_import_end(Execution& execution, Args args) {
+  ImportState& state = execution.import;
+  if (args.size() == 2) {
+    if (!state.is_active()) return Reply::integer(0);
+    if (execution.rules < kRulesOfSafeTools) state = {};
+    state.phase = Phase::kNone;
+  } else {
+    const auto offset = parse_unsigned<std::uint64_t>(args.back());
+    if (args.size() != 4 || !offset) return syntax_error();
+    if (state.phase == Phase::kNone || state.replication_id.empty() ||
+        state.replication_id != args[2] || state.offset < *offset) {
+      return Reply::error(resp::ErrorCode::kImportBehind,
+                          {"the import has not reached this position"});
+    }
+    state.phase = Phase::kSwitched;
+  }
+  execution.databases.hold_expiry(false);
+  return Reply::integer(1);
+}
+
+Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*args*/) {
+  return describe_import(reading.import, reading.rules);
+}
+
+}  // namespace
+
+bool is_refused_by_import(const Command& command, Args args) {
+  constexpr Flags kLeavesKeys =
+      flag::kAlone | flag::kOnlyCaches | flag::kPubsub | flag::kRunsScript;
+  return command.writes(args) && !command.has(kLeavesKeys) && !command.is_internal() &&
+         command.name != "import|step";
+}
+
+Reply import_refusal(const ImportState& state) {
+  const std::string source = last_source(state);
+  return Reply::error(
+      resp::ErrorCode::kReadOnly,
+      {"this cluster follows " + source + ", and takes no other writes until `holdfast import " +
+       source + " --switch-over` or `holdfast import --end`"});
+}
+
+// clang-format off
+constexpr Command kImportCommands[] = {
+    {.name = "import|begin", .arity = -3,
+     .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript, .run = do_import_begin,
+     .since = "0.3.0", .syntax = "url [REPLACE] [IF phase owner]",
+     .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
+    {.name = "import|end", .arity = -2,
+     .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,
+     .run = do_import_end, .since = "0.3.0", .syntax = "[replication-id offset]",
+     .summary = "Stops following a Redis server, and accepts writes again."},
+    {.name = "import|status", .arity = 2, .flags = flag::kAdmin | kNoScript,
+     .run = do_import_status, .since = "0.3.0",
+     .summary = "Tells whether the cluster follows a Redis server, and how far it has got."},
+    {.name = "import|step", .arity = -8, .flags = flag::kAdmin | kNoScript, .run = do_import_step,
+     .since = "0.3.0", .syntax = "owner first last replication-id offset database [LENIENT]",
+     .summary = "For `holdfast import`: makes a transaction the next step of the import."},
+};
+// clang-format on
+extern constexpr Rows kImportRows{group::kServer, kRulesAtRealSize, kImportCommands};
+
+}  // namespace holdfast::kv

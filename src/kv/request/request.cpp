@@ -1,0 +1,274 @@
+// Executes a client's request within its limits, as a whole or not at all.
+
+#include "kv/request/request.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/overload.hpp"
+#include "kv/commands/estimates.hpp"
+#include "kv/compat/first_release.hpp"
+#include "kv/store/feed_writer.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+bool is_script(const Command& command) {
+  return command.has(flag::kRunsScript);
+}
+
+ReadContext next_context(Execution& execution) {
+  return {.now_ms = execution.keyspace().now_ms(),
+          .seed = execution.next_seed(),
+          .is_replicated = true,
+          .keys_read = execution.keys_read};
+}
+
+Reply too_much_work(const Command& command, std::uint32_t rules) {
+  std::string remedy = "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
+  if (rules >= kRulesAtRealSize) {
+    remedy += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
+  }
+  return Reply::error(resp::ErrorCode::kTooMuchWork, {command.name, remedy});
+}
+
+// With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
+Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
+  if (execution.rules < kRulesBeyondStrings) return execute(command, execution, args);
+  if (execution.work_done >= kEntryWorkMax) return Reply::error(resp::ErrorCode::kEntryTooLong);
+  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
+  if (estimate > kWorkMax) return too_much_work(command, execution.rules);
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = execute(command, execution, args);
+  const std::uint64_t inside = kWorkMax - execution.work_left;  // of a script or a transaction
+  execution.work_done +=
+      std::max({estimate, inside, execution.databases.growth_since(weight, execution.rules),
+                std::uint64_t{full_bytes(reply)}});
+  return reply;
+}
+
+MemoryGrowth growth_from_now(const Execution& execution) {
+  const MemoryBudget& memory = execution.memory;
+  return {memory, memory.is_set() ? footprint_of(execution.databases, execution.libraries) : 0};
+}
+
+// Counts the keys without an expiry.
+std::size_t lasting_keys(const Databases& databases) {
+  std::size_t sum = 0;
+  for (const Keyspace& keyspace : databases) sum += keyspace.size() - keyspace.expiring();
+  return sum;
+}
+
+// Executes a write, and tells `growth` about it.
+Reply execute_write(const Command& command, Execution& execution, Args args, MemoryGrowth& growth) {
+  if (!growth.is_limited()) return execute(command, execution, args);
+  const std::uint64_t revision = execution.databases.revision();
+  const std::size_t lasting = lasting_keys(execution.databases);
+  Reply reply = execute(command, execution, args);
+  growth.note_write(command,
+                    {.footprint = footprint_of(execution.databases, execution.libraries),
+                     .has_changed_keys = execution.databases.revision() != revision,
+                     .has_added_lasting_key = lasting_keys(execution.databases) > lasting});
+  return reply;
+}
+
+// As in Redis, one command may take the memory from below the limit to above it. So it needs the
+// journal only if the memory is full already, or if it may spoil the stream of a feed.
+Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
+  MemoryGrowth growth = growth_from_now(execution);
+  if (!growth.was_full() && !names_feed) return execute(command, execution, args);
+  execution.journal.begin();
+  Reply reply = execute_write(command, execution, args, growth);
+  if (auto misuse = names_feed ? execution.notifier.feed_writer->find_misuse() : std::nullopt) {
+    execution.journal.undo();
+    return Reply::error(std::move(*misuse));
+  }
+  // Such a command, LMOVE for example, adds no more than a key for what it moves.
+  if (growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first()) {
+    execution.journal.undo();
+    execution.is_refused_for_memory = true;
+    return out_of_memory();
+  }
+  execution.journal.commit();
+  return reply;
+}
+
+// The work of a single command is known in advance, so it is refused before it changes anything.
+Reply execute_single(const Command& command, Execution& execution, Args args) {
+  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
+  if (estimate > execution.request_limits.work()) return too_much_work(command, execution.rules);
+  const bool may_grow = execution.memory.is_set() && command.has(flag::kDenyOom);
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  const FeedWriter* feed_writer = execution.notifier.feed_writer;
+  const bool names_feed =
+      feed_writer != nullptr && command.is_write() && feed_writer->names_stream(args);
+  Reply reply = may_grow || names_feed ? execute_guarded(command, execution, args, names_feed)
+                                       : execute(command, execution, args);
+  execution.work_done += estimate + (kWorkMax - execution.work_left) + full_bytes(reply) +
+                         execution.databases.growth_since(weight, execution.rules);
+  return reply;
+}
+
+// Executes a transaction or a script.
+Reply execute_with_budget(const Command& command, Execution& execution, Args args) {
+  RequestBudget budget(execution.request_limits, growth_from_now(execution));
+  execution.budget = &budget;
+  execution.journal.begin();
+  Reply reply = execute(command, execution, args);
+  execution.budget = nullptr;
+  execution.work_done += budget.work_done();
+  if (budget.growth().is_too_much()) budget.stop(Limit::kMemory);
+  if (const auto limit = budget.reached()) {
+    execution.journal.undo();
+    execution.is_refused_for_memory = limit == Limit::kMemory;
+    return budget.refusal(*limit, !is_script(command));
+  }
+  if (execution.aborts_at_error && reply.is_error()) {
+    execution.journal.undo();
+    return reply;
+  }
+  execution.journal.commit();
+  if (execution.import_after) execution.import = std::move(*execution.import_after);
+  return reply;
+}
+
+// Counts the work of a command in a transaction or script, which `run` executes.
+template <class Run>
+Reply count_part(const Command& command, const Keyspace& keyspace, Args args, RequestBudget& budget,
+                 const Run& run) {
+  const PartWork work = work_of_part(command, keyspace, args);
+  if (!budget.spend(work.fixed + work.on_data)) return Reply::null();
+  static_cast<void>(keyspace.take_noted_work());  // of an earlier read
+  Reply reply = run();
+  if (is_script(command)) return reply;  // its commands have come here one by one
+  const auto noted = keyspace.take_noted_work();
+  if (noted && *noted < work.on_data) budget.give_back(work.on_data - *noted);
+  const auto* error = std::get_if<Reply::Error>(&reply.value);
+  if (error != nullptr && resp::row_of(error->code).is_fixed_limit) budget.stop_for(error->text);
+  budget.spend(full_bytes(reply));
+  return reply;
+}
+
+Reply execute_write_part(const Command& command, Execution& execution, Args args) {
+  constexpr std::uint64_t kNewKeyWork = 1000;  // includes its undo
+  RequestBudget& budget = *execution.budget;
+  execution.work_left = kWorkMax;
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  const std::size_t keys = execution.databases.size();
+  Reply reply = execute_write(command, execution, args, budget.growth());
+  if (budget.growth().is_running_away()) budget.stop(Limit::kMemory);
+  std::size_t held_bytes = execution.journal.message_bytes();
+  if (FeedWriter* feed_writer = execution.notifier.feed_writer) {
+    if (const auto misuse = feed_writer->find_misuse()) budget.stop_for(*misuse);
+    budget.spend(feed_writer->end_command());
+    held_bytes += feed_writer->waiting_bytes();
+  }
+  budget.note_messages(held_bytes);
+  const std::size_t new_keys = std::max(execution.databases.size(), keys) - keys;
+  budget.spend(kWorkMax - execution.work_left + kNewKeyWork * new_keys +
+               execution.databases.growth_since(weight, execution.rules));
+  return reply;
+}
+
+}  // namespace
+
+Reply execute(const Command& command, Execution& execution, Args args) {
+  if (execution.import.is_active() && !execution.import_after &&
+      is_refused_by_import(command, args)) {
+    execution.aborts_at_error = true;
+    return import_refusal(execution.import);
+  }
+  std::as_const(execution.databases)[execution.database].note_use(command, args, false);
+  return std::visit(Overload{
+                        [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
+                        [&](ContextReadHandler handler) {
+                          return handler(execution.keyspace(), next_context(execution), args);
+                        },
+                        [&](RulesReadHandler handler) {
+                          return handler(execution.keyspace(), execution.rules, args);
+                        },
+                        [&](WriteHandler handler) { return handler(execution, args); },
+                        [&](ScriptHandler handler) {
+                          return handler(reading_of(execution, next_context(execution)), &execution,
+                                         args);
+                        },
+                        [](std::monostate) -> Reply { std::unreachable(); },
+                    },
+                    command.run);
+}
+
+Reply execute(const Command& command, const Reading& reading, Args args) {
+  if (const auto* handler = std::get_if<ScriptHandler>(&command.run)) {
+    return (*handler)(reading, nullptr, args);
+  }
+  const Keyspace& keyspace = reading.databases[reading.database];
+  keyspace.note_use(command, args, !reading.context.is_replicated);
+  return execute(command, keyspace, reading.rules, reading.context, args);
+}
+
+Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+              const ReadContext& context, Args args) {
+  return std::visit(
+      Overload{
+          [&](ReadHandler handler) { return handler(keyspace, args); },
+          [&](ContextReadHandler handler) { return handler(keyspace, context, args); },
+          [&](RulesReadHandler handler) { return handler(keyspace, rules, args); },
+          [&](auto) -> Reply {
+            check_failed("read() was called with a command that writes", command.name);
+          },
+      },
+      command.run);
+}
+
+Reply execute_request(const Command& command, Execution& execution, Args args) {
+  execution.work_left = kWorkMax;
+  execution.is_refused_for_memory = false;
+  execution.aborts_at_error = false;
+  execution.import_after.reset();
+  if (command.has(flag::kAlone)) return execute(command, execution, args);
+  if (execution.is_of_first_release) return execute_as_first_release(command, execution, args);
+  if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);
+  const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
+  return has_parts ? execute_with_budget(command, execution, args)
+                   : execute_single(command, execution, args);
+}
+
+Reply execute_request(const Command& command, const Reading& reading, Args args) {
+  std::uint64_t* const done = reading.context.work_done;
+  const bool has_settings = reading.rules >= kRulesAtRealSize;
+  if (has_settings && is_script(command)) {
+    RequestBudget budget(reading.request_limits, MemoryGrowth({}, 0));
+    Reading within = reading;
+    within.budget = &budget;
+    Reply reply = execute(command, within, args);
+    if (done != nullptr) *done += budget.work_done();
+    const auto limit = budget.reached();
+    return limit ? budget.refusal(*limit, false) : std::move(reply);
+  }
+  const std::uint64_t estimate =
+      work_of(command, reading.databases[reading.database], kRules, args);
+  if (estimate > (has_settings ? reading.request_limits.work() : kWorkMax)) {
+    return too_much_work(command, reading.rules);
+  }
+  Reply reply = execute(command, reading, args);
+  if (done != nullptr) *done += estimate + full_bytes(reply);
+  return reply;
+}
+
+Reply execute_part(const Command& command, Execution& execution, Args args) {
+  const bool writes = command.is_write() && !is_script(command);
+  return count_part(command, execution.keyspace(), args, *execution.budget, [&] {
+    return writes ? execute_write_part(command, execution, args)
+                  : execute(command, execution, args);
+  });
+}
+
+Reply execute_part(const Command& command, const Reading& reading, Args args) {
+  return count_part(command, reading.databases[reading.database], args, *reading.budget,
+                    [&] { return execute(command, reading, args); });
+}
+
+}  // namespace holdfast::kv

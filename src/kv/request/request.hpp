@@ -1,0 +1,42 @@
+#pragma once
+
+#include "kv/commands/execution.hpp"
+#include "kv/state/journal.hpp"
+#include "kv/state/libraries.hpp"
+
+namespace holdfast::kv {
+
+// The commands that a script calls are checked one by one. So running it is neither a read nor a
+// write for the rights of a user, and neither is SCRIPT.
+inline constexpr Categories kOnlyScripting = categories({"scripting"});
+
+// An estimate of the memory of the data that is equal on all replicas; see
+// kv/core/memory_budget.hpp.
+inline std::uint64_t footprint_of(const Databases& databases, const Libraries& libraries) {
+  std::uint64_t sum = libraries.bytes();
+  for (const Keyspace& keyspace : databases) sum += keyspace.footprint();
+  return sum;
+}
+
+// Executes a command that is part of a log entry.
+Reply execute(const Command& command, Execution& execution, Args args);
+// Executes a command as a read. REQUIRES: it has no WriteHandler.
+Reply execute(const Command& command, const Reading& reading, Args args);
+// The same for a command that needs only keys. REQUIRES: it has no ScriptHandler either.
+Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+              const ReadContext& context, Args args);
+// Like execute(), for a client's whole request. A request that reaches a limit is refused, and
+// has changed nothing.
+Reply execute_request(const Command& command, Execution& execution, Args args);
+Reply execute_request(const Command& command, const Reading& reading, Args args);
+// Like execute(), for a command in a transaction or script. If the budget has reached a limit
+// afterwards, the reply means nothing. REQUIRES: `budget` is set.
+Reply execute_part(const Command& command, Execution& execution, Args args);
+Reply execute_part(const Command& command, const Reading& reading, Args args);
+// Whether only the steps of an active import may execute this command, and the error for others.
+bool is_refused_by_import(const Command& command, Args args);
+Reply import_refusal(const ImportState& state);
+// Executes a request with ONCE, unless its session has recorded the reply.
+Reply execute_once(const Call& call, Execution& execution);
+
+}  // namespace holdfast::kv

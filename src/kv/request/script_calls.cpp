@@ -1,0 +1,268 @@
+#include "kv/request/script_calls.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.hpp"
+#include "kv/commands/estimates.hpp"
+#include "kv/request/command_table.hpp"
+#include "kv/request/script_replies.hpp"
+#include "kv/state/subscribers.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+constexpr Command pubsub_row(std::string_view name, int arity) {
+  return {.name = name,
+          .arity = arity,
+          .flags = flag::kPubsub,
+          .rules = kRulesAtRealSize,
+          .group = &group::kPubsub};
+}
+
+// When a client sends one of these, its node answers it without the log. A script gets the same
+// answer on every node.
+constexpr std::array<Command, 9> kOwnCommands{{
+    {.name = "echo", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "ping", .arity = -1, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "select", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
+    {.name = "time", .arity = 1, .flags = flag::kFast, .group = &group::kServer},
+    pubsub_row("pubsub|channels", -2),
+    pubsub_row("pubsub|numpat", 2),
+    pubsub_row("pubsub|numsub", -2),
+    pubsub_row("pubsub|shardchannels", -2),
+    pubsub_row("pubsub|shardnumsub", -2),
+}};
+
+bool is_called_by(Args args, const Command& row) {
+  const std::size_t bar = row.name.find('|');
+  if (!same_word(args[0], row.name.substr(0, bar))) return false;
+  return !row.is_subcommand() || (args.size() > 1 && same_word(args[1], row.name.substr(bar + 1)));
+}
+
+// The subscribers that the log has told about. It counts the work of looking at them.
+struct LoggedSubscribers final : SubscriberView {
+  static constexpr std::uint64_t kNameWork = 100;
+  static constexpr std::uint64_t kByteWork = 4;  // to match a pattern
+
+  explicit LoggedSubscribers(const Subscribers& subscribers) : all(subscribers) {}
+  std::uint64_t count(Subscribers::Kind kind, std::string_view name) const override {
+    work += kNameWork + name.size();
+    return all.count(kind, name);
+  }
+  std::vector<std::string_view> names(Subscribers::Kind kind) const override {
+    auto found = all.names(kind);
+    for (const std::string_view name : found) work += kNameWork + kByteWork * name.size();
+    return found;
+  }
+
+  const Subscribers& all;
+  mutable std::uint64_t work = 0;
+};
+
+// If the rules in force don't have a command, other nodes may not know it.
+const Command* find_allowed(Args args, std::uint32_t rules) {
+  if (const Command* row = parse_call(args).outer()) return row->rules <= rules ? row : nullptr;
+  const auto* own = std::ranges::find_if(kOwnCommands, [&](const Command& row) {
+    return row.rules <= rules && is_called_by(args, row);
+  });
+  return own == kOwnCommands.end() ? nullptr : own;
+}
+
+// Comparing long keys with the patterns of a user takes time.
+std::uint64_t work_of_check(Args args) {
+  constexpr std::uint64_t kByteWork = 8;
+  std::uint64_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size();
+  return kByteWork * bytes;
+}
+
+Reply refusal_of(const Denial& denial) {
+  const std::string text = "ERR The user executing the script can't ";
+  switch (denial.reason) {
+    case Denial::Reason::kCommand:
+      return Reply::error(text + "run this command or subcommand");
+    case Denial::Reason::kKey:
+      return Reply::error(text +
+                          "access at least one of the keys mentioned in the command arguments");
+    case Denial::Reason::kChannel:
+      break;
+  }
+  return Reply::error(text + "publish to the channel mentioned in the command");
+}
+
+Reply clock_reply(std::uint64_t ms) {
+  return Reply::array(
+      {Reply::bulk(std::to_string(ms / 1000)), Reply::bulk(std::to_string(ms % 1000 * 1000))});
+}
+
+}  // namespace
+
+ScriptCalls::ScriptCalls(const Reading& reading, Execution* execution, Rights rights)
+    : reading_(reading),
+      execution_(execution),
+      rights_(rights),
+      database_outside_(reading.database),
+      replied_bytes_outside_(0) {
+  CHECK(execution != nullptr || !rights.may_write);
+  // The limit is for the reply of the script, not for what it reads.
+  if (execution != nullptr) {
+    replied_bytes_outside_ = std::exchange(execution->replied_bytes_max, kReplyBytesMax);
+  }
+}
+
+ScriptCalls::~ScriptCalls() {
+  if (execution_ == nullptr) return;
+  execution_->database = database_outside_;
+  execution_->replied_bytes_max = replied_bytes_outside_;
+}
+
+// The reply is complete before any of it is written, because writing may end the script.
+void ScriptCalls::call(Args args, script::Protocol protocol, script::ReplySink& reply) {
+  write_to(reply, protocol, reading_.rules, run(args));
+}
+
+Reply ScriptCalls::run(Args args) {
+  const Command* command = find_allowed(args, reading_.rules);
+  if (command == nullptr) return Reply::error("ERR Unknown Redis command called from script");
+  const Command& spec = *command;
+  const bool is_own = std::holds_alternative<std::monostate>(spec.run);
+  std::optional<Reply> refusal = refuse(spec, args);
+  const Notifier* notifier = execution_ == nullptr ? nullptr : &execution_->notifier;
+  if (notifier != nullptr && !refusal) notifier->called(reading_.database, spec.name, args);
+  Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(*command, args);
+  if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
+  const auto* receivers = std::get_if<Reply::Receivers>(&reply.value);
+  if (receivers != nullptr && reading_.rules >= kRulesAtRealSize) return count(*receivers);
+  return reply;
+}
+
+Reply ScriptCalls::run(const Command& command, Args args) {
+  if (auto refusal = refuse_for_size(command, args)) return std::move(*refusal);
+  if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.is_write()) {
+    for_each_key(command.keys, args, [&](std::size_t at) { keys->emplace(args[at]); });
+  }
+  if (execution_ == nullptr) reading_.context.seed += std::uint64_t{1} << 48;
+  if (command.is_write()) rights_.may_grow = true;
+  if (reading_.budget != nullptr) return run_in_budget(command, args);
+  const std::uint64_t weight = reading_.databases.weight(reading_.rules);
+  Reply reply = execution_ == nullptr ? execute(command, reading_, args)
+                                      : execute(command, *execution_, args);
+  const std::uint64_t work =
+      reading_.databases.growth_since(weight, reading_.rules) + full_bytes(reply);
+  work_left() -= std::min(work_left(), work);
+  return reply;
+}
+
+// The interpreter and the budget count the same work, so each learns here what the other has used.
+Reply ScriptCalls::run_in_budget(const Command& command, Args args) {
+  RequestBudget& budget = *reading_.budget;
+  const auto work_before = static_cast<std::uint64_t>(script::steps_left());
+  budget.spend(budget.work_left() - work_before);
+  Reply reply = execution_ == nullptr ? execute_part(command, reading_, args)
+                                      : execute_part(command, *execution_, args);
+  // The budget remembers which limit it was.
+  if (budget.reached()) throw script::LimitReached::kSteps;
+  script::charge_steps(static_cast<std::int64_t>(work_before - budget.work_left()));
+  return reply;
+}
+
+std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
+  if (!spec.accepts(args.size()) || (spec.name == "ping" && args.size() > 2)) {
+    return Reply::error("ERR Wrong number of args calling Redis command from script");
+  }
+  // As in Redis 7.2, a script may call BLPOP and the like. They don't wait then.
+  if (spec.has(flag::kNoScript) && !spec.has(flag::kBlocking)) {
+    return Reply::error("ERR This Redis command is not allowed from script");
+  }
+  if (rights_.user != nullptr) {
+    if (auto refusal = take_work(work_of_check(args))) return refusal;
+    if (const auto denial = rights_.user->check(spec, args)) return refusal_of(*denial);
+  }
+  if (spec.is_write() && !rights_.may_write) {
+    return Reply::error("ERR Write commands are not allowed from read-only scripts.");
+  }
+  if (spec.has(flag::kDenyOom) && !rights_.may_grow) {
+    if (reading_.budget == nullptr || !spec.takes_out()) return out_of_memory();
+  }
+  return std::nullopt;
+}
+
+Reply ScriptCalls::answer(std::string_view own_command, Args args) {
+  if (own_command == "select") return select(args[1]);
+  if (own_command.starts_with("pubsub|")) return pubsub(args);
+  if (own_command == "time") {
+    return clock_reply(
+        std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms()));
+  }
+  return args.size() == 2 ? Reply::bulk_of(args[1]) : Reply::status("PONG");
+}
+
+Reply ScriptCalls::pubsub(Args args) {
+  const LoggedSubscribers view(reading_.subscribers);
+  Reply reply = answer_pubsub(args, view);
+  return take_work(view.work).value_or(std::move(reply));
+}
+
+Reply ScriptCalls::count(const Reply::Receivers& receivers) {
+  const Subscribers& all = reading_.subscribers;
+  const std::uint64_t pattern_work =
+      LoggedSubscribers::kNameWork + LoggedSubscribers::kByteWork * receivers.channel.size();
+  if (auto refusal = take_work(pattern_work * all.size(Subscribers::Kind::kPattern))) {
+    return std::move(*refusal);
+  }
+  return Reply::integer(
+      static_cast<std::int64_t>(all.receivers(receivers.channel, receivers.is_sharded)));
+}
+
+std::optional<Reply> ScriptCalls::refuse_for_size(const Command& command, Args args) {
+  std::uint64_t work = 0;
+  for (const std::string_view arg : args) {
+    // A client can't send longer arguments.
+    if (execution_ != nullptr && arg.size() > execution_->value_bytes_max) {
+      return too_long(*execution_);
+    }
+    work += arg.size();
+  }
+  if (reading_.budget != nullptr) return std::nullopt;  // execute_part() counts the work
+  return take_work(work +
+                   work_of(command, reading_.databases[reading_.database], reading_.rules, args));
+}
+
+std::optional<Reply> ScriptCalls::take_work(std::uint64_t work) {
+  if (reading_.budget != nullptr) {
+    script::charge_steps(static_cast<std::int64_t>(work));
+    return std::nullopt;
+  }
+  if (work > work_left()) {
+    return Reply::error("ERR the script takes too much work; this command of it was not executed");
+  }
+  work_left() -= work;
+  return std::nullopt;
+}
+
+// Nodes can offer fewer databases (--databases), but a script must have the same result everywhere.
+Reply ScriptCalls::select(std::string_view number) {
+  const auto database = parse_database(number, kDatabasesMax);
+  if (!database) return database.error();
+  reading_.database = *database;
+  if (execution_ != nullptr) execution_->database = *database;
+  return Reply::ok();
+}
+
+std::optional<bool> ScriptCalls::may_call(Args args) {
+  const Command* spec = find_allowed(args, reading_.rules);
+  if (spec == nullptr) return std::nullopt;
+  if (rights_.user == nullptr) return true;
+  return !take_work(work_of_check(args)) && !rights_.user->check(*spec, args);
+}
+
+void ScriptCalls::log(script::LogLevel level, std::string_view text) {
+  constexpr std::size_t kLinesMax = 100;
+  constexpr std::size_t kLineBytesMax = 1024;
+  if (execution_ == nullptr || ++log_lines_ > kLinesMax) return;
+  execution_->notifier.logged(level, text.substr(0, kLineBytesMax));
+}
+
+}  // namespace holdfast::kv

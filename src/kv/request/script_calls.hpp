@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "kv/request/request.hpp"
+
+namespace holdfast::kv {
+
+// The database as a running script sees it: executes the commands of redis.call(). If the script is
+// part of a log entry, all replicas execute the same commands with the same results.
+class ScriptCalls final : public script::Commands {
+ public:
+  struct Rights {
+    bool may_write = true;
+    // Commands that may need more memory get an error, until the script has written something.
+    // From kRulesAtRealSize on, this is rare, and MemoryGrowth decides; see kRealMaxmemoryMin.
+    bool may_grow = true;
+    const User* user = nullptr;  // whose rights each command needs; null: there is no limit
+  };
+  // REQUIRES: `execution` is not null if the script may write.
+  ScriptCalls(const Reading& reading, Execution* execution, Rights rights);
+  ~ScriptCalls();
+  ScriptCalls(const ScriptCalls&) = delete;
+  ScriptCalls& operator=(const ScriptCalls&) = delete;
+
+  void call(Args args, script::Protocol protocol, script::ReplySink& reply) override;
+  std::optional<bool> may_call(Args args) override;
+  void log(script::LogLevel level, std::string_view text) override;
+
+  // The work that is left for the commands of the script before kRulesAtRealSize; see kWorkMax.
+  std::uint64_t& work_left() { return execution_ != nullptr ? execution_->work_left : work_left_; }
+
+ private:
+  Reply run(Args args);
+  Reply run(const Command& command, Args args);
+  Reply run_in_budget(const Command& command, Args args);
+  // Each returns an error if the command must not be executed.
+  std::optional<Reply> refuse(const Command& spec, Args args);
+  std::optional<Reply> refuse_for_size(const Command& command, Args args);
+  // Subtracts from work_left(), or returns an error if that is less. With a budget, it ends the
+  // script instead.
+  std::optional<Reply> take_work(std::uint64_t work);
+  Reply answer(std::string_view own_command, Args args);
+  Reply select(std::string_view number);
+  Reply pubsub(Args args);
+  Reply count(const Reply::Receivers& receivers);
+
+  Reading reading_;
+  Execution* execution_;
+  Rights rights_;
+  std::uint64_t work_left_ = kWorkMax;  // of a read
+  std::size_t log_lines_ = 0;
+  // Of the execution, to which the command after the script returns.
+  std::uint32_t database_outside_;
+  std::size_t replied_bytes_outside_;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,229 @@
+#include "kv/request/transaction.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/checksum.hpp"
+#include "base/integer.hpp"
+#include "kv/commands/rows.hpp"
+#include "kv/request/request.hpp"
+
+// MULTI and EXEC, as they are written to the log.
+
+namespace holdfast::kv {
+namespace {
+
+std::optional<std::size_t> parse_count(std::string_view word) {
+  const auto n = parse_integer(word);
+  if (!n || *n < 0) return std::nullopt;
+  return static_cast<std::size_t>(*n);
+}
+
+// Returns nullopt if the bytes are malformed.
+std::optional<Reply> parse_local_reply(std::string_view encoded) {
+  Reader in(encoded);
+  // Leaves one level for the array around the reply.
+  Reply reply = decode_reply(in, kReplyDepthMax - 1);
+  if (!in.finished()) return std::nullopt;
+  return reply;
+}
+
+// This is how a command is executed before kRulesAtRealSize, when there is no undo.
+// A write whose reply would be too long is refused before it changes anything: a command that
+// returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
+// than its arguments. A read is refused afterwards. It may have taken long, so no further read is
+// executed.
+Reply run(const Command& command, Execution& execution, Args words) {
+  std::uint64_t& work_left = execution.work_left;
+  const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
+  if (work_left == 0 || work > work_left) {
+    return Reply::error(
+        "ERR the transaction takes too much work; this command of it was not executed");
+  }
+  work_left -= work;
+  std::size_t& reply_bytes_left = execution.replied_bytes_max;
+  const bool reads = !command.is_write();
+  if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
+  const std::uint64_t weight = execution.databases.weight(execution.rules);
+  Reply reply = execute(command, execution, words);
+  // SETRANGE and SETBIT can make long values from short arguments. So one command may exceed the
+  // rest of the work.
+  work_left -= std::min(work_left, execution.databases.growth_since(weight, execution.rules));
+  const std::size_t bytes = full_bytes(reply);
+  const bool is_refused = reads && bytes > reply_bytes_left;
+  reply_bytes_left -= std::min(reply_bytes_left, bytes);
+  if (is_refused) return transaction_replies_too_long();
+  return reply;
+}
+
+Reply do_exec(Execution& execution, Args args) {
+  const auto transaction = parse_transaction(args);
+  CHECK_MSG(transaction.has_value(), "malformed transaction");
+  const auto is_changed = [&](const Transaction::Watch& watch) {
+    return execution.databases[watch.database].version_of(watch.key) != watch.version;
+  };
+  if (std::ranges::any_of(transaction->watches, is_changed)) return Reply::null_array();
+  Reply::Array replies;
+  replies.reserve(transaction->commands.size());
+  RequestBudget* const budget = execution.budget;
+  const std::size_t limit_outside = execution.replied_bytes_max;
+  if (budget == nullptr) execution.replied_bytes_max = kTransactionReplyBytesMax;
+  const std::uint32_t database_outside = execution.database;
+  for (const Args words : transaction->commands) {
+    const Call call = parse_logged_call(words);
+    execution.database = call.database;
+    execution.notifier.position = replies.size();
+    if (!is_in_force(call, execution.rules)) {
+      replies.push_back(not_in_force(words[0]));
+    } else if (budget == nullptr) {
+      replies.push_back(run(*call.row, execution, call.args));
+    } else {
+      replies.push_back(execute_part(*call.row, execution, call.args));
+      budget->add_reply(full_bytes(replies.back()));
+      if (budget->reached() || (execution.aborts_at_error && replies.back().is_error())) break;
+    }
+  }
+  execution.database = database_outside;
+  execution.replied_bytes_max = limit_outside;
+  if (execution.aborts_at_error && replies.back().is_error()) {
+    return discarded_because_of(std::get<Reply::Error>(replies.back().value).text + " (command " +
+                                std::to_string(replies.size()) + ")");
+  }
+  return Reply::array(std::move(replies));
+}
+
+Reply do_local_reply(const Keyspace&, Args args) {
+  auto reply = parse_local_reply(args[1]);
+  CHECK_MSG(reply.has_value(), "malformed reply");
+  return std::move(*reply);
+}
+
+Reply do_versions(const Keyspace& keyspace, Args args) {
+  Reply::Array versions;
+  for (const auto key : args.subspan(1)) {
+    versions.push_back(Reply::integer(static_cast<std::int64_t>(keyspace.version_of(key))));
+  }
+  return Reply::array(std::move(versions));
+}
+
+bool is_executable_inside(Args words) {
+  const Call call = parse_logged_call(words);
+  return !call.once && !call.has(flag::kAlone | flag::kTransaction) && is_executable(call);
+}
+
+// Returns true if `bytes` holds exactly `count` commands, all known and with a valid number of
+// arguments.
+bool commands_are_valid(std::string_view bytes, std::uint32_t count) {
+  Reader in(bytes);
+  std::vector<std::string_view> args;
+  for (std::uint32_t i = 0; i < count; ++i) {
+    get_command(in, args);
+    if (!in.ok() || !is_executable(parse_logged_call(args))) return false;
+  }
+  return in.finished();
+}
+
+std::optional<Transaction::Watch> parse_watch(std::string_view key, std::string_view text) {
+  const std::size_t at = std::min(text.find('@'), text.size());
+  const auto version = parse_count(text.substr(0, at));
+  const auto database = at == text.size() ? 0 : parse_count(text.substr(at + 1));
+  if (!version || !database || *database >= kDatabasesMax) return std::nullopt;
+  return Transaction::Watch{key, *version, static_cast<std::uint32_t>(*database)};
+}
+
+}  // namespace
+
+std::optional<Transaction> parse_transaction(Args args) {
+  if (args.size() < 2 || args[0] != kExec) return std::nullopt;
+  const auto watches = parse_count(args[1]);
+  args = args.subspan(2);
+  if (!watches || *watches > args.size() / 2) return std::nullopt;
+  Transaction transaction;
+  for (std::size_t i = 0; i < *watches; ++i, args = args.subspan(2)) {
+    const auto watch = parse_watch(args[0], args[1]);
+    if (!watch) return std::nullopt;
+    transaction.watches.push_back(*watch);
+  }
+  while (!args.empty()) {
+    const auto words = parse_count(args[0]);
+    args = args.subspan(1);
+    if (words.value_or(0) == 0 || *words > args.size()) return std::nullopt;
+    transaction.commands.push_back(args.first(*words));
+    args = args.subspan(*words);
+  }
+  return transaction;
+}
+
+void TransactionWords::watch(std::string_view key, std::uint64_t version, std::uint32_t database) {
+  words_.emplace_back(key);
+  words_.push_back(std::to_string(version));
+  if (database != 0) words_.back() += '@' + std::to_string(database);
+}
+
+void TransactionWords::command(Args command, std::uint32_t database) {
+  const LoggedWords logged({.words = command, .database = database});
+  const Args args = logged.words();
+  words_.push_back(std::to_string(args.size()));
+  for (const std::string_view arg : args) bytes_ += sizeof(std::string) + arg.size();
+  words_.insert(words_.end(), args.begin(), args.end());
+}
+
+void TransactionWords::local_reply(const Reply& reply) {
+  std::string encoded;
+  Writer out(encoded);
+  encode(reply, out);
+  command(std::array<std::string_view, 2>{kLocalReply, encoded});
+}
+
+// The fingerprint covers only the commands of the transaction. When a client repeats a transaction,
+// the versions of the watched keys may have changed, if only by the transaction itself. The replies
+// of commands that the node answers by itself may differ as well.
+std::uint64_t fingerprint_of(const Transaction& transaction) {
+  std::uint64_t sum = checksum(kExec, transaction.commands.size());
+  for (const Args words : transaction.commands) {
+    const Args covered = words[0] == kLocalReply ? words.first(1) : words;
+    for (const auto word : covered) sum = checksum(word, sum);
+  }
+  return sum;
+}
+
+bool frees_space(const Call& call) {
+  if (const auto transaction = parse_transaction(call.args)) {
+    return std::ranges::all_of(transaction->commands, frees_space, parse_logged_call);
+  }
+  return call.row != nullptr && call.row->has(flag::kFreesSpace | flag::kReadonly);
+}
+
+bool is_executable(const Call& call) {
+  // The client gets the errors of its own command inside ONCE as the reply.
+  if (call.once && !call.args[0].starts_with('|')) return true;
+  if (!call.is_valid()) return false;
+  if (call.args[0] == kLocalReply) return parse_local_reply(call.args[1]).has_value();
+  if (!call.row->has(flag::kTransaction)) return true;
+  const auto transaction = parse_transaction(call.args);
+  return transaction && std::ranges::all_of(transaction->commands, is_executable_inside);
+}
+
+std::optional<Batch> get_batch(Reader& in) {
+  auto batch = get_validated_batch(in);
+  const auto* commands = batch ? std::get_if<CommandBatch>(&*batch) : nullptr;
+  if (commands != nullptr && !commands_are_valid(commands->commands, commands->count)) {
+    in.fail();
+    return std::nullopt;
+  }
+  return batch;
+}
+
+// clang-format off
+constexpr Command kTransactionCommands[] = {
+    {.name = kExec, .arity = -2, .flags = flag::kTransaction, .run = do_exec},
+    {.name = kLocalReply, .arity = 2, .run = do_local_reply},
+    {.name = kVersions, .arity = -2, .flags = flag::kNoTouch, .keys = all_keys(Use::kLook),
+     .run = do_versions},
+};
+// clang-format on
+extern constexpr Rows kTransactionRows{group::kTransactions, kFirstRules, kTransactionCommands};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,161 @@
+#include "kv/state/eviction.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/checksum.hpp"
+#include "base/planted.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// The victims are the worst of this many times as many keys. Redis looks at five keys for each.
+constexpr std::uint64_t kSamplesPerVictim = 10;
+constexpr std::uint64_t kSamplesMin = 256;
+// A batch ends after so many bytes of names, and after so many bytes to free.
+constexpr std::size_t kVictimNamesMax = 256 << 10;
+constexpr std::uint64_t kVictimBytesMax = 8 << 20;
+constexpr std::size_t kIndexedAtOnce = 300;  // keys
+
+struct Candidate {
+  std::uint64_t rank;  // the highest is evicted first
+  const CacheIndex::Member* member;
+  std::uint32_t database;
+};
+
+std::uint64_t eviction_rank(const Cache& cache, const CacheIndex::Member& member) {
+  const std::uint64_t age = cache.clock.age(member.usage);
+  switch (cache.rule.policy) {
+    case EvictionPolicy::kLru:
+      return age;
+    case EvictionPolicy::kLfu:
+      return (std::uint64_t{UINT32_MAX - cache.clock.frequency(member.usage)} << 32) + age;
+    case EvictionPolicy::kTtl:  // keys without an expiry come last
+      return member.entry->expires_ms() == 0 ? age : UINT64_MAX - member.entry->expires_ms();
+    case EvictionPolicy::kRandom:
+      return checksum({}, (std::uint64_t{cache.clock.used_before(0).tick} << 32) + member.hash);
+  }
+  std::unreachable();
+}
+
+// Returns about `count` keys: those of all databases whose hashes are in the next range.
+std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, std::uint64_t count,
+                                    bool skips_chosen) {
+  constexpr std::uint64_t kHashes = std::uint64_t{1} << 32;
+  const std::uint64_t range = count >= cache.keys ? kHashes : kHashes * count / cache.keys;
+  const std::uint32_t first = cache.next_sample;
+  cache.next_sample += static_cast<std::uint32_t>(range);
+  std::vector<Candidate> candidates;
+  for (std::uint32_t database = 0; database < databases.count(); ++database) {
+    const CacheIndex::Members* members = databases[database].cache_index().members_of(cache);
+    if (members == nullptr) continue;
+    auto at = members->lower_bound({first});
+    for (auto left = std::min<std::uint64_t>(members->size(), 2 * count); left > 0; --left, ++at) {
+      if (at == members->end()) at = members->begin();
+      if (at->hash - first >= range) break;
+      if (skips_chosen && at->usage.count == 0) continue;
+      candidates.push_back({eviction_rank(cache, *at), &*at, database});
+    }
+  }
+  return candidates;
+}
+
+}  // namespace
+
+bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
+  return !is_suspended() && databases_[database].cache_index().cache_of(entry) != nullptr &&
+         !feeds_.is_stream(database, entry.key());
+}
+
+std::uint64_t Eviction::feed_bytes(const Cache& cache) const {
+  if (planted(Bug::kFeedCountsAsEvictable)) return 0;
+  std::uint64_t bytes = 0;
+  for (const Feed& feed : feeds_) {
+    const Keyspace& keyspace = std::as_const(databases_)[feed.database];
+    const Entry* entry = keyspace.find(feed.stream);
+    if (entry != nullptr && keyspace.cache_index().cache_of(*entry) == &cache) {
+      bytes += cached_bytes_of(*entry);
+    }
+  }
+  return std::min(bytes, cache.bytes);  // the index may still lack some streams
+}
+
+// The declaration may have changed since the leader chose, so each replica checks it again.
+std::uint64_t Eviction::apply(const Evict& batch) {
+  constexpr std::uint64_t kVictimWork = 1000;
+  std::uint64_t work = 0;
+  for (Reader in(batch.victims); !in.at_end(); work += kVictimWork) {
+    const Victim victim = get_victim(in);
+    if (victim.database >= databases_.count()) continue;
+    Keyspace& keyspace = databases_[victim.database];
+    const Entry* entry = keyspace.find(victim.key);
+    if (entry == nullptr || keyspace.revision_of(*entry) != victim.revision) continue;
+    if (!may_evict(victim.database, *entry) && !planted(Bug::kLateEvictionApplied)) continue;
+    keyspace.erase(victim.key);
+    keyspace.report(EventClass::kEvicted, "evicted", victim.key);
+    ++evicted_;
+  }
+  return work;
+}
+
+bool Eviction::is_indexing() const {
+  return !caches().empty() && std::ranges::any_of(databases_, &Keyspace::is_indexing_caches);
+}
+
+void Eviction::index_more() {
+  std::size_t done = 0;
+  for (Keyspace& keyspace : databases_) {
+    if (done < kIndexedAtOnce) done += keyspace.index_caches(kIndexedAtOnce - done);
+  }
+}
+
+Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen) {
+  Cache& full = databases_.caches()[cache];
+  Victims victims;
+  if (full.keys == 0) return victims;
+  bytes = std::min(bytes, kVictimBytesMax);
+  std::uint64_t left = std::min<std::uint64_t>(bytes / (full.bytes / full.keys) + 1, kVictimsMax);
+  const std::uint64_t samples = std::max(left * kSamplesPerVictim, kSamplesMin);
+  left = samples / kSamplesPerVictim;
+  std::vector<Candidate> heap = sample_cache(databases_, full, samples, skips_chosen);
+  std::ranges::make_heap(heap, {}, &Candidate::rank);
+  Writer out(victims.encoded);
+  while (left > 0 && !heap.empty() && victims.bytes < bytes &&
+         victims.encoded.size() < kVictimNamesMax) {
+    std::ranges::pop_heap(heap, {}, &Candidate::rank);
+    const Candidate worst = heap.back();
+    heap.pop_back();
+    const Keyspace& keyspace = databases_[worst.database];
+    const Entry& entry = *worst.member->entry;
+    if (!may_evict(worst.database, entry)) continue;
+    put_victim({worst.database, entry.key(), keyspace.revision_of(entry)}, out);
+    victims.bytes += cached_bytes_of(entry);
+    worst.member->usage.count = 0;
+    --left;
+  }
+  return victims;
+}
+
+std::string Eviction::take_reads() {
+  std::string reads;
+  Writer out(reads);
+  for (Cache& cache : databases_.caches()) {
+    for (const CacheRead& read : std::exchange(cache.own_reads, {})) {
+      out.put(read.database);
+      out.put(read.cache);
+      out.put(read.hash);
+    }
+  }
+  return reads;
+}
+
+// The sender may know another declaration. A read then counts for no key, or for a wrong one.
+void Eviction::add_reads(std::string_view reads) {
+  for (Reader in(reads); in.remaining() >= sizeof(CacheRead);) {
+    const CacheRead read{.database = in.u16(), .cache = in.u16(), .hash = in.u32()};
+    std::as_const(databases_)[read.database].cache_index().note_read(read);
+  }
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <optional>
+
+#include "kv/state/libraries.hpp"
+#include "kv/state/scripts.hpp"
+#include "kv/store/databases.hpp"
+#include "kv/store/notifier.hpp"
+
+namespace holdfast::kv {
+
+// Makes a request undoable. Between begin() and commit() or undo(), the request changes the state
+// as usual, the journal remembers how it was, and clients hear nothing of it.
+//
+// undo() restores keys, expiries, revisions, the contents and order of the databases, and
+// functions. Only a script that EVAL has added to the cache stays, because client libraries assume
+// that they can use EVALSHA after any EVAL. Commands that change sessions, users, feeds or settings
+// can't be part of a transaction or script, so the journal need not know these.
+class Journal {
+ public:
+  Journal(Databases& databases, Scripts& scripts, Libraries& libraries, Notifier& notifier)
+      : databases_(databases), scripts_(scripts), libraries_(libraries), notifier_(notifier) {}
+
+  void begin();
+  void commit();
+  void undo();
+
+  // Must be called before a command loads or removes scripts or libraries.
+  void before_change_of_code();
+  // The size of the messages that wait for commit(). It is equal on all replicas.
+  std::size_t message_bytes() const { return notices_.message_bytes(); }
+
+ private:
+  struct Code {
+    Scripts scripts;
+    Libraries libraries;
+  };
+
+  Databases& databases_;
+  Scripts& scripts_;
+  Libraries& libraries_;
+  Notifier& notifier_;
+  HeldNotices notices_;
+  std::optional<Code> code_;  // as it was before its first change
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,528 @@
+#include "node/clients/clients.hpp"
+
+#include "resp/errors.hpp"
+
+#include <algorithm>
+#include <array>
+#include <ranges>
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+// Redis answers with the same first words.
+constexpr std::string_view kProtected =
+    "DENIED Holdfast is running in protected mode because protected mode is enabled and no "
+    "password is set. In this mode connections are only accepted from the loopback interface. If "
+    "you want to connect from other machines, restart the server with one of these: "
+    "1) --password-file FILE, and send the password with AUTH. "
+    "2) --tls-auth-clients yes, and give each client a certificate that names its user. "
+    "3) --protected-mode no, if nobody else can reach this port.";
+
+// Places above --max-clients for operators; see Clients::accept().
+constexpr std::size_t kReservedPlaces = 3;
+constexpr Duration kIdleCheckInterval = std::chrono::seconds(1);
+
+}  // namespace
+
+Client::Client(std::uint64_t id, std::string address, const frontend::Settings& settings,
+               frontend::NodeServices& services, ClientStream& stream, Clients& clients,
+               Instant now)
+    : connection_(id, std::move(address), settings, services, now),
+      stream_(stream),
+      clients_(clients) {}
+
+void Client::received(Instant now, std::string_view bytes) {
+  if (is_draining_) return;
+  if (backlog_.empty() && connection_.wants_read()) {
+    connection_.receive(now, bytes);
+    if (is_writing_first_) connection_.allow_more_output(now, bytes.size());
+  } else {
+    backlog_.push(bytes);
+    connection_.set_backlog(now, backlog_.bytes());
+  }
+  // flush() resumes reading when there is room again.
+  if (!wants_input(now)) set_reading(false);
+  touch();
+}
+
+void Client::ended() {
+  has_ended_ = true;
+  pass_end();
+  set_reading(false);
+  touch();
+}
+
+void Client::sent(Instant now) {
+  is_sending_ = is_writing_first_ = false;
+  backlog_.set_stalled(now, false);
+  connection_.resume(now);
+  touch();
+}
+
+void Client::closed() {
+  if (!std::exchange(is_open_, false)) return;
+  connection_.end_of_input();
+  clients_.memory_ -= std::exchange(memory_, 0);
+  clients_.closed_.push_back(connection_.id());
+  clients_.strangers_.erase(connection_.id());
+}
+
+void Client::touch() {
+  if (is_touched_ || !is_open_) return;
+  is_touched_ = true;
+  clients_.touched_.push_back(this);
+}
+
+void Client::measure() {
+  if (!is_open_) return;
+  clients_.memory_ -= memory_;
+  memory_ = connection_.memory();
+  clients_.memory_ += memory_;
+}
+
+void Client::set_reading(bool reads) {
+  if (is_open_ && std::exchange(is_reading_, reads) != reads) stream_.set_reading(reads);
+}
+
+void Client::flush(Instant now) {
+  is_touched_ = false;
+  if (!is_open_) return;
+  if (connection_.is_authenticated()) clients_.strangers_.erase(connection_.id());
+  if (connection_.overflowed() || is_killed_) return abort();
+  if (!is_sending_) send_output(now);
+  if (is_open_) pass_backlog(now);
+  if (is_open_) pass_end();
+  if (is_open_) watch_stall(now);
+  set_reading(wants_input(now));
+}
+
+// While the connection only waits for the cluster, the client must wait too.
+bool Client::wants_input(Instant now) const {
+  if (has_ended_) return false;
+  if (backlog_.empty() && connection_.wants_read()) return true;
+  return backlog_.wants_more(now) && connection_.is_authenticated();
+}
+
+void Client::send_output(Instant now) {
+  std::string output = connection_.take_output();
+  const bool had_output = !output.empty();
+  if (had_output) {
+    backlog_.set_stalled(now, false);
+    is_sending_ = !stream_.send(std::move(output));
+  }
+  if (!is_open_ || is_sending_) return;
+  const bool goes_on = had_output && connection_.has_input();
+  connection_.resume(now);
+  // A client with a long pipeline gets one portion of its replies in a turn, so that it does not
+  // delay the others.
+  if (goes_on || connection_.has_output()) return touch();
+  if (connection_.should_close()) end();
+}
+
+// The connection gets one chunk in a turn, as from a socket, so that it does not delay the others.
+void Client::pass_backlog(Instant now) {
+  if (backlog_.empty()) return;
+  if (connection_.is_closing()) {
+    backlog_.clear();
+  } else if (connection_.wants_read()) {
+    const std::string chunk = backlog_.pop();
+    connection_.receive(now, chunk);
+    if (is_writing_first_) connection_.allow_more_output(now, chunk.size());
+  } else {
+    return;
+  }
+  connection_.set_backlog(now, backlog_.bytes());
+  touch();
+}
+
+// The end of the input follows all other input. But a client that waits for an element is probably
+// gone, and must not get one.
+void Client::pass_end() {
+  const bool is_due = (backlog_.empty() && connection_.wants_read()) || connection_.is_blocked();
+  if (!has_ended_ || !is_due) return;
+  connection_.end_of_input();
+  touch();
+}
+
+// If a client does not read, the node must keep either its requests or their replies. It keeps what
+// is smaller: each byte of requests that the connection takes allows one more byte of output. So a
+// pipeline of writes is executed as it arrives, and one of large reads waits in the backlog.
+void Client::watch_stall(Instant now) {
+  constexpr std::size_t kFirstAllowance = 1 << 20;
+  const bool is_unread = is_sending_ && (connection_.is_output_full() || connection_.is_closing());
+  const bool waits = connection_.waits_for_others() && !connection_.wants_read();
+  backlog_.set_stalled(now, is_unread || waits);
+  if (now < backlog_.patience_ends_at()) {
+    clients_.stall_check_at_ = std::min(clients_.stall_check_at_, backlog_.patience_ends_at());
+  } else if (is_unread && !connection_.is_authenticated()) {
+    clients_.services_.audit.report_closed_client(
+        connection_.address(), "it has not authenticated, and does not read its replies");
+    abort();
+  } else if (is_unread && !std::exchange(is_writing_first_, true)) {
+    connection_.allow_more_output(now, kFirstAllowance);
+    touch();
+  }
+}
+
+void Client::drain() {
+  if (!is_open_ || is_draining_) return;
+  // The client sent these requests before it could know that this node is stopping.
+  if (connection_.wants_read()) stream_.read_arrived();
+  is_draining_ = true;
+  if (backlog_.empty()) connection_.end_of_input();
+  ended();
+}
+
+void Client::end() {
+  closed();
+  stream_.end();
+}
+
+void Client::abort() {
+  closed();
+  stream_.abort();
+}
+
+Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
+                        const std::optional<std::string>& certificate_name) {
+  ++accepted_;
+  const bool is_local = Address::parse(address).value_or(Address{}).is_loopback();
+  auto client = std::make_unique<Client>(accepted_, std::move(address), settings_, services_,
+                                         stream, *this, now);
+  client->connection_.set_local_address(stream.local_address());
+  if (certificate_name) client->connection_.log_in(*certificate_name);
+  const bool is_stranger = !client->connection_.is_authenticated();
+  if (client->connection_.is_denied()) {
+    refuse(stream, kProtected);
+    return nullptr;
+  }
+  if (is_full(clients_max_) && !make_room()) {
+    if (!is_local || is_full(clients_max_ + kReservedPlaces)) {
+      ++refused_;
+      refuse(stream, resp::error_text(resp::ErrorCode::kTooManyClients));
+      return nullptr;
+    }
+    client->connection_.serve_operator_only();
+  }
+  if (is_stranger) strangers_.insert(accepted_);
+  return clients_.emplace(accepted_, std::move(client)).first->second.get();
+}
+
+void Clients::refuse(ClientStream& stream, std::string_view error) {
+  stream.send("-" + std::string(error) + "\r\n") ? stream.end() : stream.abort();
+}
+
+Instant Clients::next_idle_check() const {
+  const bool may_be_idle = !strangers_.empty() || settings_.idle_time_max > Duration();
+  return may_be_idle && !clients_.empty() ? idle_check_at_ : Instant::max();
+}
+
+void Clients::close_idle(Instant now) {
+  if (now < next_idle_check()) return;
+  idle_check_at_ = now + kIdleCheckInterval;
+  for (const auto& client : clients_ | std::views::values) {
+    if (client->is_open_ && client->connection_.idle_until() <= now) client->abort();
+  }
+}
+
+void Clients::touch_stalled(Instant now) {
+  if (now < stall_check_at_) return;
+  stall_check_at_ = Instant::max();
+  for (const auto& client : clients_ | std::views::values) {
+    if (client->backlog_.patience_ends_at() != Instant::max()) client->touch();
+  }
+}
+
+// Closes the connections of the clients that take the most memory, until the limit is kept.
+void Clients::limit_memory() {
+  const std::uint64_t bytes_max = services_.shared.statistics.tunables.client_bytes_max();
+  while (bytes_max != 0 && memory_ > bytes_max) {
+    Client* largest = nullptr;
+    const auto size = [](const Client& client) {
+      return std::pair(client.memory_, client.connection_.id());
+    };
+    for (const auto& client : clients_ | std::views::values) {
+      const bool may_be_closed = client->memory_ > 0 && !client->connection_.is_kept();
+      if (may_be_closed && (largest == nullptr || size(*client) > size(*largest))) {
+        largest = client.get();
+      }
+    }
+    if (largest == nullptr) return;
+    std::string reason =
+        "all clients together took more memory than --maxmemory-clients, and it took the most: " +
+        std::to_string(largest->memory_) + " bytes";
+    if (!largest->backlog_.empty()) {
+      reason += largest->is_sending_ ? ". It kept sending requests without reading the replies"
+                                     : ". It kept sending requests behind one that waits";
+    }
+    services_.audit.report_closed_client(largest->connection_.address(), reason);
+    largest->abort();
+  }
+}
+
+// Without this, a stranger could keep all other clients out by opening connections.
+bool Clients::make_room() {
+  while (!strangers_.empty()) {
+    Client& oldest = *clients_.at(*strangers_.begin());
+    strangers_.erase(strangers_.begin());
+    if (oldest.connection_.is_authenticated()) continue;
+    oldest.abort();
+    return true;
+  }
+  return false;
+}
+
+void Clients::complete(Instant now, replica::Completion&& completion) {
+  Client* client = find_open(completion.key.client);
+  if (client == nullptr) return;
+  const bool has_failed =
+      completion.reply.is_error() && services_.cluster.link() == frontend::Link::kCutOff;
+  client->connection_.complete(now, std::move(completion));
+  client->touch();
+  if (has_failed && client->connection_.should_leave(now, true)) client->drain();
+}
+
+Client* Clients::find_open(std::uint64_t id) const {
+  const auto found = clients_.find(id);
+  return found == clients_.end() || !found->second->is_open_ ? nullptr : found->second.get();
+}
+
+std::vector<std::uint64_t> Clients::flush(Instant now) {
+  close_idle(now);
+  touch_stalled(now);
+  limit_tracked_keys(now);
+  for (Client* client : std::exchange(touched_, {})) {
+    client->flush(now);
+    client->measure();
+  }
+  limit_memory();
+  for (const std::uint64_t id : closed_) {
+    const auto found = clients_.find(id);
+    if (found->second->is_touched_) std::erase(touched_, found->second.get());
+    clients_.erase(found);
+  }
+  return std::exchange(closed_, {});
+}
+
+void Clients::announce_move(const Address& address, std::int64_t seconds) {
+  ++announcements_;
+  for (const auto& client : clients_ | std::views::values) {
+    if (!client->is_open_ || client->is_draining_) continue;
+    if (!client->connection_.announce_move(address, seconds, announcements_)) continue;
+    client->is_told_to_move_ = true;
+    client->touch();
+  }
+}
+
+std::size_t Clients::moving() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      clients_ | std::views::values,
+      [](const auto& client) { return client->is_open_ && client->is_told_to_move_; }));
+}
+
+void Clients::drain() {
+  for (const auto& client : clients_ | std::views::values) client->drain();
+}
+
+void Clients::drain_others() {
+  for (const auto& client : clients_ | std::views::values) {
+    if (!client->is_told_to_move_) client->drain();
+  }
+}
+
+void Clients::dismiss(Instant now) {
+  for (const std::uint64_t id : services_.shared.tracking.clients()) {
+    Client* client = find_open(id);
+    if (client != nullptr && !client->is_draining_) invalidate(now, *client, {});
+  }
+  // A simulation must not depend on the order of the table.
+  std::vector<std::uint64_t> leaving;
+  for (const auto& [id, client] : clients_) {
+    if (client->connection_.should_leave(now, false)) leaving.push_back(id);
+  }
+  std::ranges::sort(leaving);
+  for (const std::uint64_t id : leaving) clients_.at(id)->drain();
+}
+
+bool Clients::is_idle() const {
+  return std::ranges::all_of(clients_ | std::views::values, [](const auto& client) {
+    return !client->is_open_ || (!client->is_sending_ && !client->is_touched_);
+  });
+}
+
+void Clients::close_all() {
+  for (const auto& client : clients_ | std::views::values) {
+    if (client->is_open_) client->abort();
+  }
+}
+
+void Clients::publish(Instant now, const replica::Notice::Published& message) {
+  using Kind = frontend::Subscriptions::Kind;
+  const std::string& channel = message.channel;
+  const Kind kind = message.is_sharded ? Kind::kShardChannel : Kind::kChannel;
+  const auto deliver = [&](Client& client, const std::string* pattern) {
+    if (pattern == nullptr) {
+      const std::string_view name = message.is_sharded ? "smessage" : "message";
+      client.connection_.push(now, std::array<std::string_view, 3>{name, channel, message.text});
+    } else {
+      client.connection_.push(
+          now, std::array<std::string_view, 4>{"pmessage", *pattern, channel, message.text});
+    }
+    client.touch();
+  };
+  // The message may come from a transaction that has also changed its client's subscriptions.
+  Client* publisher = find_open(message.client);
+  const frontend::SubscriptionChanges* changes =
+      publisher == nullptr ? nullptr : publisher->connection_.subscription_changes();
+  if (changes != nullptr) {
+    for (const auto* pattern : changes->matching(message.position, channel, message.is_sharded)) {
+      deliver(*publisher, pattern);
+    }
+  }
+  services_.shared.subscriptions.for_each_receiver(
+      channel, message.is_sharded, [&](std::uint64_t id, const std::string* pattern) {
+        Client* client = find_open(id);
+        if (client == nullptr) return;
+        const bool is_done = client == publisher && changes != nullptr &&
+                             (pattern == nullptr ? changes->has(kind, channel)
+                                                 : changes->has(Kind::kPattern, *pattern));
+        if (!is_done) deliver(*client, pattern);
+      });
+}
+
+void Clients::invalidate(Instant now, Changes changes) {
+  frontend::Tracking& tracking = services_.shared.tracking;
+  for (const auto& [key, changed_by] : changes) {
+    if (key) {
+      tell_readers(now, *key, changed_by);
+      continue;
+    }
+    for (const std::uint64_t id : tracking.clients()) {
+      if (Client* client = find_open(id)) invalidate(now, *client, {});
+    }
+    tracking.forget_keys();
+  }
+  broadcast(now, changes);
+}
+
+void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by) {
+  frontend::Tracking& tracking = services_.shared.tracking;
+  for (const std::uint64_t id : tracking.take_readers(key)) {
+    Client* client = find_open(id);
+    if (client == nullptr) continue;
+    const frontend::TrackingMode& mode = client->connection_.tracking();
+    if (!mode.is_on || mode.broadcasts) continue;
+    if (mode.no_loop && id == changed_by) {
+      // It may have the value that it has just written, so it must be told about the next change.
+      tracking.remember(id, key);
+    } else {
+      invalidate(now, *client, std::array<std::string_view, 1>{key});
+    }
+  }
+}
+
+// As in Redis, a client with BCAST gets one message for each prefix, with all keys.
+void Clients::broadcast(Instant now, Changes changes) {
+  for (const auto& [prefix, clients] : services_.shared.tracking.prefixes()) {
+    for (const std::uint64_t id : clients) {
+      Client* client = find_open(id);
+      if (client == nullptr) continue;
+      const bool no_loop = client->connection_.tracking().no_loop;
+      std::vector<std::string_view> keys;
+      for (const auto& [key, changed_by] : changes) {
+        const bool is_own = no_loop && id == changed_by;
+        if (key && key->starts_with(prefix) && !is_own) keys.push_back(*key);
+      }
+      if (!keys.empty()) invalidate(now, *client, keys);
+    }
+  }
+}
+
+void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
+  const std::uint64_t redirect = client.connection_.tracking().redirect;
+  Client* receiver = redirect == 0 ? &client : find_open(redirect);
+  if (receiver == nullptr) {
+    client.connection_.redirect_broke(now);
+    return client.touch();
+  }
+  receiver->connection_.invalidate(now, keys, redirect != 0);
+  receiver->touch();
+}
+
+void Clients::limit_tracked_keys(Instant now) {
+  frontend::Tracking& tracking = services_.shared.tracking;
+  const std::uint64_t keys_max = services_.shared.statistics.tunables.tracking_keys_max;
+  while (keys_max != 0 && tracking.keys() > keys_max) {
+    tell_readers(now, tracking.next_victim(), 0);
+  }
+}
+
+void Clients::try_again(Instant now, std::uint64_t id) {
+  Client* client = find_open(id);
+  if (client != nullptr && client->connection_.try_again(now)) client->touch();
+}
+
+bool Clients::end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) {
+  Client* client = find_open(id);
+  if (client == nullptr || !client->connection_.end_wait(now, reply)) return false;
+  client->touch();
+  return true;
+}
+
+void Clients::end_login_delay(Instant now, std::uint64_t id) {
+  Client* client = find_open(id);
+  if (client == nullptr) return;
+  client->connection_.end_login_delay(now);
+  client->touch();
+}
+
+void Clients::tell_all(Instant now, void (frontend::Connection::*event)(Instant)) {
+  for (const auto& client : clients_ | std::views::values) {
+    if (!client->is_open_) continue;
+    (client->connection_.*event)(now);
+    client->touch();
+  }
+}
+
+std::size_t Clients::close_subscribers() {
+  const frontend::Subscriptions& subscriptions = services_.shared.subscriptions;
+  return kill({{[&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
+    return subscriptions.has_client(client.id) || subscriptions.is_pending(client.id);
+  }}});
+}
+
+void Clients::notify_monitors(const std::string& line) {
+  for (const auto& client : clients_ | std::views::values) {
+    if (client->is_open_ && client->connection_.send_monitor_line(line)) client->touch();
+  }
+}
+
+std::string Clients::list(Instant now, const frontend::ClientFilter& filter,
+                          std::uint64_t id_offset) const {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, client] : clients_) {
+    if (client->is_open_ && client->connection_.matches(filter)) ids.push_back(id);
+  }
+  std::ranges::sort(ids);
+  std::string text;
+  for (const std::uint64_t id : ids)
+    text += clients_.at(id)->connection_.describe(now, id_offset) + "\n";
+  return text;
+}
+
+std::size_t Clients::kill(const frontend::ClientFilter& filter) {
+  std::size_t killed = 0;
+  for (const auto& [id, client] : clients_) {
+    if (!client->is_open_ || !client->connection_.matches(filter)) continue;
+    // The connection is closed at the end of the turn, because it may be the one that sent this
+    // CLIENT KILL and still waits for its reply.
+    client->is_killed_ = true;
+    client->touch();
+    ++killed;
+  }
+  return killed;
+}
+
+}  // namespace holdfast::node

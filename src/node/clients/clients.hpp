@@ -1,0 +1,183 @@
+#pragma once
+
+#include <algorithm>
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "frontend/connection.hpp"
+#include "node/clients/input_backlog.hpp"
+#include "node/core/environment.hpp"
+#include "replica/types.hpp"
+
+namespace holdfast::node {
+
+class Clients;
+
+// One client's connection, as the node sees it. The client's stream calls it when bytes arrive.
+class Client {
+ public:
+  Client(std::uint64_t id, std::string address, const frontend::Settings& settings,
+         frontend::NodeServices& services, ClientStream& stream, Clients& clients, Instant now);
+
+  // Events of the stream:
+  void received(Instant now, std::string_view bytes);
+  // The client will send nothing more. It still gets its replies.
+  void ended();
+  // The kernel has taken all bytes of the last ClientStream::send().
+  void sent(Instant now);
+  // The connection is broken. The object must not be used afterwards.
+  void closed();
+  // See frontend::ClientState::sees_true_role.
+  void show_true_role() { connection_.show_true_role(); }
+
+ private:
+  friend class Clients;
+
+  void touch();
+  void measure();
+  void set_reading(bool reads);
+  void flush(Instant now);
+  bool wants_input(Instant now) const;
+  void send_output(Instant now);
+  void pass_backlog(Instant now);
+  void pass_end();
+  void watch_stall(Instant now);
+  void drain();
+  void end();
+  void abort();
+
+  frontend::Connection connection_;
+  ClientStream& stream_;
+  Clients& clients_;
+  InputBacklog backlog_;
+  bool is_open_ = true;
+  bool is_touched_ = false;  // has something to do at the end of the turn
+  bool is_sending_ = false;  // ClientStream::send() has not finished yet
+  bool is_reading_ = true;
+  bool is_draining_ = false;       // no further requests are read
+  bool has_ended_ = false;         // nothing follows the backlog
+  bool is_writing_first_ = false;  // has read nothing for InputBacklog::kPatience
+  bool is_told_to_move_ = false;
+  bool is_killed_ = false;
+  std::size_t memory_ = 0;  // see Connection::memory(); as of the last measure()
+};
+
+// All clients of a node. flush() sends their replies at the end of each turn.
+class Clients final : public frontend::ConnectedClients {
+ public:
+  // REQUIRES: the settings and the services outlive this object.
+  Clients(std::size_t clients_max, const frontend::Settings& settings,
+          frontend::NodeServices& services)
+      : clients_max_(clients_max), settings_(settings), services_(services) {}
+
+  // If there are `clients_max` already, closes the oldest connection that has not authenticated. If
+  // all have, or if Settings::protected_mode excludes the client, returns null: the client gets an
+  // error, and its stream is closed. Some further places are kept for operators on this machine;
+  // see Connection::serve_operator_only(). `certificate_name` is that of Connection::log_in().
+  // REQUIRES: the stream lives until it is closed by either side.
+  Client* accept(Instant now, std::string address, ClientStream& stream,
+                 const std::optional<std::string>& certificate_name = {});
+  // Clients that are connected already may stay.
+  void set_clients_max(std::size_t clients_max) { clients_max_ = clients_max; }
+  // Passes the reply to its client, if that is still connected.
+  void complete(Instant now, replica::Completion&& completion);
+  // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
+  // connections. Returns the numbers of the clients that were closed since the last call.
+  std::vector<std::uint64_t> flush(Instant now);
+  // When flush() must be called to look after idle or stalled connections; Instant::max() if there
+  // are none.
+  Instant next_deadline() const { return std::min(next_idle_check(), stall_check_at_); }
+  // Whether another turn must run at once, even without a new event.
+  bool has_work() const { return !touched_.empty(); }
+
+  // Asks the clients that support it to reconnect to `address` within `seconds`.
+  void announce_move(const Address& address, std::int64_t seconds);
+  // How many clients were asked to move and are still connected.
+  std::size_t moving() const;
+  // Answers the requests that have arrived by now, reads no further ones, and then closes the
+  // connections. drain_others() leaves out the clients that were asked to move.
+  void drain();
+  void drain_others();
+  // For a node that is cut off: tells all caches to drop everything, and drains the clients that
+  // should go elsewhere; see frontend::Connection::should_leave().
+  void dismiss(Instant now);
+  // Whether all replies that are ready have been sent.
+  bool is_idle() const;
+  void close_all();
+
+  // Sends a message of a channel to those that have subscribed to it.
+  void publish(Instant now, const replica::Notice::Published& message);
+  // Tells the clients that may have these keys in their caches that they have changed.
+  using Changes = std::span<const replica::Notice::Changed>;
+  void invalidate(Instant now, Changes changes);
+  // See frontend::Connection. try_again() does nothing if the client is gone.
+  void try_again(Instant now, std::uint64_t id);
+  void end_login_delay(Instant now, std::uint64_t id);
+  // Reports an event, such as Connection::end_pause(), to all connections.
+  void tell_all(Instant now, void (frontend::Connection::*event)(Instant));
+  // Closes the connections of those that have subscribed to a channel, or whose pending transaction
+  // may have, at the end of the turn. Returns how many there are.
+  std::size_t close_subscribers();
+  // REQUIRES: the client exists; it may be closed.
+  const frontend::ClientState& state_of(std::uint64_t id) const {
+    return clients_.at(id)->connection_.state();
+  }
+
+  bool has_client(std::uint64_t id) const override { return find_open(id) != nullptr; }
+  void notify_monitors(const std::string& line) override;
+  std::string list(Instant now, const frontend::ClientFilter& filter,
+                   std::uint64_t id_offset) const override;
+  std::size_t kill(const frontend::ClientFilter& filter) override;
+  bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) override;
+
+  // Connections since the start: all, and those that were refused because of `clients_max`.
+  std::uint64_t accepted() const { return accepted_; }
+  std::uint64_t refused() const { return refused_; }
+
+ private:
+  friend class Client;
+
+  // Tells a new client why it can't connect.
+  void refuse(ClientStream& stream, std::string_view error);
+  bool is_full(std::size_t places) const { return clients_.size() - closed_.size() >= places; }
+  bool make_room();
+  Instant next_idle_check() const;
+  void close_idle(Instant now);
+  void touch_stalled(Instant now);
+  void limit_memory();
+  void limit_tracked_keys(Instant now);
+  // Tell the clients that have read the key, and those with BCAST. `changed_by` is the client that
+  // has changed it, or zero.
+  void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by);
+  void broadcast(Instant now, Changes changes);
+  // Tells the client, or the one that it has chosen by CLIENT TRACKING REDIRECT, to drop these keys
+  // from its cache. No keys: all of them.
+  void invalidate(Instant now, Client& client, kv::Args keys);
+  // Returns null if the client is not connected.
+  Client* find_open(std::uint64_t id) const;
+
+  std::size_t clients_max_;
+  const frontend::Settings& settings_;
+  frontend::NodeServices& services_;
+
+  boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
+  std::vector<Client*> touched_;       // see Client::is_touched_
+  std::vector<std::uint64_t> closed_;  // closed connections that are still in clients_
+  // Open connections that had not authenticated at the end of the last turn; the oldest first.
+  std::set<std::uint64_t> strangers_;
+  std::size_t memory_ = 0;  // of all clients, in bytes
+  Instant idle_check_at_;
+  Instant stall_check_at_ = Instant::max();  // the earliest InputBacklog::patience_ends_at()
+  std::uint64_t accepted_ = 0;
+  std::uint64_t refused_ = 0;
+  std::int64_t announcements_ = 0;  // calls of announce_move()
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,113 @@
+#include "node/clients/delivery.hpp"
+
+#include "base/overload.hpp"
+#include "base/planted.hpp"
+#include "frontend/text.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::node {
+
+void Delivery::tell_clients(replica::Output& output) {
+  const Instant now = node_.now();
+  const Index users = node_.replica.machine().users().changed_at();
+  if (std::exchange(users_known_, users) != users)
+    clients_.tell_all(now, &frontend::Connection::users_changed);
+  for (const auto& [name, count] : output.script_call_counts) {
+    shared_.statistics.called_by_scripts(name, count);
+  }
+  for (const auto& [name, error, was_executed] : output.failed_script_calls) {
+    shared_.statistics.failed_in_script(name, error, was_executed);
+  }
+  for (const replica::ScriptCall& call : output.script_calls) {
+    clients_.notify_monitors(frontend::monitor_line(node_.environment.unix_time_us(), call.database,
+                                                    "lua", frontend::views(call.words)));
+  }
+  std::span<replica::Notice> notices = output.notices;
+  for (std::size_t done = 0; done <= output.completions.size(); ++done) {
+    const auto later = std::ranges::find_if(
+        notices, [&](const auto& notice) { return notice.completions_before > done; });
+    const auto due = static_cast<std::size_t>(later - notices.begin());
+    if (due > 0) notify_clients(notices.first(due));
+    notices = notices.subspan(due);
+    if (done < output.completions.size()) {
+      clients_.complete(now, std::move(output.completions[done]));
+    }
+  }
+}
+
+// All of these notices come between the same two replies.
+void Delivery::notify_clients(std::span<replica::Notice> notices) {
+  const Instant now = node_.now();
+  std::vector<replica::Notice::Changed> changes;
+  const auto note = [&](replica::Notice::Changed change) {
+    shared_.waiters.key_changed(change.key);
+    changes.push_back(std::move(change));
+  };
+  for (replica::Notice& notice : notices) {
+    std::visit(
+        Overload{
+            [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
+            [&](replica::Notice::Changed& change) { note(std::move(change)); },
+            [&](const replica::Notice::Skipped&) {
+              if (!planted(Bug::kCachesOutliveSnapshot)) note({});
+              if (planted(Bug::kMissedMessagesIgnored)) return;
+              const std::size_t closed = clients_.close_subscribers();
+              if (closed == 0) return;
+              node_.log(
+                  LogLevel::kWarning,
+                  "this node was far behind and has loaded a snapshot, so it has missed messages "
+                  "of channels. It closes the connections of {} subscribers, which must "
+                  "subscribe again",
+                  closed);
+            },
+        },
+        notice.what);
+  }
+  clients_.invalidate(now, changes);
+}
+
+void Delivery::serve_waiting_clients() {
+  const Instant now = node_.now();
+  if (shared_.pause && now >= shared_.pause->until) {
+    shared_.pause.reset();
+    clients_.tell_all(now, &frontend::Connection::end_pause);
+  }
+  for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
+    clients_.end_login_delay(now, client);
+  }
+  const auto available = [&](const kv::Awaited& awaited) {
+    return node_.replica.machine().available(awaited);
+  };
+  const auto ready =
+      shared_.pause ? std::vector<std::uint64_t>() : shared_.waiters.take_ready(now, available);
+  for (const std::uint64_t client : ready) clients_.try_again(now, client);
+  for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
+    clients_.end_wait(now, client, kv::Reply::null_array());
+  }
+  if (now < waiting_ends_at_) return;
+  waiting_ends_at_ = Instant::max();
+  const auto reply =
+      kv::Reply::error(resp::ErrorCode::kClusterDown, {"this node has not found a leader in time"});
+  for (const std::uint64_t client : shared_.waiters.clients())
+    clients_.end_wait(now, client, reply);
+}
+
+void Delivery::link_changed(bool has_leader) {
+  const Instant end = node_.now() + node_.options.replica.request_timeout;
+  waiting_ends_at_ = has_leader ? Instant::max() : std::min(waiting_ends_at_, end);
+}
+
+void Delivery::maybe_announce_move() {
+  constexpr std::int64_t kMoveSeconds = 10;  // clients are asked to reconnect within this time
+  if (node_.now() >= std::exchange(announces_until_, Instant())) return;
+  if (const auto address = node_.address_to_move_to())
+    clients_.announce_move(*address, kMoveSeconds);
+}
+
+Instant Delivery::next_deadline() const {
+  return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
+                   shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
+                   waiting_ends_at_});
+}
+
+}  // namespace holdfast::node

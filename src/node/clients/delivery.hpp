@@ -1,0 +1,40 @@
+#pragma once
+
+#include "node/clients/clients.hpp"
+#include "node/core/context.hpp"
+
+namespace holdfast::node {
+
+// Brings the results of a turn to the clients: replies, messages, and the end of their waiting.
+class Delivery {
+ public:
+  Delivery(Context& node, frontend::SharedState& shared, Clients& clients)
+      : node_(node), shared_(shared), clients_(clients) {}
+
+  // Passes on the completions and the notices, in the order in which they arose.
+  void tell_clients(replica::Output& output);
+  // Continues with the clients that wait in commands such as BLPOP, in all commands because of
+  // CLIENT PAUSE, or with their login because of wrong passwords.
+  void serve_waiting_clients();
+  Instant next_deadline() const;
+  // This node has found a leader, or has lost it.
+  void link_changed(bool has_leader);
+  // If another node becomes the leader before `until`, maybe_announce_move() asks the clients to
+  // reconnect to it.
+  void expect_transfer(Instant until) { announces_until_ = until; }
+  void maybe_announce_move();
+
+ private:
+  void notify_clients(std::span<replica::Notice> notices);
+
+  Context& node_;
+  frontend::SharedState& shared_;
+  Clients& clients_;
+  Index users_known_;  // kv::Users::changed_at() when the clients were last told
+  // If no leader is known until then, clients that wait in commands such as BLPOP get an error, so
+  // that they ask another node.
+  Instant waiting_ends_at_ = Instant::max();
+  Instant announces_until_;
+};
+
+}  // namespace holdfast::node

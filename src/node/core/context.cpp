@@ -1,0 +1,130 @@
+#include "node/core/context.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/prng.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+// A transaction is one write, so it may be as large as all waiting writes together. Its log entry
+// must fit into a message to a peer.
+std::size_t transaction_bytes_max(const Options& options) {
+  constexpr std::size_t kEntryBytesMax = 768 << 20;
+  return std::max(options.value_bytes_max + options.value_bytes_max / 2,
+                  std::min(options.replica.pending_bytes_max, kEntryBytesMax));
+}
+
+replica::Config make_config(const Options& options, std::uint64_t seed) {
+  replica::Config config = options.replica;
+  config.raft.id = options.id;
+  config.raft.seed = seed;
+  // A nearby majority commits several entries in this time, and clients hardly notice such a delay.
+  config.raft.spare_interval = std::chrono::milliseconds(3);
+  // The operator expects other members; see Peers::has_forgotten_sender().
+  if (!options.join.empty()) config.raft.only_voter_wait = kTimeForMembersToConnect;
+  config.value_bytes_max = static_cast<std::uint32_t>(options.value_bytes_max);
+  config.command_bytes_max = transaction_bytes_max(options);
+  return config;
+}
+
+std::string describe(const std::map<NodeId, Address>& first_nodes, const std::string& name) {
+  std::string text = name;
+  for (const NodeId id : first_nodes | std::views::keys) {
+    text += (text.empty() ? "" : " ") + std::to_string(id.value());
+  }
+  return text;
+}
+
+Peers::Self make_self(const Options& options, const Start& start) {
+  const raft::Restored& restored = start.restored;
+  const bool is_joining = restored.hard_state.is_joining();
+  return {.id = options.id,
+          .directory = start.directory,
+          .client_address = start.client_address,
+          .peer_address = start.peer_address,
+          .cluster = options.cluster,
+          .first_nodes = describe(first_nodes(options, start), options.cluster_name),
+          .backup = restored.has_cluster() ? 0 : start.initial.snapshot.number,
+          .added_at = is_joining ? Index() : restored.hard_state.votes_from.index,
+          .added_term = is_joining ? Term() : restored.hard_state.votes_from.term,
+          .is_joining = is_joining,
+          .rules = options.replica.rules,
+          .sentinel_address = start.sentinel_address ? start.sentinel_address->to_string() : "",
+          .replica_address = start.replica_address ? start.replica_address->to_string() : ""};
+}
+
+}  // namespace
+
+std::map<NodeId, Address> first_nodes(const Options& options, const Start& start) {
+  if (!start.may_begin_cluster) return {};
+  if (options.cluster.empty()) return {{options.id, start.peer_address}};
+  return options.cluster;
+}
+
+frontend::Settings make_settings(const Options& options) {
+  frontend::Settings settings;
+  settings.node = options.id;
+  settings.password = options.password;
+  settings.protected_mode = options.protected_mode;
+  settings.idle_time_max = options.idle_time_max;
+  settings.is_standalone = options.is_standalone;
+  settings.announces_moves = options.announces_moves;
+  settings.has_replica_port = options.replica_listen.has_value();
+  settings.sentinel_name = options.sentinel_name;
+  settings.down_after = down_after(options);
+  settings.enable_debug = options.enable_debug_command;
+  settings.has_config_file = !options.config_file.empty();
+  settings.databases = options.databases;
+  settings.key_bytes_max = options.key_bytes_max;
+  settings.value_bytes_max = options.value_bytes_max;
+  settings.command_bytes_max = options.value_bytes_max + options.value_bytes_max / 2;
+  settings.transaction_bytes_max = transaction_bytes_max(options);
+  settings.pending_bytes_max = options.value_bytes_max;
+  return settings;
+}
+
+Context::Context(const Options& settings, Start& start, Environment& machine)
+    : options(settings),
+      environment(machine),
+      started(environment.now()),
+      peers(make_self(options, start)),
+      replica(make_config(options, Prng(start.seed).next()), std::move(start.restored), start.seed,
+              started, std::move(start.initial)) {}
+
+bool Context::is_up(NodeId node) const {
+  if (node == options.id) return true;
+  const auto known = reports.find(node);
+  return environment.is_connected(node) && (known == reports.end() || !known->second.is_silent);
+}
+
+const wire::Report* Context::report_of(NodeId peer) const {
+  const auto known = reports.find(peer);
+  return known == reports.end() || !known->second.report ? nullptr : &*known->second.report;
+}
+
+bool Context::knows_reports(NodeId peer) const {
+  const wire::Hello* hello = peers.hello_of(peer);
+  return hello != nullptr && std::min(hello->rules, options.replica.rules) >= kv::kRulesAtRealSize;
+}
+
+void Context::send_later(std::vector<replica::Outgoing> messages) {
+  std::ranges::move(messages, std::back_inserter(outbox));
+  has_work = true;
+}
+
+std::optional<Address> Context::address_to_move_to() const {
+  const NodeId leader = raft().leader();
+  if (leader != options.id) {
+    if (auto address = peers.client_address(leader)) return address;
+  }
+  for (const raft::Member& member : raft().membership().members) {
+    if (member.id == options.id || !is_up(member.id)) continue;
+    if (auto address = peers.client_address(member.id)) return address;
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <fmt/format.h>
+
+#include "frontend/node_services.hpp"
+#include "node/core/environment.hpp"
+#include "node/core/exit.hpp"
+#include "node/core/options.hpp"
+#include "node/core/peer_reports.hpp"
+#include "node/core/peers.hpp"
+#include "replica/replica.hpp"
+
+namespace holdfast::node {
+
+// A node starts with this information.
+struct Start {
+  Address client_address;           // where clients reach this node
+  Address peer_address;             // where peers reach this node
+  std::uint64_t directory = 0;      // the id of the data folder
+  bool may_begin_cluster = false;   // see Recovered
+  bool has_data_set_aside = false;  // see storage::DataFolder::was_set_aside()
+  raft::Restored restored;          // read from the data folder
+  replica::InitialState initial;
+  std::uint64_t seed = 0;  // random, and different at each start
+  // See wire::Hello.
+  std::optional<Address> sentinel_address = {};
+  std::optional<Address> replica_address = {};
+};
+
+// The state that all parts of a Node work on. A test of one part needs only this and an
+// Environment.
+struct Context {
+  // Takes `start.restored` and `start.initial.state`. REQUIRES: the references outlive this object.
+  Context(const Options& settings, Start& start, Environment& machine);
+
+  Instant now() const { return environment.now(); }
+  std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
+  const raft::Core& raft() const { return replica.core(); }
+  std::uint32_t rules() const { return replica.machine().rules(); }
+  // The client address of the leader if that is another node, otherwise of any connected member.
+  std::optional<Address> address_to_move_to() const;
+  // Whether the node is connected, and has not been silent for long. True for this node itself.
+  bool is_up(NodeId node) const;
+  const wire::Report* report_of(NodeId peer) const;  // null if there is none
+  // Whether both nodes know wire::Report and the messages after it.
+  bool knows_reports(NodeId peer) const;
+  // The time for a request to the replica, which needs times that don't go back.
+  Instant submission_time(std::optional<Instant> known = {}) {
+    return submitted_at = std::max(submitted_at, known ? *known : now());
+  }
+  // Sends the messages at the end of the turn, because that is not allowed at every moment.
+  void send_later(std::vector<replica::Outgoing> messages);
+  template <class... Args>
+  void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) const {
+    environment.log(level, fmt::format(text, std::forward<Args>(args)...));
+  }
+  // Ends the node. A clean exit does not replace an error that was reported before.
+  void end(Exit code) {
+    if (!exit || code != Exit::kClean) exit = code;
+  }
+
+  const Options& options;
+  Environment& environment;
+  const Instant started;
+  Peers peers;
+  replica::Replica replica;
+  PeerReports reports;
+  Payload facts;  // for this node's reports; see HealthCollector
+  frontend::Link link = frontend::Link::kNoCluster;
+  std::vector<replica::Outgoing> outbox;  // see send_later()
+  Instant submitted_at;                   // see submission_time()
+  bool has_work = false;                  // something was submitted while the turn ended
+  std::optional<Exit> exit;
+};
+
+// The nodes with which this one may begin a cluster.
+std::map<NodeId, Address> first_nodes(const Options& options, const Start& start);
+// The settings of the connections to clients.
+frontend::Settings make_settings(const Options& options);
+
+}  // namespace holdfast::node

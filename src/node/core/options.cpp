@@ -1,0 +1,295 @@
+#include "node/core/options.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "base/integer.hpp"
+#include "kv/core/call.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr std::size_t kNodesMax = 9;
+constexpr std::size_t kMinSegment = 1 << 20;
+constexpr std::size_t kMaxSegment = std::size_t{1} << 30;
+constexpr std::size_t kValueBytesLimit = 512 << 20;
+constexpr std::size_t kPendingBytesLimit = std::size_t{1} << 40;
+constexpr std::size_t kHostBytesMax = 255;  // the longest host name (RFC 1035, 2.3.4)
+constexpr std::size_t kNameBytesMax = 100;
+constexpr Duration kElectionTimeoutLimit = std::chrono::minutes(1);
+constexpr Duration kRequestTimeoutLimit = std::chrono::hours(1);
+constexpr Duration kSilenceLimit = std::chrono::seconds(32'000);  // the kernel's, for keepalive
+
+std::string describe_cluster(const std::map<NodeId, Address>& cluster) {
+  std::string text;
+  for (const auto& [id, address] : cluster) {
+    if (!text.empty()) text += ",";
+    text += std::to_string(id.value()) + "=" + address.to_string();
+  }
+  return text;
+}
+
+bool is_wildcard(const std::string& host) {
+  return host == "0.0.0.0" || host == "::";
+}
+
+std::optional<std::string> check_cluster(const Options& options) {
+  if (options.cluster.empty()) return std::nullopt;
+  if (!options.cluster.contains(options.id)) {
+    return "--cluster has no address for this node: it lists " + describe_cluster(options.cluster) +
+           ", and --id is " + std::to_string(options.id.value());
+  }
+  if (options.cluster.size() > kNodesMax) {
+    return "--cluster lists " + std::to_string(options.cluster.size()) + " nodes; at most " +
+           std::to_string(kNodesMax) + " are supported";
+  }
+  if (options.cluster_name.size() > kNameBytesMax) {
+    return "--cluster-name can have at most " + std::to_string(kNameBytesMax) + " bytes";
+  }
+  std::set<std::string> seen;
+  for (const auto& [id, address] : options.cluster) {
+    if (!id || id.value() > kNodeIdMax) {
+      return "--cluster: node ids are numbers from 1 to " + std::to_string(kNodeIdMax);
+    }
+    if (address.port == 0 && options.cluster.size() > 1) {
+      return "--cluster: node " + std::to_string(id.value()) + " needs a port";
+    }
+    if (!seen.insert(address.to_string()).second) {
+      return "--cluster: two nodes have the address " + address.to_string();
+    }
+  }
+  return std::nullopt;
+}
+
+// Clients and peers on other machines must be able to connect to the advertised addresses.
+std::optional<std::string> check_advertised(const Options& options) {
+  const auto unusable = [](const std::optional<Address>& address) {
+    return address && (is_wildcard(address->host) || address->port == 0);
+  };
+  if (unusable(options.advertise)) return "--advertise needs a host and a port to connect to";
+  if (unusable(options.advertise_peer)) {
+    return "--advertise-peer needs a host and a port to connect to";
+  }
+  if (unusable(options.advertise_sentinel)) {
+    return "--advertise-sentinel needs a host and a port to connect to";
+  }
+  if (unusable(options.advertise_replica)) {
+    return "--advertise-replica needs a host and a port to connect to";
+  }
+  const auto own = options.cluster.find(options.id);
+  if (options.advertise_peer && own != options.cluster.end() &&
+      own->second != *options.advertise_peer) {
+    return "--advertise-peer is " + options.advertise_peer->to_string() +
+           ", but --cluster says that this node is at " + own->second.to_string();
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_sentinel(const Options& options) {
+  const std::string& name = options.sentinel_name;
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~' && c != ','; };
+  if (name.empty() || name.size() > kNameBytesMax || !std::ranges::all_of(name, is_visible)) {
+    return "--sentinel-name needs 1 to " + std::to_string(kNameBytesMax) +
+           " ASCII characters, without spaces and commas";
+  }
+  if (options.advertise_sentinel && !options.sentinel_listen) {
+    return "--advertise-sentinel needs --sentinel-listen";
+  }
+  if (options.advertise_replica && !options.replica_listen) {
+    return "--advertise-replica needs --replica-listen";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_join(const Options& options) {
+  if (options.join.empty()) return std::nullopt;
+  if (!options.cluster.empty()) {
+    return "--join and --cluster can't be used together: a node that joins asks the cluster for "
+           "its members";
+  }
+  const bool has_address = !is_wildcard(options.peer_listen.host) && options.peer_listen.port != 0;
+  if (!options.advertise_peer && !has_address) {
+    return "--peer-listen " + options.peer_listen.to_string() +
+           " is not an address that other nodes can connect to; give one with --advertise-peer "
+           "HOST:PORT";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_security(const Options& options) {
+  if (options.tls.certificate.empty() != options.tls.key.empty()) {
+    return "--tls-cert-file and --tls-key-file belong together";
+  }
+  if (options.tls.certificate.empty() && !options.tls.authorities.empty()) {
+    return "--tls-ca-cert-file needs --tls-cert-file, the certificate of this node";
+  }
+  if (options.client_certificates != tls::Demand::kNone && options.tls.authorities.empty()) {
+    return "--tls-auth-clients needs --tls-ca-cert-file, by which the clients' certificates are "
+           "checked";
+  }
+  const bool is_open = peer_proof(options) == PeerProof::kNone && options.protected_mode &&
+                       !options.peer_listen.is_loopback();
+  if (is_open) {
+    return "other machines can connect to --peer-listen " + options.peer_listen.to_string() +
+           ", and nothing proves that they are nodes of this cluster. Give all nodes the same "
+           "--cluster-secret-file FILE, with any secret text, or the same password, or "
+           "certificates. If nobody else can reach this port: --protected-mode no";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_hosts(const Options& options) {
+  std::vector<Address> addresses{options.listen, options.peer_listen};
+  for (const auto& address : {options.advertise, options.advertise_peer, options.sentinel_listen,
+                              options.advertise_sentinel, options.replica_listen,
+                              options.advertise_replica, options.http_listen}) {
+    if (address) addresses.push_back(*address);
+  }
+  for (const auto& [id, address] : options.cluster) addresses.push_back(address);
+  for (const Address& address : options.join) addresses.push_back(address);
+  for (const Address& address : addresses) {
+    if (address.host.size() > kHostBytesMax) {
+      return "the host '" + address.host.substr(0, 20) + "…' is longer than " +
+             std::to_string(kHostBytesMax) + " bytes";
+    }
+  }
+  return std::nullopt;
+}
+
+// The election timeout must be several heartbeats long, so that followers do not start an election
+// when one or two heartbeats are late.
+std::optional<std::string> check_times(const Options& options) {
+  const Duration longest =
+      std::max({options.replica.raft.heartbeat_interval, options.replica.raft.election_timeout_min,
+                options.replica.raft.election_timeout_max});
+  if (longest > kElectionTimeoutLimit) {
+    return "--heartbeat-interval, --election-timeout-min and --election-timeout-max can be at most "
+           "1m";
+  }
+  if (options.replica.request_timeout > kRequestTimeoutLimit) {
+    return "--request-timeout can be at most 1h";
+  }
+  if (options.idle_time_max < Duration() || options.idle_time_max > kSilenceLimit ||
+      options.keepalive_time < Duration() || options.keepalive_time > kSilenceLimit) {
+    return "--timeout and --tcp-keepalive can be at most 32000s";
+  }
+  if (options.replica.raft.heartbeat_interval < std::chrono::milliseconds(1)) {
+    return "--heartbeat-interval must be at least 1 ms";
+  }
+  if (options.replica.raft.election_timeout_min < 3 * options.replica.raft.heartbeat_interval) {
+    return "--election-timeout-min must be at least three times --heartbeat-interval";
+  }
+  if (options.replica.raft.election_timeout_max <
+      options.replica.raft.election_timeout_min * 3 / 2) {
+    return "--election-timeout-max must be at least 1.5 times --election-timeout-min, or "
+           "candidates would often split the vote";
+  }
+  if (options.replica.request_timeout < options.replica.raft.election_timeout_max) {
+    return "--request-timeout must be at least --election-timeout-max, so that a request can "
+           "wait through an election";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_limits(const Options& options) {
+  if (options.key_bytes_max < 1 || options.key_bytes_max > options.value_bytes_max) {
+    return "--max-key-bytes must be between 1 and --max-value-bytes";
+  }
+  if (options.databases < 1 || options.databases > kv::kDatabasesMax) {
+    return "--databases must be between 1 and " + std::to_string(kv::kDatabasesMax);
+  }
+  if (options.value_bytes_max > kValueBytesLimit) {
+    return "--max-value-bytes can be at most 536870912 (512 MiB)";
+  }
+  if (options.replica.pending_bytes_max < 2 * options.value_bytes_max ||
+      options.replica.pending_bytes_max > kPendingBytesLimit) {
+    return "--max-pending-bytes must be at least twice --max-value-bytes, and at most 1 TiB";
+  }
+  if (options.maxmemory_clients != 0 && (options.maxmemory_clients < 2 * options.value_bytes_max ||
+                                         options.maxmemory_clients > kPendingBytesLimit)) {
+    return "--maxmemory-clients must be 0, or at least twice --max-value-bytes, and at most 1 TiB";
+  }
+  if (options.segment_bytes < kMinSegment || options.segment_bytes > kMaxSegment) {
+    return "--segment-bytes must be between 1 MiB and 1 GiB";
+  }
+  if (options.replica.snapshot_log_bytes < kMinSegment) {
+    return "--snapshot-log-bytes must be at least 1 MiB, or the node would take snapshots all the "
+           "time";
+  }
+  if (options.replica.snapshot_bytes_per_second < kMinSegment) {
+    return "--snapshot-rate must be at least 1 MiB a second, or a node that lags may never catch "
+           "up";
+  }
+  if (options.max_clients < 1) return "--max-clients must be at least 1";
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::string> check(const Options& options) {
+  if (!options.id) return "--id must be at least 1";
+  if (options.data.empty())
+    return "--data DIR is missing: name the folder for this node's log and snapshots";
+  if (auto error = check_hosts(options)) return error;
+  if (auto error = check_join(options)) return error;
+  if (auto error = check_advertised(options)) return error;
+  if (auto error = check_cluster(options)) return error;
+  if (auto error = check_sentinel(options)) return error;
+  if (options.repair && options.join.empty() && options.cluster.size() < 2) {
+    return "--repair needs --join HOST:PORT, the client address of a member, or --cluster with "
+           "several nodes: this node gets its data from the others";
+  }
+  if (auto error = check_times(options)) return error;
+  if (auto error = check_limits(options)) return error;
+  return check_security(options);
+}
+
+PeerProof peer_proof(const Options& options) {
+  if (!options.cluster_secret.empty()) return PeerProof::kSecret;
+  if (!options.tls.authorities.empty()) return PeerProof::kCertificate;
+  return options.password.empty() ? PeerProof::kNone : PeerProof::kSecret;
+}
+
+const std::string& peer_secret(const Options& options) {
+  return options.cluster_secret.empty() ? options.password : options.cluster_secret;
+}
+
+Duration down_after(const Options& options) {
+  return std::max<Duration>(std::chrono::seconds(2), 2 * options.replica.raft.election_timeout_max);
+}
+
+std::string certificate_name(NodeId node, const std::string& cluster_name) {
+  return "node-" + std::to_string(node.value()) + (cluster_name.empty() ? "" : ".") + cluster_name;
+}
+
+std::optional<NodeId> certified_node(const std::string& name, const std::string& cluster_name) {
+  const std::size_t begin = name.find('-') + 1;
+  const auto id =
+      parse_unsigned<std::uint64_t>(std::string_view(name).substr(begin, name.find('.') - begin));
+  if (!id || certificate_name(NodeId(*id), cluster_name) != name) return std::nullopt;
+  return NodeId(*id);
+}
+
+Address advertised_address(const Options& options, const Address& bound) {
+  if (options.advertise) return *options.advertise;
+  if (!is_wildcard(bound.host)) return bound;
+  const auto own = options.cluster.find(options.id);
+  return own == options.cluster.end() ? bound : Address{own->second.host, bound.port};
+}
+
+Address advertised_port(const Options& options, const std::optional<Address>& given,
+                        const Address& bound, const Address& main) {
+  if (given) return *given;
+  const bool is_beside_main = is_wildcard(bound.host) || bound.host == options.listen.host;
+  return {is_beside_main ? main.host : bound.host, bound.port};
+}
+
+Address advertised_peer_address(const Options& options, const Address& bound) {
+  if (options.advertise_peer) return *options.advertise_peer;
+  const auto own = options.cluster.find(options.id);
+  const bool is_named = own != options.cluster.end() && !is_wildcard(own->second.host);
+  return is_named && own->second.port != 0 ? own->second : bound;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "wire/messages.hpp"
+
+namespace holdfast::node {
+
+// The last news of a peer. See PeerMonitor, which keeps it up to date.
+struct PeerReport {
+  Instant heard_at;                    // when its last message of any kind arrived
+  bool is_silent = false;              // that was too long ago; see down_after()
+  std::optional<wire::Report> report;  // the last one since it has connected
+};
+using PeerReports = std::map<NodeId, PeerReport>;
+
+}  // namespace holdfast::node

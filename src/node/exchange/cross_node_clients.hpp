@@ -1,0 +1,22 @@
+#pragma once
+
+#include "node/exchange/peer_questions.hpp"
+#include "node/exchange/subscriber_log.hpp"
+#include "node/exchange/waiter_exchange.hpp"
+
+namespace holdfast::node {
+
+// The parts by which clients of different nodes see each other, as if they used one server.
+struct CrossNodeClients {
+  CrossNodeClients(Context& node, frontend::SharedState& shared, const frontend::Settings& settings,
+                   frontend::NodeServices& services)
+      : subscribers(node, shared.subscriptions),
+        waiters(node, shared.waiters),
+        questions(node, settings, services) {}
+
+  SubscriberLog subscribers;
+  WaiterExchange waiters;
+  PeerQuestions questions;
+};
+
+}  // namespace holdfast::node

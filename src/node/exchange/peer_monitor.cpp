@@ -1,0 +1,161 @@
+#include "node/exchange/peer_monitor.hpp"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+using frontend::Link;
+
+constexpr Duration kReportInterval = std::chrono::milliseconds(250);
+
+// Several elections fit into this time.
+Duration cut_off_after(const Options& options) {
+  return std::max<Duration>(std::chrono::seconds(3), 5 * options.replica.raft.election_timeout_max);
+}
+
+}  // namespace
+
+void PeerMonitor::introduced(NodeId peer) {
+  node_.reports[peer] = {.heard_at = node_.now(), .report = {}};
+  has_new_peer_ = true;
+}
+
+void PeerMonitor::heard(NodeId peer, Instant now) {
+  PeerReport& known = node_.reports[peer];
+  known.heard_at = now;
+  known.is_silent = false;
+}
+
+void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
+  node_.reports[peer].report = report;
+  give_hints();
+}
+
+bool PeerMonitor::end_turn(Instant now, bool has_listeners) {
+  const bool is_due = now >= due_;
+  const wire::Report report = own_report(has_listeners);
+  if (is_due) {
+    check_silence(now);
+    due_ = now + kReportInterval;
+  }
+  if (is_due || std::exchange(has_new_peer_, false) || is_urgent(report)) {
+    sent_ = report;
+    send_reports();
+    give_hints();
+  }
+  const Link link = find_link(now);
+  const NodeId leader = node_.raft().leader();
+  const bool has_new_leader = std::exchange(leader_, leader) != leader;
+  if (link == node_.link) return is_due || has_new_leader;
+  log_link(link, now);
+  node_.link = link;
+  return true;
+}
+
+wire::Report PeerMonitor::own_report(bool has_listeners) const {
+  const Index applied = node_.replica.machine().applied_index();
+  return {.applied = applied,
+          .unapplied = std::max(node_.raft().commit_index(), applied).value() - applied.value(),
+          .is_current = node_.replica.is_current(),
+          .has_listeners = has_listeners};
+}
+
+bool PeerMonitor::is_urgent(const wire::Report& report) const {
+  const bool has_replayed = !report.is_current && report.unapplied == 0 && sent_.unapplied > 0;
+  return has_replayed || report.is_current != sent_.is_current ||
+         (report.has_listeners && !sent_.has_listeners);
+}
+
+void PeerMonitor::check_silence(Instant now) {
+  std::erase_if(node_.reports,
+                [&](const auto& peer) { return node_.peers.hello_of(peer.first) == nullptr; });
+  // This node was busy or suspended, so messages may be waiting to be read.
+  if (now - due_ > kReportInterval) return;
+  for (auto& [peer, known] : node_.reports) {
+    // An older version sends no reports. It only answers the leader's heartbeats.
+    const bool should_speak = node_.knows_reports(peer) || node_.raft().is_leader();
+    known.is_silent = should_speak && now - known.heard_at > down_after(node_.options);
+  }
+}
+
+void PeerMonitor::send_reports() {
+  std::vector<replica::Outgoing> messages;
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (!node_.knows_reports(member.id)) continue;
+    wire::Report report = sent_;
+    report.hears_receiver = !node_.reports[member.id].is_silent;
+    report.unix_ms = node_.unix_ms();
+    report.facts = node_.facts;
+    messages.push_back({member.id, std::move(report)});
+  }
+  if (!messages.empty()) node_.environment.send(std::move(messages));
+}
+
+void PeerMonitor::give_hints() {
+  replica::PeerHints hints;
+  for (const auto& [peer, known] : node_.reports) {
+    const auto& report = known.report;
+    const bool is_behind = !report || !report->is_current || report->unapplied > 0;
+    if (is_behind && node_.knows_reports(peer)) hints.behind.insert(peer);
+    hints.have_listeners |= report && report->has_listeners && node_.is_up(peer);
+  }
+  node_.replica.set_peer_hints(std::move(hints));
+}
+
+// A follower may get heartbeats although its own messages are lost. It gets no entries then.
+bool PeerMonitor::has_leader() const {
+  const NodeId leader = node_.raft().leader();
+  if (!leader || leader == node_.options.id) return static_cast<bool>(leader);
+  const wire::Report* report = node_.report_of(leader);
+  return node_.environment.is_connected(leader) && (report == nullptr || report->hears_receiver);
+}
+
+// Whether a majority, with this node, is connected and looks for a leader.
+bool PeerMonitor::is_election_possible() const {
+  return node_.raft().membership().has_quorum([&](NodeId id) {
+    if (id == node_.options.id) return true;
+    const wire::Report* report = node_.report_of(id);
+    return node_.is_up(id) && report != nullptr && report->hears_receiver && !report->is_current;
+  });
+}
+
+Link PeerMonitor::find_link(Instant now) {
+  if (has_leader()) return Link::kUp;
+  const bool has_members = !node_.raft().membership().members.empty();
+  if (node_.link == Link::kUp || node_.link == Link::kNoCluster) unlinked_since_ = now;
+  if (!has_members) return Link::kNoCluster;
+  if (node_.link == Link::kCutOff) return Link::kCutOff;
+  Duration patience = cut_off_after(node_.options);
+  if (is_election_possible()) patience = std::max(patience, node_.options.replica.request_timeout);
+  return now - unlinked_since_ < patience ? Link::kElecting : Link::kCutOff;
+}
+
+void PeerMonitor::log_link(Link link, Instant now) const {
+  const auto seconds = (now - unlinked_since_) / std::chrono::seconds(1);
+  if (node_.link == Link::kCutOff) {
+    return node_.log(LogLevel::kInfo,
+                     "this node reaches the majority again after {} s, and serves its clients",
+                     seconds);
+  }
+  if (link != Link::kCutOff) return;
+  std::vector<std::uint64_t> down;
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (member.votes && !node_.is_up(member.id)) down.push_back(member.id.value());
+  }
+  const std::string advice =
+      down.empty() ? "Check the disks of the nodes, and the network between them"
+                   : fmt::format("Start the missing nodes, or check the network to them: {}",
+                                 fmt::join(down, ", "));
+  node_.log(LogLevel::kWarning,
+            "this node is cut off from the majority: it has had no leader for {} s. Its clients' "
+            "requests fail with CLUSTERDOWN, PING fails, and subscribers and idle clients are "
+            "disconnected. {}",
+            seconds, advice);
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,71 @@
+#include "node/exchange/waiter_exchange.hpp"
+
+#include "base/codec.hpp"
+#include "kv/store/content.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+// While only this node has waiters, nobody needs the news at once. Gathering it saves messages.
+constexpr Duration kQuietTime = std::chrono::milliseconds(10);
+
+}  // namespace
+
+// See wire::Waiters for the format.
+Payload WaiterExchange::encode(const std::set<kv::Awaited>& keys) const {
+  std::string bytes;
+  Writer out(bytes);
+  for (const kv::Awaited& awaited : keys) {
+    out.put_bytes(awaited.key);
+    out.put(awaited.database);
+    out.put(static_cast<std::uint8_t>(awaited.type));
+    if (awaited.type == kv::Type::kStream) out.put_bytes(*awaited.group);
+    const auto places = waiters_.first_places(awaited);
+    out.put(static_cast<std::uint8_t>(places.size()));
+    for (const std::uint64_t place : places) out.put(place);
+  }
+  return Payload(std::move(bytes));
+}
+
+void WaiterExchange::receive(NodeId from, const wire::Waiters& message) {
+  heard_.insert(from);
+  if (message.is_complete) waiters_.forget_remote(from);
+  for (Reader in(message.places.view()); !in.at_end();) {
+    kv::Awaited awaited{.key = std::string(in.bytes()),
+                        .database = in.u32(),
+                        .type = static_cast<kv::Type>(in.u8())};
+    if (awaited.type == kv::Type::kStream) awaited.group = in.bytes();
+    frontend::RemoteWaiters::Places places(in.u8());
+    for (std::uint64_t& place : places) place = in.u64();
+    if (in.ok()) waiters_.set_remote(from, awaited, std::move(places));
+  }
+}
+
+void WaiterExchange::end_turn(Instant now) {
+  std::erase_if(heard_, [&](NodeId peer) {
+    const bool is_gone = !node_.is_up(peer);
+    if (is_gone) waiters_.forget_remote(peer);
+    return is_gone;
+  });
+  if (now < quiet_until_ && !(waiters_.has_news() && waiters_.has_remote())) return;
+  const auto changed = waiters_.take_news();
+  const Payload changes = changed.empty() ? Payload() : encode(changed);
+  if (!changed.empty()) quiet_until_ = now + kQuietTime;
+  std::vector<replica::Outgoing> messages;
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (!node_.knows_reports(member.id)) continue;
+    // A peer that does not hear this node forgets its places.
+    const wire::Report* report = node_.report_of(member.id);
+    if (report == nullptr || !report->hears_receiver || !node_.is_up(member.id)) {
+      informed_.erase(member.id);
+    } else if (informed_.insert(member.id).second) {
+      messages.push_back({member.id, wire::Waiters{true, encode(waiters_.contested_keys())}});
+    } else if (!changed.empty()) {
+      messages.push_back({member.id, wire::Waiters{false, changes}});
+    }
+  }
+  if (!messages.empty()) node_.environment.send(std::move(messages));
+}
+
+}  // namespace holdfast::node

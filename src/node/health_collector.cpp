@@ -1,0 +1,260 @@
+#include "node/health_collector.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <utility>
+
+#include "frontend/login.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Duration kFactsInterval = std::chrono::milliseconds(500);
+constexpr Duration kLoadInterval = std::chrono::seconds(1);
+
+// The errors that have a label of their own, and the causes that they stand for.
+constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 9> kRefusalCauses{
+    {{resp::ErrorCode::kOutOfMemory, "memory"},
+     {resp::ErrorCode::kDiskFull, "disk"},
+     {resp::ErrorCode::kClusterDown, "no_majority"},
+     {resp::ErrorCode::kUnknownOutcome, "unknown_outcome"},
+     {resp::ErrorCode::kTryAgain, "overload"},
+     {resp::ErrorCode::kLoading, "loading"},
+     {resp::ErrorCode::kNoAuth, "login"},
+     {resp::ErrorCode::kWrongPassword, "password"},
+     {resp::ErrorCode::kNoPermission, "rights"}}};
+
+std::uint64_t whole_ms(Duration time) {
+  return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::milliseconds(1));
+}
+
+health::Settings shared_settings(const Options& options, const frontend::Tunables& tunables) {
+  const raft::Config& raft = options.replica.raft;
+  const auto ms = [](Duration time) { return std::to_string(whole_ms(time)) + "ms"; };
+  return {{"databases", std::to_string(options.databases)},
+          {"election-timeout-max", ms(raft.election_timeout_max)},
+          {"election-timeout-min", ms(raft.election_timeout_min)},
+          {"heartbeat-interval", ms(raft.heartbeat_interval)},
+          {"max-key-bytes", std::to_string(options.key_bytes_max)},
+          {"max-value-bytes", std::to_string(options.value_bytes_max)},
+          {"maxmemory", std::to_string(tunables.maxmemory)},
+          {"read-mode", raft.lease_reads ? "lease" : "read-index"}};
+}
+
+health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients& clients) {
+  health::Traffic traffic{
+      .commits = health::Buckets::of(statistics.times.commits, statistics.times.commits_us),
+      .refusals = {{"max_clients", clients.refused()}},
+      .errors = statistics.errors_total(),
+      .connections = clients.accepted(),
+      .received_bytes = statistics.bytes_in(),
+      .sent_bytes = statistics.bytes_out(),
+      .hits = statistics.keyspace_hits(),
+      .misses = statistics.keyspace_misses()};
+  for (const auto& [name, command] : statistics.commands()) {
+    if (command.calls == 0) continue;
+    traffic.commands.emplace_back(name, health::Buckets::of(command.times, command.microseconds));
+  }
+  for (const auto& [code, cause] : kRefusalCauses) {
+    // As in Redis, errors are counted by their first word.
+    const std::string_view text = resp::row_of(code).text;
+    const auto counted = statistics.errors().find(std::string(text.substr(0, text.find(' '))));
+    traffic.refusals.emplace_back(cause,
+                                  counted == statistics.errors().end() ? 0 : counted->second);
+  }
+  return traffic;
+}
+
+}  // namespace
+
+void HealthCollector::end_turn(Instant now) {
+  const raft::Core& core = node_.raft();
+  if (std::exchange(term_, core.term()) != core.term()) ++events_.elections;
+  if (const NodeId leader = core.leader(); leader && leader != leader_) {
+    if (std::exchange(leader_, leader)) ++events_.leader_changes;
+  }
+  if (std::exchange(snapshot_, core.snapshot().index) != core.snapshot().index) ++events_.snapshots;
+  if (now < due_) return;
+  // The others learn soon that a node which has just started is ready.
+  due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
+  if (now - measured_at_ >= kLoadInterval) measure_load(now);
+  node_.facts =
+      Payload(health::encode(own_facts(node_.replica.status(), node_.environment.host())));
+}
+
+void HealthCollector::measure_load(Instant now) {
+  const std::uint64_t ms = whole_ms(now - std::exchange(measured_at_, now));
+  frontend::RequestTimes& times = services_.shared.statistics.times;
+  const auto reads = std::exchange(times.recent_reads, {});
+  const auto writes = std::exchange(times.recent_writes, {});
+  load_ = {.reads_per_second = (reads.count() * 1000 + ms / 2) / ms,
+           .writes_per_second = (writes.count() * 1000 + ms / 2) / ms,
+           .read_p99_us = static_cast<std::uint64_t>(reads.percentile(0.99).count()),
+           .write_p99_us = static_cast<std::uint64_t>(writes.percentile(0.99).count())};
+}
+
+health::Facts HealthCollector::own_facts(const replica::Status& status, const health::Host& host) {
+  const Instant now = node_.now();
+  const frontend::Statistics& statistics = services_.shared.statistics;
+  health::Facts facts{.build = node_.options.build,
+                      .settings = shared_settings(node_.options, statistics.tunables),
+                      .uptime_seconds = whole_ms(now - node_.started) / 1000,
+                      .is_stopping = shutdown_.has_begun(),
+                      .clock_ahead_ms = clock_ahead_ms(now),
+                      .raft = raft_facts(now, status),
+                      .disk = host.disk,
+                      .memory = {.used_bytes = node_.environment.allocated_bytes(),
+                                 .max_bytes = statistics.tunables.maxmemory,
+                                 .resident_bytes = host.resident_bytes,
+                                 .machine_bytes = host.memory_bytes},
+                      .load = load_,
+                      .security = security_facts(host)};
+  facts.disk.is_full = status.storage_stalled;
+  facts.caches.evicted_keys = status.keys_evicted;
+  for (const replica::CacheStatus& cache : status.caches) {
+    facts.caches.bytes += cache.bytes;
+    facts.caches.budget_bytes += cache.rule.budget_bytes;
+    if (!cache.rule.is_whole_store()) continue;
+    facts.caches.budget_bytes = std::max(facts.caches.budget_bytes, cache.budget_bytes);
+    facts.memory.evictable_bytes = cache.bytes;
+  }
+  facts.load.keys = status.keys;
+  facts.load.data_bytes = status.state_bytes;
+  facts.load.clients = statistics.clients;
+  facts.load.clients_max = node_.options.max_clients;
+  return facts;
+}
+
+health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status& status) {
+  health::RaftFacts raft{.role = std::string(replica::to_string(status.role)),
+                         .term = status.term.value(),
+                         .commit_index = status.commit_index.value(),
+                         .applied_index = status.applied_index.value(),
+                         .snapshot_received_bytes = status.snapshot_received,
+                         .snapshot_total_bytes = status.snapshot_total,
+                         .snapshot_trouble = status.snapshot_trouble,
+                         .rules = status.rules,
+                         .rules_known = status.rules_known};
+  // A follower's commit index ends with its own log, so only the others can tell what it lacks.
+  Index committed = std::max(status.commit_index, status.applied_index);
+  for (const raft::Member& member : status.membership.members) {
+    if (!node_.is_up(member.id)) raft.unheard.push_back(member.id);
+    const wire::Report* report = node_.report_of(member.id);
+    if (report != nullptr) committed = std::max(committed, report->applied);
+  }
+  const bool awaits_election =
+      node_.link == frontend::Link::kElecting && leader_ &&
+      status.membership.has_quorum([&](NodeId id) { return node_.is_up(id); });
+  raft.has_majority = node_.link == frontend::Link::kUp || awaits_election;
+  catch_up_.update(now, committed, status.applied_index);
+  has_been_current_ |= node_.replica.is_current();
+  const bool has_data = status.snapshot_total == 0 && node_.replica.healthy_nodes().empty();
+  if (!raft.has_majority || !has_been_current_ || !has_data) catch_up_.reset();
+  raft.is_caught_up = catch_up_.is_caught_up();
+  raft.lag_entries = committed.value() - status.applied_index.value();
+  raft.behind_ms = whole_ms(catch_up_.behind(now));
+  return raft;
+}
+
+health::SecurityFacts HealthCollector::security_facts(const health::Host& host) const {
+  const Options& options = node_.options;
+  health::SecurityFacts security{.allows_plaintext = options.allow_plaintext};
+  security.is_open_to_nodes =
+      peer_proof(options) == PeerProof::kNone && !options.peer_listen.is_loopback();
+  if (!options.protected_mode && !options.listen.is_loopback() &&
+      options.client_certificates != tls::Demand::kRequired) {
+    const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
+    security.is_open_to_clients = user->is_on() && user->needs_no_password();
+  }
+  const auto first =
+      std::ranges::min_element(host.certificates, {}, &health::CertificateEnd::unix_seconds);
+  if (first == host.certificates.end()) return security;
+  security.certificate = first->name;
+  security.certificate_left_seconds =
+      first->unix_seconds - static_cast<std::int64_t>(node_.unix_ms() / 1000);
+  return security;
+}
+
+// Between two middle clocks, the one that differs more counts. So if two nodes disagree and nobody
+// can tell which is right, both say so.
+std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
+  std::vector<std::int64_t> aheads{0};
+  for (const raft::Member& member : node_.raft().membership().members) {
+    const std::uint64_t ms = clocks_.of(member.id, now);
+    if (ms == 0 || !node_.is_up(member.id)) continue;
+    aheads.push_back(static_cast<std::int64_t>(node_.unix_ms() - ms));
+  }
+  std::ranges::sort(aheads);
+  const std::int64_t low = aheads[(aheads.size() - 1) / 2];
+  const std::int64_t high = aheads[aheads.size() / 2];
+  return std::abs(static_cast<double>(low)) > std::abs(static_cast<double>(high)) ? low : high;
+}
+
+// Before a cluster begins, the nodes of --cluster stand for its members.
+health::View HealthCollector::view_with(health::Facts own) const {
+  const NodeId self = node_.options.id;
+  raft::Membership membership = node_.raft().membership();
+  if (membership.members.empty()) {
+    for (const auto& [id, address] : node_.options.cluster) {
+      membership.members.push_back({id, address.to_string()});
+    }
+  }
+  if (!membership.contains(self)) {
+    membership.members.push_back({.id = self, .votes = false, .voted = false});
+  }
+  health::View view{.observer = self, .cluster = membership.cluster};
+  for (const raft::Member& member : membership.members) {
+    const auto address = node_.peers.client_address(member.id);
+    health::Member shown{
+        .id = member.id,
+        .address = address ? address->to_string() : member.address,
+        .votes = member.votes,
+        .voted = member.voted,
+        .is_connected = member.id == self || node_.environment.is_connected(member.id),
+        .is_up = node_.is_up(member.id)};
+    const auto known = node_.reports.find(member.id);
+    if (known != node_.reports.end() && known->second.heard_at != Instant()) {
+      shown.silent_ms = std::max<std::uint64_t>(whole_ms(node_.now() - known->second.heard_at), 1);
+      if (known->second.report)
+        shown.facts = health::decode_facts(known->second.report->facts.view());
+    }
+    view.members.push_back(std::move(shown));
+  }
+  std::ranges::find(view.members, self, &health::Member::id)->facts = std::move(own);
+  return view;
+}
+
+health::View HealthCollector::view() {
+  return view_with(own_facts(node_.replica.status(), node_.environment.host()));
+}
+
+health::Sample HealthCollector::sample(const Clients& clients) {
+  const replica::Status status = node_.replica.status();
+  const health::Host host = node_.environment.host();
+  health::Sample sample{.view = view_with(own_facts(status, host)),
+                        .host = host,
+                        .log = {.leader = status.leader,
+                                .last_index = status.last_index.value(),
+                                .bytes = status.log_bytes,
+                                .snapshot_index = status.snapshot_index.value(),
+                                .is_making_snapshot = status.making_snapshot,
+                                .snapshots_sending = status.snapshots_sending},
+                        .events = events_,
+                        .traffic = traffic_of(services_.shared.statistics, clients),
+                        .work_patience = node_.replica.work_patience()};
+  for (const replica::CacheStatus& cache : status.caches) {
+    const std::string name =
+        cache.rule.is_whole_store() ? std::string(kv::kPolicySetting) : cache.rule.scope_text();
+    sample.caches.push_back({name, cache.keys, cache.bytes, cache.budget_bytes});
+  }
+  sample.traffic.keys_expired = status.keys_expired;
+  sample.traffic.blocked_clients = services_.shared.waiters.size();
+  sample.traffic.pending_writes = status.pending_writes;
+  sample.traffic.pending_reads = status.pending_reads;
+  return sample;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,52 @@
+#pragma once
+
+#include "health/catch_up.hpp"
+#include "health/metrics.hpp"
+#include "node/lifecycle/shutdown.hpp"
+#include "replica/cluster_clock.hpp"
+
+namespace holdfast::node {
+
+// Collects the facts by which operators see whether this node is well. Twice a second it stores
+// them in Context::facts, from where they go to the other members.
+class HealthCollector {
+ public:
+  // REQUIRES: the arguments outlive this object.
+  HealthCollector(Context& node, const Shutdown& shutdown, const frontend::Settings& settings,
+                  frontend::NodeServices& services)
+      : node_(node), shutdown_(shutdown), settings_(settings), services_(services) {}
+
+  // A report with the peer's wall clock has arrived.
+  void note_clock(NodeId peer, std::uint64_t unix_ms) {
+    clocks_.reported(peer, node_.now(), unix_ms);
+  }
+  void end_turn(Instant now);
+  health::View view();
+  health::Sample sample(const Clients& clients);
+
+ private:
+  void measure_load(Instant now);
+  health::Facts own_facts(const replica::Status& status, const health::Host& host);
+  health::RaftFacts raft_facts(Instant now, const replica::Status& status);
+  health::SecurityFacts security_facts(const health::Host& host) const;
+  std::int64_t clock_ahead_ms(Instant now) const;
+  health::View view_with(health::Facts own) const;
+
+  Context& node_;
+  const Shutdown& shutdown_;
+  const frontend::Settings& settings_;
+  frontend::NodeServices& services_;
+  replica::WallClocks clocks_;
+  health::CatchUp catch_up_;
+  bool has_been_current_ = false;  // see replica::Replica::is_current()
+  Instant due_;
+  Instant measured_at_ = node_.started;
+  health::LoadFacts load_;  // only the rates and times
+  health::Events events_;
+  // The last values that the events were counted with.
+  Term term_ = node_.raft().term();
+  NodeId leader_;  // stays during an election
+  Index snapshot_ = node_.raft().snapshot().index;
+};
+
+}  // namespace holdfast::node

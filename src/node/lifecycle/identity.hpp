@@ -1,0 +1,54 @@
+#pragma once
+
+#include "node/core/context.hpp"
+#include "node/lifecycle/shutdown.hpp"
+
+namespace holdfast::node {
+
+// How a node joins its cluster again; see Node::rejoin().
+struct Rejoin {
+  std::vector<Address> members;  // their client addresses, for --join
+  bool sets_data_aside = false;  // the data folder must be set aside first
+};
+
+// Knows to which cluster a node belongs and which peers it accepts. Ends the node if its data is
+// not what the cluster expects.
+class Identity {
+ public:
+  Identity(Context& node, Shutdown& shutdown, const Start& start)
+      : node_(node), shutdown_(shutdown), has_data_set_aside_(start.has_data_set_aside) {}
+
+  // Connects to the members of the replica's newest membership.
+  void follow(const raft::Membership& membership);
+  // See PeerEvents.
+  wire::Hello hello_to(NodeId peer) const;
+  std::optional<std::string> objection_to(const wire::Hello& hello, const wire::Hello* connected);
+  // Ends the node if a hello has proved that it can't take part in the cluster.
+  void end_if_excluded();
+  // Ends the node, and returns true, if its version is too old or its data is lost or damaged.
+  bool end_if_unfit();
+  const std::optional<Rejoin>& rejoin() const { return rejoin_; }
+
+ private:
+  bool is_settled() const;
+  bool must_give_way_to(const wire::Hello& hello);
+  void end_as_superseded(const wire::Hello& hello);
+  void end_after_data_loss(const wire::Hello* hello = nullptr);
+  void end_as_contradicted();
+  void end_to_rejoin(bool sets_data_aside, const wire::Hello* hello = nullptr);
+  void end_as_outdated();
+  bool can_replace_damaged_data() const;
+  void end_as_damaged();
+
+  Context& node_;
+  Shutdown& shutdown_;
+  const bool has_data_set_aside_;
+  // The hello of a member that does not expect this node's data folder, or of another cluster that
+  // this node must join.
+  std::optional<wire::Hello> excluded_by_;
+  bool is_outdated_ = false;  // a member works by rules that this node does not know
+  std::optional<Rejoin> rejoin_;
+  bool is_told_to_join_ = false;  // the operator was told to use --join
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,126 @@
+#include "node/lifecycle/recovery.hpp"
+
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+using Result = std::expected<Recovered, StartError>;
+
+std::unexpected<StartError> refuse(Exit code, std::string message) {
+  return std::unexpected(StartError{code, std::move(message)});
+}
+
+std::unexpected<StartError> refuse(const storage::StorageError& error) {
+  const bool is_damaged = error.kind == storage::StorageError::Kind::kDamaged;
+  return refuse(is_damaged ? Exit::kDamaged : Exit::kFailed, error.message);
+}
+
+Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                   const storage::legacy::Report& report = {}) {
+  auto folder = storage::DataFolder::open(disk, options.data, {new_directory, options.id}, report);
+  if (!folder) return refuse(folder.error());
+  const storage::WalOptions log{.identity = folder->identity(),
+                                .segment_bytes = options.segment_bytes,
+                                .reserve_bytes = options.disk_reserve_bytes,
+                                .memory_bytes = options.replica.raft.log_memory_bytes};
+  auto stored = replica::open_persistent_state(disk, options.data, log, options.replica.limits);
+  if (!stored) return refuse(stored.error());
+  return Recovered{std::move(*folder), std::move(*stored)};
+}
+
+// Moves the data aside, and goes on with an empty folder. `note` is for the operator; the new place
+// of the data is appended to it. REQUIRES: the folder is not open.
+Result open_emptied(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                    const std::string& note) {
+  const auto moved = storage::DataFolder::set_aside(disk, options.data);
+  if (!moved) return refuse(moved.error());
+  Result opened = open_folder(disk, options, new_directory);
+  if (opened && *moved) opened->stored.notes.push_back(note + (*moved)->path);
+  return opened;
+}
+
+Result open_or_repair(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+                      const storage::legacy::Report& report) {
+  Result opened = open_folder(disk, options, new_directory, report);
+  if (!options.repair || opened || opened.error().code != Exit::kDamaged) return opened;
+  Result reopened =
+      open_emptied(disk, options, new_directory, "--repair: moved the damaged data to ");
+  if (reopened)
+    reopened->stored.notes.insert(reopened->stored.notes.begin(), opened.error().message);
+  return reopened;
+}
+
+std::unexpected<StartError> no_cluster(const std::string& reason) {
+  return refuse(Exit::kFailed, "can't join the cluster: " + reason);
+}
+
+// Whether a node whose disk has the state `stored` may start with the state `next`, which it got
+// from the leader that added it. If that leader was replaced meanwhile, the disk may have a newer
+// term or another vote, and a node must never take those back.
+bool may_follow(const raft::HardState& next, const raft::HardState& stored) {
+  if (next.term == stored.term) return !stored.voted_for || next.voted_for == stored.voted_for;
+  return next.term > stored.term;
+}
+
+std::expected<void, StartError> store(Recovered& recovered, const raft::HardState& state) {
+  raft::Persist batch{.ticket = {}, .hard_state = state, .first = {}, .entries = {}};
+  auto written = recovered.stored.wal.append(std::move(batch));
+  if (written) written = recovered.stored.wal.sync();
+  if (!written) return refuse(Exit::kDiskFailed, written.error().message());
+  recovered.stored.restored.hard_state = state;
+  return {};
+}
+
+// The node may be killed after the members have added it, but before it has stored the log position
+// from which on it may vote. So it first stores that it is joining. After a restart it then asks
+// the members again.
+Result join(const Options& options, Recovered recovered, ClusterToJoin& cluster) {
+  raft::HardState joining = recovered.stored.restored.hard_state;
+  joining.votes_from = raft::HardState::kJoining;
+  if (auto stored = store(recovered, joining); !stored) return std::unexpected(stored.error());
+  const auto state = cluster.add(advertised_peer_address(options, options.peer_listen),
+                                 recovered.folder.identity().directory);
+  if (!state) return no_cluster(state.error());
+  if (!may_follow(*state, joining)) {
+    return no_cluster("the leader that added this node was replaced; start it again");
+  }
+  if (auto stored = store(recovered, *state); !stored) return std::unexpected(stored.error());
+  return recovered;
+}
+
+}  // namespace
+
+Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+               ClusterToJoin& cluster, const storage::legacy::Report& report) {
+  Result opened = open_or_repair(disk, options, new_directory, report);
+  if (!opened) return opened;
+  const raft::Restored& restored = opened->stored.restored;
+  if (restored.has_cluster()) return opened;
+  if (!options.join.empty()) {
+    if (const auto found = cluster.find(); !found) return no_cluster(found.error());
+    // The backup may be of another history than the cluster's log, with equal indexes and terms.
+    const bool has_backup = restored.snapshot.last.index && !restored.hard_state.votes_from.index;
+    if (!has_backup) return join(options, std::move(*opened), cluster);
+    opened = std::unexpected(StartError());  // closes the folder
+    Result emptied = open_emptied(disk, options, new_directory,
+                                  "this node joins a running cluster and gets its data from there: "
+                                  "moved the restored backup to ");
+    if (!emptied) return emptied;
+    return join(options, std::move(*emptied), cluster);
+  }
+  const bool was_added = static_cast<bool>(restored.hard_state.votes_from.index);
+  if (was_added) return opened;
+  if (options.cluster.empty() && options.id_is_given) {
+    return refuse(Exit::kFailed,
+                  options.data + " has no data, so node " + std::to_string(options.id.value()) +
+                      " does not know its cluster. If the data should be there, check that the "
+                      "right volume is mounted. Otherwise say with --join which cluster this node "
+                      "joins, or with --cluster which nodes begin a new one.");
+  }
+  opened->may_begin_cluster = !opened->folder.was_set_aside();
+  return opened;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+
+#include "node/core/exit.hpp"
+#include "node/core/options.hpp"
+#include "replica/persistent_state.hpp"
+#include "storage/data_folder.hpp"
+
+namespace holdfast::node {
+
+// A node's data folder, which stays locked, and the state that was read from it.
+struct Recovered {
+  storage::DataFolder folder;
+  replica::PersistentState stored;
+  // Whether the node may begin a new cluster. False if its folder shows that it has ever belonged
+  // to a cluster.
+  bool may_begin_cluster = false;
+};
+
+// The reason why a node could not start. The message is for the operator.
+struct StartError {
+  Exit code = Exit::kFailed;
+  std::string message;
+};
+
+// Asks the members of a cluster to add a node that has no data yet. Each call may take up to a
+// minute.
+class ClusterToJoin {
+ public:
+  virtual ~ClusterToJoin() = default;
+  // Waits until it is certain that the cluster exists. From then on, the node never begins one.
+  virtual std::expected<void, std::string> find() = 0;
+  // Has the node added with this address and data folder. Returns the term and vote that it must
+  // start with.
+  virtual std::expected<raft::HardState, std::string> add(const Address& peer_address,
+                                                          std::uint64_t directory) = 0;
+};
+
+// Opens the node's data folder, or creates it with the random id `new_directory`, and reads the
+// node's state. A node that joins a cluster is added to it before this function returns. With
+// --repair, a damaged folder is moved aside first, and so is a restored backup if the node joins.
+// `report` is told of the progress while a folder of the first release is converted.
+[[nodiscard]] std::expected<Recovered, StartError> recover(
+    storage::Disk& disk, const Options& options, std::uint64_t new_directory,
+    ClusterToJoin& cluster, const storage::legacy::Report& report = {});
+
+}  // namespace holdfast::node

@@ -1,0 +1,50 @@
+#pragma once
+
+#include "node/clients/clients.hpp"
+#include "node/core/context.hpp"
+
+namespace holdfast::node {
+
+// Stops a node with as little disturbance for its clients as possible:
+//
+//  1. The node accepts no new clients. A leader transfers its leadership, and serves its clients
+//     until it knows the new leader.
+//  2. The node asks the clients that support it to reconnect to another node, and serves them until
+//     they have done so. From the other clients it reads no further requests.
+//  3. The node answers all requests that it has read, and closes each connection after its last
+//     reply.
+//
+// Each step has a time limit. Together they are six seconds.
+class Shutdown {
+ public:
+  Shutdown(Context& node, Clients& clients) : node_(node), clients_(clients) {}
+
+  // Begins with step 1. A second call ends the node at once. `reason` is for the log.
+  void stop(const std::string& reason);
+  // Begins at the end of the turn, because a connection is still executing the command SHUTDOWN.
+  void request() { is_requested_ = true; }
+  // Begins with step 3.
+  void stop_as_removed();
+  // Takes the steps that are due, and ends the node after the last one.
+  void end_turn();
+  bool has_begun() const { return stop_.has_value(); }
+  Instant next_deadline() const { return stop_ ? stop_->deadline : Instant::max(); }
+
+ private:
+  struct Stop {
+    enum class Step : std::uint8_t { kTransfer, kMove, kAnswer };
+    Step step = Step::kTransfer;
+    Instant deadline;  // of the step
+    bool was_leader = false;
+  };
+  void begin_answering(Duration time);
+  bool has_transferred();
+  bool has_answered() const;
+
+  Context& node_;
+  Clients& clients_;
+  std::optional<Stop> stop_;
+  bool is_requested_ = false;
+};
+
+}  // namespace holdfast::node

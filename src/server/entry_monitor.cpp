@@ -1,0 +1,142 @@
+#include "server/entry_monitor.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <csignal>
+#include <cstdlib>
+#include <new>
+#include <utility>
+
+namespace holdfast::server {
+
+namespace {
+
+// A process takes about 20 MB of new memory in this time.
+constexpr Duration kEntryLookInterval = std::chrono::milliseconds(20);
+constexpr Duration kCostlyTime = std::chrono::seconds(1);
+constexpr std::uint64_t kCostlyBytes = 32 << 20;
+
+struct FatalSignal {
+  int number;
+  std::string_view name;
+};
+constexpr std::array<FatalSignal, 5> kFatalSignals{{{SIGABRT, "SIGABRT"},
+                                                    {SIGSEGV, "SIGSEGV"},
+                                                    {SIGBUS, "SIGBUS"},
+                                                    {SIGFPE, "SIGFPE"},
+                                                    {SIGILL, "SIGILL"}}};
+
+// A signal handler can reach only global variables.
+std::atomic<std::uint64_t> entry_in_execution = 0;
+std::array<struct sigaction, NSIG> earlier_actions;
+std::array<char, 64 << 10> handler_stack;  // the usual stack may have overflowed
+
+// Safe in a signal handler, and without free memory.
+void name_fatal_entry(std::uint64_t entry, std::string_view cause) {
+  std::array<char, 512> line;
+  const auto written = fmt::format_to_n(
+      line.data(), line.size(),
+      "holdfast: the process ends ({:.200}) while it executes log entry {}. If that happens again, "
+      "see docs/operating.md, \"An entry that ends every node\"\n",
+      cause, entry);
+  ::alarm(2);  // ends the process if nobody reads standard error
+  [[maybe_unused]] const ssize_t ignored = ::write(STDERR_FILENO, line.data(), written.size);
+}
+
+void on_fatal_signal(int number, siginfo_t* signal, void*) {
+  if (const std::uint64_t entry = entry_in_execution.exchange(0)) {
+    name_fatal_entry(entry, std::ranges::find(kFatalSignals, number, &FatalSignal::number)->name);
+  }
+  ::sigaction(number, &earlier_actions[static_cast<std::size_t>(number)], nullptr);
+  // A fault happens again when this function returns. A signal that was sent must be sent again.
+  if (signal->si_code <= 0) static_cast<void>(::raise(number));
+}
+
+// Zero if it is not known. The file has the size of the address space, and then the resident size.
+std::uint64_t read_resident_bytes(int statm) {
+  std::array<char, 128> buffer;
+  const ssize_t size = ::pread(statm, buffer.data(), buffer.size(), 0);
+  if (size <= 0) return 0;
+  std::string_view text(buffer.data(), static_cast<std::size_t>(size));
+  text.remove_prefix(text.find(' ') + 1);
+  std::uint64_t pages = 0;
+  std::from_chars(text.data(), text.data() + text.size(), pages);
+  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+}  // namespace
+
+std::optional<std::string> CostlyEntries::look(Instant now, std::uint64_t entry,
+                                               std::uint64_t resident_bytes) {
+  const std::uint64_t last_bytes =
+      std::exchange(last_bytes_, resident_bytes).value_or(resident_bytes);
+  if (entry != entry_) {
+    const std::uint64_t ended = std::exchange(entry_, entry);
+    first_seen_ = now;
+    bytes_before_ = last_bytes;
+    // Otherwise the last line could blame this entry for a later end of the process.
+    if (std::exchange(reports_, 0) > 0) return fmt::format("log entry {} was executed", ended);
+  }
+  const Duration time = now - first_seen_;
+  const std::uint64_t bytes = resident_bytes - std::min(resident_bytes, bytes_before_);
+  const std::uint32_t factor = 1U << std::min(reports_, 30);
+  if (entry == 0 || (time < kCostlyTime * factor && bytes < kCostlyBytes * factor)) {
+    return std::nullopt;
+  }
+  ++reports_;
+  return fmt::format("executing log entry {}, which has taken {} ms and {} MiB of memory so far",
+                     entry, time / std::chrono::milliseconds(1), bytes >> 20);
+}
+
+EntryMonitor::EntryMonitor(std::function<void(const std::string&)> report)
+    : report_(std::move(report)), thread_([this](const std::stop_token& stop) { watch(stop); }) {
+  stack_t stack{};
+  if (::sigaltstack(nullptr, &stack) == 0 && (stack.ss_flags & SS_DISABLE) != 0) {
+    stack = {.ss_sp = handler_stack.data(), .ss_flags = 0, .ss_size = handler_stack.size()};
+    ::sigaltstack(&stack, nullptr);
+  }
+  struct sigaction action {};
+  action.sa_sigaction = on_fatal_signal;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  for (const FatalSignal& signal : kFatalSignals) {
+    ::sigaction(signal.number, &action, &earlier_actions[static_cast<std::size_t>(signal.number)]);
+  }
+}
+
+EntryMonitor::~EntryMonitor() {
+  for (const FatalSignal& signal : kFatalSignals) {
+    ::sigaction(signal.number, &earlier_actions[static_cast<std::size_t>(signal.number)], nullptr);
+  }
+}
+
+std::atomic<std::uint64_t>& EntryMonitor::entry() {
+  return entry_in_execution;
+}
+
+void EntryMonitor::exit_if_executing(const std::exception& error) {
+  const std::uint64_t entry = entry_in_execution;
+  if (entry == 0) return;
+  const bool lacks_memory = dynamic_cast<const std::bad_alloc*>(&error) != nullptr;
+  name_fatal_entry(entry, lacks_memory ? "out of memory" : error.what());
+  std::_Exit(1);
+}
+
+void EntryMonitor::watch(const std::stop_token& stop) {
+  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  CostlyEntries costly;
+  std::unique_lock lock(mutex_);
+  do {
+    const auto time = std::chrono::steady_clock::now().time_since_epoch();
+    const Instant now(std::chrono::duration_cast<Duration>(time));
+    if (const auto line = costly.look(now, entry(), read_resident_bytes(statm))) report_(*line);
+  } while (
+      !stopped_.wait_for(lock, stop, kEntryLookInterval, [&] { return stop.stop_requested(); }));
+  if (statm >= 0) ::close(statm);
+}
+
+}  // namespace holdfast::server

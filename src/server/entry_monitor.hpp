@@ -1,0 +1,66 @@
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "base/time.hpp"
+
+namespace holdfast::server {
+
+// Decides which log entries are reported while they are executed: those that take a second or
+// 32 MiB, and again whenever they have taken twice as much.
+class CostlyEntries {
+ public:
+  // To be called at short intervals. `entry` is being executed, or is zero. `resident_bytes` is the
+  // memory of the process. Returns a line for the log, if there is something to report.
+  std::optional<std::string> look(Instant now, std::uint64_t entry, std::uint64_t resident_bytes);
+
+ private:
+  std::uint64_t entry_ = 0;  // at the last look
+  Instant first_seen_;
+  std::uint64_t bytes_before_ = 0;  // at the last look before `entry_` was seen
+  std::optional<std::uint64_t> last_bytes_;
+  int reports_ = 0;  // about `entry_`
+};
+
+// If the execution of a log entry ends the process, it probably does so on every node, and again at
+// each start. The operator then needs the index of this entry, so the last line on standard error
+// must name it:
+//
+//  - For a crash or a failed CHECK, a signal handler writes that line.
+//  - For an exception, the code that catches it calls exit_if_executing().
+//  - The kernel's SIGKILL for lack of memory can't be handled. So a thread reports CostlyEntries
+//    before that.
+//
+// REQUIRES: a process has one such object at a time.
+class EntryMonitor {
+ public:
+  // `report` is called on the thread of this object.
+  explicit EntryMonitor(std::function<void(const std::string&)> report);
+  ~EntryMonitor();
+  EntryMonitor(const EntryMonitor&) = delete;
+  EntryMonitor& operator=(const EntryMonitor&) = delete;
+
+  // The caller stores the index of an entry here while it executes the entry, and zero afterwards.
+  static std::atomic<std::uint64_t>& entry();
+  // If an entry is being executed, names it and ends the process with exit code 1. Allocates no
+  // memory.
+  static void exit_if_executing(const std::exception& error);
+
+ private:
+  void watch(const std::stop_token& stop);
+
+  const std::function<void(const std::string&)> report_;
+  std::mutex mutex_;
+  std::condition_variable_any stopped_;
+  std::jthread thread_;
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <functional>
+#include <thread>
+
+namespace holdfast::server {
+
+// Calls a function on a thread of its own for each SIGHUP. The signal has no handler, so it
+// interrupts no system call of another thread.
+class HangupThread {
+ public:
+  // Keeps the signal pending until an object waits for it. To be called before any thread starts.
+  static void block_signal();
+
+  explicit HangupThread(std::function<void()> hung_up);
+  ~HangupThread();
+
+ private:
+  std::jthread thread_;
+};
+
+}  // namespace holdfast::server
