@@ -33,7 +33,7 @@ bool AnyNodeCheck::is_steady() const {
   return !members_.empty() && std::ranges::all_of(members_, [this](NodeId id) {
     if (!cluster_.is_up(id)) return false;
     const replica::Replica& replica = cluster_.process(id).program()->node()->replica();
-    return replica.machine().rules() >= kv::kRulesAtRealSize &&
+    return kv::has(replica.machine().rules(), kv::feature::kSubscriberCounts) &&
            replica.core().membership() == membership_;
   });
 }

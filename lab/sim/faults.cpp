@@ -15,7 +15,7 @@ constexpr Duration kFlapMax = std::chrono::milliseconds(400);
 constexpr Duration kSlowest = std::chrono::milliseconds(1500);
 // The rules that the older version of Holdfast knows. It is one of the last two releases.
 std::uint32_t old_rules(const Plan& plan) {
-  return plan.seed % 3 == 0 ? kv::kRulesAtRealSize : kv::kRulesBeyondStrings;
+  return plan.seed % 3 == 0 ? kv::feature::kUndo.since : kv::feature::kCollections.since;
 }
 
 bool affects_link(FaultKind kind) {

@@ -34,8 +34,8 @@ std::optional<kv::Reply> moved(std::string_view key, const ClientState& client,
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
 bool is_over_maxmemory(const NodeServices& services) {
   const std::uint64_t bound = services.shared.statistics.tunables.maxmemory;
-  const bool replicas_decide =
-      services.machine.rules() >= kv::kRulesAtRealSize && bound >= kv::kRealMaxmemoryMin;
+  const bool replicas_decide = kv::has(services.machine.rules(), kv::feature::kMemoryBudget) &&
+                               bound >= kv::kRealMaxmemoryMin;
   return bound != 0 && !replicas_decide && services.process.used_memory() > bound;
 }
 
@@ -159,7 +159,7 @@ std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& 
 std::optional<Reply> refuse_for_memory(const kv::Call& call, const NodeServices& services) {
   if (!call.has(kv::flag::kDenyOom) || !is_over_maxmemory(services)) return std::nullopt;
   if (has_recorded_reply(call, services)) return std::nullopt;
-  if (services.machine.rules() >= kv::kRulesAtRealSize && call.row->takes_out())
+  if (kv::has(services.machine.rules(), kv::feature::kMemoryBudget) && call.row->takes_out())
     return std::nullopt;
   return kv::out_of_memory();
 }

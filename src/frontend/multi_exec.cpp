@@ -33,7 +33,7 @@ bool needs_earlier_replies(const Transaction::Queued& queued) {
 std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const kv::Call& call,
                                           const NodeServices& services) {
   auto refusal = refuse_for_memory(call, services);
-  if (!refusal || services.machine.rules() < kv::kRulesAtRealSize) return refusal;
+  if (!refusal || !kv::has(services.machine.rules(), kv::feature::kMemoryBudget)) return refusal;
   const kv::Command* first = transaction.commands().front().row;
   return first != nullptr && first->takes_out() ? std::nullopt : refusal;
 }

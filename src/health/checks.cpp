@@ -331,7 +331,7 @@ class Examination {
     const Facts* facts = any_facts();
     if (const std::string values = differences(&Facts::build); !values.empty()) {
       add("builds", kWarning, {}, "The nodes run different builds: " + values + ".", advice);
-    } else if (facts != nullptr && facts->raft.rules < facts->raft.rules_known && serves(view_) &&
+    } else if (facts != nullptr && facts->raft.awaits_upgrade() && serves(view_) &&
                facts->raft.is_caught_up) {
       add("builds", kWarning, {},
           fmt::format("The cluster works by rules {}, not {}: a member is down or runs an earlier "

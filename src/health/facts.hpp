@@ -26,6 +26,9 @@ struct RaftFacts {
   std::string snapshot_trouble = {};
   std::uint64_t rules = 0;
   std::uint64_t rules_known = 0;
+
+  // The node knows newer rules than those in force, which it always knows.
+  bool awaits_upgrade() const { return rules != rules_known; }
 };
 
 struct DiskFacts {

@@ -183,7 +183,8 @@ void Node::tell_peers(Instant now) {
 }
 
 void Node::begin_work() {
-  if (node_.rules() < kv::kRulesBeyondStrings) return;  // a peer may not know the message
+  if (!kv::has(node_.rules(), kv::feature::kClockMessages))
+    return;  // a peer may not know the message
   node_.environment.begin_work({node_.raft().term(), node_.raft().is_leader()},
                                node_.replica.work_patience());
 }
@@ -237,7 +238,8 @@ void Node::set_wall_clock(Instant now) {
 // The leader raises the rules for log entries when all members know newer ones; see kv::kRules.
 void Node::follow_rules() {
   const std::uint32_t rules = node_.rules();
-  if (rules < node_.options.replica.rules) node_.replica.set_known_rules(node_.peers.known_rules());
+  if (kv::are_newer(node_.options.replica.rules, rules))
+    node_.replica.set_known_rules(node_.peers.known_rules());
   const std::uint32_t before = node_.peers.rules_in_force();
   if (rules == before) return;
   node_.peers.set_rules_in_force(rules);

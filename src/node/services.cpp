@@ -41,7 +41,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
 
 // The user that the client's writes must name in the log; see kv::LoggedWords.
 std::optional<kv::Sender> Services::sender_of(std::uint64_t client) const {
-  if (node_.rules() < kv::kRulesAtRealSize) return std::nullopt;
+  if (!kv::has(node_.rules(), kv::feature::kRightsAtExecution)) return std::nullopt;
   const frontend::ClientState& state = clients_.state_of(client);
   if (state.user == kv::kDefaultUser) return std::nullopt;
   return kv::Sender{state.user, state.user_created_at};

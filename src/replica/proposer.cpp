@@ -139,8 +139,8 @@ void Proposer::maybe_renumber(Instant now) {
   if (last_proposed_ || !is_restored_cluster(cluster) || machine_.renumbered_cluster() == cluster) {
     return;
   }
-  if (config_.rules < kv::kRulesOfSafeTools) return;
-  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{kv::kRulesOfSafeTools}),
+  if (!kv::has(config_.rules, kv::feature::kRenumbering)) return;
+  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{kv::feature::kRenumbering.since}),
                                  kv::Batch(kv::Renumber{cluster, cluster_time_ms(now)})}) {
     std::string payload;
     Writer writer(payload);
@@ -203,7 +203,7 @@ void Proposer::propose_writes(Instant now) {
 
 bool Proposer::must_raise_rules() const {
   const bool is_proposed = rules_proposed_at_ > machine_.applied_index();
-  return known_rules_ > machine_.rules() && !is_proposed && disk_.can_write();
+  return kv::are_newer(known_rules_, machine_.rules()) && !is_proposed && disk_.can_write();
 }
 
 void Proposer::propose(Instant now, std::string payload) {

@@ -143,8 +143,8 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
   // A node that replays its log may know neither the users nor the rules yet. All its clients are
   // `default` then, and the replicas must check their writes.
-  const bool names_user =
-      s.machine.rules() >= kv::kRulesAtRealSize || !s.machine.users().changed_at();
+  const bool names_user = kv::has(s.machine.rules(), kv::feature::kRightsAtExecution) ||
+                          !s.machine.users().changed_at();
   s.refuses(key, s.writes.add(now, key, call, names_user));
 }
 
@@ -300,7 +300,8 @@ void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
   // Any voter may be elected at any moment, and then needs the clocks of the others.
   for (const raft::Member& member : s.core.membership().members) {
     const bool may_lead = member.votes || member.id == s.core.leader();
-    if (may_lead && member.id != s.core.id() && s.machine.rules() >= kv::kRulesBeyondStrings) {
+    if (may_lead && member.id != s.core.id() &&
+        kv::has(s.machine.rules(), kv::feature::kClockMessages)) {
       s.output.messages.push_back({member.id, wire::WallClock{unix_ms}});
     }
   }
@@ -474,7 +475,7 @@ void Replica::State::run_core() {
   std::size_t done = 0;
   while (done < committed.size() && work_in_turn < config.turn_work_max) {
     // This node doesn't know how to execute the entry.
-    if (machine.rules() > config.rules) return committed.clear();
+    if (kv::are_newer(machine.rules(), config.rules)) return committed.clear();
     const bool was_paused = machine.is_inside_entry();
     show_in_execution(committed[done].index);
     const bool is_complete = apply(committed[done]);

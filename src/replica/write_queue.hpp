@@ -42,7 +42,7 @@ class WriteQueue {
   std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
                                bool names_user = true);
   // These are for the next batches; see kv::CommandBatch::memory.
-  void set_rules(std::uint32_t rules) { has_budgets_ = rules >= kv::kRulesAtRealSize; }
+  void set_rules(std::uint32_t rules) { has_budgets_ = kv::has(rules, kv::feature::kMemoryBudget); }
   void set_memory_budget(const kv::MemoryBudget& budget) { memory_ = budget; }
   // Replaces a write by one that changes nothing and replies with null. If it was sent already, the
   // leader may have either of the two. Both have the same number, so replicas execute only one.

@@ -109,7 +109,7 @@ void Arena::restore(const Image& image) {
   census_ = image.census;
   lua = image.lua;
   // The limit strikes at the next charge, so that this function does not throw LimitReached.
-  if (rules >= Rules::kRealCost) {
+  if (has_real_cost(rules)) {
     steps_left_ -= cost::kRun(top_) + cost::kFreshMemory(top_ - std::min(top_, kKeptBytes));
   }
 }
@@ -125,7 +125,7 @@ void Arena::set_limits(const Limits& limits) {
 }
 
 void* Arena::allocate(std::size_t bytes) {
-  if (bytes > (rules >= Rules::kRealCost ? kBlockBytesMax : kOlderBlockBytesMax)) {
+  if (bytes > (has_real_cost(rules) ? kBlockBytesMax : kOlderBlockBytesMax)) {
     throw LimitReached::kMemory;
   }
   const auto [index, size] = size_class(bytes);

@@ -58,13 +58,13 @@ class Arena {
   }
   // Each of these counts only under some rules.
   void charge_older(std::int64_t steps) {
-    if (rules < Rules::kRealCost) charge(steps);
+    if (!has_real_cost(rules)) charge(steps);
   }
   void charge_inner_work(std::size_t steps) {
     if (rules == Rules::kInnerWork && run != nullptr) charge(static_cast<std::int64_t>(steps));
   }
   void charge_real(std::int64_t steps) {
-    if (rules >= Rules::kRealCost) charge(steps);
+    if (has_real_cost(rules)) charge(steps);
   }
   std::int64_t steps_used() const { return steps_max_ - steps_left_; }
   std::int64_t steps_left() const { return steps_left_; }

@@ -203,7 +203,7 @@ void check_collectgarbage(lua_State* lua) {
   constexpr std::size_t kStepsPerKib = 16;
   constexpr int kDefaultSetting = 200;
   const std::string_view option = luaL_optstring(lua, 1, "collect");
-  if (option == "count" || Arena::get().rules < Rules::kInnerWork) return;
+  if (option == "count" || Arena::get().rules == Rules::kInstructions) return;
   const auto kib = static_cast<std::size_t>(lua_gc(lua, LUA_GCCOUNT, 0));
   Arena::get().charge_inner_work(kStepsPerKib * kib);
   if (!option.starts_with("set")) return;
@@ -220,7 +220,7 @@ int create_coroutine(lua_State* lua) {
 // The processor time as os.clock() tells it, counted instead of measured.
 int clock(lua_State* lua) {
   const Arena& arena = Arena::get();
-  const double steps_per_second = arena.rules >= Rules::kRealCost ? 1e9 : 200e6;
+  const double steps_per_second = has_real_cost(arena.rules) ? 1e9 : 200e6;
   lua_pushnumber(lua, static_cast<double>(arena.steps_used()) / steps_per_second);
   return 1;
 }

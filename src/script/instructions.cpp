@@ -120,7 +120,7 @@ void charge_equally(lua_State* /*lua*/, lua_Debug* /*where*/) {
 }  // namespace
 
 void count_instructions(lua_State* lua, Rules rules) {
-  if (rules >= Rules::kRealCost) {
+  if (has_real_cost(rules)) {
     lua_sethook(lua, charge_sample, LUA_MASKCOUNT, kSampleDistanceMin);
   } else {
     lua_sethook(lua, charge_equally, LUA_MASKCOUNT, kStepsPerCharge);

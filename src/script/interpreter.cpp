@@ -99,7 +99,7 @@ void build_interpreter(Arena& arena, Rules rules) {
   add_library(lua, "cmsgpack", add_msgpack_functions);
   add_library(lua, "struct", add_struct_functions);
   add_library(lua, "redis", add_redis_functions);
-  if (rules >= Rules::kRealCost) add_function_costs(lua);
+  if (has_real_cost(rules)) add_function_costs(lua);
   lua_getfield(lua, kGlobals, "redis");
   lua_setfield(lua, kGlobals, "server");
   protect_string_methods(lua);
@@ -153,7 +153,7 @@ const Arena::Image& empty_interpreter(Rules rules) {
     build_interpreter(Arena::get(), rules);
     return save_image(Arena::get());
   };
-  if (rules < Rules::kRealCost) {
+  if (!has_real_cost(rules)) {
     static const Arena::Image older = build();
     return older;
   }
@@ -193,7 +193,7 @@ bool Interpreter::call(int args, int results) {
 
 void Interpreter::lift_limits() {
   arena_.run->steps = arena_.steps_used();
-  const std::int64_t steps = arena_.rules < Rules::kRealCost ? INT64_MAX : arena_.steps_left();
+  const std::int64_t steps = !has_real_cost(arena_.rules) ? INT64_MAX : arena_.steps_left();
   arena_.set_limits({.steps_max = steps, .memory_bytes_max = Arena::kBytes});
 }
 

@@ -143,7 +143,7 @@ void* holdfast_script_memcpy(void* to, const void* from, std::size_t bytes) {
   return bytes == 0 ? to : std::memcpy(to, from, bytes);
 }
 int holdfast_script_strcoll(const char* one, const char* other) {
-  if (Arena::get().rules >= Rules::kRealCost) return compare_in_pieces(one, other);
+  if (has_real_cost(Arena::get().rules)) return compare_in_pieces(one, other);
   Arena::get().charge_inner_work(1 + std::strlen(one) / 32);
   return std::strcmp(one, other);
 }
@@ -234,7 +234,7 @@ double holdfast_script_tanh(double x) {
 
 double holdfast_script_pow(double x, double y) {
   if (const double power = exact_power(x, y); power != 0) return power;
-  if (Arena::get().rules >= Rules::kRealCost) {
+  if (has_real_cost(Arena::get().rules)) {
     // The processor rounds these results correctly.
     if (y == 0) return 1;
     if (y == 2 && std::isnormal(x * x)) return x * x;

@@ -17,8 +17,8 @@ enum class Rules : std::uint8_t {
 };
 inline constexpr Rules kNewestRules = Rules::kRealCost;
 
-constexpr Rules rules_of_version(std::uint32_t version) {
-  return version >= 5 ? Rules::kRealCost : version == 4 ? Rules::kInnerWork : Rules::kInstructions;
+constexpr bool has_real_cost(Rules rules) {
+  return rules == Rules::kRealCost;
 }
 
 // The limits for one run of a script. Steps and memory are counted and not measured, so a script

@@ -28,7 +28,7 @@ class NumberText {
     if (is_integer_) {
       const IntegerText text(static_cast<std::int64_t>(number));
       size_ = text.view().copy(text_.data(), text_.size());
-    } else if (rules >= Rules::kRealCost && !std::isnan(number)) {  // Redis keeps the sign of NaN
+    } else if (has_real_cost(rules) && !std::isnan(number)) {  // Redis keeps the sign of NaN
       size_ = DoubleText(number).view().copy(text_.data(), text_.size());
     } else {
       size_ = static_cast<std::size_t>(std::snprintf(text_.data(), text_.size(), "%.17g", number));

@@ -66,8 +66,7 @@ const char* collect_args(lua_State* lua, Run& run) {
 // not see the arguments while it makes the room.
 void make_room_for_reply(lua_State* lua) {
   constexpr int kSlots = 4 * (kReplyDepthMax + 1);
-  if (Arena::get().rules < Rules::kRealCost)
-    return luaL_checkstack(lua, kSlots, "too many arguments");
+  if (!has_real_cost(Arena::get().rules)) return luaL_checkstack(lua, kSlots, "too many arguments");
   const int args = lua_gettop(lua);
   thread_of(lua).base += args;
   CHECK(lua_checkstack(lua, kSlots) != 0);

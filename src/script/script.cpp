@@ -16,7 +16,7 @@ namespace {
 // The limits of compiling a script, and of running the source of a library. Each run copies the
 // memory that is in use then.
 Limits load_limits(Rules rules) {
-  if (rules < Rules::kRealCost) return {.steps_max = 20'000'000, .memory_bytes_max = 16 << 20};
+  if (!has_real_cost(rules)) return {.steps_max = 20'000'000, .memory_bytes_max = 16 << 20};
   return {.steps_max = 1'000'000'000, .memory_bytes_max = 256 << 20};
 }
 
@@ -90,7 +90,7 @@ std::expected<Script, std::string> Script::compile(std::string_view source, Rule
   Run run(commands);
   Limits limits = load_limits(rules);
   // Compiling ends with the source, and a script that older rules have kept must compile again.
-  if (rules >= Rules::kRealCost) limits.steps_max = INT64_MAX;
+  if (has_real_cost(rules)) limits.steps_max = INT64_MAX;
   try {
     const Rules compiling = rules == Rules::kInnerWork ? Rules::kInstructions : rules;
     Interpreter interpreter(empty_interpreter(rules), compiling, run, limits);

@@ -62,7 +62,7 @@ LuaString* add_string(lua_State* lua, std::string_view text, std::uint32_t hash)
 
 extern "C" LuaString* __wrap_luaS_newlstr(lua_State* lua, const char* bytes, std::size_t size) {
   Arena& arena = Arena::get();
-  if (arena.rules < Rules::kRealCost) return __real_luaS_newlstr(lua, bytes, size);
+  if (!has_real_cost(arena.rules)) return __real_luaS_newlstr(lua, bytes, size);
   arena.charge(size > kShortStringMax ? cost::kLongString(size) : cost::kShortString(size));
   const std::string_view text(bytes, size);
   const std::uint32_t hash = hash_of(text);

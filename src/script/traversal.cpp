@@ -63,7 +63,7 @@ int find_next(lua_State* lua, LuaTable& table, LuaValue* key) {
 }  // namespace
 
 extern "C" int __wrap_luaH_next(lua_State* lua, LuaTable* table, LuaValue* key) {
-  if (Arena::get().rules >= Rules::kRealCost) return find_next(lua, *table, key);
+  if (has_real_cost(Arena::get().rules)) return find_next(lua, *table, key);
   constexpr std::size_t kFewSlots = 256;
   const std::size_t slots = table->array_size + table->node_count();
   const auto from = slots <= kFewSlots ? std::nullopt : slot_of(*table, *key);

@@ -26,7 +26,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     replica::MemberRequest change;
   };
 
-  FakeNode() { machine.raise_rules(kv::kRulesBeyondStrings); }
+  FakeNode() { machine.raise_rules(kv::feature::kUsers.since); }
 
   void submit(replica::RequestKey key, const Request& request) override {
     std::visit(Overload{

@@ -35,7 +35,7 @@ class RandomHistory {
     EntryText entry(now_ms_);
     if (!std::exchange(has_begun_, true)) {
       entry.open(1, 7);
-      if (has_databases_) entry.raise_rules(kRulesBeyondStrings);
+      if (has_databases_) entry.raise_rules(feature::kCollections.since);
       return std::string(entry.bytes());
     }
     std::vector<Words> commands;
@@ -212,7 +212,7 @@ class StateWithSnapshot {
     if (built->digest() != digest_) return "the new state has another digest";
     // The size of a collection depends on its history.
     const std::size_t size = built->state_bytes();
-    const bool has_types = built->rules() >= kRulesBeyondStrings;
+    const bool has_types = has(built->rules(), feature::kCollections);
     if (has_types ? size > 3 * bytes_ || bytes_ > 3 * size : size != bytes_) {
       return "the new state has another size";
     }

@@ -289,7 +289,7 @@ TEST_F(Birth, FirstLeaderDiesAtOnce_NextOneRaisesTheRevisions) {
 }
 
 TEST_F(Birth, NodeHasAnOlderVersion_TakesPartUnderItsRules) {
-  cluster.process(NodeId(3)).set_known_rules(kv::kRulesAtRealSize);
+  cluster.process(NodeId(3)).set_known_rules(kv::feature::kUndo.since);
   cluster.start_all();
   ASSERT_TRUE(begins());
   EXPECT_EQ(revision_of_a_write(NodeId(3)), 1);

@@ -60,7 +60,7 @@ std::string seconds_since(Instant then, Instant now) {
 }
 
 std::optional<Reply> refuse_without_rules(const LocalCall& call) {
-  if (call.services.replica.status().rules_for_writes >= kv::kRulesBeyondStrings)
+  if (kv::has(call.services.replica.status().rules_for_writes, kv::feature::kUsers))
     return std::nullopt;
   return kv::not_in_force(call.args[0]);
 }

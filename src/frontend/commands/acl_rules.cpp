@@ -51,7 +51,8 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
 }
 
 // kv::Selector also asks about the categories of Redis that Holdfast does not have, such as @json.
-// Replicas refuse those before kv::kRulesAtRealSize, whereas they accept the name of any command.
+// Replicas refuse those before kv::feature::kCategoriesInAcl, whereas they accept the name of any
+// command.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
   return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
@@ -126,7 +127,7 @@ std::expected<std::vector<std::string>, Reply> rules_for_log(kv::Args args, kv::
   if (!rules) return rules;
   if (auto refusal = drop_needless_rules(*rules)) return std::unexpected(std::move(*refusal));
   const kv::CommandNameCheck check =
-      version >= kv::kRulesAtRealSize ? check_name_or_category : check_name;
+      kv::has(version, kv::feature::kCategoriesInAcl) ? check_name_or_category : check_name;
   for (std::string& rule : *rules) {
     std::string logged = with_hash(rule);
     if (auto refusal = drop_needless_rules(logged)) return std::unexpected(std::move(*refusal));

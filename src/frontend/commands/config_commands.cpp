@@ -268,7 +268,7 @@ std::expected<std::string, std::string> parse_limit(const LocalCall& call,
     return std::unexpected("argument must be between " + std::to_string(limit.min) + " and " +
                            std::to_string(limit.max) + " inclusive");
   }
-  if (call.services.replica.status().rules_for_writes < kv::kRulesAtRealSize) {
+  if (!kv::has(call.services.replica.status().rules_for_writes, kv::feature::kLimitSettings)) {
     return std::unexpected("some nodes run a version of Holdfast without this setting");
   }
   return std::to_string(*value);
@@ -283,7 +283,7 @@ std::optional<Reply> set_cache_option(const LocalCall& call, std::string_view na
   const auto parsed = is_policy ? wanted.set_policy(value) : wanted.set_caches(value);
   if (!parsed) return refuse_setting(name, parsed.error());
   const replica::Status status = call.services.replica.status();
-  const bool has_rules = status.rules_for_writes >= kv::kRulesAtRealSize;
+  const bool has_rules = kv::has(status.rules_for_writes, kv::feature::kCaches);
   const bool changes_nothing =
       is_policy && !wanted.has_policy() && !status.cache_settings.has_policy();
   if (changes_nothing && (!has_rules || !change.may_use_log)) return std::nullopt;
@@ -311,7 +311,7 @@ std::optional<Reply> set(const LocalCall& call, std::string_view name, std::stri
       return refuse("Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
     }
     change.replicated.emplace_back(kKeyEvents, value);
-    if (call.services.replica.status().rules_for_writes >= kv::kRulesBeyondStrings)
+    if (kv::has(call.services.replica.status().rules_for_writes, kv::feature::kMessages))
       return std::nullopt;
     return refuse("some nodes run a version of Holdfast without keyspace notifications");
   }

@@ -39,7 +39,7 @@ class VisibleSubscribers final : public kv::SubscriberView {
     return client.read_only && client.max_stale == Duration() && !client.cluster_aware &&
            !call_.settings.is_standalone &&
            call_.services.cluster.leader() != call_.settings.node &&
-           call_.services.machine.rules() >= kv::kRulesAtRealSize;
+           kv::has(call_.services.machine.rules(), kv::feature::kSubscriberCounts);
   }
 
   const LocalCall& call_;

@@ -60,7 +60,7 @@ std::expected<BitSpan, Reply> parse_bit_span(Args words, std::string_view value,
 
 // Returns the error in the words of a range. With older rules, a missing key hid such an error.
 std::optional<Reply> refuse_bit_span(Args words, RangeCommand command, std::uint32_t rules) {
-  if (rules < kRulesAtRealSize) return std::nullopt;
+  if (!has(rules, feature::kRedis8Replies)) return std::nullopt;
   if (command == RangeCommand::kBitcount) {
     if (words.size() == 1) return syntax_error();
     if (words.size() == 3 && !parse_integer(words[1])) return not_an_integer();
@@ -126,7 +126,7 @@ enum class BitOperation : std::uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, k
 struct NamedOperation {
   std::string_view name;
   BitOperation operation;
-  std::uint32_t rules = 1;  // the first version that has the operation
+  Feature feature = feature::kStrings;
   bool needs_two_sources = false;
 };
 constexpr std::array kBitOperations = {
@@ -134,16 +134,16 @@ constexpr std::array kBitOperations = {
     NamedOperation{"or", BitOperation::kOr},
     NamedOperation{"xor", BitOperation::kXor},
     NamedOperation{"not", BitOperation::kNot},
-    NamedOperation{"diff", BitOperation::kDiff, kRulesAtRealSize, true},
-    NamedOperation{"diff1", BitOperation::kDiff1, kRulesAtRealSize, true},
-    NamedOperation{"andor", BitOperation::kAndOr, kRulesAtRealSize, true},
-    NamedOperation{"one", BitOperation::kOne, kRulesAtRealSize},
+    NamedOperation{"diff", BitOperation::kDiff, feature::kRedis8Options, true},
+    NamedOperation{"diff1", BitOperation::kDiff1, feature::kRedis8Options, true},
+    NamedOperation{"andor", BitOperation::kAndOr, feature::kRedis8Options, true},
+    NamedOperation{"one", BitOperation::kOne, feature::kRedis8Options},
 };
 
 std::expected<BitOperation, Reply> parse_bit_operation(std::string_view word, std::size_t sources,
                                                        std::uint32_t rules) {
   const auto* found = std::ranges::find_if(kBitOperations, [&](const NamedOperation& named) {
-    return named.rules <= rules && same_word(word, named.name);
+    return has(rules, named.feature) && same_word(word, named.name);
   });
   if (found == kBitOperations.end()) return std::unexpected(syntax_error());
   if (found->operation == BitOperation::kNot && sources != 1) {
@@ -279,7 +279,7 @@ Reply do_setbit(Execution& execution, Args args) {
   const bool exists = *offset / 8 < old_value.size();
   const bool old = exists && get_bit(old_value, *offset);
   const bool is_same = exists && old == (*bit == 1);
-  if (is_same && execution.rules >= kRulesBeyondStrings) return flag_reply(old);
+  if (is_same && has(execution.rules, feature::kUnchangedBits)) return flag_reply(old);
   set_bit(execution.keyspace().edit(args[1], *offset / 8 + 1, *offset / 8, 1), *offset, *bit == 1);
   execution.keyspace().report(EventClass::kString, "setbit", args[1]);
   return flag_reply(old);
@@ -345,6 +345,6 @@ constexpr Command kBitCommands[] = {
      .summary = "Writes one bit of a string, which grows as needed."},
 };
 // clang-format on
-extern constexpr Rows kBitRows{group::kBitmap, kFirstRules, kBitCommands};
+extern constexpr Rows kBitRows{group::kBitmap, feature::kStrings, kBitCommands};
 
 }  // namespace holdfast::kv

@@ -197,7 +197,7 @@ Reply do_bitfield(Execution& execution, Args args) {
   const auto edit = [&] {
     value = execution.keyspace().edit(args[1], size, first_bit / 8, (bits + 7) / 8 - first_bit / 8);
   };
-  if (size > old.size() || execution.rules < kRulesBeyondStrings) edit();
+  if (size > old.size() || !has(execution.rules, feature::kUnchangedBits)) edit();
   Reply::Array replies;
   for (const auto& operation : *operations) {
     const std::string_view current = value ? std::string_view(value->data(), size) : old;
@@ -237,6 +237,6 @@ constexpr Command kBitfieldCommands[] = {
      .summary = "Reads integers of any width from a string."},
 };
 // clang-format on
-extern constexpr Rows kBitfieldRows{group::kBitmap, kFirstRules, kBitfieldCommands};
+extern constexpr Rows kBitfieldRows{group::kBitmap, feature::kStrings, kBitfieldCommands};
 
 }  // namespace holdfast::kv

@@ -78,7 +78,7 @@ Reply do_restore(Execution& execution, Args args) {
   if (!expires_ms) return expires_ms.error();
   auto entry = load_dump(args[1], args[3], execution.value_bytes_max, execution.rules);
   const bool has_footer = entry || entry.error() != DumpError::kFooter;
-  if (execution.rules < kRulesBeyondStrings && has_footer && !args[3].starts_with('\0')) {
+  if (!has(execution.rules, feature::kCollections) && has_footer && !args[3].starts_with('\0')) {
     return refusal(execution, DumpError::kBody);
   }
   if (!entry) return refusal(execution, entry.error());
@@ -95,7 +95,7 @@ Reply do_restore(Execution& execution, Args args) {
 // The payload may be compressed. RESTORE has a limit and an error of its own.
 std::uint64_t work_of_payload(const EstimatedCall& call) {
   const std::uint64_t work = unpacked_size(call.args[3]);
-  return call.rules < kRulesBeyondStrings ? work : std::min(work, kWorkMax);
+  return !has(call.rules, feature::kWorkLimits) ? work : std::min(work, kWorkMax);
 }
 
 }  // namespace
@@ -112,6 +112,6 @@ constexpr Command kDumpCommands[] = {
      .summary = "Unpacks what DUMP has packed, here or in Redis."},
 };
 // clang-format on
-extern constexpr Rows kDumpRows{group::kGeneric, kFirstRules, kDumpCommands};
+extern constexpr Rows kDumpRows{group::kGeneric, feature::kStrings, kDumpCommands};
 
 }  // namespace holdfast::kv

@@ -63,7 +63,7 @@ std::uint64_t scan_count(Args words) {
 // Each byte of a key is compared with 64 bytes of the pattern at a time; see Glob.
 std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count) {
   const std::uint64_t keys = call.keyspace.size(), bytes = call.keyspace.key_bytes();
-  if (call.rules < kRulesBeyondStrings)
+  if (!has(call.rules, feature::kWorkLimits))
     return kAllSlotsWork + kVisitWork * keys + kCompareWork * bytes;
   if (keys == 0) return fixed;
   const std::size_t pattern_bytes = std::ranges::max(call.args, {}, &std::string_view::size).size();
@@ -116,7 +116,8 @@ std::uint64_t limited_by(Args words, std::size_t at, std::uint64_t size) {
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words) {
   const EstimatedCall call{command, keyspace, words, rules};
-  if (rules < kRulesBeyondStrings && command.has(flag::kMovesValue)) return work_of_values(call);
+  if (!has(rules, feature::kWorkLimits) && command.has(flag::kMovesValue))
+    return work_of_values(call);
   return command.work.on_data == nullptr ? 0 : command.work.on_data(call);
 }
 
@@ -143,9 +144,9 @@ PartWork work_of_part(const Command& command, const Keyspace& keyspace, Args wor
   const bool writes = command.is_write() && !command.has(flag::kRunsScript);
   std::uint64_t work = writes ? kWriteWork + kWrittenWordWork * words.size() : kReadWork;
   for (const std::string_view word : words) work += word.size() / kCopiedBytesInUnit;
-  std::uint64_t on_data = work_of(command, keyspace, kRulesAtRealSize, words);
+  std::uint64_t on_data = work_of(command, keyspace, feature::kUndo.since, words);
   if (command.work.as_part != nullptr) {
-    on_data = command.work.as_part({command, keyspace, words, kRulesAtRealSize}, on_data);
+    on_data = command.work.as_part({command, keyspace, words, feature::kUndo.since}, on_data);
   }
   return {work + work_to_descend(command, keyspace, words), on_data};
 }

@@ -41,15 +41,15 @@ struct Execution {
   KeyNames* keys_read = nullptr;  // see ReadContext
   std::uint64_t draws = 0;        // random numbers used so far by commands of the batch
   // The longest value that a write command may reply with. It must check this before it changes
-  // anything. Only transactions set a limit, and only before kRulesAtRealSize.
+  // anything. Only transactions set a limit, and only before feature::kUndo.
   std::size_t replied_bytes_max = SIZE_MAX;
   std::uint32_t database = 0;  // the one in which the command is executed
-  // A command subtracts the work that work_of() can't know in advance. Before kRulesAtRealSize, it
+  // A command subtracts the work that work_of() can't know in advance. Before feature::kUndo, it
   // is what is left for the other commands of the transaction or script.
   std::uint64_t work_left = kWorkMax;
   ScriptLimits limits = {};
   bool is_of_first_release = false;  // of the log entry; see kv/compat/first_release.hpp
-  // These are set from kRulesAtRealSize on.
+  // These are set from feature::kMemoryBudget on.
   MemoryBudget memory = {};
   const User* user = nullptr;          // who sent the request; null: one who has all rights
   RequestBudget* budget = nullptr;     // of the transaction or script that is being executed

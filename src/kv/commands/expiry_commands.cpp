@@ -163,6 +163,6 @@ constexpr Command kExpiryCommands[] = {
      .since = "1.0.0", .syntax = "key", .summary = "Tells how many seconds a key has left."},
 };
 // clang-format on
-extern constexpr Rows kExpiryRows{group::kGeneric, kFirstRules, kExpiryCommands};
+extern constexpr Rows kExpiryRows{group::kGeneric, feature::kStrings, kExpiryCommands};
 
 }  // namespace holdfast::kv

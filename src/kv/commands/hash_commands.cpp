@@ -252,6 +252,6 @@ constexpr Command kHashCommands[] = {
      .since = "2.0.0", .syntax = "key", .summary = "Reads a hash without the names of its fields."},
 };
 // clang-format on
-extern constexpr Rows kHashRows{group::kHash, kRulesBeyondStrings, kHashCommands};
+extern constexpr Rows kHashRows{group::kHash, feature::kCollections, kHashCommands};
 
 }  // namespace holdfast::kv

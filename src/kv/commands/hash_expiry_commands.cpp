@@ -233,7 +233,8 @@ ReplyItems values_of(const Execution& execution, const LiveHash& hash, Args name
                      bool are_deleted) {
   ReplyItems values(execution);
   // A field that the command deletes is gone when it is named again.
-  const bool is_once = are_deleted && names.size() > 1 && execution.rules >= kRulesAtRealSize;
+  const bool is_once =
+      are_deleted && names.size() > 1 && has(execution.rules, feature::kRedis8Replies);
   std::set<std::string_view> named;
   for (const std::string_view name : names) {
     const auto field = is_once && !named.insert(name).second ? std::nullopt : hash.find(name);
@@ -398,6 +399,6 @@ constexpr Command kHashExpiryCommands[] = {
      .summary = "Tells how many seconds fields have left."},
 };
 // clang-format on
-extern constexpr Rows kHashExpiryRows{group::kHash, kRulesBeyondStrings, kHashExpiryCommands};
+extern constexpr Rows kHashExpiryRows{group::kHash, feature::kCollections, kHashExpiryCommands};
 
 }  // namespace holdfast::kv

@@ -111,7 +111,7 @@ constexpr Command kHyperLogLogCommands[] = {
      .summary = "Adds what several sketches have seen to one of them."},
 };
 // clang-format on
-extern constexpr Rows kHyperLogLogRows{group::kHyperLogLog, kRulesBeyondStrings,
+extern constexpr Rows kHyperLogLogRows{group::kHyperLogLog, feature::kCollections,
                                        kHyperLogLogCommands};
 
 }  // namespace holdfast::kv

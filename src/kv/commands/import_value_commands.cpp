@@ -288,6 +288,6 @@ constexpr Command kImportValueCommands[] = {
      .summary = "For `holdfast import`: gives pending entries to the consumer without a name."},
 };
 // clang-format on
-extern constexpr Rows kImportValueRows{group::kServer, kRulesAtRealSize, kImportValueCommands};
+extern constexpr Rows kImportValueRows{group::kServer, feature::kImport, kImportValueCommands};
 
 }  // namespace holdfast::kv

@@ -35,7 +35,7 @@ struct CopyOptions {
 };
 
 std::expected<CopyOptions, Reply> parse_copy_options(const Execution& execution, Args words) {
-  const std::uint32_t databases = execution.rules < kRulesBeyondStrings ? 1 : kDatabasesMax;
+  const std::uint32_t databases = !has(execution.rules, feature::kDatabases) ? 1 : kDatabasesMax;
   CopyOptions options{.database = execution.database};
   OptionReader in(words);
   while (in.has_more()) {
@@ -235,7 +235,7 @@ constexpr Command kKeyCommands[] = {
      .group = &group::kServer, .categories = kDangerousWrite, .since = "1.0.0",
      .syntax = "[ASYNC | SYNC]", .summary = "Empties the selected database."},
     {.name = "move", .arity = 3, .flags = kFast, .keys = one_key(Use::kReadUpdate), .run = do_move,
-     .names_database_from = moves_beyond, .rules = kRulesBeyondStrings, .since = "1.0.0",
+     .names_database_from = moves_beyond, .feature = feature::kDatabases, .since = "1.0.0",
      .syntax = "key db", .summary = "Transfers a key to a database that does not have it."},
     {.name = "rename", .arity = 3, .flags = flag::kMovesValue,
      .keys = two_keys(Use::kTake, Use::kOverwrite), .run = do_rename, .since = "1.0.0",
@@ -247,7 +247,7 @@ constexpr Command kKeyCommands[] = {
      .run = do_revision, .since = "0.1.0", .syntax = "key", .summary = "Returns the number of the "
          "key's last change, which is above that of every earlier change."},
     {.name = "swapdb", .arity = 3, .flags = kFast, .run = do_swapdb,
-     .names_database_from = swaps_beyond, .rules = kRulesBeyondStrings, .group = &group::kServer,
+     .names_database_from = swaps_beyond, .feature = feature::kDatabases, .group = &group::kServer,
      .categories = kDangerousWrite, .since = "4.0.0", .syntax = "index1 index2",
      .summary = "Exchanges the contents of two databases."},
     {.name = "touch", .arity = -2, .flags = kFast, .keys = all_keys(Use::kLook), .run = do_exists,
@@ -261,6 +261,6 @@ constexpr Command kKeyCommands[] = {
      .run = do_del, .since = "4.0.0", .syntax = "key [key ...]", .summary = "The same as DEL."},
 };
 // clang-format on
-extern constexpr Rows kKeyRows{group::kGeneric, kFirstRules, kKeyCommands};
+extern constexpr Rows kKeyRows{group::kGeneric, feature::kStrings, kKeyCommands};
 
 }  // namespace holdfast::kv

@@ -138,7 +138,7 @@ std::uint64_t work_of_pairs(const EstimatedCall& call) {
   constexpr std::uint64_t kPairWork = 16;
   const std::uint64_t work = kPairWork * (work_of_value(call.keyspace, call.args[1]) + 1) *
                              (work_of_value(call.keyspace, call.args[2]) + 1);
-  return call.rules < kRulesBeyondStrings ? work : std::min(work, kWorkMax);
+  return !has(call.rules, feature::kWorkLimits) ? work : std::min(work, kWorkMax);
 }
 
 }  // namespace
@@ -151,6 +151,6 @@ constexpr Command kLcsCommands[] = {
      .summary = "Finds the longest subsequence that two strings share."},
 };
 // clang-format on
-extern constexpr Rows kLcsRows{group::kString, kFirstRules, kLcsCommands};
+extern constexpr Rows kLcsRows{group::kString, feature::kStrings, kLcsCommands};
 
 }  // namespace holdfast::kv

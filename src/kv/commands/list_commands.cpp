@@ -438,6 +438,6 @@ constexpr Command kListCommands[] = {
      .summary = "Like RPUSH, but never creates the list."},
 };
 // clang-format on
-extern constexpr Rows kListRows{group::kList, kRulesBeyondStrings, kListCommands};
+extern constexpr Rows kListRows{group::kList, feature::kCollections, kListCommands};
 
 }  // namespace holdfast::kv

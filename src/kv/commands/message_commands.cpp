@@ -29,6 +29,6 @@ constexpr Command kMessageCommands[] = {
      .summary = "Like PUBLISH, for the subscribers of SSUBSCRIBE."},
 };
 // clang-format on
-extern constexpr Rows kMessageRows{group::kPubsub, kRulesBeyondStrings, kMessageCommands};
+extern constexpr Rows kMessageRows{group::kPubsub, feature::kMessages, kMessageCommands};
 
 }  // namespace holdfast::kv

@@ -93,6 +93,6 @@ constexpr Command kNumberCommands[] = {
      .summary = "Adds a decimal number to a counter, which starts at 0."},
 };
 // clang-format on
-extern constexpr Rows kNumberRows{group::kString, kFirstRules, kNumberCommands};
+extern constexpr Rows kNumberRows{group::kString, feature::kStrings, kNumberCommands};
 
 }  // namespace holdfast::kv

@@ -160,6 +160,6 @@ constexpr Command kObjectCommands[] = {
      .summary = "Replies with 1: keys do not share values."},
 };
 // clang-format on
-extern constexpr Rows kObjectRows{group::kGeneric, kFirstRules, kObjectCommands};
+extern constexpr Rows kObjectRows{group::kGeneric, feature::kStrings, kObjectCommands};
 
 }  // namespace holdfast::kv

@@ -14,7 +14,7 @@ namespace holdfast::kv {
 // flags that follow from other columns: kWrite, kReadonly, kBlocking and kMovableKeys.
 struct Rows {
   const Group& group;
-  std::uint32_t rules;
+  Feature feature;
   std::span<const Command> rows;
 };
 

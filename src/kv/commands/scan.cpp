@@ -35,7 +35,7 @@ bool has_type(const Keyspace& keyspace, std::string_view key, std::string_view t
 class Page {
  public:
   Page(const Keyspace& keyspace, std::uint32_t rules, std::uint64_t cursor, std::size_t count)
-      : grain_(rules >= kRulesAtRealSize ? kCursorGrain : 1), next_(place_of(cursor)) {
+      : grain_(has(rules, feature::kCoarseCursors) ? kCursorGrain : 1), next_(place_of(cursor)) {
     keys_.reserve(std::min<std::size_t>(count, 32));
     for (std::size_t visited = 0; slot() < kSlotCount && visited < count;) {
       if (keyspace.size_of_slot(static_cast<std::uint16_t>(slot())) == 0) {
@@ -188,6 +188,6 @@ constexpr Command kScanCommands[] = {
      .summary = "Walks through the keys, a few with each call."},
 };
 // clang-format on
-extern constexpr Rows kScanRows{group::kGeneric, kFirstRules, kScanCommands};
+extern constexpr Rows kScanRows{group::kGeneric, feature::kStrings, kScanCommands};
 
 }  // namespace holdfast::kv

@@ -34,7 +34,7 @@ std::expected<ScanOptions, Reply> parse_scan_options(Args words, ScanOf of) {
 // leading zeros.
 std::optional<std::uint64_t> parse_cursor(std::string_view text, std::uint32_t rules) {
   const std::string copy(text);
-  const bool is_refused = rules >= kRulesAtRealSize
+  const bool is_refused = has(rules, feature::kRedis8Replies)
                               ? *copy.c_str() == '\0' || parse_integer(copy.c_str()).value_or(0) < 0
                               : std::isspace(static_cast<unsigned char>(*copy.c_str())) != 0;
   if (is_refused) return std::nullopt;

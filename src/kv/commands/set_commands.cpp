@@ -193,6 +193,6 @@ constexpr Command kSetCommands[] = {
      .summary = "Walks through a set, a few members with each call."},
 };
 // clang-format on
-extern constexpr Rows kSetRows{group::kSet, kRulesBeyondStrings, kSetCommands};
+extern constexpr Rows kSetRows{group::kSet, feature::kCollections, kSetCommands};
 
 }  // namespace holdfast::kv

@@ -227,6 +227,7 @@ constexpr Command kSetOperationsCommands[] = {
      .summary = "Like SUNION, but writes the result to a key."},
 };
 // clang-format on
-extern constexpr Rows kSetOperationsRows{group::kSet, kRulesBeyondStrings, kSetOperationsCommands};
+extern constexpr Rows kSetOperationsRows{group::kSet, feature::kCollections,
+                                         kSetOperationsCommands};
 
 }  // namespace holdfast::kv

@@ -124,7 +124,7 @@ std::vector<Element> read_elements(const Content& content, std::uint64_t index, 
 // Reads a number as strtod() does: after any spaces, and up to the first zero byte.
 std::optional<double> parse_number(std::string_view text, std::uint32_t rules) {
   text = text.substr(0, text.find('\0'));
-  if (text.empty() && rules < kRulesAtRealSize) return 0;
+  if (text.empty() && !has(rules, feature::kRedis8Replies)) return 0;
   text.remove_prefix(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size()));
   return parse_double(text);
 }
@@ -274,6 +274,6 @@ constexpr Command kSortCommands[] = {
      .summary = "Like SORT, without STORE."},
 };
 // clang-format on
-extern constexpr Rows kSortRows{group::kGeneric, kRulesBeyondStrings, kSortCommands};
+extern constexpr Rows kSortRows{group::kGeneric, feature::kCollections, kSortCommands};
 
 }  // namespace holdfast::kv

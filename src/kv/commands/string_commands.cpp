@@ -259,8 +259,9 @@ Reply do_psetex(Execution& execution, Args args) {
 }
 
 Reply do_set(Execution& execution, Args args) {
-  const unsigned too_new =
-      execution.rules < kRulesBeyondStrings ? SetOptions::kIfNe | SetOptions::kOfDigests : 0;
+  const unsigned too_new = !has(execution.rules, feature::kConditionalWrites)
+                               ? SetOptions::kIfNe | SetOptions::kOfDigests
+                               : 0;
   const auto options = parse_set_options(args.subspan(3), SetOptions::kForSet & ~too_new);
   if (!options) return syntax_error();
   const auto expires_ms = expiry_in(*options, execution.keyspace(), "set");
@@ -330,14 +331,14 @@ constexpr Command kStringCommands[] = {
      .run = do_append, .since = "2.0.0", .syntax = "key value",
      .summary = "Adds bytes to the end of a string; a missing key counts as empty."},
     {.name = "delex", .arity = -2, .flags = kFast | kFrees, .keys = one_key(Use::kTake),
-     .run = do_delex, .rules = kRulesBeyondStrings, .since = "8.4.0",
+     .run = do_delex, .feature = feature::kConditionalWrites, .since = "8.4.0",
      .syntax = "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
      .summary = "Deletes a key if its value, or the digest of its value, meets a condition."},
     {.name = "delifeq", .arity = 3, .flags = kFrees | kFast, .keys = one_key(Use::kDelete),
      .run = do_delifeq, .since = "9.0.0", .syntax = "key value",
      .summary = "Deletes a key if its value equals the given one, as in Valkey."},
     {.name = "digest", .arity = 2, .flags = kFast, .keys = one_key(Use::kRead), .run = do_digest,
-     .work = kOnValues, .rules = kRulesBeyondStrings, .since = "8.4.0", .syntax = "key",
+     .work = kOnValues, .feature = feature::kConditionalWrites, .since = "8.4.0", .syntax = "key",
      .summary = "Hashes a string with XXH3, for IFDEQ and IFDNE."},
     {.name = "get", .arity = 2, .flags = kFast | flag::kCountsHits, .keys = one_key(Use::kRead),
      .run = do_get, .since = "1.0.0", .syntax = "key", .summary = "Reads a string."},
@@ -362,7 +363,7 @@ constexpr Command kStringCommands[] = {
      .summary = "Writes several strings in one step."},
     {.name = "msetex", .arity = -4, .flags = kGrows,
      .keys = {.use = Use::kOverwrite, .count_at = 1, .counted_step = 2}, .run = do_msetex,
-     .rules = kRulesBeyondStrings, .since = "8.4.0", .syntax = "numkeys key value [key value ...] "
+     .feature = feature::kConditionalWrites, .since = "8.4.0", .syntax = "numkeys key value [key value ...] "
          "[NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | "
          "KEEPTTL]", .summary = "Writes several strings with a common expiry in one step."},
     {.name = "msetnx", .arity = -3, .flags = kGrows, .keys = {1, -1, 2, Use::kCreate},
@@ -392,6 +393,6 @@ constexpr Command kStringCommands[] = {
      .since = "1.0.0", .syntax = "key start end", .summary = "The older name of GETRANGE."},
 };
 // clang-format on
-extern constexpr Rows kStringRows{group::kString, kFirstRules, kStringCommands};
+extern constexpr Rows kStringRows{group::kString, feature::kStrings, kStringCommands};
 
 }  // namespace holdfast::kv

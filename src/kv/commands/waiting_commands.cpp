@@ -145,6 +145,6 @@ constexpr Command kWaitingCommands[] = {
      .summary = "Takes the lowest member of the first sorted set that has one, or waits."},
 };
 // clang-format on
-extern constexpr Rows kWaitingRows{group::kList, kRulesBeyondStrings, kWaitingCommands};
+extern constexpr Rows kWaitingRows{group::kList, feature::kCollections, kWaitingCommands};
 
 }  // namespace holdfast::kv

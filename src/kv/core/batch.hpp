@@ -31,8 +31,9 @@ struct CommandBatch {
   std::uint32_t value_bytes_max = 0;
   std::uint32_t count = 0;
   std::string_view commands;  // `count` commands, written by put_command()
-  // A source node that knows kRulesAtRealSize to be in force sets this, with or without a limit.
-  // Its commands then also name their users, whose rights the replicas check; see LoggedWords.
+  // A source node that knows feature::kMemoryBudget to be in force sets this, with or without a
+  // limit. Its commands then also name their users, whose rights the replicas check; see
+  // LoggedWords.
   std::optional<MemoryBudget> memory = {};
 };
 
@@ -50,7 +51,7 @@ struct RaiseRules {
   std::uint32_t version = 0;
 };
 
-// Deletes keys of caches that the leader has chosen; see Eviction. From kRulesAtRealSize on.
+// Deletes keys of caches that the leader has chosen; see Eviction. From feature::kCaches on.
 struct Evict {
   std::string_view victims;  // written by put_victim()
 };
@@ -64,7 +65,7 @@ Victim get_victim(Reader& in);
 
 // Precedes all writes of a cluster that began with a backup. Revisions, the numbers of feeds and
 // the ids of sessions go on above those that the lost cluster can have given out, and all feeds get
-// `reset`. It has an effect only once for each cluster. From kRulesOfSafeTools on.
+// `reset`. It has an effect only once for each cluster. From feature::kRenumbering on.
 struct Renumber {
   std::uint64_t cluster = 0;     // the id of the new cluster
   std::uint64_t cluster_ms = 0;  // the new numbers are derived from this time

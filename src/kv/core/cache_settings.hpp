@@ -42,7 +42,7 @@ struct CacheRule {
 };
 
 // The settings `caches` and `maxmemory-policy`, which say which keys may be evicted. They are part
-// of the replicated state from kRulesAtRealSize on.
+// of the replicated state from feature::kCaches on.
 class CacheSettings {
  public:
   // Both return the reason why the value is refused, and then change nothing.

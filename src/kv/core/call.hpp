@@ -81,7 +81,7 @@ struct Call {
 // The words of a call in the log. Markers before the client's words carry the rest of the call,
 // each only if it differs from the default, in this order:
 //
-//   |as NAME CREATED   the sender; from kRulesAtRealSize on
+//   |as NAME CREATED   the sender; from feature::kRightsAtExecution on
 //   |full              ScriptLimits::memory_is_full
 //   |user NAME         ScriptLimits::user
 //   |db DATABASE
@@ -105,8 +105,8 @@ class LoggedWords {
 Call read_markers(Args logged);
 // Whether these rules have the markers that the call needs.
 inline bool has_markers_for(const Call& call, std::uint32_t rules) {
-  if (call.sender && rules < kRulesAtRealSize) return false;
-  return rules >= kRulesBeyondStrings ||
+  if (call.sender && !has(rules, feature::kRightsAtExecution)) return false;
+  return has(rules, feature::kDatabases) ||
          (call.database == 0 && !call.limits.memory_is_full && !call.limits.user);
 }
 

@@ -136,7 +136,7 @@ struct Command {
   bool (*names_database_from)(Args args, std::uint32_t count) = {};
   bool (*is_secret)(Args args, std::size_t at) = {};  // whether the argument is a password
   const Command* checked_as = nullptr;  // for an internal command: the one whose right it needs
-  std::uint32_t rules = 0;              // the first version that has it; zero: as in its file
+  Feature feature = {};                 // that brought it; by default that of its file
   const Group* group = nullptr;         // null: as in its file
   std::optional<Categories> categories = {};  // nullopt: they follow from the group and the flags
   std::string_view since = {};                // version of Redis, Valkey or Holdfast that added it

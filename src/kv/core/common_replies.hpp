@@ -15,7 +15,7 @@ namespace holdfast::kv {
 // one large key a million times must not exhaust it.
 inline constexpr std::size_t kReplyBytesMax = 512 << 20;
 
-// The limit for all replies of a transaction before kRulesAtRealSize; see RequestLimits.
+// The limit for all replies of a transaction before feature::kUndo; see RequestLimits.
 inline constexpr std::size_t kTransactionReplyBytesMax = 64 << 20;
 
 inline Reply syntax_error() {

@@ -29,7 +29,7 @@ inline Reply not_a_float() {
 // The text of a score that a script sees, or that is a string in a reply, under these rules.
 inline DoubleText score_text(double score, std::uint32_t rules) {
   using enum DoubleText::Form;
-  return DoubleText(score, rules >= kRulesAtRealSize ? kRedis : kShortest);
+  return DoubleText(score, has(rules, feature::kRedis8Replies) ? kRedis : kShortest);
 }
 
 }  // namespace holdfast::kv

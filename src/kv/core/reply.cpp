@@ -20,12 +20,12 @@ enum class Tag : std::uint8_t {
   kVerbatim = 7,
   kNullArray = 8,
   kSet = 9,
-  kReceivers = 10,  // only in force with kRulesBeyondStrings
+  kReceivers = 10,  // only in force with feature::kMessages
   kShardReceivers = 11,
-  kBoolean = 12,  // this and the next ones only with kRulesBeyondStrings
+  kBoolean = 12,  // this and the next ones only with feature::kScripts
   kDouble = 13,
   kBigNumber = 14,
-  kPairs = 15,  // this and the next ones only with kRulesBeyondStrings
+  kPairs = 15,  // this and the next ones only with feature::kCollections
   kStreams = 16,
   kDecimal = 17,
 };

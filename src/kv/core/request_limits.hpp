@@ -8,7 +8,7 @@ namespace holdfast::kv {
 
 // The limits for one command, transaction or script. They decide what a log entry does, so they are
 // part of the replicated state. CONFIG SET changes them through the log. They hold from
-// kRulesAtRealSize on, and new defaults would need new rules.
+// feature::kLimitSettings on, and new defaults would need new rules.
 struct RequestLimits {
   // The work, in milliseconds of an ordinary processor. It is counted and not measured.
   std::uint64_t work_ms = 5000;

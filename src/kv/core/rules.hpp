@@ -6,48 +6,84 @@
 // they run. The rules in force are part of the state. The leader raises them by a log entry
 // (RaiseRules) when all members know newer ones. Until then, this version must do exactly what the
 // version before it does:
-//  - A new command has the new version in its row.
-//  - A change in what a command does depends on Execution::rules.
+//  - A new command names its feature in its row.
+//  - A change in what a command does depends on has(Execution::rules, feature).
 //  - New kinds of batches, peer messages and log records, and new fields of snapshots, are written
-//    only when the new rules are in force. So every node that reads them knows them.
+//    only when their feature is in force. So every node that reads them knows them.
 //  - The same holds for changes of Sessions::digest() and of kv/machine/history.cpp, because
 //    replicas compare these digests, and for the interpreter of scripts (src/script).
+//
+// Only this file compares versions; scripts/check-layers enforces that.
 
 namespace holdfast::kv {
 
-// Every cluster is born under these rules. They have strings in one database, expiries, sessions
-// and transactions. Only the work of a transaction is limited.
-inline constexpr std::uint32_t kFirstRules = 1;
+struct Feature {
+  std::uint32_t since = 0;  // the version of the rules that brought it
+};
 
-// No release has had the versions 2 and 3, and they are refused. Version 4 adds:
-//  - lists, hashes, sets, sorted sets and streams; several databases; messages and keyspace events;
-//    scripts and functions; users; DELEX, DIGEST, MSETEX and further conditions of SET
-//  - a history of the state, which replicas compare; see State::history
-//  - limits for the work of each request and entry
-//  - the peer messages wire::WallClock and wire::Alive
-//  - SETBIT and BITFIELD change nothing if the bits are already so
-inline constexpr std::uint32_t kRulesBeyondStrings = 4;
+inline constexpr std::uint32_t kFirstRules = 1;  // every cluster is born under these
+inline constexpr std::uint32_t kRules = 6;       // the newest that this version knows
 
-// Version 5 adds:
-//  - A limit of Holdfast's own undoes the whole request (see Journal), and is a replicated setting.
-//  - A batch has a budget of memory, and rights are checked when a request is executed.
-//  - Scripts count their steps by their real cost.
-//  - Commands answer as in Redis 8 and Valkey 9 where these agree against Redis 7.0.
-//  - The state has the numbers of subscribers, which PUBLISH and PUBSUB in a script return.
-//  - IMPORT and its state (see ImportState). RESTORE takes all encodings up to Redis 8.8 and
-//    Valkey 9.1, and ZUNION and ZINTER take AGGREGATE COUNT.
-//  - FEED and its state (see Feeds).
-//  - Caches (see CacheSettings), the batch Evict, and the peer message wire::CacheReport.
-inline constexpr std::uint32_t kRulesAtRealSize = 5;
+// clang-format off
+namespace feature {
 
-// Version 6 adds:
-//  - The batch Renumber and its state.
-inline constexpr std::uint32_t kRulesOfSafeTools = 6;
+inline constexpr Feature kStrings{1};             // in one database; expiries, sessions, transactions
 
-inline constexpr std::uint32_t kRules = kRulesOfSafeTools;  // the newest that this version knows
+// No release has had the versions 2 and 3, and they are refused.
+inline constexpr Feature kCollections{4};         // lists, hashes, sets, sorted sets, streams
+inline constexpr Feature kDatabases{4};
+inline constexpr Feature kMessages{4};            // PUBLISH and keyspace events
+inline constexpr Feature kScripts{4};             // and functions
+inline constexpr Feature kUsers{4};
+inline constexpr Feature kConditionalWrites{4};   // DELEX, DIGEST, MSETEX, SET IFNE and IFDEQ
+inline constexpr Feature kUnchangedBits{4};       // SETBIT and BITFIELD write only if a bit changes
+inline constexpr Feature kHistory{4};             // replicas compare their states; see State::history
+inline constexpr Feature kWorkLimits{4};          // for each request, and not only for transactions
+inline constexpr Feature kClockMessages{4};       // wire::WallClock and wire::Alive
+
+inline constexpr Feature kUndo{5};                // a limit undoes the whole request; see Journal
+inline constexpr Feature kLimitSettings{5};       // see RequestLimits
+inline constexpr Feature kMemoryBudget{5};        // the replicas decide about maxmemory
+inline constexpr Feature kRightsAtExecution{5};   // a request names its sender
+inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
+inline constexpr Feature kRealScriptCost{5};      // see script::Rules
+inline constexpr Feature kRedis8Replies{5};       // where Redis 8 and Valkey 9 agree against Redis 7.0
+inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
+inline constexpr Feature kCoarseCursors{5};       // SCAN returns cursors that fit into a double
+inline constexpr Feature kAllEncodings{5};        // RESTORE reads those up to Redis 8.8 and Valkey 9.1
+inline constexpr Feature kSubscriberCounts{5};    // for PUBLISH and PUBSUB in scripts; see Subscribers
+inline constexpr Feature kImport{5};              // see ImportState
+inline constexpr Feature kFeeds{5};
+inline constexpr Feature kCaches{5};              // see CacheSettings; the batch Evict
+inline constexpr Feature kPeerReports{5};         // nodes tell each other their health and their waiters
+
+inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
+inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
+inline constexpr Feature kSnapshotLeases{6};      // a node keeps a snapshot for a slow backup
+inline constexpr Feature kTaggedReport{6};        // a node sends all its facts in one message
+inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
+inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO
+inline constexpr Feature kCommonReplies{6};       // further replies on which Redis 8 and Valkey 9 agree
+inline constexpr Feature kTruthfulObject{6};      // OBJECT IDLETIME and FREQ refuse in logged requests
+inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limit in bytes
+inline constexpr Feature kWatchOfMissingKeys{6};  // a change of another key does not fail it
+inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
+inline constexpr Feature kLongListpackEntries{6}; // DUMP writes their back pointers as Redis reads them
+
+}  // namespace feature
+// clang-format on
+
+constexpr bool has(std::uint64_t rules, Feature feature) {
+  return rules >= feature.since;
+}
+
+// Whether `rules` have features that `other` lacks.
+constexpr bool are_newer(std::uint64_t rules, std::uint64_t other) {
+  return rules > other;
+}
 
 constexpr bool are_unreleased_rules(std::uint32_t rules) {
-  return rules > kFirstRules && rules < kRulesBeyondStrings;
+  return rules > kFirstRules && !has(rules, feature::kCollections);
 }
 
 }  // namespace holdfast::kv

@@ -14,9 +14,9 @@ namespace holdfast::kv {
 struct Command;
 class Keyspace;
 
-// The limit for a request before kRulesAtRealSize; see RequestLimits.
+// The limit for a request before feature::kUndo; see RequestLimits.
 inline constexpr std::uint64_t kWorkMax = 1 << 30;
-// Before kRulesAtRealSize, the further requests of a log entry are refused after this much.
+// Before feature::kUndo, the further requests of a log entry are refused after this much.
 inline constexpr std::uint64_t kEntryWorkMax = 4 * kWorkMax;
 // After this much work for one client, which takes a few milliseconds, the others are served.
 inline constexpr std::uint64_t kWorkAtOnce = kWorkMax / 256;

@@ -30,23 +30,26 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   out.put(session_time_ms);
   out.put(keys);
   out.put(sessions.digest());
-  if (rules >= kRulesBeyondStrings) {
-    out.put(notifier.setting.bits());
+  if (has(rules, feature::kMessages)) out.put(notifier.setting.bits());
+  if (has(rules, feature::kScripts)) {
     out.put(scripts.digest());
     out.put(libraries.digest());
-    out.put(checksum(users.encoded()));
   }
-  if (rules >= kRulesAtRealSize) {
+  if (has(rules, feature::kUsers)) out.put(checksum(users.encoded()));
+  if (has(rules, feature::kLimitSettings)) {
     for (const LimitSetting& setting : limit_settings()) out.put(request_limits.*setting.field);
-    for (const auto& [id, digest] : subscribers.digests()) out.put(digest + id.value());
-    put_import_state(import, out);
-    bytes += feeds.encoded();
-    if (const CacheSettings& caches = databases.cache_settings(); !caches.is_default()) {
-      out.put_bytes(caches.caches());
-      out.put_bytes(caches.policy());
-    }
   }
-  if (rules >= kRulesOfSafeTools) {
+  if (has(rules, feature::kSubscriberCounts)) {
+    for (const auto& [id, digest] : subscribers.digests()) out.put(digest + id.value());
+  }
+  if (has(rules, feature::kImport)) put_import_state(import, out);
+  if (has(rules, feature::kFeeds)) bytes += feeds.encoded();
+  const CacheSettings& caches = databases.cache_settings();
+  if (has(rules, feature::kCaches) && !caches.is_default()) {
+    out.put_bytes(caches.caches());
+    out.put_bytes(caches.policy());
+  }
+  if (has(rules, feature::kRenumbering)) {
     out.put(renumbered_cluster);
     out.put(databases.revision_floor());
   }

@@ -125,7 +125,7 @@ class SelfTestMachine : ApplyEvents {
 
 std::optional<std::string> self_test() {
   // The older rules run other code of Lua, and are in force during an upgrade.
-  SelfTestMachine older(kRulesBeyondStrings);
+  SelfTestMachine older(feature::kScripts.since);
   SelfTestMachine newest(kRules);
   for (const SelfTestPart& part : self_test_parts()) {
     std::string replies;

@@ -25,7 +25,7 @@ constexpr std::size_t kExpiredMax = 1000;
 std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
   if (!has_markers_for(call, rules)) return not_in_force(LoggedWords(call).words()[0]);
   if (call.row == nullptr) return std::nullopt;
-  if (call.row->rules > rules) return not_in_force(call.args[0]);
+  if (!has(rules, call.row->feature)) return not_in_force(call.args[0]);
   const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
   for (const Args words : transaction.commands) {
     if (auto refusal = refuse_newer(parse_logged_call(words), rules)) return refusal;
@@ -55,7 +55,7 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
   if (!is_in_force(call, rules)) return not_in_force(args[0]);
   execution.database = call.database;
   execution.limits = call.limits;
-  if (rules >= kRulesAtRealSize) {
+  if (has(rules, feature::kMemoryBudget)) {
     // A request may have arrived just before the rules were raised.
     constexpr MemoryBudget kFull{.maxmemory = 1, .footprint_max = 0};
     execution.memory = batch.memory.value_or(call.limits.memory_is_full ? kFull : MemoryBudget());
@@ -198,7 +198,7 @@ void State::apply(const RaiseRules& batch, ApplyEvents&) {
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
   libraries.set_rules(rules);
-  if (history == 0 && rules >= kRulesBeyondStrings) history = applied_index.value();
+  if (history == 0 && has(rules, feature::kHistory)) history = applied_index.value();
 }
 
 void State::apply(const Evict& batch, ApplyEvents&) {
@@ -207,7 +207,7 @@ void State::apply(const Evict& batch, ApplyEvents&) {
 }
 
 void State::apply(const Renumber& batch, ApplyEvents&) {
-  if (rules < kRulesOfSafeTools) return;
+  if (!has(rules, feature::kRenumbering)) return;
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
   const std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
   databases.set_revision_floor(floor);
@@ -277,7 +277,7 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
 
 std::optional<Reply> StateMachine::check_rules(const Call& call, std::uint32_t coming) const {
   const std::uint32_t rules = std::max(state_->rules, coming);
-  if (rules >= kRules) return std::nullopt;  // this version has no newer command
+  if (!are_newer(kRules, rules)) return std::nullopt;  // this version has no newer command
   return refuse_newer(call, rules);
 }
 

@@ -51,7 +51,7 @@ class RdbReader {
   // Fails with kSize at a string of more than `string_bytes_max` bytes.
   RdbReader(std::string_view bytes, std::size_t string_bytes_max, std::uint32_t rules = kRules)
       : bytes_(bytes),
-        reads_all_encodings_(rules >= kRulesAtRealSize),
+        reads_all_encodings_(has(rules, feature::kAllEncodings)),
         string_bytes_max_(string_bytes_max),
         unpacked_left_(string_bytes_max + kUnpackedPerByte * bytes.size()) {}
   RdbReader(const RdbReader&) = default;

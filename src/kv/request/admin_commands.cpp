@@ -93,16 +93,16 @@ constexpr Command kAdminCommands[] = {
     {.name = kSetKeyEvents, .arity = 2, .flags = flag::kAlone, .run = do_set_key_events,
      .checked_as = &kConfigSet},
     {.name = kConfigure, .arity = -3, .flags = flag::kAlone, .run = do_configure,
-     .checked_as = &kConfigSet, .rules = kRulesAtRealSize},
+     .checked_as = &kConfigSet, .feature = feature::kLimitSettings},
     {.name = kSetUser, .arity = -3, .flags = flag::kAlone, .run = do_set_user,
      .is_secret = [](Args args, std::size_t at) { return is_secret_rule(args[at]); },
      .checked_as = &kAclSetuser},
     {.name = kDeleteUsers, .arity = -2, .flags = flag::kAlone, .run = do_delete_users,
      .checked_as = &kAclDeluser},
     {.name = kSetSubscribers, .arity = -2, .flags = flag::kAlone | kFrees,
-     .run = do_set_subscribers, .rules = kRulesAtRealSize},
+     .run = do_set_subscribers, .feature = feature::kSubscriberCounts},
 };
 // clang-format on
-extern constexpr Rows kAdminRows{group::kServer, kRulesBeyondStrings, kAdminCommands};
+extern constexpr Rows kAdminRows{group::kServer, feature::kUsers, kAdminCommands};
 
 }  // namespace holdfast::kv

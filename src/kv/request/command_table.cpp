@@ -50,7 +50,7 @@ struct FirstWord {
 // Fills in the columns that follow from the file and from other columns.
 Command completed(Command row, const Rows& file) {
   if (row.group == nullptr) row.group = &file.group;
-  if (row.rules == 0) row.rules = file.rules;
+  if (row.feature.since == 0) row.feature = file.feature;
   row.flags |= row.group->flags;
   if (std::holds_alternative<WriteHandler>(row.run)) row.flags |= flag::kWrite;
   if (!row.is_write()) row.flags |= flag::kReadonly;

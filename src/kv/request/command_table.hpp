@@ -19,7 +19,7 @@ Call parse_logged_call(Args words);
 // Versions of Holdfast agree on this, also if some of them don't know the command.
 inline bool is_in_force(const Call& call, std::uint32_t rules) {
   const Command* row = call.outer();
-  return row != nullptr && row->rules <= rules && row->accepts(call.words.size()) &&
+  return row != nullptr && has(rules, row->feature) && row->accepts(call.words.size()) &&
          has_markers_for(call, rules);
 }
 

@@ -113,6 +113,6 @@ constexpr Command kFeedCommands[] = {
      .summary = "Describes the feeds of all databases."},
 };
 // clang-format on
-extern constexpr Rows kFeedRows{group::kStream, kRulesAtRealSize, kFeedCommands};
+extern constexpr Rows kFeedRows{group::kStream, feature::kFeeds, kFeedCommands};
 
 }  // namespace holdfast::kv

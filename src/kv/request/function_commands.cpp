@@ -20,7 +20,7 @@ std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
                                                            std::string_view source) {
   ScriptCalls calls(reading_of(execution, {}), &execution, {.may_write = false});
   auto library = execution.libraries.load(source, calls);
-  if (execution.rules < kRulesAtRealSize) return library;
+  if (!has(execution.rules, feature::kRealScriptCost)) return library;
   // A load that has failed does not tell its steps, so it counts as a long one.
   const std::uint64_t work =
       library ? static_cast<std::uint64_t>((*library)->code.load_steps()) : kWorkMax / 4;
@@ -187,6 +187,6 @@ constexpr Command kFunctionCommands[] = {
      .summary = "Counts the loaded libraries and functions."},
 };
 // clang-format on
-extern constexpr Rows kFunctionRows{group::kScripting, kRulesBeyondStrings, kFunctionCommands};
+extern constexpr Rows kFunctionRows{group::kScripting, feature::kScripts, kFunctionCommands};
 
 }  // namespace holdfast::kv

@@ -6,7 +6,7 @@
 // so the tool may send a step any number of times, and another process of the tool can continue at
 // the stored position.
 //
-// From kRulesOfSafeTools on, the cluster remembers its imports, so that the tool can tell a
+// From feature::kImportHistory on, the cluster remembers its imports, so that the tool can tell a
 // repeated command from a new one: IMPORT END keeps the source and the position, and
 // ImportState::source goes on with the URLs of earlier sources, each after a blank.
 
@@ -37,7 +37,7 @@ Reply describe_import(const ImportState& state, std::uint32_t rules) {
                             Reply::bulk("replication-id"), Reply::bulk(state.replication_id),   //
                             Reply::bulk("offset"),         size_reply(state.offset),            //
                             Reply::bulk("database"),       size_reply(state.database)};
-  if (rules >= kRulesOfSafeTools) {
+  if (has(rules, feature::kImportHistory)) {
     fields.push_back(Reply::bulk("earlier-sources"));
     fields.push_back(
         Reply::bulk(state.source.substr(std::min(source.size() + 1, state.source.size()))));
@@ -68,7 +68,7 @@ bool is_plain_url(std::string_view text) {
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
-  const bool remembers = execution.rules >= kRulesOfSafeTools;
+  const bool remembers = has(execution.rules, feature::kImportHistory);
   const Args expected = remembers && in.take("if", 2) ? in.words(2) : Args();
   if (auto error = in.finish()) return std::move(*error);
   if (!is_plain_url(args[2])) return Reply::error("ERR the source must be a URL");
@@ -133,7 +133,7 @@ Reply do_import_end(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args.size() == 2) {
     if (!state.is_active()) return Reply::integer(0);
-    if (execution.rules < kRulesOfSafeTools) state = {};
+    if (!has(execution.rules, feature::kImportHistory)) state = {};
     state.phase = Phase::kNone;
   } else {
     const auto offset = parse_unsigned<std::uint64_t>(args.back());
@@ -188,6 +188,6 @@ constexpr Command kImportCommands[] = {
      .summary = "For `holdfast import`: makes a transaction the next step of the import."},
 };
 // clang-format on
-extern constexpr Rows kImportRows{group::kServer, kRulesAtRealSize, kImportCommands};
+extern constexpr Rows kImportRows{group::kServer, feature::kImport, kImportCommands};
 
 }  // namespace holdfast::kv

@@ -29,7 +29,7 @@ ReadContext next_context(Execution& execution) {
 
 Reply too_much_work(const Command& command, std::uint32_t rules) {
   std::string remedy = "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
-  if (rules >= kRulesAtRealSize) {
+  if (has(rules, feature::kLimitSettings)) {
     remedy += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
   }
   return Reply::error(resp::ErrorCode::kTooMuchWork, {command.name, remedy});
@@ -37,7 +37,7 @@ Reply too_much_work(const Command& command, std::uint32_t rules) {
 
 // With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
 Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
-  if (execution.rules < kRulesBeyondStrings) return execute(command, execution, args);
+  if (!has(execution.rules, feature::kWorkLimits)) return execute(command, execution, args);
   if (execution.work_done >= kEntryWorkMax) return Reply::error(resp::ErrorCode::kEntryTooLong);
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > kWorkMax) return too_much_work(command, execution.rules);
@@ -230,7 +230,7 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.import_after.reset();
   if (command.has(flag::kAlone)) return execute(command, execution, args);
   if (execution.is_of_first_release) return execute_as_first_release(command, execution, args);
-  if (execution.rules < kRulesAtRealSize) return execute_without_undo(command, execution, args);
+  if (!has(execution.rules, feature::kUndo)) return execute_without_undo(command, execution, args);
   const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
   return has_parts ? execute_with_budget(command, execution, args)
                    : execute_single(command, execution, args);
@@ -238,7 +238,7 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
 
 Reply execute_request(const Command& command, const Reading& reading, Args args) {
   std::uint64_t* const done = reading.context.work_done;
-  const bool has_settings = reading.rules >= kRulesAtRealSize;
+  const bool has_settings = has(reading.rules, feature::kLimitSettings);
   if (has_settings && is_script(command)) {
     RequestBudget budget(reading.request_limits, MemoryGrowth({}, 0));
     Reading within = reading;

@@ -17,7 +17,7 @@ constexpr Command pubsub_row(std::string_view name, int arity) {
   return {.name = name,
           .arity = arity,
           .flags = flag::kPubsub,
-          .rules = kRulesAtRealSize,
+          .feature = feature::kSubscriberCounts,
           .group = &group::kPubsub};
 }
 
@@ -63,9 +63,10 @@ struct LoggedSubscribers final : SubscriberView {
 
 // If the rules in force don't have a command, other nodes may not know it.
 const Command* find_allowed(Args args, std::uint32_t rules) {
-  if (const Command* row = parse_call(args).outer()) return row->rules <= rules ? row : nullptr;
+  if (const Command* row = parse_call(args).outer())
+    return has(rules, row->feature) ? row : nullptr;
   const auto* own = std::ranges::find_if(kOwnCommands, [&](const Command& row) {
-    return row.rules <= rules && is_called_by(args, row);
+    return has(rules, row.feature) && is_called_by(args, row);
   });
   return own == kOwnCommands.end() ? nullptr : own;
 }
@@ -134,7 +135,8 @@ Reply ScriptCalls::run(Args args) {
   Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(*command, args);
   if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
   const auto* receivers = std::get_if<Reply::Receivers>(&reply.value);
-  if (receivers != nullptr && reading_.rules >= kRulesAtRealSize) return count(*receivers);
+  if (receivers != nullptr && has(reading_.rules, feature::kSubscriberCounts))
+    return count(*receivers);
   return reply;
 }
 

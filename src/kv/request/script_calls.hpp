@@ -14,7 +14,8 @@ class ScriptCalls final : public script::Commands {
   struct Rights {
     bool may_write = true;
     // Commands that may need more memory get an error, until the script has written something.
-    // From kRulesAtRealSize on, this is rare, and MemoryGrowth decides; see kRealMaxmemoryMin.
+    // From feature::kMemoryBudget on, this is rare, and MemoryGrowth decides; see
+    // kRealMaxmemoryMin.
     bool may_grow = true;
     const User* user = nullptr;  // whose rights each command needs; null: there is no limit
   };
@@ -28,7 +29,7 @@ class ScriptCalls final : public script::Commands {
   std::optional<bool> may_call(Args args) override;
   void log(script::LogLevel level, std::string_view text) override;
 
-  // The work that is left for the commands of the script before kRulesAtRealSize; see kWorkMax.
+  // The work that is left for the commands of the script before feature::kUndo; see kWorkMax.
   std::uint64_t& work_left() { return execution_ != nullptr ? execution_->work_left : work_left_; }
 
  private:

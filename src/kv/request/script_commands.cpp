@@ -17,7 +17,7 @@
 namespace holdfast::kv {
 namespace {
 
-// The limit for a script before kRulesAtRealSize.
+// The limit for a script before feature::kUndo.
 constexpr std::int64_t kStepsMax = 50'000'000;
 // A step counts as much work as processing this many bytes of values.
 constexpr std::uint64_t kWorkOfStep = kWorkMax / static_cast<std::uint64_t>(kStepsMax);
@@ -291,6 +291,6 @@ constexpr Command kScriptCommands[] = {
      .summary = "Shows the source of the script with this hash."},
 };
 // clang-format on
-extern constexpr Rows kScriptRows{group::kScripting, kRulesBeyondStrings, kScriptCommands};
+extern constexpr Rows kScriptRows{group::kScripting, feature::kScripts, kScriptCommands};
 
 }  // namespace holdfast::kv

@@ -155,7 +155,7 @@ Reply execute_once(const Call& call, Execution& execution) {
   }
   // The session must not record this error, because it is unchanged on nodes that don't know the
   // command.
-  if (call.row->rules > execution.rules) return not_in_force(call.args[0]);
+  if (!has(execution.rules, call.row->feature)) return not_in_force(call.args[0]);
   return execute_in_session(call, execution);
 }
 
@@ -171,6 +171,6 @@ constexpr Command kSessionCommands[] = {
      .summary = "Opens, closes or describes a session for ONCE."},
 };
 // clang-format on
-extern constexpr Rows kSessionRows{group::kSessions, kFirstRules, kSessionCommands};
+extern constexpr Rows kSessionRows{group::kSessions, feature::kStrings, kSessionCommands};
 
 }  // namespace holdfast::kv

@@ -30,7 +30,7 @@ std::optional<Reply> parse_local_reply(std::string_view encoded) {
   return reply;
 }
 
-// This is how a command is executed before kRulesAtRealSize, when there is no undo.
+// This is how a command is executed before feature::kUndo, when there is no undo.
 // A write whose reply would be too long is refused before it changes anything: a command that
 // returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
 // than its arguments. A read is refused afterwards. It may have taken long, so no further read is
@@ -224,6 +224,7 @@ constexpr Command kTransactionCommands[] = {
      .run = do_versions},
 };
 // clang-format on
-extern constexpr Rows kTransactionRows{group::kTransactions, kFirstRules, kTransactionCommands};
+extern constexpr Rows kTransactionRows{group::kTransactions, feature::kStrings,
+                                       kTransactionCommands};
 
 }  // namespace holdfast::kv

@@ -4,12 +4,13 @@
 
 #include "base/checksum.hpp"
 #include "kv/core/text.hpp"
+#include "kv/state/scripts.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
 
 void Libraries::set_rules(std::uint32_t version) {
-  const script::Rules rules = script::rules_of_version(version);
+  const script::Rules rules = script_rules(version);
   if (std::exchange(rules_, rules) == rules) return;
   const ByName before = libraries_;
   flush();

@@ -18,7 +18,7 @@ constexpr std::size_t kHashDigits = 40;
 }  // namespace
 
 void Scripts::set_rules(std::uint32_t version) {
-  const script::Rules rules = script::rules_of_version(version);
+  const script::Rules rules = script_rules(version);
   if (std::exchange(rules_, rules) != rules) forget_compiled();
 }
 

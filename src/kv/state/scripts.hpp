@@ -9,9 +9,15 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "kv/core/rules.hpp"
 #include "script/script.hpp"
 
 namespace holdfast::kv {
+
+constexpr script::Rules script_rules(std::uint32_t rules) {
+  if (has(rules, feature::kRealScriptCost)) return script::Rules::kRealCost;
+  return has(rules, feature::kScripts) ? script::Rules::kInnerWork : script::Rules::kInstructions;
+}
 
 // The scripts that clients have sent. They are a part of the replicated state, so EVALSHA works at
 // every node.

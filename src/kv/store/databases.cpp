@@ -112,7 +112,7 @@ void Databases::undo_step() {
 }
 
 std::uint64_t Databases::weight(std::uint32_t rules) const {
-  if (rules < kRulesBeyondStrings) return bytes();
+  if (!has(rules, feature::kWorkLimits)) return bytes();
   std::uint64_t sum = 0;
   for (const Keyspace& keyspace : keyspaces_) sum += keyspace.weight();
   return sum;

@@ -92,7 +92,8 @@ std::optional<ChunkKind> get_chunk_kind(Reader& in) {
 bool is_from_newer_version(std::string_view chunk) {
   Reader in(chunk);
   if (in.u8() > kVersion) return true;
-  return in.u8() == static_cast<std::uint8_t>(ChunkKind::kHeader) && get_header(in).rules > kRules;
+  return in.u8() == static_cast<std::uint8_t>(ChunkKind::kHeader) &&
+         are_newer(get_header(in).rules, kRules);
 }
 
 void put_header(const StateHeader& header, Writer& out) {
@@ -110,7 +111,8 @@ void put_header(const StateHeader& header, Writer& out) {
     out.put(source.next_seq);
   }
   put_removals(header.databases[0].removals, out);
-  if (header.rules == kFirstRules) return;
+  // Each version of the rules adds its fields at the end. The first of them stands for all.
+  if (!has(header.rules, feature::kHistory)) return;
   out.put(header.rules);
   out.put(header.history);
   out.put(header.next_keys.slot);
@@ -119,7 +121,7 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put(header.key_events.bits());
   out.put(header.scripts);
   out.put_bytes(header.users);
-  if (header.rules < kRulesAtRealSize) return;
+  if (!has(header.rules, feature::kLimitSettings)) return;
   for (const LimitSetting& setting : limit_settings())
     out.put(header.request_limits.*setting.field);
   out.put_bytes(header.subscribers);
@@ -127,7 +129,7 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put_bytes(header.feeds);
   out.put_bytes(header.caches.caches());
   out.put_bytes(header.caches.policy());
-  if (header.rules < kRulesOfSafeTools) return;
+  if (!has(header.rules, feature::kRenumbering)) return;
   out.put(header.renumbered_cluster);
   out.put(header.revision_floor);
 }
@@ -156,14 +158,14 @@ StateHeader get_header(Reader& in) {
   header.rules = in.u32();
   header.history = in.u64();
   header.next_keys = {.slot = in.u16(), .position = in.u64()};
-  if (header.next_keys.slot >= kSlotCount || header.rules < kRulesBeyondStrings) in.fail();
+  if (header.next_keys.slot >= kSlotCount || !has(header.rules, feature::kHistory)) in.fail();
   get_databases(header, in);
   const auto key_events = EventSetting::from_bits(in.u32());
   if (!key_events) in.fail();
   header.key_events = key_events.value_or(EventSetting());
   header.scripts = in.u64();
   header.users = in.bytes();
-  if (header.rules < kRulesAtRealSize) return header;
+  if (!has(header.rules, feature::kLimitSettings)) return header;
   for (const LimitSetting& setting : limit_settings()) {
     header.request_limits.*setting.field = in.u64();
     if (!setting.allows(header.request_limits.*setting.field)) in.fail();
@@ -172,7 +174,7 @@ StateHeader get_header(Reader& in) {
   header.import = get_import_state(in);
   header.feeds = in.bytes();
   if (!header.caches.set_caches(in.bytes()) || !header.caches.set_policy(in.bytes())) in.fail();
-  if (header.rules < kRulesOfSafeTools) return header;
+  if (!has(header.rules, feature::kRenumbering)) return header;
   header.renumbered_cluster = in.u64();
   header.revision_floor = in.u64();
   return header;

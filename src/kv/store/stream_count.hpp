@@ -20,7 +20,8 @@ inline std::optional<std::uint64_t> added_up_to(const collection::Stream& stream
   if (id == stream.last_id) return stream.entries_added;
   if (id > stream.last_id) return std::nullopt;
   if (stream.count() == 0) return stream.entries_added;
-  if (rules >= kRulesAtRealSize && id != collection::StreamId() && id < stream.max_deleted_id) {
+  if (has(rules, feature::kRedis8Replies) && id != collection::StreamId() &&
+      id < stream.max_deleted_id) {
     return std::nullopt;
   }
   const collection::StreamId first = stream.at(0).id;

@@ -107,7 +107,8 @@ const wire::Report* Context::report_of(NodeId peer) const {
 
 bool Context::knows_reports(NodeId peer) const {
   const wire::Hello* hello = peers.hello_of(peer);
-  return hello != nullptr && std::min(hello->rules, options.replica.rules) >= kv::kRulesAtRealSize;
+  return hello != nullptr &&
+         kv::has(std::min(hello->rules, options.replica.rules), kv::feature::kPeerReports);
 }
 
 void Context::send_later(std::vector<replica::Outgoing> messages) {

@@ -145,10 +145,10 @@ std::optional<std::string> Peers::objection_to_first_node(const wire::Hello& hel
 }
 
 std::optional<std::string> Peers::objection_to_rules(const wire::Hello& hello) const {
-  if (hello.rules < rules_in_force_) {
+  if (kv::are_newer(rules_in_force_, hello.rules)) {
     return "its version of Holdfast is too old for this cluster: upgrade " + name_of(hello.from);
   }
-  if (self_.rules < hello.rules_in_force) {
+  if (kv::are_newer(hello.rules_in_force, self_.rules)) {
     return "the version of Holdfast on this node is too old for its cluster: upgrade this node";
   }
   return std::nullopt;
@@ -156,7 +156,8 @@ std::optional<std::string> Peers::objection_to_rules(const wire::Hello& hello) c
 
 bool Peers::is_outdated_for(const wire::Hello& hello) const {
   const bool is_own_cluster = hello.cluster != 0 && hello.to == self_.id;
-  return is_own_cluster && self_.rules < hello.rules_in_force && !objection_to_data(hello);
+  return is_own_cluster && kv::are_newer(hello.rules_in_force, self_.rules) &&
+         !objection_to_data(hello);
 }
 
 std::uint32_t Peers::known_rules() const {

@@ -30,7 +30,8 @@ void CacheOptions::options_changed(const Options& before) {
 // The first attempt is made at once, so that it comes before the writes of this node's clients.
 void CacheOptions::end_turn(Instant now) {
   if ((!has_caches_ && !has_policy_) || is_under_way_ || now < next_attempt_) return;
-  const bool can_succeed = node_.rules() >= kv::kRulesAtRealSize && node_.replica.is_current();
+  const bool can_succeed =
+      kv::has(node_.rules(), kv::feature::kCaches) && node_.replica.is_current();
   if (last_request_ > 0 && !can_succeed) return;
   const std::string caches = node_.options.caches.value_or("");
   const std::string policy =

@@ -21,7 +21,7 @@ constexpr Duration kRepairPause = std::chrono::seconds(1);
 
 // Changes are dropped meanwhile, since repair() makes up for them.
 bool SubscriberLog::may_write() const {
-  return node_.rules() >= kv::kRulesAtRealSize;
+  return kv::has(node_.rules(), kv::feature::kSubscriberCounts);
 }
 
 void SubscriberLog::submit_changes() {

@@ -32,8 +32,9 @@ bool Bootstrap::has_restored_majority() const {
 }
 
 bool Bootstrap::can_renumber() const {
-  return std::ranges::all_of(
-      hellos_, [](const auto& node) { return node.second.rules >= kv::kRulesOfSafeTools; });
+  return std::ranges::all_of(hellos_, [](const auto& node) {
+    return kv::has(node.second.rules, kv::feature::kRenumbering);
+  });
 }
 
 NodeId Bootstrap::founder() const {

@@ -67,7 +67,8 @@ std::optional<std::string> Identity::objection_to(const wire::Hello& hello,
 
 bool Identity::end_if_unfit() {
   const raft::Core& core = node_.raft();
-  if (is_outdated_ || node_.rules() > node_.options.replica.rules) return end_as_outdated(), true;
+  if (is_outdated_ || kv::are_newer(node_.rules(), node_.options.replica.rules))
+    return end_as_outdated(), true;
   if (core.has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss(), true;
   if (core.is_contradicted()) return end_as_contradicted(), true;
   if (can_replace_damaged_data()) return end_as_damaged(), true;

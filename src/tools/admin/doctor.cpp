@@ -134,7 +134,7 @@ std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& 
     const health::Facts* facts = member.current();
     return facts != nullptr &&
            std::chrono::seconds(facts->uptime_seconds) < std::chrono::seconds(5) &&
-           (!facts->raft.is_caught_up || facts->raft.rules < facts->raft.rules_known);
+           (!facts->raft.is_caught_up || facts->raft.awaits_upgrade());
   };
   const auto end = environment.now() + kTimeToSettle;
   for (bool is_first = true;; is_first = false) {

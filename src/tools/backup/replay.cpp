@@ -108,7 +108,7 @@ void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* 
   if (executing != nullptr) *executing = 0;
   state_.take_dropped();  // frees what the entry has deleted
   end_.last = {index, entry.term};
-  if (state_.rules() <= kv::kRules) return;
+  if (!kv::are_newer(state_.rules(), kv::kRules)) return;
   throw Failure(origin_ + " was written by a newer version of Holdfast. Use that version.");
 }
 

@@ -150,7 +150,7 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", "0"});
   }
   // Under older rules, a transaction that reaches a limit is not undone.
-  if (session_.id.empty() && node.status.number("rules") < kv::kRulesAtRealSize) {
+  if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;
   }
   if (session_.is_possible && session_.id.empty()) open_session(node.link);

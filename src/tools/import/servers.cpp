@@ -26,8 +26,8 @@ bool has_rules_for_imports(Environment& environment, Link& node) {
   const auto end = environment.now() + std::chrono::seconds(5);
   for (;;) {
     const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
-    if (status.number("rules") >= kv::kRulesAtRealSize) return true;
-    if (status.number("rules_known") < kv::kRulesAtRealSize || environment.now() > end)
+    if (kv::has(status.number("rules"), kv::feature::kImport)) return true;
+    if (!kv::has(status.number("rules_known"), kv::feature::kImport) || environment.now() > end)
       return false;
     environment.pause(std::chrono::milliseconds(20));
   }

@@ -128,7 +128,7 @@ TEST_F(Acl, RulesForWhatOnlyRedisHas_AreKeptAndChangeNothingElse) {
 
 // The replicas get no rule that they don't know, so this also works during an upgrade.
 TEST_F(Acl, LinesThatRedisAndValkeyList_AreTaken) {
-  client_.node.fake_status.rules_for_writes = kv::kRulesAtRealSize;
+  client_.node.fake_status.rules_for_writes = kv::feature::kCategoriesInAcl.since;
   const std::vector<std::pair<std::string, std::string>> cases{
       {"~* &* alldbs +@all", "~* &* +@all"},
       {"%R~a resetchannels alldbs -@all +@json (~b resetchannels alldbs -@all +get)",
@@ -153,7 +153,7 @@ TEST_F(Acl, RuleThatLimitsTheDatabases_IsRefusedBecauseTheUserWouldGetAll) {
 }
 
 TEST_F(Acl, MissingCategory_IsRefusedWhileOlderReplicasWouldRefuseIt) {
-  client_.node.fake_status.rules_for_writes = kv::kRulesAtRealSize - 1;
+  client_.node.fake_status.rules_for_writes = kv::feature::kCategoriesInAcl.since - 1;
   EXPECT_THAT(send("ACL SETUSER ann -@json"), HasSubstr("Unknown command or category"));
   EXPECT_EQ(send("ACL SETUSER ann +@all -migrate"), "+OK\r\n");
 }
@@ -397,7 +397,7 @@ TEST_F(Acl, GenPass_ReturnsAsManyBitsAsAskedFor) {
 }
 
 TEST_F(Acl, OlderNodesInTheCluster_UsersCannotBeChanged) {
-  client_.node.fake_status.rules_for_writes = kv::kRulesBeyondStrings - 1;
+  client_.node.fake_status.rules_for_writes = kv::feature::kUsers.since - 1;
   EXPECT_THAT(send("ACL SETUSER ann on"), HasSubstr("as soon as all nodes run a version"));
   EXPECT_THAT(send("ACL DELUSER ann"), HasSubstr("as soon as all nodes run a version"));
 }

@@ -273,7 +273,7 @@ TEST(Values, BitsThatAreAlreadySo_AreNoChange) {
   const Words same_fields{"BITFIELD", "k",    "SET",    "u8", "0", "120",
                           "OVERFLOW", "FAIL", "INCRBY", "i8", "0", "100"};
   for (const Words& words : {same_bit, same_fields}) EXPECT_TRUE(is_changed_by(words));
-  machine.raise_rules(kRulesBeyondStrings);
+  machine.raise_rules(feature::kDatabases.since);
   for (const Words& words : {same_bit, same_fields}) EXPECT_FALSE(is_changed_by(words));
   EXPECT_TRUE(is_changed_by({"SETBIT", "k", "0", "1"}));
   EXPECT_TRUE(is_changed_by({"SETBIT", "k", "8", "0"})) << "the value is longer now";

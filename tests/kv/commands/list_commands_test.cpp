@@ -101,7 +101,7 @@ TEST_F(ListCommands, Positions_OfAllMatchesFromARankOn) {
 // All replies of a transaction are in memory at the same time, so their length is limited.
 // With these rules, a transaction has a lower limit for replies, and is not undone.
 struct ListCommandsWithoutUndo : ListCommands {
-  ListCommandsWithoutUndo() : ListCommands(kRulesAtRealSize - 1) {}
+  ListCommandsWithoutUndo() : ListCommands(feature::kUndo.since - 1) {}
 };
 
 TEST_F(ListCommandsWithoutUndo, PopWithATooLongReply_ChangesNothing) {

@@ -16,7 +16,7 @@ class NewerRedis : public testing::Test {
  protected:
   NewerRedis() {
     machine.raise_rules();
-    older.raise_rules(kRulesAtRealSize - 1);
+    older.raise_rules(feature::kRedis8Replies.since - 1);
   }
 
   void run_in_both(const Words& words) {

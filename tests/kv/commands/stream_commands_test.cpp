@@ -195,7 +195,7 @@ TEST_F(StreamCommands, DeletionOfEntriesThatGroupsNeed) {
 // All replies of a transaction are in memory at the same time, so their length is limited.
 // With these rules, a transaction has a lower limit for replies, and is not undone.
 struct StreamCommandsWithoutUndo : StreamCommands {
-  StreamCommandsWithoutUndo() : StreamCommands(kRulesAtRealSize - 1) {}
+  StreamCommandsWithoutUndo() : StreamCommands(feature::kUndo.since - 1) {}
 };
 
 TEST_F(StreamCommandsWithoutUndo, TooLongReplyToAConsumer_ChangesNothing) {

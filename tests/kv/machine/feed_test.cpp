@@ -224,7 +224,7 @@ TEST_F(FeedTest, Snapshot_HasTheFeeds) {
 
 TEST(FeedRules, OlderRules_RefuseIt) {
   Machine machine;
-  machine.raise_rules(kRulesBeyondStrings);
+  machine.raise_rules(feature::kCollections.since);
   EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p"}), not_in_force("FEED"));
 }
 

@@ -10,7 +10,7 @@ namespace {
 
 class FixedLimits : public testing::Test {
  protected:
-  FixedLimits() { machine.raise_rules(kRulesAtRealSize); }
+  FixedLimits() { machine.raise_rules(feature::kUndo.since); }
 
   void expect_undone(const Words& transaction, const std::string& error) {
     EXPECT_EQ(error_of(machine.run(transaction)),

@@ -108,7 +108,7 @@ TEST_F(Importing, EndedImport_IsRememberedThroughASnapshot) {
 
 TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
   Machine machine;
-  machine.raise_rules(kRulesAtRealSize);
+  machine.raise_rules(feature::kImport.since);
   EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379", "IF", "none", "0"}),
             Reply::error("ERR syntax error"));
   ASSERT_FALSE(machine.run({"IMPORT", "BEGIN", "redis://old:6379"}).is_error());
@@ -118,7 +118,7 @@ TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
 
 TEST(ImportCommands, UnderOlderRules_AreRefused) {
   Machine machine;
-  machine.raise_rules(kRulesBeyondStrings);
+  machine.raise_rules(feature::kCollections.since);
   EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379"}), not_in_force("IMPORT"));
   EXPECT_EQ(machine.run({"ZUNIONSTORE", "a", "1", "b", "AGGREGATE", "COUNT"}),
             Reply::error("ERR syntax error"));

@@ -37,7 +37,7 @@ class ScriptsTest : public testing::Test {
 
 // With these rules, a limit does not undo a script.
 struct ScriptsWithoutUndo : ScriptsTest {
-  ScriptsWithoutUndo() : ScriptsTest(kRulesAtRealSize - 1) {}
+  ScriptsWithoutUndo() : ScriptsTest(feature::kUndo.since - 1) {}
 };
 
 constexpr const char* kRelease =
@@ -387,7 +387,7 @@ TEST(ScriptRules, CodeFromOlderRules_RunsAlikeAfterAReplayAndAfterASnapshot) {
   const Words by_hash = {"EVALSHA_RO", hash_of(table + body), "0"};
   const Words by_name = {"FCALL_RO", "f", "0"};
   Machine machine;
-  machine.raise_rules(kRulesAtRealSize - 1);
+  machine.raise_rules(feature::kUndo.since - 1);
   machine.run({"SCRIPT", "LOAD", table + body});
   machine.run({"FUNCTION", "LOAD",
                "#!lua name=lib\n" + table +
@@ -402,7 +402,7 @@ TEST(ScriptRules, CodeFromOlderRules_RunsAlikeAfterAReplayAndAfterASnapshot) {
       EXPECT_EQ(std::get<Reply::Array>(reply.value).at(0), b(price));
       EXPECT_EQ(copy->read(views(words), {}), reply);
     }
-    machine.raise_rules(kRulesAtRealSize);
+    machine.raise_rules(feature::kUndo.since);
   }
 }
 

@@ -10,7 +10,7 @@ const Words kPublishInScript{"EVAL", "return redis.call('publish', 'news', 'x')"
 
 TEST(Subscribers, ScriptsCountChannelsAndPatternsOfAllNodes) {
   Machine machine;
-  machine.raise_rules(kRulesAtRealSize);
+  machine.raise_rules(feature::kSubscriberCounts.since);
   EXPECT_EQ(machine.run({"|subscribers", "1", "0", "news", "2", "1", "n*", "1"}), kOk);
   EXPECT_EQ(machine.run({"|subscribers", "2", "0", "news", "4", "2", "news", "8"}), kOk);
   EXPECT_EQ(machine.run(kPublishInScript), n(7));
@@ -24,7 +24,7 @@ TEST(Subscribers, ScriptsCountChannelsAndPatternsOfAllNodes) {
 
 TEST(Subscribers, RulesOfTheRelease_ScriptsCountNone) {
   Machine machine;
-  machine.raise_rules(kRulesBeyondStrings);
+  machine.raise_rules(feature::kScripts.since);
   EXPECT_TRUE(machine.run({"|subscribers", "1", "0", "news", "2"}).is_error());
   EXPECT_EQ(machine.run(kPublishInScript), n(0));
   EXPECT_TRUE(machine.run({"EVAL", "return redis.call('pubsub', 'numpat')", "0"}).is_error());
@@ -32,7 +32,7 @@ TEST(Subscribers, RulesOfTheRelease_ScriptsCountNone) {
 
 TEST(Subscribers, Snapshot_HasThem) {
   Machine machine;
-  machine.raise_rules(kRulesAtRealSize);
+  machine.raise_rules(feature::kSubscriberCounts.since);
   machine.run({"|subscribers", "3", "0", "news", "2", "1", "n*", "1"});
   StateMachine& state = machine.state();
   state.begin_snapshot();

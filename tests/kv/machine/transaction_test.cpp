@@ -235,7 +235,7 @@ TEST(TransactionCommand, MatchingLongKeysRepeatedly_CountsAsWork) {
 
 // To rename a value takes little time, however large it is.
 TEST(TransactionCommand, RenamingALargeValue_CountsAsWorkWithTheFirstRulesOnly) {
-  for (const std::uint32_t rules : {kFirstRules, kRulesBeyondStrings}) {
+  for (const std::uint32_t rules : {kFirstRules, feature::kWorkLimits.since}) {
     Machine machine;
     machine.raise_rules(rules);
     ASSERT_EQ(machine.run({"SETRANGE", "s", "499999", "x"}), n(500'000));

@@ -12,7 +12,7 @@ using testing::StartsWith;
 // request_limits_test.cpp and undo_test.cpp have the tests for the limits of newer rules.
 class WorkTest : public testing::Test {
  protected:
-  explicit WorkTest(std::uint32_t rules = kRulesBeyondStrings) {
+  explicit WorkTest(std::uint32_t rules = feature::kWorkLimits.since) {
     machine.raise_rules(rules);
     Words add{"SADD", "large"};
     for (int i = 0; i < 5000; ++i) add.push_back("m" + std::to_string(i));

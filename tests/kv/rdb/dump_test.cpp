@@ -201,7 +201,7 @@ TEST(Restore, StreamOfRedis5_TellsHowManyEntriesItsGroupsHaveRead) {
       "000001000000000000000500000000000000003ef783437a0100000101036331313ef783437a01000004000000"
       "000000000100000000000000000000000000000002000000000000000000000000000000040000000000000000"
       "000000000000000500000000000000000267320000000009003d52ef6867521dfa");
-  for (const std::uint32_t rules : {kRulesBeyondStrings, kRules}) {
+  for (const std::uint32_t rules : {feature::kCollections.since, kRules}) {
     Machine machine;
     machine.raise_rules(rules);
     ASSERT_EQ(machine.run({"RESTORE", "s", "0", payload}), Reply::ok());

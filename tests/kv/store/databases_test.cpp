@@ -206,7 +206,7 @@ TEST(Rules, FirstRules_ThereIsOnlyDatabase0) {
   EXPECT_EQ(machine.read(in(1, {"GET", "k"})), Reply::null());
   EXPECT_TRUE(machine.run(set).is_error());
   EXPECT_EQ(error_of(machine.run({"COPY", "a", "b", "DB", "1"})), "ERR DB index is out of range");
-  machine.raise_rules(kRulesBeyondStrings);
+  machine.raise_rules(feature::kDatabases.since);
   EXPECT_FALSE(machine.state().check_rules(parse_logged_call(views(set))));
   EXPECT_EQ(machine.run(set), kOk);
 }

@@ -273,6 +273,6 @@ constexpr Command kGeoCommands[] = {
      .summary = "Like GEOSEARCH, but writes the result to a key."},
 };
 // clang-format on
-extern constexpr Rows kGeoRows{group::kGeo, kRulesBeyondStrings, kGeoCommands};
+extern constexpr Rows kGeoRows{group::kGeo, feature::kCollections, kGeoCommands};
 
 }  // namespace holdfast::kv

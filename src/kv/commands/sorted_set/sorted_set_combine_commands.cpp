@@ -222,7 +222,7 @@ std::vector<Scored> combine(Combination combination, Combine how) {
 Reply combine(const Keyspace& keyspace, std::uint32_t rules, Args args, Combine how) {
   const Accepted accepted{.weights = how != Combine::kDifference,
                           .with_scores = true,
-                          .counts = rules >= kRulesAtRealSize};
+                          .counts = has(rules, feature::kRedis8Options)};
   auto combination = parse_combination(keyspace, args.subspan(1), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   const bool with_scores = combination->with_scores;
@@ -258,7 +258,7 @@ SortedSet combined(Combination combination, Combine how) {
 Reply combine_and_store(Execution& execution, Args args, Combine how, std::string_view event) {
   Keyspace& keyspace = execution.keyspace();
   const Accepted accepted{.weights = how != Combine::kDifference,
-                          .counts = execution.rules >= kRulesAtRealSize};
+                          .counts = has(execution.rules, feature::kRedis8Options)};
   auto combination = parse_combination(keyspace, args.subspan(2), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   SortedSet result = combined(std::move(*combination), how);
@@ -338,7 +338,7 @@ constexpr Command kSortedSetCombineCommands[] = {
          "MAX | COUNT>]", .summary = "Like ZUNION, but writes the result to a key."},
 };
 // clang-format on
-extern constexpr Rows kSortedSetCombineRows{group::kSortedSet, kRulesBeyondStrings,
+extern constexpr Rows kSortedSetCombineRows{group::kSortedSet, feature::kCollections,
                                             kSortedSetCombineCommands};
 
 }  // namespace holdfast::kv

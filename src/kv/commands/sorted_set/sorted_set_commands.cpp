@@ -173,7 +173,7 @@ Reply increment_score(Execution& execution, std::string_view key, const AddOptio
     report_sorted_set(keyspace, "zincr", key);
   }
   // A sorted set has no negative zero, but Redis replies with the one that a new member was given.
-  if (!*old && execution.rules >= kRulesAtRealSize) return Reply::number(delta);
+  if (!*old && has(execution.rules, feature::kRedis8Replies)) return Reply::number(delta);
   return Reply::number(score == 0 ? 0 : score);
 }
 
@@ -341,6 +341,6 @@ constexpr Command kSortedSetCommands[] = {
      .since = "1.2.0", .syntax = "key member", .summary = "Reads a member's score."},
 };
 // clang-format on
-extern constexpr Rows kSortedSetRows{group::kSortedSet, kRulesBeyondStrings, kSortedSetCommands};
+extern constexpr Rows kSortedSetRows{group::kSortedSet, feature::kCollections, kSortedSetCommands};
 
 }  // namespace holdfast::kv

@@ -246,7 +246,7 @@ constexpr Command kSortedSetRangeCommands[] = {
      .summary = "Like ZRANGEBYSCORE, highest first."},
 };
 // clang-format on
-extern constexpr Rows kSortedSetRangeRows{group::kSortedSet, kRulesBeyondStrings,
+extern constexpr Rows kSortedSetRangeRows{group::kSortedSet, feature::kCollections,
                                           kSortedSetRangeCommands};
 
 }  // namespace holdfast::kv

@@ -246,6 +246,6 @@ constexpr Command kStreamCommands[] = {
      .summary = "Drops the oldest entries, down to a length or an id."},
 };
 // clang-format on
-extern constexpr Rows kStreamRows{group::kStream, kRulesBeyondStrings, kStreamCommands};
+extern constexpr Rows kStreamRows{group::kStream, feature::kCollections, kStreamCommands};
 
 }  // namespace holdfast::kv

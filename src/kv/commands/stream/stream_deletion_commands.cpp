@@ -57,7 +57,7 @@ std::expected<Deletion, Reply> parse_in_any_order(Args words) {
 }
 
 std::expected<Deletion, Reply> parse_deletion(Args words, std::uint32_t rules) {
-  if (rules >= kRulesAtRealSize) return parse_in_any_order(words);
+  if (has(rules, feature::kRedis8Replies)) return parse_in_any_order(words);
   Deletion deletion;
   while (!words.empty() && !same_word(words[0], "ids")) {
     const auto pending = parse_pending(words[0]);
@@ -86,8 +86,8 @@ Outcome erase(Stream& stream, StreamId id, Pending pending, std::uint32_t rules)
   if (pending == Pending::kDelete) {
     for (auto& [name, group] : stream.groups) group.erase_pending(id);
   }
-  if (pending == Pending::kPrevent && (rules >= kRulesAtRealSize || stream.find_entry(id)) &&
-      is_needed(stream, id)) {
+  if (pending == Pending::kPrevent &&
+      (has(rules, feature::kRedis8Replies) || stream.find_entry(id)) && is_needed(stream, id)) {
     return Outcome::kStillNeeded;
   }
   return stream.erase(id) ? Outcome::kDeleted : Outcome::kNotFound;
@@ -175,7 +175,7 @@ constexpr Command kStreamDeletionCommands[] = {
      .summary = "Like XDEL, with a choice for entries that are pending."},
 };
 // clang-format on
-extern constexpr Rows kStreamDeletionRows{group::kStream, kRulesBeyondStrings,
+extern constexpr Rows kStreamDeletionRows{group::kStream, feature::kCollections,
                                           kStreamDeletionCommands};
 
 }  // namespace holdfast::kv

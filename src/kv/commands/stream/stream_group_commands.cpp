@@ -200,6 +200,6 @@ constexpr Command kStreamGroupCommands[] = {
      .summary = "Chooses the entry after which a group goes on."},
 };
 // clang-format on
-extern constexpr Rows kStreamGroupRows{group::kStream, kRulesBeyondStrings, kStreamGroupCommands};
+extern constexpr Rows kStreamGroupRows{group::kStream, feature::kCollections, kStreamGroupCommands};
 
 }  // namespace holdfast::kv

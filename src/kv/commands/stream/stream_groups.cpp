@@ -34,7 +34,7 @@ std::vector<ConsumerGroup::Consumer> sorted_consumers(const ConsumerGroup& group
 void advance_group(const Stream& stream, ConsumerGroup& group, StreamId id, std::uint32_t rules) {
   if (id <= group.last_delivered) return;
   const bool skips_entries =
-      rules >= kRulesAtRealSize
+      has(rules, feature::kRedis8Replies)
           ? is_before_first(stream, group) || has_gap_from(stream, group.last_delivered)
           : has_gap_from(stream, id);
   if (group.entries_read && !skips_entries) {
@@ -48,7 +48,7 @@ void advance_group(const Stream& stream, ConsumerGroup& group, StreamId id, std:
 std::optional<std::int64_t> lag_of(const Stream& stream, const ConsumerGroup& group,
                                    std::uint32_t rules) {
   if (stream.entries_added == 0) return 0;
-  if (rules >= kRulesAtRealSize) {
+  if (has(rules, feature::kRedis8Replies)) {
     if (stream.count() == 0) return 0;
     if (is_before_first(stream, group) && !has_gap(stream)) {
       return static_cast<std::int64_t>(stream.count());

@@ -223,6 +223,6 @@ constexpr Command kStreamInfoCommands[] = {
      .summary = "Describes a stream; with FULL, its entries and groups too."},
 };
 // clang-format on
-extern constexpr Rows kStreamInfoRows{group::kStream, kRulesBeyondStrings, kStreamInfoCommands};
+extern constexpr Rows kStreamInfoRows{group::kStream, feature::kCollections, kStreamInfoCommands};
 
 }  // namespace holdfast::kv

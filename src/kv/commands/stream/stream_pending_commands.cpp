@@ -323,7 +323,7 @@ constexpr Command kStreamPendingCommands[] = {
      .summary = "Shows what a group was given and has not acknowledged."},
 };
 // clang-format on
-extern constexpr Rows kStreamPendingRows{group::kStream, kRulesBeyondStrings,
+extern constexpr Rows kStreamPendingRows{group::kStream, feature::kCollections,
                                          kStreamPendingCommands};
 
 }  // namespace holdfast::kv

@@ -257,6 +257,6 @@ constexpr Command kStreamReadCommands[] = {
      .summary = "Gives a consumer its share of entries; with BLOCK, waits for them."},
 };
 // clang-format on
-extern constexpr Rows kStreamReadRows{group::kStream, kRulesBeyondStrings, kStreamReadCommands};
+extern constexpr Rows kStreamReadRows{group::kStream, feature::kCollections, kStreamReadCommands};
 
 }  // namespace holdfast::kv

@@ -35,7 +35,7 @@ std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uin
   const std::uint64_t removed = stream.entries_added - stream.count();
   const std::uint64_t rest = std::min(count, (removed + count) % kNodeEntries);
   const bool fills_node =
-      rules >= kRulesAtRealSize && stream.bytes_of(count - rest, rest) >= kNodeBytes;
+      has(rules, feature::kRedis8Replies) && stream.bytes_of(count - rest, rest) >= kNodeBytes;
   return fills_node ? count : count - rest;
 }
 
@@ -112,7 +112,8 @@ std::optional<Pending> parse_pending(std::string_view word) {
 }
 
 bool Trimming::read_option(OptionReader& in) {
-  if (const auto pending = parse_pending(in.rest()[0]); pending && rules_ >= kRulesAtRealSize) {
+  if (const auto pending = parse_pending(in.rest()[0]);
+      pending && has(rules_, feature::kRedis8Options)) {
     if (pending_) return false;
     pending_ = pending;
     in.word();
