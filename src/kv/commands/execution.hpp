@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/ids.hpp"
@@ -12,7 +13,8 @@
 
 namespace holdfast::kv {
 
-// Only the commands in kv/machine use these.
+// Only the commands in kv/request use these.
+struct Executor;
 class Feeds;
 class Journal;
 class Libraries;
@@ -22,6 +24,7 @@ class Subscribers;
 
 // The data that a write command may read and change, and properties of the log entry that has it.
 struct Execution {
+  const Executor& executor;
   Databases& databases;
   Sessions& sessions;
   Scripts& scripts;
@@ -43,12 +46,9 @@ struct Execution {
   // The longest value that a write command may reply with. It must check this before it changes
   // anything. Only transactions set a limit, and only before feature::kUndo.
   std::size_t replied_bytes_max = SIZE_MAX;
-  std::uint32_t database = 0;  // the one in which the command is executed
-  // A command subtracts the work that work_of() can't know in advance. Before feature::kUndo, it
-  // is what is left for the other commands of the transaction or script.
-  std::uint64_t work_left = kWorkMax;
+  std::uint32_t database = 0;    // the one in which the command is executed
+  std::uint64_t noted_work = 0;  // see note_work()
   ScriptLimits limits = {};
-  bool is_of_first_release = false;  // of the log entry; see kv/compat/first_release.hpp
   // These are set from feature::kMemoryBudget on.
   MemoryBudget memory = {};
   const User* user = nullptr;          // who sent the request; null: one who has all rights
@@ -60,12 +60,15 @@ struct Execution {
   std::optional<ImportState> import_after = {};
 
   Keyspace& keyspace() const { return databases[database]; }
+  // A command tells here of the work that work_of() can't know in advance.
+  void note_work(std::uint64_t work) { noted_work += std::min(work, kWorkMax - noted_work); }
   // A seed for random choices. Each command gets another one, but it is equal on all replicas.
   std::uint64_t next_seed() { return index.value() + (++draws << 48); }
 };
 
 // The state that a read may use.
 struct Reading {
+  const Executor& executor;
   const Databases& databases;
   const Scripts& scripts;
   const Libraries& libraries;
@@ -80,7 +83,8 @@ struct Reading {
   RequestBudget* budget = nullptr;  // as in Execution
 };
 inline Reading reading_of(const Execution& execution, const ReadContext& context) {
-  return {.databases = execution.databases,
+  return {.executor = execution.executor,
+          .databases = execution.databases,
           .scripts = execution.scripts,
           .libraries = execution.libraries,
           .users = execution.users,

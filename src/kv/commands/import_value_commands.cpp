@@ -165,7 +165,7 @@ void release_fields(Execution& execution, std::string_view key, const Hash& hash
     held.emplace_back(field.name,
                       std::max<std::uint64_t>(field.expires_ms - kFieldShift.added_ms, 1));
   });
-  execution.work_left -= std::min(execution.work_left, kInsertWork * hash.count());
+  execution.note_work(kInsertWork * hash.count());
   const std::uint64_t expired_until_ms = execution.keyspace().expired_until_ms();
   edit_hash(execution.keyspace(), key, [&](Hash& changed) {
     for (const auto& [name, ms] : held) {

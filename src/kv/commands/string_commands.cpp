@@ -43,7 +43,7 @@ std::optional<Reply> refuse_comparison(Execution& execution, const SetOptions& o
   if (old == nullptr || !options.has(SetOptions::kComparisons)) return std::nullopt;
   if (old->type() != Type::kString) return wrong_type();
   if (!options.has(SetOptions::kOfDigests)) return std::nullopt;
-  execution.work_left -= std::min<std::uint64_t>(execution.work_left, old->view().size());
+  execution.note_work(old->view().size());
   if (options.compared.size() == kDigestDigits) return std::nullopt;
   return Reply::error("ERR must be exactly 16 hexadecimal characters");
 }

@@ -94,10 +94,7 @@ Reply execute_within(Budget& left, const Command& command, Execution& execution,
 }
 
 Reply execute_transaction(const Transaction& transaction, Execution& execution) {
-  const auto is_changed = [&](const Transaction::Watch& watch) {
-    return execution.keyspace().version_of(watch.key) != watch.version;
-  };
-  if (std::ranges::any_of(transaction.watches, is_changed)) return Reply::null_array();
+  if (has_changed_watch(transaction, execution)) return Reply::null_array();
   Budget left;
   Reply::Array replies;
   for (const Args words : transaction.commands) {

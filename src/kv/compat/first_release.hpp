@@ -17,7 +17,7 @@ inline bool is_of_first_release(std::string_view payload) {
   return payload.starts_with(static_cast<char>(kEntryOfFirstRelease));
 }
 
-// Like execute_request(), for a request in a marked entry.
+// The Executor::write for a marked entry.
 Reply execute_as_first_release(const Command& command, Execution& execution, Args args);
 
 }  // namespace holdfast::kv

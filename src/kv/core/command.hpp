@@ -13,6 +13,7 @@
 #include "kv/core/categories.hpp"
 #include "kv/core/key_positions.hpp"
 #include "kv/core/reply.hpp"
+#include "kv/core/rules.hpp"
 #include "kv/core/work.hpp"
 
 namespace holdfast::kv {

@@ -49,7 +49,7 @@ inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redi
 inline constexpr Feature kRealScriptCost{5};      // see script::Rules
 inline constexpr Feature kRedis8Replies{5};       // where Redis 8 and Valkey 9 agree against Redis 7.0
 inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
-inline constexpr Feature kCoarseCursors{5};       // SCAN returns cursors that fit into a double
+inline constexpr Feature kCoarseCursors{5};       // a page of SCAN ends at one of fewer places
 inline constexpr Feature kAllEncodings{5};        // RESTORE reads those up to Redis 8.8 and Valkey 9.1
 inline constexpr Feature kSubscriberCounts{5};    // for PUBLISH and PUBSUB in scripts; see Subscribers
 inline constexpr Feature kImport{5};              // see ImportState
@@ -59,7 +59,7 @@ inline constexpr Feature kPeerReports{5};         // nodes tell each other their
 
 inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
-inline constexpr Feature kSnapshotLeases{6};      // a node keeps a snapshot for a slow backup
+inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
 inline constexpr Feature kTaggedReport{6};        // a node sends all its facts in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
 inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO

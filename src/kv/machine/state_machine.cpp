@@ -9,6 +9,7 @@
 #include "base/overload.hpp"
 #include "base/planted.hpp"
 #include "kv/commands/estimates.hpp"
+#include "kv/compat/executors.hpp"
 #include "kv/compat/first_release.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/rights.hpp"
@@ -91,7 +92,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
   const bool is_repeated = batch.first_seq + batch.count <= source.next_seq;
   if (is_repeated && !planted(Bug::kResendAppliedTwice)) return;
   notifier.origin = {batch.source, batch.epoch};
-  Execution execution{.databases = databases,
+  Execution execution{.executor = executor_for(rules, entry_is_of_first_release),
+                      .databases = databases,
                       .sessions = sessions,
                       .scripts = scripts,
                       .libraries = libraries,
@@ -108,8 +110,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .rules = rules,
                       .work_done = work_done,
                       .keys_read = events.keys_read,
-                      .draws = draws,
-                      .is_of_first_release = entry_is_of_first_release};
+                      .draws = draws};
   Reader in(batch.commands);
   for (std::uint32_t i = 0; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
@@ -259,7 +260,8 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
     const std::string read_only = std::string(command->name) + "_ro";
     command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
-  const Reading reading{.databases = state_->databases,
+  const Reading reading{.executor = executor_for(state_->rules),
+                        .databases = state_->databases,
                         .scripts = state_->scripts,
                         .libraries = state_->libraries,
                         .users = state_->users,
@@ -272,7 +274,14 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .context = context};
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
   if (detached) reading.databases[call.database].note_use(*command, args, true);
-  return detached ? Reply::null() : execute_request(*command, reading, args);
+  return detached ? Reply::null() : reading.executor.read(*command, reading, args);
+}
+
+bool StateMachine::is_read(const Call& call) const {
+  return is_reading_script(call, state_->scripts);
+}
+bool StateMachine::has_no_writes_flag(const Call& call) const {
+  return kv::has_no_writes_flag(call, state_->scripts, state_->libraries);
 }
 
 std::optional<Reply> StateMachine::check_rules(const Call& call, std::uint32_t coming) const {

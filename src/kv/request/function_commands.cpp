@@ -24,7 +24,7 @@ std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
   // A load that has failed does not tell its steps, so it counts as a long one.
   const std::uint64_t work =
       library ? static_cast<std::uint64_t>((*library)->code.load_steps()) : kWorkMax / 4;
-  execution.work_left -= std::min(execution.work_left, work);
+  execution.note_work(work);
   return library;
 }
 
@@ -119,8 +119,9 @@ Reply do_function_restore(Execution& execution, Args args) {
     constexpr std::uint64_t kLibraryWork = kWorkMax / 1024;
     const std::uint64_t work =
         std::max<std::uint64_t>(kLibraryWork, (*library)->code.memory_bytes());
-    if (work > execution.work_left) return Reply::error("ERR the payload has too many libraries");
-    execution.work_left -= work;
+    if (execution.noted_work + work > kWorkMax)
+      return Reply::error("ERR the payload has too many libraries");
+    execution.note_work(work);
     libraries.push_back(*library);
   }
   execution.journal.before_change_of_code();

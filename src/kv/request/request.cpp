@@ -9,7 +9,8 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "kv/commands/estimates.hpp"
-#include "kv/compat/first_release.hpp"
+#include "kv/request/executor.hpp"
+#include "kv/request/script_replies.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "resp/errors.hpp"
 
@@ -27,27 +28,11 @@ ReadContext next_context(Execution& execution) {
           .keys_read = execution.keys_read};
 }
 
-Reply too_much_work(const Command& command, std::uint32_t rules) {
-  std::string remedy = "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
-  if (has(rules, feature::kLimitSettings)) {
-    remedy += ", or raise the limit with CONFIG SET " + std::string(kWorkSetting);
-  }
-  return Reply::error(resp::ErrorCode::kTooMuchWork, {command.name, remedy});
-}
-
-// With these rules, a limit ends only the rest of a request, and the work of an entry is limited.
-Reply execute_without_undo(const Command& command, Execution& execution, Args args) {
-  if (!has(execution.rules, feature::kWorkLimits)) return execute(command, execution, args);
-  if (execution.work_done >= kEntryWorkMax) return Reply::error(resp::ErrorCode::kEntryTooLong);
-  const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
-  if (estimate > kWorkMax) return too_much_work(command, execution.rules);
-  const std::uint64_t weight = execution.databases.weight(execution.rules);
-  Reply reply = execute(command, execution, args);
-  const std::uint64_t inside = kWorkMax - execution.work_left;  // of a script or a transaction
-  execution.work_done +=
-      std::max({estimate, inside, execution.databases.growth_since(weight, execution.rules),
-                std::uint64_t{full_bytes(reply)}});
-  return reply;
+Reply too_much_work(const Command& command) {
+  return Reply::error(
+      resp::ErrorCode::kTooMuchWork,
+      {command.name, std::string(kWorkRemedy) + ", or raise the limit with CONFIG SET " +
+                         std::string(kWorkSetting)});
 }
 
 MemoryGrowth growth_from_now(const Execution& execution) {
@@ -99,7 +84,7 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
 // The work of a single command is known in advance, so it is refused before it changes anything.
 Reply execute_single(const Command& command, Execution& execution, Args args) {
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
-  if (estimate > execution.request_limits.work()) return too_much_work(command, execution.rules);
+  if (estimate > execution.request_limits.work()) return too_much_work(command);
   const bool may_grow = execution.memory.is_set() && command.has(flag::kDenyOom);
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   const FeedWriter* feed_writer = execution.notifier.feed_writer;
@@ -107,7 +92,7 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
       feed_writer != nullptr && command.is_write() && feed_writer->names_stream(args);
   Reply reply = may_grow || names_feed ? execute_guarded(command, execution, args, names_feed)
                                        : execute(command, execution, args);
-  execution.work_done += estimate + (kWorkMax - execution.work_left) + full_bytes(reply) +
+  execution.work_done += estimate + execution.noted_work + full_bytes(reply) +
                          execution.databases.growth_since(weight, execution.rules);
   return reply;
 }
@@ -155,7 +140,7 @@ Reply count_part(const Command& command, const Keyspace& keyspace, Args args, Re
 Reply execute_write_part(const Command& command, Execution& execution, Args args) {
   constexpr std::uint64_t kNewKeyWork = 1000;  // includes its undo
   RequestBudget& budget = *execution.budget;
-  execution.work_left = kWorkMax;
+  execution.noted_work = 0;
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   const std::size_t keys = execution.databases.size();
   Reply reply = execute_write(command, execution, args, budget.growth());
@@ -168,12 +153,70 @@ Reply execute_write_part(const Command& command, Execution& execution, Args args
   }
   budget.note_messages(held_bytes);
   const std::size_t new_keys = std::max(execution.databases.size(), keys) - keys;
-  budget.spend(kWorkMax - execution.work_left + kNewKeyWork * new_keys +
+  budget.spend(execution.noted_work + kNewKeyWork * new_keys +
                execution.databases.growth_since(weight, execution.rules));
   return reply;
 }
 
+Reply write_with_undo(const Command& command, Execution& execution, Args args) {
+  const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
+  return has_parts ? execute_with_budget(command, execution, args)
+                   : execute_single(command, execution, args);
+}
+
+Reply read_within_limits(const Command& command, const Reading& reading, Args args) {
+  std::uint64_t* const done = reading.context.work_done;
+  if (is_script(command)) {
+    RequestBudget budget(reading.request_limits, MemoryGrowth({}, 0));
+    Reading within = reading;
+    within.budget = &budget;
+    Reply reply = execute(command, within, args);
+    if (done != nullptr) *done += budget.work_done();
+    const auto limit = budget.reached();
+    return limit ? budget.refusal(*limit, false) : std::move(reply);
+  }
+  const std::uint64_t estimate =
+      work_of(command, reading.databases[reading.database], kRules, args);
+  if (estimate > reading.request_limits.work()) return too_much_work(command);
+  Reply reply = execute(command, reading, args);
+  if (done != nullptr) *done += estimate + full_bytes(reply);
+  return reply;
+}
+
+Limit limit_of(script::LimitReached reached) {
+  switch (reached) {
+    case script::LimitReached::kSteps:
+      return Limit::kWork;
+    case script::LimitReached::kMemory:
+      return Limit::kScriptMemory;
+    case script::LimitReached::kReply:
+      break;
+  }
+  return Limit::kOneReply;
+}
+
+// The steps of the interpreter are units of work.
+Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptCalls::Rights rights,
+                           RunScript run) {
+  RequestBudget& budget = *reading.budget;
+  if (rights.may_exceed_maxmemory) budget.growth().allow_excess();
+  ScriptCalls calls(reading, execution, rights);
+  const std::uint64_t work_before = budget.work_left();
+  ScriptReply result(kReplyBytesMax);
+  const script::Outcome outcome = run({.steps_max = static_cast<std::int64_t>(work_before),
+                                       .memory_bytes_max = budget.script_memory_bytes()},
+                                      calls, result);
+  if (outcome.limit) budget.stop(limit_of(*outcome.limit));
+  // The steps include the work of the script's commands, which the budget has counted already.
+  const std::uint64_t counted = work_before - budget.work_left();
+  budget.spend(std::max(static_cast<std::uint64_t>(outcome.steps), counted) - counted);
+  return budget.reached() ? Reply::null() : result.take();
+}
+
 }  // namespace
+
+constexpr Executor kExecutorWithUndo{
+    .write = write_with_undo, .read = read_within_limits, .run_script = run_script_in_budget};
 
 Reply execute(const Command& command, Execution& execution, Args args) {
   if (execution.import.is_active() && !execution.import_after &&
@@ -224,38 +267,12 @@ Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t ru
 }
 
 Reply execute_request(const Command& command, Execution& execution, Args args) {
-  execution.work_left = kWorkMax;
+  execution.noted_work = 0;
   execution.is_refused_for_memory = false;
   execution.aborts_at_error = false;
   execution.import_after.reset();
   if (command.has(flag::kAlone)) return execute(command, execution, args);
-  if (execution.is_of_first_release) return execute_as_first_release(command, execution, args);
-  if (!has(execution.rules, feature::kUndo)) return execute_without_undo(command, execution, args);
-  const bool has_parts = command.has(flag::kRunsScript | flag::kTransaction);
-  return has_parts ? execute_with_budget(command, execution, args)
-                   : execute_single(command, execution, args);
-}
-
-Reply execute_request(const Command& command, const Reading& reading, Args args) {
-  std::uint64_t* const done = reading.context.work_done;
-  const bool has_settings = has(reading.rules, feature::kLimitSettings);
-  if (has_settings && is_script(command)) {
-    RequestBudget budget(reading.request_limits, MemoryGrowth({}, 0));
-    Reading within = reading;
-    within.budget = &budget;
-    Reply reply = execute(command, within, args);
-    if (done != nullptr) *done += budget.work_done();
-    const auto limit = budget.reached();
-    return limit ? budget.refusal(*limit, false) : std::move(reply);
-  }
-  const std::uint64_t estimate =
-      work_of(command, reading.databases[reading.database], kRules, args);
-  if (estimate > (has_settings ? reading.request_limits.work() : kWorkMax)) {
-    return too_much_work(command, reading.rules);
-  }
-  Reply reply = execute(command, reading, args);
-  if (done != nullptr) *done += estimate + full_bytes(reply);
-  return reply;
+  return execution.executor.write(command, execution, args);
 }
 
 Reply execute_part(const Command& command, Execution& execution, Args args) {

@@ -10,6 +10,9 @@ namespace holdfast::kv {
 // write for the rights of a user, and neither is SCRIPT.
 inline constexpr Categories kOnlyScripting = categories({"scripting"});
 
+inline constexpr std::string_view kWorkRemedy =
+    "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
+
 // An estimate of the memory of the data that is equal on all replicas; see
 // kv/core/memory_budget.hpp.
 inline std::uint64_t footprint_of(const Databases& databases, const Libraries& libraries) {
@@ -25,10 +28,8 @@ Reply execute(const Command& command, const Reading& reading, Args args);
 // The same for a command that needs only keys. REQUIRES: it has no ScriptHandler either.
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
               const ReadContext& context, Args args);
-// Like execute(), for a client's whole request. A request that reaches a limit is refused, and
-// has changed nothing.
+// Like execute(), for a client's whole request, within the limits of the executor.
 Reply execute_request(const Command& command, Execution& execution, Args args);
-Reply execute_request(const Command& command, const Reading& reading, Args args);
 // Like execute(), for a command in a transaction or script. If the budget has reached a limit
 // afterwards, the reply means nothing. REQUIRES: `budget` is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
@@ -36,6 +37,9 @@ Reply execute_part(const Command& command, const Reading& reading, Args args);
 // Whether only the steps of an active import may execute this command, and the error for others.
 bool is_refused_by_import(const Command& command, Args args);
 Reply import_refusal(const ImportState& state);
+// See StateMachine::is_read() and StateMachine::has_no_writes_flag().
+bool is_reading_script(const Call& call, const Scripts& scripts);
+bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Libraries& libraries);
 // Executes a request with ONCE, unless its session has recorded the reply.
 Reply execute_once(const Call& call, Execution& execution);
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "kv/commands/estimates.hpp"
 #include "kv/request/command_table.hpp"
 #include "kv/request/script_replies.hpp"
 #include "kv/state/subscribers.hpp"
@@ -141,24 +140,22 @@ Reply ScriptCalls::run(Args args) {
 }
 
 Reply ScriptCalls::run(const Command& command, Args args) {
-  if (auto refusal = refuse_for_size(command, args)) return std::move(*refusal);
+  // A client can't send longer arguments.
+  const auto is_long = [&](std::string_view arg) {
+    return arg.size() > execution_->value_bytes_max;
+  };
+  if (execution_ != nullptr && std::ranges::any_of(args, is_long)) return too_long(*execution_);
+  if (auto refusal = admit(command, args)) return std::move(*refusal);
   if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.is_write()) {
     for_each_key(command.keys, args, [&](std::size_t at) { keys->emplace(args[at]); });
   }
   if (execution_ == nullptr) reading_.context.seed += std::uint64_t{1} << 48;
   if (command.is_write()) rights_.may_grow = true;
-  if (reading_.budget != nullptr) return run_in_budget(command, args);
-  const std::uint64_t weight = reading_.databases.weight(reading_.rules);
-  Reply reply = execution_ == nullptr ? execute(command, reading_, args)
-                                      : execute(command, *execution_, args);
-  const std::uint64_t work =
-      reading_.databases.growth_since(weight, reading_.rules) + full_bytes(reply);
-  work_left() -= std::min(work_left(), work);
-  return reply;
+  return execute_call(command, args);
 }
 
 // The interpreter and the budget count the same work, so each learns here what the other has used.
-Reply ScriptCalls::run_in_budget(const Command& command, Args args) {
+Reply ScriptCalls::execute_call(const Command& command, Args args) {
   RequestBudget& budget = *reading_.budget;
   const auto work_before = static_cast<std::uint64_t>(script::steps_left());
   budget.spend(budget.work_left() - work_before);
@@ -185,9 +182,7 @@ std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
   if (spec.is_write() && !rights_.may_write) {
     return Reply::error("ERR Write commands are not allowed from read-only scripts.");
   }
-  if (spec.has(flag::kDenyOom) && !rights_.may_grow) {
-    if (reading_.budget == nullptr || !spec.takes_out()) return out_of_memory();
-  }
+  if (spec.has(flag::kDenyOom) && !rights_.may_grow && needs_memory(spec)) return out_of_memory();
   return std::nullopt;
 }
 
@@ -218,29 +213,8 @@ Reply ScriptCalls::count(const Reply::Receivers& receivers) {
       static_cast<std::int64_t>(all.receivers(receivers.channel, receivers.is_sharded)));
 }
 
-std::optional<Reply> ScriptCalls::refuse_for_size(const Command& command, Args args) {
-  std::uint64_t work = 0;
-  for (const std::string_view arg : args) {
-    // A client can't send longer arguments.
-    if (execution_ != nullptr && arg.size() > execution_->value_bytes_max) {
-      return too_long(*execution_);
-    }
-    work += arg.size();
-  }
-  if (reading_.budget != nullptr) return std::nullopt;  // execute_part() counts the work
-  return take_work(work +
-                   work_of(command, reading_.databases[reading_.database], reading_.rules, args));
-}
-
 std::optional<Reply> ScriptCalls::take_work(std::uint64_t work) {
-  if (reading_.budget != nullptr) {
-    script::charge_steps(static_cast<std::int64_t>(work));
-    return std::nullopt;
-  }
-  if (work > work_left()) {
-    return Reply::error("ERR the script takes too much work; this command of it was not executed");
-  }
-  work_left() -= work;
+  script::charge_steps(static_cast<std::int64_t>(work));
   return std::nullopt;
 }
 

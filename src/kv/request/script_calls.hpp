@@ -9,7 +9,7 @@ namespace holdfast::kv {
 
 // The database as a running script sees it: executes the commands of redis.call(). If the script is
 // part of a log entry, all replicas execute the same commands with the same results.
-class ScriptCalls final : public script::Commands {
+class ScriptCalls : public script::Commands {
  public:
   struct Rights {
     bool may_write = true;
@@ -17,11 +17,12 @@ class ScriptCalls final : public script::Commands {
     // From feature::kMemoryBudget on, this is rare, and MemoryGrowth decides; see
     // kRealMaxmemoryMin.
     bool may_grow = true;
+    bool may_exceed_maxmemory = false;
     const User* user = nullptr;  // whose rights each command needs; null: there is no limit
   };
   // REQUIRES: `execution` is not null if the script may write.
   ScriptCalls(const Reading& reading, Execution* execution, Rights rights);
-  ~ScriptCalls();
+  virtual ~ScriptCalls();
   ScriptCalls(const ScriptCalls&) = delete;
   ScriptCalls& operator=(const ScriptCalls&) = delete;
 
@@ -29,19 +30,21 @@ class ScriptCalls final : public script::Commands {
   std::optional<bool> may_call(Args args) override;
   void log(script::LogLevel level, std::string_view text) override;
 
-  // The work that is left for the commands of the script before feature::kUndo; see kWorkMax.
-  std::uint64_t& work_left() { return execution_ != nullptr ? execution_->work_left : work_left_; }
+ protected:
+  // These four count the work in the request's budget, and end the script at a limit. kv/compat
+  // replaces them. With an error, the command is not executed.
+  virtual std::optional<Reply> take_work(std::uint64_t work);
+  virtual std::optional<Reply> admit(const Command&, Args) { return std::nullopt; }
+  virtual Reply execute_call(const Command& command, Args args);
+  virtual bool needs_memory(const Command& command) const { return !command.takes_out(); }
+
+  const Reading& reading() const { return reading_; }
+  Execution* execution() const { return execution_; }
 
  private:
   Reply run(Args args);
   Reply run(const Command& command, Args args);
-  Reply run_in_budget(const Command& command, Args args);
-  // Each returns an error if the command must not be executed.
   std::optional<Reply> refuse(const Command& spec, Args args);
-  std::optional<Reply> refuse_for_size(const Command& command, Args args);
-  // Subtracts from work_left(), or returns an error if that is less. With a budget, it ends the
-  // script instead.
-  std::optional<Reply> take_work(std::uint64_t work);
   Reply answer(std::string_view own_command, Args args);
   Reply select(std::string_view number);
   Reply pubsub(Args args);
@@ -50,7 +53,6 @@ class ScriptCalls final : public script::Commands {
   Reading reading_;
   Execution* execution_;
   Rights rights_;
-  std::uint64_t work_left_ = kWorkMax;  // of a read
   std::size_t log_lines_ = 0;
   // Of the execution, to which the command after the script returns.
   std::uint32_t database_outside_;

@@ -7,8 +7,7 @@
 #include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
-#include "kv/request/script_calls.hpp"
-#include "kv/request/script_replies.hpp"
+#include "kv/request/executor.hpp"
 #include "resp/errors.hpp"
 #include "script/sha1.hpp"
 
@@ -16,11 +15,6 @@
 
 namespace holdfast::kv {
 namespace {
-
-// The limit for a script before feature::kUndo.
-constexpr std::int64_t kStepsMax = 50'000'000;
-// A step counts as much work as processing this many bytes of values.
-constexpr std::uint64_t kWorkOfStep = kWorkMax / static_cast<std::uint64_t>(kStepsMax);
 
 enum class Access : bool { kReadOnly, kReadWrite };
 
@@ -51,37 +45,6 @@ std::uint32_t random_seed(const Reading& reading) {
   return static_cast<std::uint32_t>(reading.context.seed ^ reading.context.seed >> 32);
 }
 
-Limit limit_of(script::LimitReached reached) {
-  switch (reached) {
-    case script::LimitReached::kSteps:
-      return Limit::kWork;
-    case script::LimitReached::kMemory:
-      return Limit::kScriptMemory;
-    case script::LimitReached::kReply:
-      break;
-  }
-  return Limit::kOneReply;
-}
-
-// Runs a script within the limits of its budget. The steps of the interpreter are units of work.
-template <class Execute>
-Reply run_in_budget(const Reading& reading, ScriptCalls& calls, const KeysAndArgs& words,
-                    const Execute& run) {
-  RequestBudget& budget = *reading.budget;
-  const std::uint64_t work_before = budget.work_left();
-  ScriptReply result(kReplyBytesMax);
-  const script::Outcome outcome =
-      run(script::Call{words.keys, words.args, random_seed(reading)},
-          script::Limits{.steps_max = static_cast<std::int64_t>(work_before),
-                         .memory_bytes_max = budget.script_memory_bytes()},
-          calls, result);
-  if (outcome.limit) budget.stop(limit_of(*outcome.limit));
-  // The steps include the work of the script's commands, which the budget has counted already.
-  const std::uint64_t counted = work_before - budget.work_left();
-  budget.spend(std::max(static_cast<std::uint64_t>(outcome.steps), counted) - counted);
-  return budget.reached() ? Reply::null() : result.take();
-}
-
 // `flags` are those of the script or function, or nothing if it does not say what it does. Then the
 // commands that it calls decide. `run` executes it.
 template <class Execute>
@@ -102,26 +65,13 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
   const bool may_write = execution != nullptr && access == Access::kReadWrite && !only_reads;
   const bool may_grow = !reading.limits.memory_is_full || has(script::kAllowOom);
   if (flags && !only_reads && !may_grow) return out_of_memory();
-  if (reading.budget != nullptr) {
-    if (has(script::kAllowOom)) reading.budget->growth().allow_excess();
-    ScriptCalls calls(reading, execution,
-                      {.may_write = may_write, .may_grow = may_grow, .user = user});
-    return run_in_budget(reading, calls, words, run);
-  }
-  ScriptReply result(execution == nullptr ? kReplyBytesMax
-                                          : std::min(kReplyBytesMax, execution->replied_bytes_max));
-  ScriptCalls calls(reading, execution,
-                    {.may_write = may_write, .may_grow = may_grow, .user = user});
-  const auto steps_left = static_cast<std::int64_t>(calls.work_left() / kWorkOfStep);
-  const script::Outcome outcome =
-      run(script::Call{words.keys, words.args, random_seed(reading)},
-          script::Limits{.steps_max = std::min(kStepsMax, steps_left),
-                         .memory_bytes_max = script::kOlderMemoryBytesMax},
-          calls, result);
-  const std::uint64_t work = static_cast<std::uint64_t>(outcome.steps) * kWorkOfStep;
-  calls.work_left() -= std::min(calls.work_left(), work);
-  if (std::uint64_t* done = reading.context.work_done) *done += kWorkMax - calls.work_left();
-  return result.take();
+  const ScriptCalls::Rights rights{.may_write = may_write,
+                                   .may_grow = may_grow,
+                                   .may_exceed_maxmemory = has(script::kAllowOom),
+                                   .user = user};
+  return reading.executor.run_script(reading, execution, rights, [&](auto&&... how) {
+    return run(script::Call{words.keys, words.args, random_seed(reading)}, how...);
+  });
 }
 
 Reply run_script(const Reading& reading, Execution* execution, Access access,
@@ -222,7 +172,7 @@ constexpr Flags kRunsScript = kNoScript | flag::kRunsScript;
 
 // A function can be replaced by one that writes, before a read is answered. So FCALL is not a read,
 // whatever the flags of the function are.
-bool StateMachine::is_read(const Call& call) const {
+bool is_reading_script(const Call& call, const Scripts& scripts) {
   const Command* spec = call.row;
   const Args args = call.args;
   if (args.size() < 2) return false;
@@ -232,22 +182,22 @@ bool StateMachine::is_read(const Call& call) const {
   // Most scripts have no flags, and then the hash need not be computed.
   if (!is_by_hash && spec->is_write() && !args[1].starts_with("#!")) return false;
   const Scripts::Script script =
-      state_->scripts.find(is_by_hash ? args[1] : script::Sha1Hex(args[1]).view());
+      scripts.find(is_by_hash ? args[1] : script::Sha1Hex(args[1]).view());
   if (script == nullptr) return false;
   return !spec->is_write() || (script->flags() && script->flags()->test(script::kNoWrites));
 }
 
-bool StateMachine::has_no_writes_flag(const Call& call) const {
+bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Libraries& libraries) {
   if (call.once || !call.has(flag::kRunsScript)) return false;
   const Command* spec = call.row;
   const Args args = call.args;
   if (spec->name.starts_with("fcall")) {
-    const Libraries::Function* found = state_->libraries.find_function(args[1]);
+    const Libraries::Function* found = libraries.find_function(args[1]);
     return found != nullptr && found->function->flags.test(script::kNoWrites);
   }
   const bool is_by_hash = spec->name.starts_with("evalsha");
-  const Scripts::Script script = is_by_hash ? state_->scripts.find(args[1])
-                                            : state_->scripts.compile(args[1]).value_or(nullptr);
+  const Scripts::Script script =
+      is_by_hash ? scripts.find(args[1]) : scripts.compile(args[1]).value_or(nullptr);
   return script != nullptr && script->flags() && script->flags()->test(script::kNoWrites);
 }
 

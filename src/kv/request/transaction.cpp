@@ -30,46 +30,13 @@ std::optional<Reply> parse_local_reply(std::string_view encoded) {
   return reply;
 }
 
-// This is how a command is executed before feature::kUndo, when there is no undo.
-// A write whose reply would be too long is refused before it changes anything: a command that
-// returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
-// than its arguments. A read is refused afterwards. It may have taken long, so no further read is
-// executed.
-Reply run(const Command& command, Execution& execution, Args words) {
-  std::uint64_t& work_left = execution.work_left;
-  const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
-  if (work_left == 0 || work > work_left) {
-    return Reply::error(
-        "ERR the transaction takes too much work; this command of it was not executed");
-  }
-  work_left -= work;
-  std::size_t& reply_bytes_left = execution.replied_bytes_max;
-  const bool reads = !command.is_write();
-  if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
-  const std::uint64_t weight = execution.databases.weight(execution.rules);
-  Reply reply = execute(command, execution, words);
-  // SETRANGE and SETBIT can make long values from short arguments. So one command may exceed the
-  // rest of the work.
-  work_left -= std::min(work_left, execution.databases.growth_since(weight, execution.rules));
-  const std::size_t bytes = full_bytes(reply);
-  const bool is_refused = reads && bytes > reply_bytes_left;
-  reply_bytes_left -= std::min(reply_bytes_left, bytes);
-  if (is_refused) return transaction_replies_too_long();
-  return reply;
-}
-
 Reply do_exec(Execution& execution, Args args) {
   const auto transaction = parse_transaction(args);
   CHECK_MSG(transaction.has_value(), "malformed transaction");
-  const auto is_changed = [&](const Transaction::Watch& watch) {
-    return execution.databases[watch.database].version_of(watch.key) != watch.version;
-  };
-  if (std::ranges::any_of(transaction->watches, is_changed)) return Reply::null_array();
+  if (has_changed_watch(*transaction, execution)) return Reply::null_array();
   Reply::Array replies;
   replies.reserve(transaction->commands.size());
-  RequestBudget* const budget = execution.budget;
-  const std::size_t limit_outside = execution.replied_bytes_max;
-  if (budget == nullptr) execution.replied_bytes_max = kTransactionReplyBytesMax;
+  RequestBudget& budget = *execution.budget;
   const std::uint32_t database_outside = execution.database;
   for (const Args words : transaction->commands) {
     const Call call = parse_logged_call(words);
@@ -77,16 +44,13 @@ Reply do_exec(Execution& execution, Args args) {
     execution.notifier.position = replies.size();
     if (!is_in_force(call, execution.rules)) {
       replies.push_back(not_in_force(words[0]));
-    } else if (budget == nullptr) {
-      replies.push_back(run(*call.row, execution, call.args));
-    } else {
-      replies.push_back(execute_part(*call.row, execution, call.args));
-      budget->add_reply(full_bytes(replies.back()));
-      if (budget->reached() || (execution.aborts_at_error && replies.back().is_error())) break;
+      continue;
     }
+    replies.push_back(execute_part(*call.row, execution, call.args));
+    budget.add_reply(full_bytes(replies.back()));
+    if (budget.reached() || (execution.aborts_at_error && replies.back().is_error())) break;
   }
   execution.database = database_outside;
-  execution.replied_bytes_max = limit_outside;
   if (execution.aborts_at_error && replies.back().is_error()) {
     return discarded_because_of(std::get<Reply::Error>(replies.back().value).text + " (command " +
                                 std::to_string(replies.size()) + ")");
@@ -154,6 +118,12 @@ std::optional<Transaction> parse_transaction(Args args) {
     args = args.subspan(*words);
   }
   return transaction;
+}
+
+bool has_changed_watch(const Transaction& transaction, const Execution& execution) {
+  return std::ranges::any_of(transaction.watches, [&](const Transaction::Watch& watch) {
+    return execution.databases[watch.database].version_of(watch.key) != watch.version;
+  });
 }
 
 void TransactionWords::watch(std::string_view key, std::uint64_t version, std::uint32_t database) {

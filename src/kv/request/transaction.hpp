@@ -58,6 +58,8 @@ struct Transaction {
 // Returns nullopt if `args` is not a well-formed transaction. The result has views into `args`.
 std::optional<Transaction> parse_transaction(Args args);
 
+bool has_changed_watch(const Transaction& transaction, const Execution& execution);
+
 // Builds the words of an |exec command.
 class TransactionWords {
  public:

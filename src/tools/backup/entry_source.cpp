@@ -72,7 +72,7 @@ NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
 
 // Before 0.4.0, a node answers RAFT ENTRIES with the time of the wall clocks.
 bool tells_cluster_time(const Cluster::Node& node) {
-  return kv::has(node.status.number("rules_known"), kv::feature::kSnapshotLeases);
+  return kv::has(node.status.number("rules_known"), kv::feature::kEntryTimes);
 }
 
 Refusal was_set_back(std::string_view sign) {
