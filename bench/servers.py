@@ -54,7 +54,14 @@ class Server:
 
     def start(self):
         """Returns when the server answers reads."""
+        self.launch()
+        self.connect()
+
+    def launch(self):
         self.process = subprocess.Popen(self.words, stdout=subprocess.DEVNULL)
+
+    def connect(self):
+        """Waits until the server answers reads."""
         while self.process.poll() is None:
             with contextlib.suppress(OSError, Refused):
                 self.execute = Connection(self.port).execute
