@@ -30,6 +30,19 @@ constexpr const char* kMissing =
     "warning that names the client and the command.\n"
     "\n";
 
+constexpr const char* kMissingOptions =
+    "\n"
+    "These options are missing too, and are refused:\n"
+    "\n"
+    "| command | options |\n"
+    "|---|---|\n"
+    "| `ACL SETUSER` | `db=…`, `resetdbs` |\n"
+    "| `BGSAVE` | `CANCEL` |\n"
+    "| `GEOSEARCH`, `GEOSEARCHSTORE` | `BYPOLYGON` |\n"
+    "| `SHUTDOWN` | `ABORT`, `FAILOVER`, `SAFE` |\n"
+    "| `XADD` | `IDMP`, `IDMPAUTO` |\n"
+    "| `XREADGROUP` | `CLAIM` |\n";
+
 std::string page_row(const kv::Command& spec) {
   const auto has = [&](kv::Flags flag) { return (spec.flags & flag) != 0; };
   const char* kind = has(kv::flag::kWrite) ? "w, " : has(kv::flag::kReadonly) ? "r, " : "";
@@ -44,7 +57,8 @@ std::string_view why_missing(std::string_view name) {
     return std::ranges::any_of(beginnings, [&](auto start) { return name.starts_with(start); });
   };
   if (name.contains('.') || is_one_of({"module", "v"})) {
-    return "Modules can't be loaded, because nothing makes sure that they do the same on all "
+    return "These belong to modules: RedisBloom, RediSearch, RedisJSON, RedisTimeSeries and vector "
+           "sets. Modules can't be loaded, because nothing makes sure that they do the same on all "
            "nodes.";
   }
   if (is_one_of({"cluster", "migrate", "restore-asking", "trimslots"})) {
@@ -96,7 +110,7 @@ std::string commands_page() {
   for (const auto& [name, rows] : groups) {
     page += "\n## " + std::string(name) + "\n\n" + rows;
   }
-  page += kMissing + missing_commands();
+  page += kMissing + missing_commands() + kMissingOptions;
   return page;
 }
 
