@@ -198,7 +198,8 @@ def main():
         raise SystemExit("bench: nothing was measured: " + "; ".join(result["failures"]))
     rows = summarize(result["found"])
     print(for_terminal(rows))
-    for table in filter(None, (goals.goals(rows, page.peer_of(result)), goals.node_thread(rows))):
+    for table in filter(None, (goals.comparisons(rows, page.peer_of(result), with_goal=True),
+                               goals.node_thread(rows, with_goal=True))):
         print(f"\n{table}")
     page.write(result, target, folder, options.note)
     print(f"\nwritten: {os.path.relpath(target)}")

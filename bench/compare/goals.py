@@ -1,4 +1,7 @@
-"""The tables that compare Holdfast with its goals, and show what bounds it."""
+"""The tables that compare Holdfast with its goals, and show what bounds it.
+
+Only the terminal shows the goals. The page is a part of the manual, and has just the measurements.
+"""
 
 import dataclasses
 from collections.abc import Iterable
@@ -72,18 +75,19 @@ def without_the_wait(rows: list[Row], case: Case) -> Row | None:
     return None if case.lease else found
 
 
-def goals(rows: list[Row], peer: str) -> str:
+def comparisons(rows: list[Row], peer: str, with_goal: bool) -> str:
     lines: list[tuple[str, ...]] = []
     for case, goal in GOALS.items():
         ours, floor, unhindered, copies = (standing(rows, row, peer) for row in (
             find(rows, OURS, case), floor_of(rows, case), without_the_wait(rows, case),
             find(rows, f"{peer}-copies", case)))
         if ours:
-            lines.append((case.name, with_range(ours.ratio), f"{goal:g}", verdict(case, ours, floor, unhindered),
+            judged = (f"{goal:g}", verdict(case, ours, floor, unhindered)) if with_goal else ()
+            lines.append((case.name, with_range(ours.ratio), *judged,
                           *(number(each.ratio.median) if each else "" for each in (floor, unhindered, copies)),
                           f"{ours.idle:.0%}"))
-    return table(("", f"ratio to `{peer}-sync`", "goal", "bound", "floor", "without the wait", "three copies", "idle"),
-                 lines)
+    return table(("", f"ratio to `{peer}-sync`", *(("goal", "bound") if with_goal else ()),
+                  "floor", "without the wait", "three copies", "idle"), lines)
 
 
 def micros(value: float) -> str:
@@ -109,14 +113,15 @@ def processor_times(rows: list[Row], peer: str) -> str:
                   "idle"), lines)
 
 
-def node_thread(rows: list[Row]) -> str:
+def node_thread(rows: list[Row], with_goal: bool) -> str:
     lines: list[tuple[str, ...]] = []
     for row in rows:
         alone = find(rows, "io-0", row.case, row.part)
         if not row.system.startswith("io-") or not alone or row is alone:
             continue
         if ratio := ratio_between(row.rounds, alone.rounds, lambda one: one["spent"]["node_thread"]):
+            judged = ("met" if round(ratio.median, 2) <= NODE_THREAD_GOAL else "missed",) if with_goal else ()
             lines.append((row.name, row.system.removeprefix("io-"), number(alone.spent["node_thread"]),
-                          number(row.spent["node_thread"]), with_range(ratio),
-                          "met" if round(ratio.median, 2) <= NODE_THREAD_GOAL else "missed"))
-    return table(("", "`--io-threads`", "µs without them", "µs with them", "ratio", "the goal is"), lines)
+                          number(row.spent["node_thread"]), with_range(ratio), *judged))
+    return table(("", "`--io-threads`", "µs without them", "µs with them", "ratio",
+                  *(("the goal is",) if with_goal else ())), lines)

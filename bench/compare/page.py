@@ -16,38 +16,38 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SCALED = ("nodes", "values", "keys", "clients")  # the parts that vary one size
 OPEN_SHARES = (0.5, 0.75, 1, 2)  # the table of the open loop has these; its plot has all
 
-GOALS_TEXT = """## Goals and bounds
+BOUNDS = """## What limits the throughput
 
-All figures but the last are ratios to the rate of the single server. Three of them show what bounds a row:
+All figures but the last are ratios to the rate of the single server. Three comparisons show what limits a load:
 
 - The *floor* (`bench/floor`) is three processes that make only the system calls which a cluster can't avoid, and send
-  fixed replies. If it misses the goal too, this machine's *system calls* are the bound.
-- *Without the wait* is Holdfast with its files in memory, or for `GET` with `--read-mode lease`. If that reaches the
-  goal, the bound is *the disk*, or *the round trip* to a follower. If it does not, and leaves at most 15 % of the
-  processors idle, *the processors* are the bound.
+  fixed replies. It shows what this machine allows.
+- *Without the wait* is Holdfast with its files in memory, or for `GET` with `--read-mode lease`. It shows what the
+  disk, or the round trip to a follower, costs.
 - *Three copies* is the other server with two replicas that sync too, but for which no write waits. It shows what the
   same work costs that server here.
 
-*Idle* is the unused share of the processors under Holdfast. `90:10` is 90 % `GET`.
+*Idle* is the unused share of the CPUs under Holdfast.
 
 """
-RATES = """## Rates
+RATES = """## Throughput
 
+`90:10` is 90 % `GET` and 10 % `SET`.
 A *delay* is added by a relay to each direction between the nodes, and not for clients. A BullMQ job is added,
 taken and completed by one Node.js process. Each client of etcd has its own connection. `WAITAOF` can stall for up to
 a second when all clients wait at once, which lowers its rates; with one client, it often does.
 
 """
-TIMES = """## Processor time for each operation
+TIMES = """## CPU time for each operation
 
 Real nodes have a machine each, so the leader's time bounds their rate. The last four columns complete Holdfast's
 account; *rest* is the kernel's own threads, the hypervisor and other programs.
 
 """
-THREADS = f"""## I/O threads
+THREADS = """## I/O threads
 
 This is the time of the leader's node thread for each operation. It bounds the rate on a machine with many cores.
-The goal is a ratio of at most {goals.NODE_THREAD_GOAL}. Threads beyond the number of cores interrupt the node's thread, which adds to its time.
+Threads beyond the number of cores interrupt the node's thread, which adds to its time.
 
 """
 OPEN = """## Open loop
@@ -104,9 +104,9 @@ def profiles(found):
 
 def others(rows):
     if not rows:
-        return "an unknown share of the processors"
+        return "an unknown share of the CPUs"
     shares = sorted(row.others for row in rows)
-    return f"{statistics.median(shares):.0%} of the processors in the median, and {shares[-1]:.0%} at most"
+    return f"{statistics.median(shares):.0%} of the CPUs in the median, and {shares[-1]:.0%} at most"
 
 
 def rounds(rows):
@@ -129,7 +129,7 @@ def peer_of(result):
 
 
 def compared(rows, peer):
-    """The table leaves out the systems and the ratios that the table of the goals has."""
+    """The table leaves out the systems and the ratios that the table of the bounds has."""
     has_goal = lambda row: (row.part, row.system) == ("compare", f"{peer}-sync") and (
         dataclasses.replace(row.case, lease=False) in GOALS)
     return section([dataclasses.replace(row, ratio=None) if has_goal(row) else row
@@ -154,9 +154,10 @@ def text_of(result, note=""):
         sync_ms=machine["sync_ms"], failures=failures(result), skipped=skipped(result),
         kind=peer, peer=f"{peer.capitalize()} {machine['versions'].get(peer, 'not installed')}",
         rounds=rounds(rows), others=others(rows), note=note and f" {note}",
-        goals=titled(GOALS_TEXT, goals.goals(rows, peer)), compare=compared(rows, peer),
+        bounds=titled(BOUNDS, goals.comparisons(rows, peer, with_goal=False)),
+        compare=compared(rows, peer),
         times=titled(TIMES, goals.processor_times(rows, peer)),
-        threads=titled(THREADS, goals.node_thread(rows)),
+        threads=titled(THREADS, goals.node_thread(rows, with_goal=False)),
         open=section([row for row in rows if row.case.share in OPEN_SHARES], OPEN, open_loop, "open"),
         scaling=scaling(rows),
         profiles=profiles(result["profiles"]))

@@ -191,7 +191,7 @@ class Page(unittest.TestCase):
     def test_a_profile_is_a_page_by_itself(self):
         text = page.text_of(result([]))
         self.assertIn("Where the time goes", text)
-        self.assertNotIn("## Rates", text)
+        self.assertNotIn("## Throughput", text)
 
     def test_overview_has_a_line_for_a_case_and_a_column_for_a_system(self):
         rows = summarize(measured(OURS, [100]) + measured("etcd-3", [8]))
@@ -220,7 +220,7 @@ class Goals(unittest.TestCase):
         rows = summarize(measured(OURS, ours, spent=SPENT | {"idle_share": 0.3})
                          + measured("valkey-sync", [100, 200, 100])
                          + measured("floor", floor) + measured("floor-thread", threaded_floor) + list(more))
-        return goals.goals(rows, "valkey").split("\n")[2]
+        return goals.comparisons(rows, "valkey", with_goal=True).split("\n")[2]
 
     def test_a_ratio_that_reaches_its_goal_meets_it(self):
         self.assertEqual(self.line([100, 180, 130], [], [], measured("valkey-copies", [60])),
@@ -240,17 +240,19 @@ class Goals(unittest.TestCase):
         get, leased = Case("GET"), Case("GET", lease=True)
         rows = summarize(measured(OURS, [80], get) + measured("valkey-sync", [100], get)
                          + measured(OURS, [220], leased) + measured("valkey-sync", [200], leased))
-        self.assertIn("| GET, 50 clients | **0.80** | 1 | the round trip |  | 1.10 |", goals.goals(rows, "valkey"))
+        self.assertIn("| GET, 50 clients | **0.80** | 1 | the round trip |  | 1.10 |",
+                      goals.comparisons(rows, "valkey", with_goal=True))
 
-    def test_each_goal_has_a_line_on_the_page(self):
+    def test_the_page_has_each_case_but_no_goal(self):
         text = page.text_of(result(everything()))
-        for case, goal in GOALS.items():
-            self.assertIn(f"| {case.name} | **0.91** | {goal:g} | {'**met**' if goal < 0.91 else ''}", text)
+        for case in GOALS:
+            self.assertIn(f"| {case.name} | **0.91** |", text)
+        self.assertNotRegex(text, r"(?i)\b(goals?|met|missed)\b")
 
     def test_the_node_thread_with_io_threads_is_divided_by_that_without(self):
         rows = summarize(measured("io-0", [1], part="threads")
                          + measured("io-2", [1], part="threads", spent=SPENT | {"node_thread": 3}))
-        self.assertEqual(goals.node_thread(rows).split("\n")[2],
+        self.assertEqual(goals.node_thread(rows, with_goal=True).split("\n")[2],
                          "| SET, 50 clients | 2 | 10.0 | 3.00 | **0.30** | met |")
 
     def test_the_leaders_time_stands_beside_that_of_the_peer(self):

@@ -8,6 +8,7 @@
     ```                                  differ, and … stands for anything
 
     <!-- not run: REASON -->             before a block that a test can't run
+    <!-- run instead: COMMAND -->        before a block for which a test runs this command
     <!-- run first: PAGE#HEADING -->     the page begins with that section's blocks
 """
 
@@ -17,6 +18,7 @@ import re
 from dataclasses import dataclass, field
 
 NOT_RUN = re.compile(r"<!-- not run: .+ -->")
+RUN_INSTEAD = re.compile(r"<!-- run instead: (.+) -->")
 RUN_FIRST = re.compile(r"<!-- run first: (\S+)#(\S+) -->")
 # Commands in blocks of these kinds would not be tested.
 OTHER_SHELLS = {"bash", "shell", "console", "shell-session", "zsh"}
@@ -33,12 +35,15 @@ class Block:
     is_run: bool
     lines: list[str] = field(default_factory=list)
     output: list[str] | None = None  # the lines of the output block that follows
+    instead: str | None = None
 
     def replies(self):
         return [line.split(REPLY, 1)[1] for line in self.lines if REPLY in line]
 
     def commands(self):
         """The lines for a shell."""
+        if self.instead:
+            return [self.instead]
         if self.kind == "python":
             return ["python3 - <<'END-OF-PYTHON'", *self.lines, "END-OF-PYTHON"]
         return self.lines
@@ -59,6 +64,8 @@ def read_blocks(text, name):
                 block.lines.append(line)
         elif line.startswith("```"):
             block = Block(f"{name}:{number}", line[3:], heading, not NOT_RUN.fullmatch(previous))
+            if instead := RUN_INSTEAD.fullmatch(previous):
+                block.instead = instead[1]
             if block.kind in OTHER_SHELLS:
                 raise ValueError(f"{block.place}: ```{block.kind} is not tested: use ```sh")
             if block.kind == "output" and previous == "```":

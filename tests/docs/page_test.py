@@ -47,6 +47,9 @@ class Pages(unittest.TestCase):
         self.assertFalse(block("<!-- not run: it takes an hour -->\n```sh\nscripts/soak\n```").is_run)
         self.assertTrue(block("<!-- not run: -->\n```sh\nscripts/soak\n```").is_run)
 
+    def test_block_with_a_substitute_runs_that(self):
+        self.assertEqual(block("<!-- run instead: true -->\n```sh\nscripts/local\n```").commands(), ["true"])
+
     def test_block_that_no_test_would_run_is_refused(self):
         with self.assertRaises(ValueError):
             block("```console\n$ ls\n```")

@@ -15,7 +15,8 @@ import time
 
 REPOSITORY = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 PASTE_SECONDS_MAX = 300  # far more than a block takes, for a machine that has much else to do
-PORTS = (6379, 16379, *range(7001, 7010), *range(7101, 7120))  # which the pages use
+# The pages use these ports.
+PORTS = (6379, 16379, 6380, *(port for first in range(7001, 7402, 100) for port in range(first, first + 31)))
 
 END = "end of the block"
 FAILED = "failed with exit code"
@@ -41,6 +42,7 @@ def private_network():
 def link_clone(folder, build):
     """Links to all that is in the repository, and to what was built."""
     os.makedirs(f"{folder}/build/release")
+    os.symlink("release", f"{folder}/build/demo")
     for name in os.listdir(REPOSITORY):
         if name not in ("build", "data") and not name.startswith("."):
             os.symlink(f"{REPOSITORY}/{name}", f"{folder}/{name}")

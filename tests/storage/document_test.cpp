@@ -1,4 +1,5 @@
-// The examples in docs/log-format.md and docs/snapshot-format.md must match the files on disk.
+// The examples in docs/internals/log-format.md and docs/internals/snapshot-format.md must match the
+// files on disk.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -9,8 +10,8 @@
 namespace holdfast::storage {
 namespace {
 
-const std::string kLogFormat = HOLDFAST_TESTS_DIR "/../docs/log-format.md";
-const std::string kSnapshotFormat = HOLDFAST_TESTS_DIR "/../docs/snapshot-format.md";
+const std::string kLogFormat = HOLDFAST_TESTS_DIR "/../docs/internals/log-format.md";
+const std::string kSnapshotFormat = HOLDFAST_TESTS_DIR "/../docs/internals/snapshot-format.md";
 
 // Returns the text between ```KIND and ```.
 std::string block(const std::string& document, const std::string& kind) {

@@ -1,4 +1,4 @@
-// The tests of the decision table in docs/log-format.md, in the order of its rows.
+// The tests of the decision table in docs/internals/log-format.md, in the order of its rows.
 #include <gtest/gtest.h>
 
 #include "base/checksum.hpp"
