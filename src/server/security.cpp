@@ -76,7 +76,8 @@ std::expected<std::optional<Security>, std::string> peer_security(const node::Op
     case node::PeerProof::kNone:
       return std::nullopt;
     case node::PeerProof::kSecret:
-      return Security{.context = tls::Context::from_secret(node::peer_secret(options)),
+      return Security{.context = tls::Context::from_secret(node::peer_secret(options),
+                                                           options.other_cluster_secret),
                       .files = std::nullopt,
                       .allows_plaintext = options.allow_plaintext};
     case node::PeerProof::kCertificate:

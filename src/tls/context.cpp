@@ -183,13 +183,14 @@ std::expected<Context, std::string> Context::from_contents(const Contents& conte
   return Context(std::move(shared));
 }
 
-Context Context::from_secret(std::string_view secret) {
+Context Context::from_secret(std::string_view secret, std::string_view other) {
   constexpr std::string_view kSalt = "holdfast peers";
   constexpr std::uint64_t kCost = 1 << 14;  // scrypt then needs 16 MiB
   constexpr std::uint64_t kBlock = 8;
   constexpr std::uint64_t kMemoryMax = 32 << 20;
   auto shared = std::make_shared<Shared>();
   shared->has_secret = true;
+  if (!other.empty()) shared->other = from_secret(other);
   shared->ssl = make_context(TLS1_3_VERSION);
   CHECK(EVP_PBE_scrypt(secret.data(), secret.size(),
                        reinterpret_cast<const unsigned char*>(kSalt.data()), kSalt.size(), kCost,

@@ -51,7 +51,8 @@ class Context {
   // With a secret that both sides have. It is never sent: each side proves to the other that it
   // knows the secret (an external pre-shared key of TLS 1.3, RFC 8446, 2.2). The key is derived
   // slowly, in about 50 ms, so that somebody who records a proof can hardly guess a short secret.
-  [[nodiscard]] static Context from_secret(std::string_view secret);
+  // Unless `other` is empty, the side that accepts also admits those who know that secret.
+  [[nodiscard]] static Context from_secret(std::string_view secret, std::string_view other = {});
 
   const std::shared_ptr<const Shared>& shared() const { return shared_; }
 

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "tls/context.hpp"
@@ -33,6 +34,7 @@ struct Context::Shared {
   Contents contents;                           // from which it was made
   std::array<unsigned char, 32> secret_key{};  // derived from the secret; see from_secret()
   bool has_secret = false;
+  std::optional<Context> other;  // has the second secret that is accepted
 };
 
 // Returns why the last call of OpenSSL on this thread failed, and forgets all earlier errors.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 #include "base/check.hpp"
@@ -14,6 +15,8 @@ struct Session::Pipe {
   std::string_view input;  // of the current call of receive()
   std::string output;
   std::size_t answer_bytes = 0;  // the part of `output` that receive() has produced
+  // The input so far, as long as the handshake can begin again with the context's other secret.
+  std::optional<std::string> greeting;
 };
 
 namespace {
@@ -82,7 +85,9 @@ Session::Session(const Context& context, bool accepts)
 }
 
 Session Session::accept(const Context& context) {
-  return {context, true};
+  Session session(context, true);
+  if (context.shared()->other) session.pipe_->greeting.emplace();
+  return session;
 }
 
 Session Session::connect(const Context& context, const std::string& host) {
@@ -101,7 +106,23 @@ Session Session::connect(const Context& context, const std::string& host) {
   return session;
 }
 
+// The first message of the other side does not name its secret, but fails with a wrong one. Nothing
+// has been sent by then, so a new session can try the same message with the other secret.
 std::expected<void, Session::Ended> Session::receive(std::string_view bytes, std::string& plain) {
+  auto result = decrypt(bytes, plain);
+  if (!pipe_->greeting) return result;
+  std::string greeting = *std::exchange(pipe_->greeting, std::nullopt) + std::string(bytes);
+  if (!result) {
+    *this = Session(*context_->other, true);
+    return decrypt(greeting, plain);
+  }
+  if (pipe_->output.empty() && greeting.size() < kRecordBytesMax) {
+    pipe_->greeting = std::move(greeting);
+  }
+  return result;
+}
+
+std::expected<void, Session::Ended> Session::decrypt(std::string_view bytes, std::string& plain) {
   ERR_clear_error();
   pipe_->input = bytes;
   const bool was_open = is_open();

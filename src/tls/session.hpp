@@ -48,6 +48,7 @@ class Session {
   };
   struct Pipe;
   Session(const Context& context, bool accepts);
+  std::expected<void, Ended> decrypt(std::string_view bytes, std::string& plain);
 
   std::shared_ptr<const Context::Shared> context_;
   std::unique_ptr<Pipe, void (*)(Pipe*)> pipe_;

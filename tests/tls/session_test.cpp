@@ -123,6 +123,27 @@ TEST_F(TlsSession, OtherSecretOrCertificate_NoSideOpens) {
   }
 }
 
+TEST_F(TlsSession, SecondSecret_IsAcceptedButNeverOffered) {
+  const Context both = Context::from_secret("old", "new");
+  const Context second = Context::from_secret("new");
+  for (const Context& client : {both, second}) {
+    Pair pair(both, client);
+    ASSERT_EQ(pair.exchange(), "");
+    pair.client.send("hello");
+    ASSERT_EQ(pair.exchange(), "");
+    EXPECT_EQ(pair.at_server, "hello");
+  }
+  EXPECT_NE(Pair(second, both).exchange(), "");
+  EXPECT_NE(Pair(both, Context::from_secret("third")).exchange(), "");
+
+  Pair slow(both, second);
+  for (const char byte : slow.client.take_output()) {
+    ASSERT_TRUE(slow.server.receive({&byte, 1}, slow.at_server));
+  }
+  ASSERT_TRUE(slow.client.receive(slow.server.take_output(), slow.at_client));
+  EXPECT_TRUE(slow.client.is_open());
+}
+
 TEST_F(TlsSession, ChangedByte_IsNoticed) {
   const Context context = Context::from_secret("secret");
   Pair pair(context, context);

@@ -64,9 +64,10 @@ struct Options {
   // has none, clients connect without TLS.
   tls::Files tls;
   tls::Demand client_certificates = tls::Demand::kNone;
-  std::string cluster_secret;    // see PeerProof
-  bool allow_plaintext = false;  // see server::Security
-  bool protected_mode = true;    // see frontend::Settings
+  std::string cluster_secret;        // see PeerProof
+  std::string other_cluster_secret;  // is also accepted from nodes that connect
+  bool allow_plaintext = false;      // see server::Security
+  bool protected_mode = true;        // see frontend::Settings
   std::size_t max_clients = 10'000;
   // Threads that read and write the sockets of clients. If absent, it follows from the processors.
   std::optional<std::size_t> io_threads;
