@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 #include "health/text.hpp"
@@ -31,16 +32,6 @@ std::string time_text(std::uint64_t ms) {
     if (count >= 1.95) return fmt::format("{} {}", std::llround(count), name);
   }
   return fmt::format("{} ms", ms);
-}
-
-// Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
-std::string nodes_text(const std::vector<NodeId>& nodes) {
-  std::string text = nodes.size() == 1 ? "node " : "nodes ";
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (i > 0) text += i + 1 == nodes.size() ? " and " : ", ";
-    text += std::to_string(nodes[i].value());
-  }
-  return text;
 }
 
 bool is_near(std::uint64_t amount, std::uint64_t limit) {
@@ -111,6 +102,7 @@ class Examination {
       ports(member.id, facts->security);
     }
     settings();
+    std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
     builds();
     std::ranges::stable_sort(problems_, {}, &Problem::severity);
     return std::move(problems_);
@@ -354,6 +346,23 @@ class Examination {
 
 std::vector<Problem> examine(const View& view) {
   return Examination(view).run();
+}
+
+std::vector<Problem> drift_in(const View& view, bool is_problem) {
+  std::map<Drift, std::vector<NodeId>> nodes;
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr) continue;
+    for (const Drift& drift : member.facts->drift) {
+      if (drift.is_problem == is_problem) nodes[drift].push_back(member.id);
+    }
+  }
+  std::vector<Problem> found;
+  found.reserve(nodes.size());
+  for (const auto& [drift, ids] : nodes) {
+    found.push_back({"settings", kWarning, ids.size() == 1 ? ids[0] : NodeId(),
+                     fmt::format("On {}, {}.", nodes_text(ids), drift.text), drift.advice});
+  }
+  return found;
 }
 
 bool serves(const View& view) {

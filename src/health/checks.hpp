@@ -38,6 +38,8 @@ struct Problem {
 
 // Returns the problems, the critical ones first.
 std::vector<Problem> examine(const View& view);
+// Returns the members' Drift of one kind. Equal ones of several members are combined.
+std::vector<Problem> drift_in(const View& view, bool is_problem);
 
 // Whether any member that is up can answer clients.
 bool serves(const View& view);

@@ -26,6 +26,14 @@ struct FieldWriter {
       out.put_bytes(value);
     }
   }
+  void operator()(const char*, const std::vector<Drift>& all) const {
+    out.put(static_cast<std::uint32_t>(all.size()));
+    for (const Drift& drift : all) {
+      out.put_bytes(drift.text);
+      out.put_bytes(drift.advice);
+      out.put(static_cast<std::uint8_t>(drift.is_problem));
+    }
+  }
 
   Writer& out;
 };
@@ -44,6 +52,12 @@ struct FieldReader {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       const std::string name(in.bytes());
       settings[name] = in.bytes();
+    }
+  }
+  void operator()(const char*, std::vector<Drift>& all) const {
+    if (in.at_end()) return;  // the facts of 0.3.0 end here
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+      all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u8() != 0});
     }
   }
 

@@ -79,6 +79,15 @@ struct SecurityFacts {
 
 using Settings = std::map<std::string, std::string>;
 
+// A difference between a node's settings and the state of its cluster.
+struct Drift {
+  std::string text;  // one sentence without its full stop, which begins with a setting's name
+  std::string advice;
+  bool is_problem = true;  // false: the operator may well have meant it
+
+  auto operator<=>(const Drift&) const = default;
+};
+
 // The state of one node, as it tells the other members and `holdfast doctor`.
 struct Facts {
   std::string build = {};  // version and commit
@@ -92,6 +101,7 @@ struct Facts {
   LoadFacts load = {};
   SecurityFacts security = {};
   CacheFacts caches = {};
+  std::vector<Drift> drift = {};
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -143,6 +153,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("cache_bytes", facts.caches.bytes);
   visit("cache_budget_bytes", facts.caches.budget_bytes);
   visit("evicted_keys", facts.caches.evicted_keys);
+  visit("drift", facts.drift);
 }
 
 struct Member {

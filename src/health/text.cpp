@@ -48,4 +48,13 @@ std::string size_text(std::uint64_t bytes) {
   return fmt::format("{:.{}f} {}", amount, amount < 10 ? 1 : 0, kUnits[unit]);
 }
 
+std::string nodes_text(const std::vector<NodeId>& nodes) {
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (i > 0) text += i + 1 == nodes.size() ? " and " : ", ";
+    text += std::to_string(nodes[i].value());
+  }
+  return text;
+}
+
 }  // namespace holdfast::health

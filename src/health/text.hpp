@@ -3,6 +3,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
 
 namespace holdfast::health {
 
@@ -10,5 +13,7 @@ namespace holdfast::health {
 // a label, a JSON text or a terminal. Other bytes are written as \xNN.
 std::string as_text(std::string_view bytes);
 std::string size_text(std::uint64_t bytes);  // for example "1.5 GiB"
+// Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
+std::string nodes_text(const std::vector<NodeId>& nodes);
 
 }  // namespace holdfast::health

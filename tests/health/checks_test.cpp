@@ -94,6 +94,11 @@ std::vector<Fault> faults_of_one_node() {
       {"open_port", [](Member&, Facts& f) { f.security.allows_plaintext = true; }, "without TLS"},
       {"settings", [](Member&, Facts& f) { f.settings["databases"] = "4"; },
        "16 on nodes 1 and 2; 4 on node 3"},
+      {"settings",
+       [](Member&, Facts& f) {
+         f.drift = {{"caches differs", "Edit it."}, {"cluster differs", "Edit it.", false}};
+       },
+       "On node 3, caches differs."},
       {"builds", [](Member&, Facts& f) { f.build = "0.4.0"; }, "0.4.0 on node 3"},
   };
 }
@@ -111,6 +116,12 @@ TEST(Checks, OneFault_IsTheOnlyProblemAlsoAfterEncoding) {
     checks.insert(fault.check);
   }
   EXPECT_EQ(checks, std::set(kCheckNames.begin(), kCheckNames.end()));
+}
+
+TEST(Checks, FactsWithoutDrift_AreReadAsOfAnEarlierVersion) {
+  const std::string bytes = encode(Facts{.build = "0.3.0"});
+  EXPECT_EQ(decode_facts(bytes.substr(0, bytes.size() - 4)).value().build, "0.3.0");
+  EXPECT_FALSE(decode_facts(bytes.substr(0, bytes.size() - 5)));
 }
 
 TEST(Checks, MajorityLost_ComesFirstAndOldFactsAreIgnored) {

@@ -32,6 +32,10 @@ json::object facts_json(const health::Facts& facts) {
                  json::object& values = object[name].emplace_object();
                  for (const auto& [key, value] : settings) values[as_text(key)] = as_text(value);
                },
+               [&](const char* name, const std::vector<health::Drift>& all) {
+                 json::array& texts = object[name].emplace_array();
+                 for (const health::Drift& drift : all) texts.emplace_back(as_text(drift.text));
+               },
                [&](const char* name, std::integral auto number) { object[name] = number; }});
   return object;
 }

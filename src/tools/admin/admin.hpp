@@ -37,7 +37,7 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
 struct Diagnosis {
   health::View view;  // has no members if no node has answered
   std::vector<health::Problem> problems;
-  std::vector<std::string> notes;  // about members that only the others hear
+  std::vector<std::string> notes;  // about members that only the others hear, and about settings
 
   std::string text() const;
   int exit_code() const;

@@ -11,7 +11,12 @@ namespace holdfast::tools {
 namespace {
 
 using health::Problem;
-using Testimony = std::expected<health::View, std::string>;
+
+struct NoView {
+  std::string cause;
+  bool refuses_login = false;
+};
+using Testimony = std::expected<health::View, NoView>;
 
 constexpr int kHasOnlyWarnings = 3;
 
@@ -20,13 +25,14 @@ Testimony ask_for_view(Cluster& cluster, const Address& address) {
     Link link = cluster.open(address, false).link;
     const resp::Value reply = link.demand({"RAFT", "HEALTH", "RAW"}, std::chrono::seconds(2));
     auto view = health::decode_view(text_in(reply));
-    if (!view) return std::unexpected("its reply to RAFT HEALTH is malformed");
+    if (!view) return std::unexpected(NoView{"its reply to RAFT HEALTH is malformed"});
     return std::move(*view);
   } catch (const Failure& failure) {
     if (failure.error().code == resp::ErrorCode::kUnknownSubcommand) {
-      return std::unexpected("it runs an earlier version, which only `holdfast status` can ask");
+      return std::unexpected(
+          NoView{"it runs an earlier version, which only `holdfast status` can ask"});
     }
-    return std::unexpected(failure.cause_at(address));
+    return std::unexpected(NoView{failure.cause_at(address), failure.error().refuses_login()});
   }
 }
 
@@ -63,7 +69,7 @@ class Round {
     return members;
   }
   std::string failure_at(const std::string& address) const {
-    return failures_.contains(address) ? failures_.at(address) : "another node answers there";
+    return failures_.contains(address) ? failures_.at(address).cause : "another node answers there";
   }
 
   std::vector<Problem> problems() const {
@@ -81,6 +87,16 @@ class Round {
            .text = fmt::format("{} can't be asked: {}.", address, failure_at(address)),
            .advice = "Check that a node runs there, and the options --endpoints, "
                      "--user, --password and --tls. The user needs RAFT HEALTH."});
+    }
+    // Nodes tell each other nothing about their passwords, so only a login shows a difference.
+    for (const health::Member& member : hearsay()) {
+      const auto failure = failures_.find(member.address);
+      if (failure == failures_.end() || !failure->second.refuses_login) continue;
+      found.push_back({.check = "settings",
+                       .node = member.id,
+                       .text = fmt::format("Node {} refuses the login that other nodes accept.",
+                                           member.id.value()),
+                       .advice = "Give all nodes the same password."});
     }
     for (const health::View& view : views_) {
       if (!is_foreign(view)) continue;
@@ -122,7 +138,7 @@ class Round {
   const Endpoints& endpoints_;
   client::Group group_;
   std::vector<health::View> views_;
-  std::map<std::string, std::string> failures_;  // by address
+  std::map<std::string, NoView> failures_;  // by address
   health::View view_;
 };
 
@@ -188,6 +204,9 @@ Diagnosis diagnose(Environment& environment, const Endpoints& endpoints) {
         fmt::format("Node {} can't be asked from here at {} ({}). The others hear it, and have {}.",
                     member.id.value(), member.address, round->failure_at(member.address),
                     member.facts ? "told its state" : "no report of it"));
+  }
+  for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
+    diagnosis.notes.push_back(remark.text + " " + remark.advice);
   }
   return diagnosis;
 }
