@@ -70,6 +70,8 @@ enum class Bug : std::uint8_t {
   kRightsOnlyAtArrival,
   kCacheInAllDatabases,
   kLateEvictionApplied,
+  kLastRestartDecides,
+  kRemovedLineIgnored,
   kFeedCountsAsEvictable,
   // replica
   kReadBeforeApplied,

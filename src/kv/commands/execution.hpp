@@ -14,6 +14,7 @@
 namespace holdfast::kv {
 
 // Only the commands in kv/request use these.
+class Declarations;
 struct Executor;
 class Feeds;
 class Journal;
@@ -36,6 +37,7 @@ struct Execution {
   ImportState& import;
   Journal& journal;
   Feeds& feeds;
+  Declarations& declarations;
   Index index;                    // of the log entry
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
   std::uint32_t value_bytes_max;  // longest value that a command of the batch may make

@@ -53,6 +53,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
     out.put(renumbered_cluster);
     out.put(databases.revision_floor());
   }
+  bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
   for (const auto& [id, source] : sources) {
     out.put(id);
     out.put(source.epoch);

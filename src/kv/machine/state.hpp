@@ -8,6 +8,7 @@
 
 #include "kv/machine/state_machine.hpp"
 #include "kv/request/request.hpp"
+#include "kv/state/declarations.hpp"
 #include "kv/state/eviction.hpp"
 #include "kv/state/sessions.hpp"
 #include "kv/store/feed_writer.hpp"
@@ -56,6 +57,7 @@ struct State {
   Users users;
   Subscribers subscribers;
   RequestLimits request_limits;
+  Declarations declarations;
   ImportState import;
   Feeds feeds;
   FeedWriter feed_writer{feeds, databases};

@@ -104,6 +104,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .import = import,
                       .journal = journal,
                       .feeds = feeds,
+                      .declarations = declarations,
                       .index = applied_index,
                       .session_time_ms = session_time_ms,
                       .value_bytes_max = batch.value_bytes_max,
@@ -210,6 +211,7 @@ void State::apply(const Evict& batch, ApplyEvents&) {
 void State::apply(const Renumber& batch, ApplyEvents&) {
   if (!has(rules, feature::kRenumbering)) return;
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
+  declarations = {};  // they are those of the nodes of another cluster
   const std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
   databases.set_revision_floor(floor);
   sessions.restore_last_id(std::max(sessions.last_id(), floor));
@@ -367,6 +369,10 @@ std::uint64_t StateMachine::footprint() const {
 
 const Users& StateMachine::users() const {
   return state_->users;
+}
+
+const Declarations& StateMachine::declarations() const {
+  return state_->declarations;
 }
 
 const Subscribers& StateMachine::subscribers() const {

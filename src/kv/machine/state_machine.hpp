@@ -19,6 +19,7 @@
 
 namespace holdfast::kv {
 
+class Declarations;
 class Eviction;
 struct State;
 
@@ -116,6 +117,7 @@ class StateMachine {
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   const Users& users() const;
   const Subscribers& subscribers() const;
+  const Declarations& declarations() const;
   std::uint64_t cluster_time_ms() const;
   // A digest of the whole state, equal on two replicas with the same applied index. The run time
   // depends on the number of sessions and on the keys of the slots that have changed since the last

@@ -93,6 +93,7 @@ void StateMachine::begin_snapshot() {
               .import = state.import,
               .feeds = state.feeds.encoded(),
               .caches = state.databases.cache_settings(),
+              .declarations = state.declarations.encoded(),
               .renumbered_cluster = state.renumbered_cluster,
               .revision_floor = state.databases.revision_floor()},
              out);

@@ -1,9 +1,13 @@
-// The internal commands that a node makes of CONFIG SET, ACL and subscriptions; see
+// The internal commands that a node makes of its settings, CONFIG SET, ACL and subscriptions; see
 // transaction.hpp.
+
+#include <ranges>
+#include <set>
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/state/declarations.hpp"
 #include "kv/state/subscribers.hpp"
 
 namespace holdfast::kv {
@@ -14,42 +18,83 @@ Reply do_set_key_events(Execution& execution, Args args) {
   const auto setting = EventSetting::parse(args[1]);
   if (!setting) return Reply::error("ERR unknown class of keyspace events");
   execution.notifier.setting = *setting;
+  execution.declarations.overrule(kKeyEventsSetting);
+  return Reply::ok();
+}
+
+ClusterSettings settings_in(const Execution& execution) {
+  return {execution.request_limits, execution.notifier.setting,
+          execution.databases.cache_settings()};
+}
+
+Reply store_settings(ClusterSettings settings, Execution& execution) {
+  execution.request_limits = settings.limits;
+  execution.databases.declare(std::move(settings.caches));
+  execution.notifier.setting = settings.key_events;
   return Reply::ok();
 }
 
 // |configure name value [name value …]. The node that got CONFIG SET has checked the values.
 Reply do_configure(Execution& execution, Args args) {
   if (args.size() % 2 == 0) return syntax_error();
-  RequestLimits limits = execution.request_limits;
-  EventSetting key_events = execution.notifier.setting;
-  CacheSettings caches = execution.databases.cache_settings();
+  ClusterSettings settings = settings_in(execution);
   for (std::size_t at = 1; at < args.size(); at += 2) {
-    if (args[at] == kCachesSetting || args[at] == kPolicySetting) {
-      const auto set =
-          args[at] == kCachesSetting ? &CacheSettings::set_caches : &CacheSettings::set_policy;
-      if (!(caches.*set)(args[at + 1])) return syntax_error();
-      continue;
-    }
-    if (args[at] == kKeyEventsSetting) {
-      const auto parsed = EventSetting::parse(args[at + 1]);
-      if (!parsed) return syntax_error();
-      key_events = *parsed;
-      continue;
-    }
-    const LimitSetting* setting = find_limit_setting(args[at]);
-    const auto value = parse_unsigned<std::uint64_t>(args[at + 1]);
-    if (setting == nullptr || !value || !setting->allows(*value)) return syntax_error();
-    limits.*setting->field = *value;
+    if (!settings.set(args[at], args[at + 1])) return syntax_error();
   }
-  execution.request_limits = limits;
-  execution.databases.declare(std::move(caches));
-  execution.notifier.setting = key_events;
-  return Reply::ok();
+  for (std::size_t at = 1; at < args.size(); at += 2) execution.declarations.overrule(args[at]);
+  return store_settings(std::move(settings), execution);
+}
+
+// Parses a list such as "1,2,3". Returns an empty set if it is malformed.
+std::set<NodeId> parse_member_ids(std::string_view text) {
+  std::set<NodeId> ids;
+  for (const auto part : std::views::split(text, ',')) {
+    const auto id = parse_unsigned<std::uint64_t>(std::string_view(part));
+    if (!id) return {};
+    ids.emplace(*id);
+  }
+  return ids;
+}
+
+bool is_valid_line(std::string_view name, std::string_view value) {
+  if (name != kPasswordSetting) return ClusterSettings().set(name, value);
+  return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
+}
+
+// |declare NODE HAS-STARTED MEMBERS [name value …]
+Reply do_declare(Execution& execution, Args args) {
+  const auto node = parse_unsigned<std::uint64_t>(args[1]);
+  const std::set<NodeId> members = parse_member_ids(args[3]);
+  if (!node || members.empty() || args.size() % 2 != 0) return syntax_error();
+  Declarations::Lines lines;
+  for (std::size_t at = 4; at < args.size(); at += 2) {
+    if (!is_valid_line(args[at], args[at + 1])) return syntax_error();
+    lines.emplace(args[at], args[at + 1]);
+  }
+  ClusterSettings settings = settings_in(execution);
+  execution.declarations.declare(NodeId(*node), args[2] == "1", lines, members,
+                                 {settings, execution.users, execution.index});
+  return store_settings(std::move(settings), execution);
+}
+
+// |members MEMBERS
+Reply do_set_members(Execution& execution, Args args) {
+  std::set<NodeId> members = parse_member_ids(args[1]);
+  if (members.empty()) return syntax_error();
+  ClusterSettings settings = settings_in(execution);
+  execution.declarations.set_members(std::move(members),
+                                     {settings, execution.users, execution.index});
+  return store_settings(std::move(settings), execution);
 }
 
 // |set-user NAME DEFAULT-PASSWORD [rule …]
 Reply do_set_user(Execution& execution, Args args) {
-  return execution.users.set(execution.index, args[1], args[2], args.subspan(3));
+  const bool inherits = args[1] == kDefaultUser && execution.users.find(kDefaultUser) == nullptr;
+  Reply reply = execution.users.set(execution.index, args[1], args[2], args.subspan(3));
+  if (inherits && !reply.is_error() && has(execution.rules, feature::kDeclaredSettings)) {
+    execution.declarations.inherit_password(args[2]);
+  }
+  return reply;
 }
 
 // |delete-users NAME …
@@ -94,6 +139,11 @@ constexpr Command kAdminCommands[] = {
      .checked_as = &kConfigSet},
     {.name = kConfigure, .arity = -3, .flags = flag::kAlone, .run = do_configure,
      .checked_as = &kConfigSet, .feature = feature::kLimitSettings},
+    {.name = kDeclare, .arity = -4, .flags = flag::kAlone | kFrees, .run = do_declare,
+     .is_secret = [](Args args, std::size_t at) { return args[at - 1] == kPasswordSetting; },
+     .feature = feature::kDeclaredSettings},
+    {.name = kSetMembers, .arity = 2, .flags = flag::kAlone | kFrees, .run = do_set_members,
+     .feature = feature::kDeclaredSettings},
     {.name = kSetUser, .arity = -3, .flags = flag::kAlone, .run = do_set_user,
      .is_secret = [](Args args, std::size_t at) { return is_secret_rule(args[at]); },
      .checked_as = &kAclSetuser},

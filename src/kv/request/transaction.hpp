@@ -28,7 +28,12 @@ namespace holdfast::kv {
 //   |key-events letters
 //       Sets notify-keyspace-events, see EventSetting.
 //   |configure name value [name value …]
-//       Sets replicated settings, all or none: those of RequestLimits, and notify-keyspace-events.
+//       Sets replicated settings, all or none; see ClusterSettings.
+//   |declare node has-started members [name value …]
+//       Records a node's own values of replicated settings; see Declarations. `has-started` is 0 or
+//       1, and `members` has ids with commas between them.
+//   |members members
+//       The leader tells Declarations that the members have changed.
 //   |set-user name default-password [rule …]
 //       Creates or changes a user, see Users::set(). Passwords are hashed already.
 //   |delete-users name …
@@ -41,6 +46,8 @@ inline constexpr std::string_view kLocalReply = "|reply";
 inline constexpr std::string_view kVersions = "|versions";
 inline constexpr std::string_view kSetKeyEvents = "|key-events";
 inline constexpr std::string_view kConfigure = "|configure";
+inline constexpr std::string_view kDeclare = "|declare";
+inline constexpr std::string_view kSetMembers = "|members";
 inline constexpr std::string_view kSetUser = "|set-user";
 inline constexpr std::string_view kDeleteUsers = "|delete-users";
 inline constexpr std::string_view kSetSubscribers = "|subscribers";

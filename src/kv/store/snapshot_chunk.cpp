@@ -132,6 +132,7 @@ void put_header(const StateHeader& header, Writer& out) {
   if (!has(header.rules, feature::kRenumbering)) return;
   out.put(header.renumbered_cluster);
   out.put(header.revision_floor);
+  out.put_bytes(header.declarations);
 }
 
 StateHeader get_header(Reader& in) {
@@ -177,6 +178,7 @@ StateHeader get_header(Reader& in) {
   if (!has(header.rules, feature::kRenumbering)) return header;
   header.renumbered_cluster = in.u64();
   header.revision_floor = in.u64();
+  header.declarations = in.bytes();
   return header;
 }
 

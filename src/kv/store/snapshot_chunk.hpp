@@ -54,6 +54,10 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               bytes for each of the settings caches and maxmemory-policy
 //             Only if version 6 of the rules or a newer one is in force:
 //               u64 id of the cluster of the last Renumber, u64 floor of revisions; zero if none
+//               bytes declarations, empty if there are none: bytes last password of all members,
+//                 u32 number of members, u64 for each, and for each node that has declared:
+//                 u64 node, u32 number of lines, and for each: bytes name, bytes value,
+//                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -109,6 +113,7 @@ struct StateHeader {
   ImportState import = {};
   std::string feeds = {};  // see Feeds::encoded()
   CacheSettings caches = {};
+  std::string declarations = {};  // see Declarations::encoded()
   std::uint64_t renumbered_cluster = 0;
   std::uint64_t revision_floor = 0;
 };

@@ -1,0 +1,29 @@
+#include "kv/state/cluster_settings.hpp"
+
+#include "base/integer.hpp"
+
+namespace holdfast::kv {
+
+std::string ClusterSettings::get(std::string_view name) const {
+  if (name == kCachesSetting) return caches.caches();
+  if (name == kPolicySetting) return std::string(caches.policy());
+  if (name == kKeyEventsSetting) return key_events.letters();
+  return std::to_string(limits.*find_limit_setting(name)->field);
+}
+
+bool ClusterSettings::set(std::string_view name, std::string_view value) {
+  if (name == kCachesSetting) return caches.set_caches(value).has_value();
+  if (name == kPolicySetting) return caches.set_policy(value).has_value();
+  if (name == kKeyEventsSetting) {
+    const auto parsed = EventSetting::parse(value);
+    key_events = parsed.value_or(key_events);
+    return parsed.has_value();
+  }
+  const LimitSetting* setting = find_limit_setting(name);
+  const auto number = parse_unsigned<std::uint64_t>(value);
+  if (setting == nullptr || !number || !setting->allows(*number)) return false;
+  limits.*setting->field = *number;
+  return true;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "kv/core/cache_settings.hpp"
+#include "kv/core/request_limits.hpp"
+#include "kv/store/notifier.hpp"
+
+namespace holdfast::kv {
+
+// The values of the replicated settings, by name. Their texts are those of CONFIG GET.
+struct ClusterSettings {
+  static constexpr std::array kNames{kCachesSetting, kPolicySetting, kKeyEventsSetting,
+                                     kWorkSetting,   kReplySetting,  kScriptMemorySetting};
+
+  static std::string default_of(std::string_view name) { return ClusterSettings().get(name); }
+  static bool is_about_eviction(std::string_view name) {
+    return name == kCachesSetting || name == kPolicySetting;
+  }
+
+  // REQUIRES: the name is one of kNames.
+  std::string get(std::string_view name) const;
+  // Returns false, and changes nothing, if the name or the value is invalid.
+  bool set(std::string_view name, std::string_view value);
+
+  RequestLimits limits = {};
+  EventSetting key_events = {};
+  CacheSettings caches = {};
+};
+
+}  // namespace holdfast::kv
