@@ -50,11 +50,12 @@ holdfast_module(kv       DEPENDS base resp script collection
 holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage resp wire)
-holdfast_module(frontend DEPENDS base kv resp replica health LINK OpenSSL::Crypto fmt::fmt)
-holdfast_module(node     DEPENDS base raft kv storage resp wire replica frontend tls health
+holdfast_module(config   DEPENDS base kv replica tls LINK fmt::fmt)
+holdfast_module(frontend DEPENDS base kv resp replica config health LINK OpenSSL::Crypto fmt::fmt)
+holdfast_module(node     DEPENDS base raft kv storage resp wire replica config frontend tls health
                          LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
-                                 health
+                                 config health
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls script collection health
@@ -62,7 +63,7 @@ holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls sc
                          LINK Boost::boost Boost::json fmt::fmt Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2 absl::time)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
-                                 tls script collection health tools
+                                 tls script collection config health tools
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
                               PkgConfig::tomlplusplus Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2)

@@ -41,7 +41,8 @@ install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT se
 # Debian. So it installs on later releases, too.
 holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|absl)\")" EXCLUDE_FROM_ALL)
 holdfast_install_step(deb "compress_manual()" EXCLUDE_FROM_ALL)
-install(FILES packaging/holdfast.toml DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)
+# The script postinst creates the configuration file there.
+install(DIRECTORY DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)
 holdfast_install_step(tarball "bundle_libraries()" EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB TGZ)
@@ -63,7 +64,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS /usr/${bundle_folder})
 set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools, libssl-dev")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/packaging/deb/)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)

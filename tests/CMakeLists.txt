@@ -83,6 +83,10 @@ set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
 add_test(NAME admin/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admin/run $<TARGET_FILE:holdfast>)
 set_tests_properties(admin/all PROPERTIES LABELS e2e TIMEOUT 600)
 
+# Tests of settings: their sources, CONFIG, --check, the Unix socket, and the package's file.
+add_test(NAME settings/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/settings/run $<TARGET_FILE:holdfast>)
+set_tests_properties(settings/all PROPERTIES LABELS e2e TIMEOUT 600)
+
 # Tests of the HTTP port and the doctor, also with Prometheus and Chromium.
 add_test(NAME monitoring/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/run $<TARGET_FILE:holdfast>)
 set_tests_properties(monitoring/all PROPERTIES LABELS monitoring TIMEOUT 600)

@@ -47,7 +47,7 @@ class NodeProgram final : public Program {
   std::size_t pending_bytes() const override { return node_.replica().pending_bytes(); }
 
  private:
-  const node::Options options_;
+  node::Options options_;
   node::Node node_;
 };
 

@@ -8,7 +8,9 @@
 
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/node_file.hpp"
 #include "cli/settings/values.hpp"
+#include "config/setting.hpp"
 #include "server/entry_monitor.hpp"
 #include "tools/backup/backup.hpp"
 
@@ -76,6 +78,18 @@ void add_target_options(CLI::App& command, tools::ReplayOptions& target,
       "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
 }
 
+// Flags take precedence over the file of --config.
+void complete_node(const CLI::App& command, node::Options& options) {
+  std::optional<NodeFile> file;
+  if (!options.config_file.empty()) file.emplace(options.config_file);
+  for (const char* name : {"data", "id"}) {
+    const std::string flag = std::string("--") + name;
+    if (command.count(flag) > 0) continue;
+    if (!file) throw CLI::RequiredError(flag);
+    config::find_setting(name)->copy(file->read({name}), options);
+  }
+}
+
 void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                          node::Options& options) {
   add_required(command, "FILE", settings.file,
@@ -87,14 +101,16 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                      "14:05, '10m ago' or @UNIXTIME");
   as_path(command.add_option("--data", options.data,
                              "The data folder to create. It must be empty if it\nexists"))
-      ->type_name("DIR")
-      ->required();
+      ->type_name("DIR");
   const auto set_id = [&options](std::uint64_t id) { options.id = NodeId(id); };
   as_number(command.add_option_function<std::uint64_t>("--id", set_id,
                                                        "The id of the node in the new cluster"),
             1, node::kNodeIdMax)
-      ->type_name("N")
-      ->required();
+      ->type_name("N");
+  as_path(command.add_option(
+              "--config", options.config_file,
+              "The node's configuration file. Without it, --data\nand --id are required"))
+      ->type_name("FILE");
   add_cluster_option(command, options,
                      "The list that `holdfast server` will get. This\ncommand only checks it, and "
                      "does not store it");
@@ -200,7 +216,8 @@ void add_restore_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<tools::RestoreOptions>();
   const auto server = std::make_shared<node::Options>();
   add_restore_options(*command, *settings, *server);
-  command->callback([settings, server, &exit_code] {
+  command->callback([command, settings, server, &exit_code] {
+    complete_node(*command, *server);
     if (const auto error = node::check(*server)) throw CLI::ValidationError(*error);
     settings->data = server->data;
     settings->id = server->id;
@@ -228,7 +245,7 @@ void add_export_command(CLI::App& app, int& exit_code) {
     if (!settings->is_rdb && (settings->server != nullptr || settings->drops_field_expiries)) {
       throw CLI::ValidationError("--for and --drop-field-expiries need --format rdb");
     }
-    settings->has_endpoints = command->count("--endpoints") > 0;
+    settings->has_endpoints = command->count("--endpoints") + command->count("--config") > 0;
     return tools::export_data(environment, *endpoints, *settings);
   });
 }

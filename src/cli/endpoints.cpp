@@ -1,20 +1,34 @@
 #include "cli/endpoints.hpp"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
+#include <filesystem>
+#include <iostream>
 
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/node_file.hpp"
 #include "cli/settings/settings.hpp"
+#include "node/core/options.hpp"
+#include "server/examination.hpp"
 
 namespace holdfast::cli {
 
 namespace {
+
+constexpr const char* kFileOfPackage = "/etc/holdfast/holdfast.toml";
 
 struct ClientSettings {
   Settings settings;
   ServerList servers = {};
   bool uses_tls = false;
   tls::Files files = {};
+  std::string config = {};
+
+  bool asks_for_tls() const {
+    return uses_tls || servers.uses_tls || !files.authorities.empty() || !files.certificate.empty();
+  }
 };
 
 void add_tls(ClientSettings& client) {
@@ -30,6 +44,69 @@ void add_tls(ClientSettings& client) {
   settings.add_path("tls-key-file", "FILE", "Private key of that certificate", client.files.key);
 }
 
+// The address at which a tool on a node's machine reaches it. A certificate is made for the
+// advertised one.
+Address address_of_node(const config::Options& node, bool uses_tls) {
+  Address address = uses_tls ? node::advertised_address(node, node.listen) : node.listen;
+  if (address.host == "0.0.0.0" || address.host == "::") address.host = "127.0.0.1";
+  if (address.port == 0) throw CLI::ValidationError("the file names no port; give --endpoints");
+  return address;
+}
+
+// Fills in what flags and variables have left open. `was_found` tells that nobody has named the
+// file. It must then not change a command that works without it.
+void take_node_file(const std::string& path, bool was_found, ClientSettings& client,
+                    Endpoints& endpoints) {
+  NodeFile file(path);
+  const config::Options& node =
+      file.read({"id", "listen", "advertise", "cluster", "tls-cert-file", "tls-key-file",
+                 "tls-ca-cert-file", "tls-auth-clients", "allow-plaintext"});
+  const bool takes_tls = !node.tls.certificate.empty() &&
+                         !(was_found && (node.allow_plaintext || client.asks_for_tls()));
+  if (client.servers.addresses.empty()) {
+    const Address usual = config::Options().listen;
+    const Address local = address_of_node(node, false);
+    const bool is_elsewhere = local != usual && local != Address{"localhost", usual.port};
+    if (was_found && is_elsewhere && server::is_in_use(usual)) {
+      std::cerr << "holdfast: using " << usual.to_string() << ". For the node of " << path
+                << ", give that file with --config\n";
+      return;
+    }
+    endpoints.addresses = {address_of_node(node, takes_tls)};
+  }
+  client::Access& access = endpoints.access;
+  const bool has_login =
+      !access.user.empty() || !access.password.empty() || !client.files.certificate.empty();
+  if (takes_tls) {
+    client.uses_tls = true;
+    if (client.files.authorities.empty()) client.files.authorities = node.tls.authorities;
+  }
+  if (!has_login) access.password = file.read({"password"}).password;
+  // The node's own certificate logs in as the user `default`.
+  const bool needs_certificate =
+      node.client_certificates == tls::Demand::kRequired ||
+      (node.client_certificates == tls::Demand::kOptional && access.password.empty());
+  if (takes_tls && needs_certificate && client.files.certificate.empty()) {
+    client.files.certificate = node.tls.certificate;
+    client.files.key = node.tls.key;
+  }
+}
+
+// The password in a file that nobody has named is never sent to endpoints that somebody has named.
+void find_node_file(ClientSettings& client, Endpoints& endpoints) {
+  if (!client.config.empty()) return take_node_file(client.config, false, client, endpoints);
+  if (!client.servers.addresses.empty()) return;
+  const auto variables = setting_variables();
+  const std::string path = variables.contains("config") ? variables.at("config") : kFileOfPackage;
+  std::error_code unknown;
+  if (!std::filesystem::is_regular_file(path, unknown) || ::access(path.c_str(), R_OK) != 0) return;
+  try {
+    take_node_file(path, true, client, endpoints);
+  } catch (const CLI::ValidationError& error) {
+    std::cerr << "holdfast: going on without this: " << error.what() << "\n";
+  }
+}
+
 void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
   Settings& settings = client.settings;
   read_and_warn(settings);
@@ -38,8 +115,8 @@ void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
   take_login(client.servers, settings.source_of("endpoints"),
              {access.user, settings.source_of("user")},
              {access.password, settings.source_of("password")});
-  const bool has_files = !client.files.authorities.empty() || !client.files.certificate.empty();
-  if (!client.uses_tls && !client.servers.uses_tls && !has_files) return;
+  find_node_file(client, endpoints);
+  if (!client.asks_for_tls()) return;
   auto context = tls::Context::from_files(client.files, tls::Demand::kRequired);
   if (!context) throw CLI::ValidationError(context.error());
   access.tls = std::make_shared<const tls::Context>(std::move(*context));
@@ -64,6 +141,13 @@ std::shared_ptr<Endpoints> add_endpoints(CLI::App& command) {
   settings.add_secret("password", SecretKind::kPassword, "The password that the servers ask for",
                       "File that contains the password", endpoints->access.password);
   add_tls(*client);
+  as_path(command.add_option("--config", client->config,
+                             "A server's configuration file, which supplies the\n"
+                             "address, password and certificates that are not\n"
+                             "given. Without --endpoints, the default is\n"
+                             "HOLDFAST_CONFIG, or " +
+                                 std::string(kFileOfPackage)))
+      ->type_name("FILE");
   command.parse_complete_callback([client, endpoints] { read_endpoints(*client, *endpoints); });
   return endpoints;
 }

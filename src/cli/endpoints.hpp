@@ -14,7 +14,7 @@ namespace holdfast::cli {
 
 using client::Endpoints;
 
-// Adds --endpoints, and the options for the user, the password and TLS, to a command.
+// Adds --endpoints, and the options for the user, the password, TLS and --config, to a command.
 std::shared_ptr<Endpoints> add_endpoints(CLI::App& command);
 
 // Makes the command run a tool.

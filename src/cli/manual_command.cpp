@@ -6,6 +6,7 @@
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cli/commands.hpp"
 
@@ -22,6 +23,7 @@ The commands that connect to a cluster read \fBHOLDFAST_ENDPOINTS\fR and \fBHOLD
 .TP
 .I /etc/holdfast/holdfast.toml
 The settings of the systemd service \fBholdfast\fR.
+Without \fB\-\-endpoints\fR, commands take the node's address, password and certificates from it.
 .TP
 .I /var/lib/holdfast
 Its data folder.
@@ -76,9 +78,13 @@ void write_roff_option(const CLI::Option& option, std::ostream& out) {
 }
 
 void write_roff_options(const CLI::App& command, std::ostream& out) {
+  std::string group = "Options";
   for (const CLI::Option* option : command.get_options()) {
-    const bool is_hidden = option->get_group().empty();
-    if (!is_hidden && option != command.get_help_ptr()) write_roff_option(*option, out);
+    if (option->get_group().empty() || option == command.get_help_ptr()) continue;
+    if (std::exchange(group, option->get_group()) != option->get_group()) {
+      out << ".PP\n.I " << roff_escaped(group) << "\n";
+    }
+    write_roff_option(*option, out);
   }
 }
 

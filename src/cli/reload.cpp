@@ -2,111 +2,111 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
-#include <set>
+#include <utility>
 
 #include "cli/server_command.hpp"
+#include "config/setting.hpp"
 #include "server/monitoring/log_format.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
-// A setting that can change while the server runs.
-struct Changeable {
-  std::string_view name;
-  void (*copy)(const node::Options& from, node::Options& to);
-};
-
-template <auto kField>
-constexpr Changeable changeable(std::string_view name) {
-  return {name, [](const node::Options& from, node::Options& to) { to.*kField = from.*kField; }};
+// The operator gets an answer at any log level.
+void answer(spdlog::level::level_enum level, const std::string& text) {
+  const auto logger = spdlog::default_logger()->clone("reload");
+  logger->set_level(spdlog::level::info);
+  logger->log(level, "SIGHUP: {}", text);
 }
 
-constexpr std::array kChangeable{
-    changeable<&node::Options::caches>("caches"),
-    changeable<&node::Options::logs_json>("log-format"),
-    changeable<&node::Options::log_level>("log-level"),
-    changeable<&node::Options::max_clients>("max-clients"),
-    changeable<&node::Options::maxmemory>("maxmemory"),
-    changeable<&node::Options::maxmemory_clients>("maxmemory-clients"),
-    changeable<&node::Options::maxmemory_policy>("maxmemory-policy"),
-    changeable<&node::Options::keepalive_time>("tcp-keepalive"),
-    changeable<&node::Options::idle_time_max>("timeout"),
-};
-
-using SettingTexts = std::map<std::string, std::string>;
-
-std::set<std::string> differing_settings(const SettingTexts& one, const SettingTexts& other) {
-  std::vector<SettingTexts::value_type> differing;
-  std::ranges::set_symmetric_difference(one, other, std::back_inserter(differing));
-  std::set<std::string> names;
-  for (const auto& [name, text] : differing) names.insert(name);
-  return names;
+std::optional<std::string> text_of(const std::map<std::string, std::string>& texts,
+                                   std::string_view name) {
+  const auto found = texts.find(std::string(name));
+  return found == texts.end() ? std::nullopt : std::optional(found->second);
 }
 
 }  // namespace
 
+Reload::Reload(ServerSettings& settings, node::Options options)
+    : settings_(settings), options_(std::move(options)), texts_(settings.sources().texts()) {
+  for (const Settings::Note& note : settings.notes()) warnings_.insert(note.text);
+}
+
 void Reload::run(const server::ChangeOptions& change) {
-  const node::Options before = options_;
-  // The operator gets an answer at any log level.
-  spdlog::set_level(std::min(spdlog::level::info, spdlog::level::from_str(before.log_level)));
   std::error_code unknown;
-  if (before.config_file.empty()) {
-    spdlog::info("SIGHUP: there is nothing to reload, because this node has no --config");
-  } else if (std::filesystem::is_other(before.config_file, unknown)) {
-    spdlog::warn("SIGHUP: {} is no regular file, so it can't be read again", before.config_file);
-  } else {
-    try {
-      reload(change);
-    } catch (const std::runtime_error& error) {
-      options_ = before;
-      std::string reason = error.what();
-      std::ranges::replace(reason, '\n', ' ');
-      spdlog::error("SIGHUP: all settings stay as they are: {}", reason);
-    }
+  if (std::filesystem::is_other(options_.config_file, unknown)) {
+    return answer(spdlog::level::warn,
+                  options_.config_file + " is no regular file, so it can't be read again");
   }
-  spdlog::set_level(spdlog::level::from_str(options_.log_level));
+  try {
+    reload(change);
+  } catch (const std::runtime_error& error) {
+    std::string reason = error.what();
+    std::ranges::replace(reason, '\n', ' ');
+    answer(spdlog::level::err, "all settings stay as they are: " + reason);
+  }
 }
 
 void Reload::reload(const server::ChangeOptions& change) {
-  settings_.collect_file_again();
-  const SettingTexts texts = settings_.texts();
-  std::set<std::string> fixed = differing_settings(texts_, texts);
-  std::vector<Changeable> changed;
-  for (const Changeable& setting : kChangeable) {
-    if (fixed.erase(std::string(setting.name)) == 0) continue;
-    setting.copy(node::Options(), options_);
-    settings_.read_again(std::string(setting.name));
-    changed.push_back(setting);
-  }
-  if (const auto error = node::check(options_)) settings_.refuse(*error);
-  change([changed, from = options_](node::Options& to) {
-    for (const Changeable& setting : changed) setting.copy(from, to);
-  });
+  const node::Options wanted = settings_.read_again();
+  auto texts = settings_.sources().texts();
+  node::Options next = options_;
+  std::vector<const config::Setting*> changed;
   std::vector<std::string> shown;
-  for (const Changeable& setting : changed) {
-    const std::string name(setting.name);
-    if (name == "log-format") server::set_log_format(options_);
-    texts_.erase(name);
-    if (texts.contains(name)) texts_[name] = texts.at(name);
-    shown.push_back(name + "=" + (texts.contains(name) ? texts.at(name) : "(default)"));
+  std::vector<std::string_view> fixed;
+  for (const config::Setting& row : config::settings()) {
+    if (row.owner == config::Owner::kDerived) continue;
+    const bool is_equal = row.is_equal(options_, wanted);
+    const auto text = text_of(texts, row.name);
+    if (row.changes == config::Changes::kNever) {
+      if (!is_equal) fixed.push_back(row.name);
+    } else if (!is_equal || text != text_of(texts_, row.name)) {
+      row.copy(wanted, next);
+      changed.push_back(&row);
+      const bool is_secret = text && row.secret != config::Secret::kNo;
+      shown.push_back(
+          fmt::format("{}={}", row.name, is_secret ? "(secret)" : text.value_or("(default)")));
+    }
   }
-  for (const Settings::Note& note : settings_.notes()) {
-    if (note.is_warning) spdlog::warn("SIGHUP: {}", note.text);
-  }
-  for (const auto& [name, text] : texts) {
-    if (!settings_.is_given(name, Source::kFile) || settings_.source_of(name) == Source::kFile)
-      continue;
-    spdlog::warn("SIGHUP: {} in the file is ignored, because a flag or variable sets it", name);
-  }
+  if (const auto error = node::check(next)) settings_.sources().refuse(*error);
+  // The node may be busy with reading its data, but the log changes at once.
+  server::follow_log_settings(next, options_);
+  change([changed, next](node::Options& to) {
+    for (const config::Setting* row : changed) row->copy(next, to);
+  });
+  options_ = std::move(next);
+  texts_ = std::move(texts);
+
+  report_new_warnings();
   if (!fixed.empty()) {
-    spdlog::warn("SIGHUP: these changes need a restart: {}", fmt::join(fixed, ", "));
+    answer(spdlog::level::warn,
+           fmt::format("these changes need a restart: {}", fmt::join(fixed, ", ")));
   }
-  spdlog::info("SIGHUP: reloaded {}: {}", options_.config_file,
-               shown.empty() ? "nothing has changed that applies without a restart"
-                             : fmt::format("{}", fmt::join(shown, " ")));
+  if (const auto error = node::check(wanted)) {
+    answer(spdlog::level::warn, "the next start would fail: " + *error);
+  }
+  const std::string& file = options_.config_file;
+  if (file.empty() && shown.empty()) {
+    return answer(spdlog::level::info,
+                  "there is nothing to reload, because this node has no --config");
+  }
+  if (shown.empty()) shown.emplace_back("nothing has changed that applies without a restart");
+  answer(spdlog::level::info, fmt::format("reloaded {}: {}", file.empty() ? "the secrets" : file,
+                                          fmt::join(shown, " ")));
+}
+
+void Reload::report_new_warnings() {
+  std::set<std::string> warnings;
+  for (const auto& [is_warning, text] : settings_.notes()) {
+    if (is_warning && !warnings_.contains(text)) answer(spdlog::level::warn, text);
+    warnings.insert(text);
+  }
+  warnings_ = std::move(warnings);
+  for (const std::string& name : settings_.sources().ignored_in_file()) {
+    answer(spdlog::level::warn,
+           name + " in the file is ignored, because a flag or variable sets it");
+  }
 }
 
 }  // namespace holdfast::cli

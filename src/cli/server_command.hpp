@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,26 +12,7 @@
 
 namespace holdfast::cli {
 
-// Reads a server's configuration file again. Only settings whose text has changed are applied, so a
-// SIGHUP from a program that rotates logs does not undo a CONFIG SET.
-class Reload {
- public:
-  // REQUIRES: `settings` have been read into `options`, and both outlive this object.
-  Reload(Settings& settings, node::Options& options)
-      : settings_(settings), options_(options), texts_(settings.texts()) {}
-
-  // Applies all settings that can change, or none if the file has an error. Logs what it has done.
-  void run(const server::ChangeOptions& change);
-
- private:
-  void reload(const server::ChangeOptions& change);
-
-  Settings& settings_;
-  node::Options& options_;
-  std::map<std::string, std::string> texts_;  // of the settings that are in force
-};
-
-// The settings of `holdfast server`.
+// The settings of `holdfast server`. Errors are thrown as CLI::ValidationError.
 class ServerSettings {
  public:
   // Adds them to `command` as its options.
@@ -38,17 +20,43 @@ class ServerSettings {
   ServerSettings(const ServerSettings&) = delete;
   ServerSettings& operator=(const ServerSettings&) = delete;
 
-  // Reads them from all sources, and checks that they fit together. Throws CLI::ValidationError.
+  // Reads them from all sources, and checks that they fit together and with the data folder.
   // REQUIRES: the command line is parsed.
-  const node::Options& read();
+  node::Options read();
+  // Reads the file and the files of secrets again, and checks each value by itself.
+  node::Options read_again();
+  const Settings& sources() const { return settings_; }
   const std::vector<Settings::Note>& notes() const { return settings_.notes(); }
-  // REQUIRES: read() has returned, and this object outlives the result.
-  Reload reload() { return {settings_, options_}; }
 
  private:
+  void read_values();
+
   node::Options options_;
   ServerList members_;  // of --join
   Settings settings_;
 };
+
+// Reads a server's settings again. Only those that have changed in the files are applied, so a
+// SIGHUP from a program that rotates logs does not undo a CONFIG SET.
+class Reload {
+ public:
+  // REQUIRES: `options` are the result of `settings.read()`, and `settings` outlive this object.
+  Reload(ServerSettings& settings, node::Options options);
+
+  // Applies all settings that can change, or none if the file has an error. Logs what it has done.
+  void run(const server::ChangeOptions& change);
+
+ private:
+  void reload(const server::ChangeOptions& change);
+  void report_new_warnings();
+
+  ServerSettings& settings_;
+  node::Options options_;                     // as they were last applied
+  std::map<std::string, std::string> texts_;  // from which they were read
+  std::set<std::string> warnings_;            // that are in the log already
+};
+
+// Examines the settings and the machine for `holdfast server --check`. Returns the exit code.
+int check_server(ServerSettings& settings);
 
 }  // namespace holdfast::cli

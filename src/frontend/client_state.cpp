@@ -1,5 +1,7 @@
 #include "frontend/client_state.hpp"
 
+#include "base/address.hpp"
+
 namespace holdfast::frontend {
 
 namespace {
@@ -9,6 +11,10 @@ std::string seconds(Instant from, Instant to) {
 }
 
 }  // namespace
+
+bool is_of_this_machine(std::string_view address) {
+  return address.starts_with('/') || Address::parse(address).value_or(Address{}).is_loopback();
+}
 
 std::string flags_of(const ClientState& client, const ConnectionLoad& load) {
   std::string flags;
@@ -22,6 +28,7 @@ std::string flags_of(const ClientState& client, const ConnectionLoad& load) {
   if (tracking.is_on) flags += 't';
   if (tracking.has_broken_redirect) flags += 'R';
   if (tracking.broadcasts) flags += 'B';
+  if (client.address.starts_with('/')) flags += 'U';
   if (client.is_kept) flags += 'e';
   return flags.empty() ? "N" : flags;
 }

@@ -101,4 +101,7 @@ struct ClientFilter {
   }
 };
 
+// Whether a client with this address uses a loopback address or the Unix socket.
+bool is_of_this_machine(std::string_view address);
+
 }  // namespace holdfast::frontend

@@ -323,7 +323,8 @@ void Connection::process_input() {
     }
     // Load balancers check a node by inline commands. They should use followers, too, and no
     // library that looks for a replica sends such commands.
-    if (c_.parser.is_inline() && !c_.settings.has_replica_port) c_.client.sees_true_role = false;
+    if (c_.parser.is_inline() && !c_.settings.replica_listen.has_value())
+      c_.client.sees_true_role = false;
     ClientCall call = c_.parsed_call();
     if (is_new && c_.services.shared.statistics.monitors > 0) tell_monitors(c_, call);
     c_.hold = run_command(call);
@@ -409,14 +410,14 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
     return hold;
   }
   auto refusal = refuse_data(c_, call);
-  if (!refusal) refusal = refuse_for_memory(call, c_.services);
+  if (!refusal) refusal = refuse_for_memory(call, c_);
   if (refusal) {
     c_.note_command(spec);
     if (watch != nullptr) c_.client.transaction.fail_watch();
     return c_.reject(spec.name, std::move(*refusal)), Hold::kNone;
   }
   const replica::RequestKey key{c_.client.id, c_.expect(path, c_.next_form(), spec, call.words)};
-  if (call.has(kv::flag::kRunsScript)) call.limits = script_limits(c_.client, c_.services);
+  if (call.has(kv::flag::kRunsScript)) call.limits = script_limits(c_);
   if (blocked_.begin(key.request, call)) {
     // The command is sent later.
   } else if (path == Path::kLog) {
@@ -491,9 +492,9 @@ Hold Connection::run_watch(kv::Args args) {
 
 void Connection::close_if_slow() {
   if (c_.out.overflowed) return;
-  const Tunables& tunables = c_.services.shared.statistics.tunables;
+  const config::OutputLimits& limits = c_.settings.output_limits;
   const bool subscribes = c_.services.shared.subscriptions.has_client(c_.client.id);
-  const OutputLimit& limit = subscribes ? tunables.subscriber_output : tunables.normal_output;
+  const config::OutputLimit& limit = subscribes ? limits.subscriber : limits.normal;
   const std::size_t unread = c_.out.unread();
   if (limit.bytes_max != 0 && unread > limit.bytes_max) return close_as_slow(unread);
   if (limit.bytes_slow == 0 || unread <= limit.bytes_slow) return c_.out.slow_since.reset();

@@ -32,8 +32,8 @@ std::optional<kv::Reply> moved(std::string_view key, const ClientState& client,
 }
 
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
-bool is_over_maxmemory(const NodeServices& services) {
-  const std::uint64_t bound = services.shared.statistics.tunables.maxmemory;
+bool is_over_maxmemory(const Settings& settings, const NodeServices& services) {
+  const std::uint64_t bound = settings.maxmemory;
   const bool replicas_decide = kv::has(services.machine.rules(), kv::feature::kMemoryBudget) &&
                                bound >= kv::kRealMaxmemoryMin;
   return bound != 0 && !replicas_decide && services.process.used_memory() > bound;
@@ -105,7 +105,7 @@ std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& c
                           .user = c.client.user,
                           .client = describe(c.client, c.load(), c.now),
                           .at = c.now},
-                         statistics.tunables.acllog_length_max);
+                         c.settings.acllog_length_max);
   return kv::no_permission(*denial);
 }
 
@@ -156,10 +156,11 @@ std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& 
   return unknown_subcommand(*call.first, args[1]);
 }
 
-std::optional<Reply> refuse_for_memory(const kv::Call& call, const NodeServices& services) {
-  if (!call.has(kv::flag::kDenyOom) || !is_over_maxmemory(services)) return std::nullopt;
-  if (has_recorded_reply(call, services)) return std::nullopt;
-  if (kv::has(services.machine.rules(), kv::feature::kMemoryBudget) && call.row->takes_out())
+std::optional<Reply> refuse_for_memory(const kv::Call& call, const ConnectionContext& c) {
+  if (!call.has(kv::flag::kDenyOom) || !is_over_maxmemory(c.settings, c.services))
+    return std::nullopt;
+  if (has_recorded_reply(call, c.services)) return std::nullopt;
+  if (kv::has(c.services.machine.rules(), kv::feature::kMemoryBudget) && call.row->takes_out())
     return std::nullopt;
   return kv::out_of_memory();
 }
@@ -176,9 +177,9 @@ bool is_paused(const ConnectionContext& c, const ClientCall& call) {
   });
 }
 
-kv::ScriptLimits script_limits(const ClientState& client, const NodeServices& services) {
-  kv::ScriptLimits limits{.memory_is_full = is_over_maxmemory(services)};
-  if (client.is_restricted) limits.user = client.user;
+kv::ScriptLimits script_limits(const ConnectionContext& c) {
+  kv::ScriptLimits limits{.memory_is_full = is_over_maxmemory(c.settings, c.services)};
+  if (c.client.is_restricted) limits.user = c.client.user;
   return limits;
 }
 

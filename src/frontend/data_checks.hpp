@@ -22,13 +22,13 @@ inline std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const 
 }
 // Refuses a command that may need more memory if this node uses more than `maxmemory`. A request
 // whose reply is recorded is not refused, because it is not executed again.
-std::optional<kv::Reply> refuse_for_memory(const kv::Call& call, const NodeServices& services);
+std::optional<kv::Reply> refuse_for_memory(const kv::Call& call, const ConnectionContext& c);
 
 // Whether the command must wait for the end of CLIENT PAUSE.
 bool is_paused(const ConnectionContext& c, const ClientCall& call);
 
 // Returns what limits the scripts that the client sends now. It has a view of the user's name.
-kv::ScriptLimits script_limits(const ClientState& client, const NodeServices& services);
+kv::ScriptLimits script_limits(const ConnectionContext& c);
 
 // Whether the call has ONCE, and the reply to that request is recorded.
 bool has_recorded_reply(const kv::Call& call, const NodeServices& services);

@@ -5,7 +5,6 @@
 
 #include <array>
 
-#include "base/address.hpp"
 #include "base/check.hpp"
 #include "frontend/text.hpp"
 
@@ -79,7 +78,7 @@ bool is_kept_out(const ClientState& client, const Settings& settings,
     return is_kept_out(client, data->settings, data->services) && !user_of_data(client, *data);
   }
   if (!settings.protected_mode) return false;
-  if (Address::parse(client.address).value_or(Address{}).is_loopback()) return false;
+  if (is_of_this_machine(client.address)) return false;
   const auto user = find_user(kv::kDefaultUser, settings, services);
   return user->is_on() && user->needs_no_password();
 }

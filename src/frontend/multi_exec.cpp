@@ -31,9 +31,9 @@ bool needs_earlier_replies(const Transaction::Queued& queued) {
 
 // A transaction that begins by taking something out may drain a queue, so the replicas decide.
 std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const kv::Call& call,
-                                          const NodeServices& services) {
-  auto refusal = refuse_for_memory(call, services);
-  if (!refusal || !kv::has(services.machine.rules(), kv::feature::kMemoryBudget)) return refusal;
+                                          const ConnectionContext& c) {
+  auto refusal = refuse_for_memory(call, c);
+  if (!refusal || !kv::has(c.services.machine.rules(), kv::feature::kMemoryBudget)) return refusal;
   const kv::Command* first = transaction.commands().front().row;
   return first != nullptr && first->takes_out() ? std::nullopt : refusal;
 }
@@ -73,7 +73,7 @@ std::optional<Reply> refuse_exec(const ConnectionContext& c, const Transaction& 
     const auto words = views(queued.words);
     const ClientCall call = call_of(queued, words);
     auto refusal = call.is_on_data() ? refuse_data(c, call) : refuse_local(c, call);
-    if (!refusal && !is_answered) refusal = refuse_for_memory_in(transaction, call, c.services);
+    if (!refusal && !is_answered) refusal = refuse_for_memory_in(transaction, call, c);
     if (refusal) return kv::discarded_because_of(std::get<Reply::Error>(refusal->value).text);
   }
   return std::nullopt;
@@ -119,7 +119,7 @@ void queue(ConnectionContext& c, const ClientCall& call) {
     return c.add_reply(std::move(*refusal));
   }
   transaction.add(call.words, call.row, call.local);
-  auto refusal = refuse_for_memory_in(transaction, call, c.services);
+  auto refusal = refuse_for_memory_in(transaction, call, c);
   if (refusal) transaction.mark_out_of_memory();
   c.add_reply(refusal ? std::move(*refusal) : Reply::status("QUEUED"));
 }
@@ -151,7 +151,7 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call) {
   kv::Call whole = kv::parse_logged_call(stored);
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row == nullptr) continue;
-    if (queued.row->has(kv::flag::kRunsScript)) whole.limits = script_limits(c.client, c.services);
+    if (queued.row->has(kv::flag::kRunsScript)) whole.limits = script_limits(c);
     if (c.client.tracking.remembers_keys())
       c.note_read_keys(request, call_of(queued, views(queued.words)));
   }

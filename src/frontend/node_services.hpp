@@ -11,6 +11,7 @@
 
 #include "base/address.hpp"
 #include "base/time.hpp"
+#include "config/options.hpp"
 #include "frontend/client_state.hpp"
 #include "frontend/shared/login_delays.hpp"
 #include "frontend/shared/statistics.hpp"
@@ -116,6 +117,8 @@ class Process {
   virtual std::size_t used_memory() const = 0;
   // Lines "name:value" for INFO about the process: uptime, memory, process id, port.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
+  // Changes settings of this node. If the machine can't follow, returns why and changes nothing.
+  virtual std::optional<std::string> change_settings(const config::Change& change) = 0;
   virtual void shutdown() = 0;
   virtual void sleep(Duration duration) = 0;  // blocks the whole node (DEBUG SLEEP)
 };

@@ -28,12 +28,12 @@ TimeSpent spent_on(const replica::Timings& timings, Instant now) {
   return spent;
 }
 
-bool is_slow(const Tunables& bounds, Duration took) {
+bool is_slow(const Settings& bounds, Duration took) {
   return bounds.slower_than_us >= 0 && took.count() >= bounds.slower_than_us;
 }
 
 // Whether the slow log or LATENCY shows a request that took this long.
-bool is_notable(const Tunables& bounds, Duration took) {
+bool is_notable(const Settings& bounds, Duration took) {
   const auto ms = static_cast<std::uint64_t>(took.count()) / 1000;
   return is_slow(bounds, took) ||
          (bounds.latency_threshold_ms != 0 && ms >= bounds.latency_threshold_ms);
@@ -67,7 +67,7 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
     statistics.times.commits_us += static_cast<std::uint64_t>(commit.count());
   }
   const bool is_exec = row.has(kv::flag::kTransaction);
-  if (!is_measured || !(is_exec || is_notable(statistics.tunables, spent.total))) return;
+  if (!is_measured || !(is_exec || is_notable(c.settings, spent.total))) return;
   Reader in(timings.command);
   std::vector<std::string_view> args;
   kv::get_command(in, args);
@@ -80,11 +80,11 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent) {
   Statistics& statistics = c.services.shared.statistics;
-  const Tunables& bounds = statistics.tunables;
+  const Settings& bounds = c.settings;
   if (!is_notable(bounds, spent.total) || (row != nullptr && row->has(kv::flag::kHasPassword)))
     return;
   const std::uint64_t unix_seconds = c.services.process.unix_time_us() / kMicros;
-  statistics.record_latency(unix_seconds, spent);
+  statistics.record_latency(unix_seconds, spent, bounds.latency_threshold_ms);
   if (!is_slow(bounds, spent.total)) return;
   statistics.slowlog.add({.unix_seconds = unix_seconds,
                           .spent = spent,

@@ -7,45 +7,36 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "base/version.hpp"
+#include "config/options.hpp"
 
 namespace holdfast::frontend {
 
-inline constexpr std::int64_t kNodeIdMax = 65'535;
+using config::kNodeIdMax;
 
-// The settings that all connections of a node share.
-struct Settings {
-  NodeId node;
+// The settings that all connections of a port share: a copy of the node's options, which the node
+// keeps current, and the limits that follow from them or are fixed.
+struct Settings : config::Options {
+  // The default is a port that lets everybody in.
+  Settings() { protected_mode = false; }
+  explicit Settings(const Options& options) : Options(options) {}
+
+  NodeId node = id;
   std::string version = version_number();  // clients that ask for that of Redis get kRedisVersion
-  std::string password;                    // empty: clients need not authenticate
   int wrong_passwords_max = 10;            // then the connection is closed
-  // If clients need not authenticate, only those of this machine may connect, as in Redis.
-  bool protected_mode = false;
-  // A silent connection is closed after this time: before the client has authenticated, and
-  // afterwards. Zero: never.
+  // A silent connection is closed after this time if the client has not authenticated.
   Duration login_time_max = std::chrono::minutes(1);
-  Duration idle_time_max{};
-  bool is_standalone = false;    // INFO, HELLO and CLUSTER answer as a single Redis does
-  bool announces_moves = false;  // a MOVING message may name another node
-  bool has_replica_port = false;
-  std::string sentinel_name = "mymaster";
-  Duration down_after{};  // a node that is silent for this long counts as down
-  bool enable_debug = false;
-  bool has_config_file = false;
-  std::uint32_t databases = 16;  // clients can select numbers below this; up to kv::kDatabasesMax
 
   // A command above one of these limits gets an error reply, and the connection stays open.
-  std::size_t key_bytes_max = 64 << 10;
-  std::size_t value_bytes_max = 64 << 20;
-  std::size_t command_bytes_max = 96 << 20;  // all arguments of one command, and their overhead
+  std::size_t command_bytes_max = argument_bytes_max();
   std::size_t transaction_bytes_max = 256 << 20;  // the same for all commands of a transaction
 
   // At these limits, a connection reads nothing until earlier requests are answered. A single
   // request is always accepted. The bytes count pending requests and unsent replies.
   std::size_t pending_requests_max = 1024;
-  std::size_t pending_bytes_max = 64 << 20;
+  std::size_t pending_bytes_max = value_bytes_max;
 
   // When a client has not received so many bytes of replies yet, the connection executes no further
-  // requests. See also OutputLimit.
+  // requests. See also config::OutputLimit.
   std::size_t output_bytes_pause = 1 << 20;
   // A client that sent MONITOR gets lines without further requests. Above this limit, it is
   // disconnected.

@@ -31,7 +31,7 @@ std::uint64_t whole_ms(Duration time) {
   return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::milliseconds(1));
 }
 
-health::Settings shared_settings(const Options& options, const frontend::Tunables& tunables) {
+health::Settings shared_settings(const Options& options) {
   const raft::Config& raft = options.replica.raft;
   const auto ms = [](Duration time) { return std::to_string(whole_ms(time)) + "ms"; };
   return {{"databases", std::to_string(options.databases)},
@@ -40,7 +40,7 @@ health::Settings shared_settings(const Options& options, const frontend::Tunable
           {"heartbeat-interval", ms(raft.heartbeat_interval)},
           {"max-key-bytes", std::to_string(options.key_bytes_max)},
           {"max-value-bytes", std::to_string(options.value_bytes_max)},
-          {"maxmemory", std::to_string(tunables.maxmemory)},
+          {"maxmemory", std::to_string(options.maxmemory)},
           {"read-mode", raft.lease_reads ? "lease" : "read-index"}};
 }
 
@@ -100,14 +100,14 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   const Instant now = node_.now();
   const frontend::Statistics& statistics = services_.shared.statistics;
   health::Facts facts{.build = node_.options.build,
-                      .settings = shared_settings(node_.options, statistics.tunables),
+                      .settings = shared_settings(node_.options),
                       .uptime_seconds = whole_ms(now - node_.started) / 1000,
                       .is_stopping = shutdown_.has_begun(),
                       .clock_ahead_ms = clock_ahead_ms(now),
                       .raft = raft_facts(now, status),
                       .disk = host.disk,
                       .memory = {.used_bytes = node_.environment.allocated_bytes(),
-                                 .max_bytes = statistics.tunables.maxmemory,
+                                 .max_bytes = node_.options.maxmemory,
                                  .resident_bytes = host.resident_bytes,
                                  .machine_bytes = host.memory_bytes},
                       .load = load_,

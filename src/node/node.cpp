@@ -25,14 +25,13 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 
 }  // namespace
 
-Node::Node(const Options& options, Start start, Environment& environment)
-    : node_(options, start, environment),
+Node::Node(Options& options, Start start, Environment& environment)
+    : options_(options),
+      node_(options, start, environment),
       services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, start),
       identity_(node_, shutdown_, start),
       founder_(node_, identity_, start) {
-  frontend::Tunables& tunables = shared_.statistics.tunables;
-  tunables.maxmemory = options.maxmemory;
-  tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
+  services_.change_options = std::bind_front(&Node::change_options, this);
   if (options.sentinel_listen) {
     sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);
   }
@@ -52,7 +51,8 @@ Client* Node::accept(std::string address, ClientStream& stream,
   }
   const std::uint64_t refused = clients_.refused();
   Client* client = clients_.accept(node_.now(), std::move(address), stream, certificate_name);
-  const bool is_for_replicas = node_.options.replica_listen ? port == Port::kReplica : !!sentinel_;
+  const bool is_for_replicas =
+      node_.options.replica_listen ? port == Port::kReplica : sentinel_ && port == Port::kData;
   if (client != nullptr && is_for_replicas) client->show_true_role();
   if (refused == 0 && clients_.refused() == 1) {
     node_.log(LogLevel::kWarning,
@@ -67,18 +67,13 @@ SlowlogView Node::slow_commands(HttpUser visitor) {
   return show_slow_commands(node_.now(), visitor, settings_, for_clients_);
 }
 
-// A limit whose option is unchanged keeps the value that CONFIG SET may have given it.
-void Node::options_changed(const Options& before) {
-  const Options& options = node_.options;
-  frontend::Tunables& tunables = shared_.statistics.tunables;
-  if (options.maxmemory != before.maxmemory) tunables.maxmemory = options.maxmemory;
-  if (options.maxmemory_clients != before.maxmemory_clients) {
-    tunables.maxmemory_clients = static_cast<std::int64_t>(options.maxmemory_clients);
-  }
+void Node::change_options(const config::Change& change) {
+  const Options before = options_;
+  change(options_);
+  settings_ = make_settings(options_);
+  if (sentinel_) sentinel_->options_changed();
   cache_options_.options_changed(before);
-  settings_.idle_time_max = options.idle_time_max;
-  clients_.set_clients_max(options.max_clients);
-  if (sentinel_) sentinel_->clients().set_clients_max(options.max_clients);
+  node_.environment.options_changed(before);
 }
 
 void Node::close_clients() {
@@ -105,7 +100,7 @@ void Node::end_turn() {
 
 void Node::note_memory() {
   if (!node_.replica.needs_memory()) return;
-  const std::uint64_t maxmemory = shared_.statistics.tunables.maxmemory;
+  const std::uint64_t maxmemory = options_.maxmemory;
   node_.replica.set_memory(maxmemory, maxmemory == 0 ? 0 : node_.environment.allocated_bytes());
 }
 

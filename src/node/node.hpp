@@ -11,7 +11,7 @@
 namespace holdfast::node {
 
 // The ports at which clients connect; see Options.
-enum class Port : std::uint8_t { kData, kReplica, kSentinel };
+enum class Port : std::uint8_t { kData, kReplica, kSentinel, kUnixSocket };
 
 // A whole Holdfast node without sockets, threads and clocks: the replica, its connections to
 // clients and peers, and how the node starts, logs and stops. The server and the simulator run the
@@ -25,8 +25,8 @@ enum class Port : std::uint8_t { kData, kReplica, kSentinel };
 // One thread at a time may use a node.
 class Node final : public PeerEvents {
  public:
-  // REQUIRES: the options and the environment outlive the node.
-  Node(const Options& options, Start start, Environment& environment);
+  // CONFIG SET changes the options. REQUIRES: they and the environment outlive the node.
+  Node(Options& options, Start start, Environment& environment);
 
   // Connects to the other members. To be called once, before any event.
   void start();
@@ -83,8 +83,8 @@ class Node final : public PeerEvents {
   // For the HTTP port.
   health::Sample sample() { return health_.sample(clients_); }
   SlowlogView slow_commands(HttpUser visitor);
-  // Settings that can change while the node runs have got new values in its options.
-  void options_changed(const Options& before);
+  // Changes settings that can change while the node runs.
+  void change_options(const config::Change& change);
 
   // For tests and for the simulator's checks.
   replica::Replica& replica() { return node_.replica; }
@@ -111,11 +111,12 @@ class Node final : public PeerEvents {
   void report(const replica::Output& output);
   void report_leader();
 
+  Options& options_;
   Context node_;
   frontend::Settings settings_ = make_settings(node_.options);
   frontend::SharedState shared_;
   Audit audit_{node_};
-  Clients clients_{node_.options.max_clients, settings_, for_clients_};
+  Clients clients_{settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   Shutdown shutdown_{node_, clients_};
   CrossNodeClients cross_node_{node_, shared_, settings_, for_clients_};

@@ -16,6 +16,7 @@ frontend::Settings sentinel_settings(const Options& options) {
   settings.password = options.sentinel_password;
   settings.key_bytes_max = settings.value_bytes_max = kSentinelWordBytesMax;
   settings.command_bytes_max = settings.pending_bytes_max = kSentinelCommandBytesMax;
+  settings.maxmemory_clients = kSentinelClientsBytesMax;
   settings.output_bytes_pause = kSentinelCommandBytesMax;
   return settings;
 }
@@ -34,8 +35,10 @@ Sentinel::Sentinel(Context& node, const frontend::DataPort& data, PeerQuestions&
                 .process = data.services.process,
                 .clients = clients_,
                 .audit = data.services.audit,
-                .data = &data_} {
-  shared_.statistics.tunables.maxmemory_clients = kSentinelClientsBytesMax;
+                .data = &data_} {}
+
+void Sentinel::options_changed() {
+  settings_ = sentinel_settings(node_.options);
 }
 
 void Sentinel::submit(replica::RequestKey key, const frontend::Request& request) {

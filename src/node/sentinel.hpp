@@ -16,6 +16,7 @@ class Sentinel final : private frontend::LocalReplica {
   Sentinel(Context& node, const frontend::DataPort& data, PeerQuestions& questions);
 
   Clients& clients() { return clients_; }
+  void options_changed();
   // Publishes what has changed in the cluster since the last call.
   void publish_changes(Instant now);
   void end_turn(Instant now);
@@ -32,10 +33,10 @@ class Sentinel final : private frontend::LocalReplica {
   Context& node_;
   PeerQuestions& questions_;
   const frontend::DataPort data_;
-  const frontend::Settings settings_;
+  frontend::Settings settings_;
   const kv::StateMachine no_data_;
   frontend::SharedState shared_;
-  Clients clients_{node_.options.max_clients, settings_, services_};
+  Clients clients_{settings_, services_};
   frontend::NodeServices services_;
   frontend::SentinelView published_;
 };

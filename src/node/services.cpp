@@ -99,6 +99,14 @@ Reply Services::transfer_leadership(NodeId target) {
   return Reply::ok();
 }
 
+std::optional<std::string> Services::change_settings(const config::Change& change) {
+  Options wanted = node_.options;
+  change(wanted);
+  if (auto refusal = node_.environment.prepare_for(wanted)) return refusal;
+  change_options(change);
+  return std::nullopt;
+}
+
 void Services::sleep(Duration duration) {
   node_.log(LogLevel::kWarning, "DEBUG SLEEP blocks this node for {} ms", duration.count() / 1000);
   node_.environment.sleep(duration);

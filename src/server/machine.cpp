@@ -9,6 +9,8 @@
 
 #include "base/prng.hpp"
 #include "server/entry_monitor.hpp"
+#include "server/monitoring/log_format.hpp"
+#include "server/net/listener.hpp"
 #include "server/process_info.hpp"
 #include "server/service_manager.hpp"
 
@@ -23,8 +25,8 @@ Address bound_address(const tcp::acceptor& acceptor, const std::string& host) {
 node::Start make_start(const node::Options& options, Machine::Parts& parts) {
   const Address clients = bound_address(parts.clients, options.listen.host);
   const Address peers = bound_address(parts.peers, options.peer_listen.host);
-  node::Start start{.client_address = advertised_address(options, clients),
-                    .peer_address = advertised_peer_address(options, peers),
+  node::Start start{.client_address = node::advertised_address(options, clients),
+                    .peer_address = node::advertised_peer_address(options, peers),
                     .directory = parts.recovered.folder.identity().directory,
                     .may_begin_cluster = parts.recovered.may_begin_cluster,
                     .has_data_set_aside = parts.recovered.folder.was_set_aside(),
@@ -33,9 +35,10 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
                     .seed = random_number()};
   if (options.sentinel_listen) start.replica_address = start.client_address;
   for (const Machine::ExtraPort& further : parts.further_ports) {
+    if (further.port == node::Port::kUnixSocket) continue;
     const bool is_sentinel = further.port == node::Port::kSentinel;
     const auto& listen = is_sentinel ? options.sentinel_listen : options.replica_listen;
-    (is_sentinel ? start.sentinel_address : start.replica_address) = advertised_port(
+    (is_sentinel ? start.sentinel_address : start.replica_address) = node::advertised_port(
         options, is_sentinel ? options.advertise_sentinel : options.advertise_replica,
         bound_address(further.acceptor, listen->host), start.client_address);
   }
@@ -44,7 +47,7 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
 
 }  // namespace
 
-Machine::Machine(EventLoop& loop, const node::Options& options, Parts parts)
+Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
     : loop_(loop),
       signals_(loop.executor(), SIGTERM, SIGINT),
       options_(options),
@@ -188,6 +191,23 @@ void Machine::run(replica::LongRead read) {
 void Machine::run_turns_meanwhile() {
   const std::unique_lock lock(node_mutex_, std::try_to_lock);
   while (lock && !node_.exit() && log_.is_written_by_node()) run_turn();
+}
+
+std::size_t room_for_clients(const node::Options& options) {
+  // The sentinel port has as many places again.
+  const std::size_t ports = options.sentinel_listen ? 2 : 1;
+  return (make_room_for_clients(ports * options.max_clients) + ports - 1) / ports;
+}
+
+std::optional<std::string> Machine::prepare_for(const node::Options& wanted) {
+  if (wanted.max_clients <= options_.max_clients) return std::nullopt;
+  const std::size_t room = room_for_clients(wanted);
+  if (room >= wanted.max_clients) return std::nullopt;
+  return fmt::format("the limit of open files allows only {} clients; see ulimit -n", room);
+}
+
+void Machine::options_changed(const node::Options& before) {
+  follow_log_settings(options_, before);
 }
 
 std::size_t Machine::allocated_bytes() const {

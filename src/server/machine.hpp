@@ -43,7 +43,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   };
 
   // REQUIRES: `loop` and `options` outlive this object.
-  Machine(EventLoop& loop, const node::Options& options, Parts parts);
+  Machine(EventLoop& loop, node::Options& options, Parts parts);
 
   // Runs the node until it ends, and returns why.
   node::Exit run();
@@ -76,6 +76,8 @@ class Machine final : private node::Environment, private LogThread::Events {
   void stop_accepting_clients() override {
     for (ClientSockets& port : clients_) port.stop_accepting();
   }
+  std::optional<std::string> prepare_for(const node::Options& wanted) override;
+  void options_changed(const node::Options& before) override;
   std::size_t allocated_bytes() const override;
   std::vector<std::pair<std::string, std::string>> process_info() const override;
   health::Host host() const override {
@@ -118,5 +120,8 @@ class Machine final : private node::Environment, private LogThread::Events {
   LogThread log_;
   std::optional<RemovalWatch> removal_watch_;
 };
+
+// Raises the limit of open files for --max-clients, and returns how many clients it then allows.
+std::size_t room_for_clients(const node::Options& options);
 
 }  // namespace holdfast::server

@@ -13,12 +13,14 @@
 #include "node/lifecycle/recovery.hpp"
 #include "server/cgroup.hpp"
 #include "server/entry_monitor.hpp"
+#include "server/examination.hpp"
 #include "server/heap.hpp"
 #include "server/join.hpp"
 #include "server/machine.hpp"
 #include "server/monitoring/hangup_thread.hpp"
 #include "server/monitoring/http_port.hpp"
 #include "server/net/listener.hpp"
+#include "server/net/unix_socket.hpp"
 #include "server/security.hpp"
 #include "server/service_manager.hpp"
 #include "storage/disk/posix_disk.hpp"
@@ -45,9 +47,9 @@ void warn_of_memory_limits() {
   }
 }
 
-// Opens --sentinel-listen and --replica-listen, if they are set.
+// Opens --sentinel-listen, --replica-listen and --unixsocket, if they are set.
 std::expected<std::vector<Machine::ExtraPort>, std::string> open_further_ports(
-    EventLoop& loop, const node::Options& options) {
+    EventLoop& loop, const node::Options& options, UnixSocket& unix_socket) {
   std::vector<Machine::ExtraPort> ports;
   for (const auto& [port, address, flag] :
        {std::tuple(node::Port::kSentinel, options.sentinel_listen, "--sentinel-listen"),
@@ -61,13 +63,16 @@ std::expected<std::vector<Machine::ExtraPort>, std::string> open_further_ports(
                  Address{address->host, acceptor->local_endpoint().port()}.to_string());
     ports.push_back({port, std::move(*acceptor), std::move(*security)});
   }
+  if (options.unix_socket.empty()) return ports;
+  auto acceptor = unix_socket.open(loop.executor(), options);
+  if (!acceptor) return std::unexpected(acceptor.error());
+  spdlog::info("--unixsocket is {}", options.unix_socket);
+  ports.push_back({node::Port::kUnixSocket, std::move(*acceptor), std::nullopt});
   return ports;
 }
 
 void fit_clients_to_open_files(node::Options& options) {
-  // The sentinel port has as many places again.
-  const std::size_t ports = options.sentinel_listen ? 2 : 1;
-  const std::size_t room = (make_room_for_clients(ports * options.max_clients) + ports - 1) / ports;
+  const std::size_t room = room_for_clients(options);
   if (room < options.max_clients) {
     spdlog::warn(
         "the limit of open files allows {} clients, not {} (--max-clients); raise it "
@@ -115,13 +120,14 @@ std::optional<Exit> open_http_port(const node::Options& options, HttpPort& port)
   return std::nullopt;
 }
 
-ChangeOptions changer_of(node::Options& options, Mailbox& mailbox) {
-  return [&options, &mailbox](std::function<void(node::Options&)> change) {
-    mailbox.post([&options, change = std::move(change)](node::Node& node) {
-      const node::Options before = options;
-      change(options);
-      if (options.max_clients != before.max_clients) fit_clients_to_open_files(options);
-      node.options_changed(before);
+ChangeOptions changer_of(Mailbox& mailbox) {
+  return [&mailbox](config::Change change) {
+    mailbox.post([change = std::move(change)](node::Node& node) {
+      node.change_options([&](node::Options& changed) {
+        const std::size_t clients_before = changed.max_clients;
+        change(changed);
+        if (changed.max_clients != clients_before) fit_clients_to_open_files(changed);
+      });
     });
   };
 }
@@ -144,7 +150,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
     spdlog::critical("{}", security->error());
     return Exit::kUsage;
   }
-  auto further_ports = open_further_ports(loop, options);
+  UnixSocket unix_socket;
+  auto further_ports = open_further_ports(loop, options, unix_socket);
   if (!further_ports) {
     spdlog::critical("{}", further_ports.error());
     return Exit::kFailed;
@@ -165,6 +172,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
   }
   const std::size_t io_threads =
       options.io_threads.value_or(default_io_threads(usable_processors()));
+  options.io_threads = io_threads;  // for CONFIG GET
   if (io_threads > 0)
     spdlog::info("{} threads serve the sockets of clients (--io-threads)", io_threads);
   Machine machine(loop, options,
@@ -260,12 +268,16 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
     std::signal(number, SIG_IGN);
   spdlog::info("Holdfast node {}, data in {}", options.id.value(), options.data);
   if (!passes_self_test()) return Exit::kFailed;
+  if (const auto obstacle = obstacle_to_first_start(options)) {
+    spdlog::critical("{}", obstacle->text);
+    return *obstacle->exit;
+  }
   prepare_memory(options);
   const EntryMonitor entry_watch([](const std::string& line) { spdlog::info("{}", line); });
   options.replica.entry_in_execution = &EntryMonitor::entry();
   Monitoring monitoring(options);
   if (const auto code = open_http_port(options, monitoring.http)) return *code;
-  const HangupThread hangups(std::bind_front(reload, changer_of(options, monitoring.mailbox)));
+  const HangupThread hangups(std::bind_front(reload, changer_of(monitoring.mailbox)));
   const std::vector<Address> given = options.join;
   for (bool joins_again = false;; joins_again = true) {
     Rejoin rejoin;

@@ -8,7 +8,7 @@
 namespace holdfast::server {
 
 // Changes a running server's options by a function, which is called later on the node's thread.
-using ChangeOptions = std::function<void(std::function<void(node::Options&)>)>;
+using ChangeOptions = std::function<void(config::Change)>;
 // Is called for each SIGHUP, on a thread of its own; see HangupThread::block_signal().
 using ReloadSettings = std::function<void(const ChangeOptions&)>;
 

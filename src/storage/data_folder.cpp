@@ -161,15 +161,57 @@ Outcome expect_empty(Disk& disk, const std::string& dir, std::string_view own_na
                                     ". Name an empty folder, or one that does not exist yet.");
 }
 
-std::unexpected<StorageError> refuse_foreign(const std::string& dir, NodeId found,
-                                             NodeId expected) {
-  return refuse(Kind::kForeign, "data folder " + dir + " belongs to node " +
-                                    std::to_string(found.value()) + ", but this is node " +
-                                    std::to_string(expected.value()) +
-                                    ". Start each node with its own folder.");
-}
+// Looks for records other than the note that a node has asked to join.
+class UseFinder final : public LogVisitor {
+ public:
+  void segment(const std::string& /*path*/, const SegmentHeader& /*header*/) override {}
+  void record(ScannedRecord record) override {
+    const auto* state = std::get_if<raft::HardState>(&record.content);
+    const bool only_joins = state != nullptr && state->is_joining() && !state->term;
+    is_used = is_used || !(only_joins || std::holds_alternative<MarkRecord>(record.content));
+  }
+
+  bool is_used = false;
+};
 
 }  // namespace
+
+bool is_unused(Disk& disk, const std::string& dir) {
+  const auto found = load_identity(disk, dir);
+  const auto names = list_if_exists(disk, dir);
+  if (!found || !names) return false;
+  if (!names->empty() && has_set_aside_data(disk, dir).value_or(true)) return false;
+  if (!*found) return expect_unused(disk, dir).has_value();
+  const auto segments = disk.list(log_dir(dir));
+  const auto snapshots = disk.list(snapshot_dir(dir));
+  if ((*found)->version != kFolderVersion || !segments || !snapshots || !snapshots->empty() ||
+      *segments != std::vector{segment_name(kFirstSequence)}) {
+    return false;
+  }
+  UseFinder finder;
+  return read_log(disk, dir, finder, (*found)->identity).has_value() && !finder.is_used;
+}
+
+// After each step, the folder is either unused or new, so a crash does no harm.
+Outcome release_if_unused(Disk& disk, const std::string& dir, NodeId node) {
+  const auto found = load_identity(disk, dir).value_or(std::nullopt);
+  if (!found || found->identity.node == node) return {};
+  const auto lock = disk.lock(dir + "/lock");
+  if (!lock) return std::unexpected(lock.error());
+  if (!is_unused(disk, dir)) return {};
+  if (auto done = make_first_segment(disk, dir, found->identity); !done) return done;
+  if (auto done = disk.remove_durably(identity_path(dir)); !done) {
+    return std::unexpected(done.error());
+  }
+  return {};
+}
+
+StorageError foreign_folder(const std::string& dir, NodeId found, NodeId expected) {
+  return {Kind::kForeign, "data folder " + dir + " belongs to node " +
+                              std::to_string(found.value()) + ", but this is node " +
+                              std::to_string(expected.value()) +
+                              ". Start each node with its own folder."};
+}
 
 std::expected<DataFolder, StorageError> DataFolder::open(Disk& disk, const std::string& dir,
                                                          const Identity& identity,
@@ -187,7 +229,7 @@ std::expected<DataFolder, StorageError> DataFolder::open(Disk& disk, const std::
   }
   const IdentityFile& file = **found;
   if (file.identity.node != identity.node) {
-    return refuse_foreign(dir, file.identity.node, identity.node);
+    return std::unexpected(foreign_folder(dir, file.identity.node, identity.node));
   }
   if (file.version == legacy::kOldFolderVersion) {
     if (auto done = legacy::convert_folder(disk, dir, file, report); !done) {

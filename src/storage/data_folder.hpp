@@ -69,6 +69,19 @@ constexpr Identity new_identity(NodeId node, std::uint64_t random) {
 [[nodiscard]] std::expected<std::optional<IdentityFile>, StorageError> read_identity(
     Disk& disk, const std::string& dir);
 
+// Whether no node has stored anything in DIR that must be kept: no entry, snapshot, term or vote.
+// A start that has failed, or a request to join, may have created it. False if DIR can't be read.
+// Needs no lock and changes nothing.
+bool is_unused(Disk& disk, const std::string& dir);
+
+// If DIR is unused but names another node than `node`, makes it a new folder again.
+[[nodiscard]] std::expected<void, StorageError> release_if_unused(Disk& disk,
+                                                                  const std::string& dir,
+                                                                  NodeId node);
+
+// The error for a folder that belongs to the node `found`.
+StorageError foreign_folder(const std::string& dir, NodeId found, NodeId expected);
+
 // Returns N if `name` is "damaged-N", the name of a folder that set_aside() creates.
 std::optional<std::uint64_t> parse_damaged_name(std::string_view name);
 

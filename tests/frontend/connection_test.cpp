@@ -137,7 +137,7 @@ TEST(Connection, RepliesAboveTheMaximum_CloseIt) {
   Settings settings;
   settings.output_bytes_pause = 100;
   Client client(settings);
-  client.node.shared.statistics.tunables.normal_output.bytes_max = 10'000;
+  client.settings.output_limits.normal.bytes_max = 10'000;
   client.connection->receive(Instant(), times(3, "GET a\r\n"));
   for (int i = 0; i < 3; ++i) {
     const auto request = client.node.submitted[static_cast<std::size_t>(i)].request;

@@ -104,7 +104,7 @@ TEST(Publish, RepliesWithTheReceiversAtThisNode) {
 
 TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
   Client client;
-  client.node.shared.statistics.tunables.subscriber_output.bytes_max = 1000;
+  client.settings.output_limits.subscriber.bytes_max = 1000;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(900, 'x'));
   EXPECT_FALSE(client.connection->overflowed());
@@ -116,7 +116,7 @@ TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
 
 TEST(SlowSubscriber, TooLongAboveTheLowerLimit_IsClosed) {
   Client client;
-  client.node.shared.statistics.tunables.subscriber_output.bytes_slow = 500;
+  client.settings.output_limits.subscriber.bytes_slow = 500;
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(600, 'x'));
   push(client, "x", kNow + std::chrono::seconds(59));

@@ -105,6 +105,10 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     transferred_to = target;
     return kv::Reply::ok();
   }
+  std::optional<std::string> change_settings(const config::Change& change) override {
+    change(*options);
+    return std::nullopt;
+  }
   void shutdown() override { is_shut_down = true; }
   void sleep(Duration) override {}
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override {
@@ -130,6 +134,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
   }
 
   kv::Machine machine;  // executes only what the test gives it, and no submitted request
+  config::Options* options = nullptr;  // that CONFIG SET changes
   SharedState shared;
   NodeServices services{machine.state(), shared, *this, *this, *this, *this, *this};
   replica::Status fake_status = leader_status();
@@ -179,7 +184,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
 class Client {
  public:
   explicit Client(Settings with = {}) : settings(std::move(with)) {
-    settings.node = NodeId(1);
+    node.options = &settings;
     connection.emplace(5, "client:9", settings, node.services, Instant());
   }
 

@@ -37,7 +37,7 @@ TEST(Scripts, KeysAreFound) {
 // A lock can be released while the memory is full: the replicas decide for each command.
 TEST(Scripts, MemoryIsFull_IsToldToTheReplicas) {
   Client client;
-  client.node.shared.statistics.tunables.maxmemory = 1;
+  client.settings.maxmemory = 1;
   client.call({"EVAL", "return 1", "0"});
   EXPECT_EQ(client.node.submitted.back().args, (Words{"|full", "EVAL", "return 1", "0"}));
   client.call({"DEL", "k"});

@@ -167,7 +167,7 @@ TEST(SlowLog, CommandsWithoutData_AreLoggedUnlessTheyMayHaveAPassword) {
   Settings settings;
   settings.password = "secret";
   Client client(settings);
-  client.node.shared.statistics.tunables.slower_than_us = 0;
+  client.settings.slower_than_us = 0;
   client.send("AUTH secret\r\nPING\r\nCLIENT ID\r\n");
   const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 2u);
@@ -317,7 +317,7 @@ TEST(ConfigSet, OneInvalidValue_ChangesNothing) {
   EXPECT_THAT(
       client.call({"CONFIG", "SET", "maxmemory", "5", "slowlog-max-len", "x"}),
       StartsWith("-ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len')"));
-  EXPECT_EQ(client.node.shared.statistics.tunables.maxmemory, 0u);
+  EXPECT_EQ(client.settings.maxmemory, 0u);
   EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory", "-1"}), StartsWith("-ERR CONFIG SET"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory", "99999999999gb"}),
               StartsWith("-ERR CONFIG SET"));

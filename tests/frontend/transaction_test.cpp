@@ -53,9 +53,9 @@ TEST(Multi, ConfigSet_ChangesSettingsOfThisNodeAtExec) {
   client.node.fake_status.rules_for_writes = kv::kRules;
   client.send("MULTI\r\nCONFIG SET maxmemory 5\r\nCONFIG SET maxmemory x\r\n");
   EXPECT_EQ(client.send("CONFIG SET notify-keyspace-events K\r\n"), "+QUEUED\r\n");
-  EXPECT_EQ(client.node.shared.statistics.tunables.maxmemory, 0u);
+  EXPECT_EQ(client.settings.maxmemory, 0u);
   client.send("EXEC\r\n");
-  EXPECT_EQ(client.node.shared.statistics.tunables.maxmemory, 5u);
+  EXPECT_EQ(client.settings.maxmemory, 5u);
   ASSERT_EQ(client.node.submitted.size(), 1u);
   const auto& words = client.node.submitted.front().args;
   EXPECT_EQ(std::ranges::count_if(

@@ -30,7 +30,8 @@ TEST(Clients, AtTheMaximum_TheOldestWithoutThePasswordMakesRoom) {
   frontend::Settings settings;
   settings.password = "secret";
   frontend::FakeNode node;
-  Clients clients(2, settings, node.services);
+  settings.max_clients = 2;
+  Clients clients(settings, node.services);
   std::array<FakeStream, 4> streams;
   const auto connect = [&](std::size_t i) { return clients.accept(Instant(), "a:1", streams[i]); };
   connect(0)->received(Instant(), "AUTH secret\r\n");
@@ -48,7 +49,8 @@ TEST(Clients, AtTheMaximum_WhoKnowsThePasswordOnThisMachineGetsIn) {
   frontend::Settings settings;
   settings.password = "secret";
   frontend::FakeNode node;
-  Clients clients(1, settings, node.services);
+  settings.max_clients = 1;
+  Clients clients(settings, node.services);
   std::array<FakeStream, 3> streams;
   clients.accept(Instant(), "10.0.0.1:1", streams[0])->received(Instant(), "AUTH secret\r\n");
   EXPECT_EQ(clients.accept(Instant(), "10.0.0.1:2", streams[1]), nullptr);
@@ -63,7 +65,7 @@ TEST(Clients, ProtectedMode_OnlyThisMachineOrACertificateGetsIn) {
   frontend::Settings settings;
   settings.protected_mode = true;
   frontend::FakeNode node;
-  Clients clients(9, settings, node.services);
+  Clients clients(settings, node.services);
   const auto gets_in = [&](const std::string& address,
                            const std::optional<std::string>& certificate = {}) {
     FakeStream stream;
@@ -88,7 +90,7 @@ TEST(Clients, ProtectedMode_ACertificateIsForItsUserOnly) {
   frontend::FakeNode node;
   node.machine.run({std::string(kv::kSetUser), "app", "nopass", "on", "+acl|whoami"});
   node.fake_status.leader = {};  // so the node refuses a login without asking the others
-  Clients clients(9, settings, node.services);
+  Clients clients(settings, node.services);
   const auto answer = [&](const std::string& address, const std::string& commands) {
     FakeStream stream;
     clients.accept(Instant(), address, stream, "app")->received(Instant(), commands);
@@ -107,7 +109,7 @@ TEST(Clients, SilentOnes_AreClosedAfterTheirTime) {
   settings.password = "secret";
   settings.idle_time_max = std::chrono::minutes(10);
   frontend::FakeNode node;
-  Clients clients(9, settings, node.services);
+  Clients clients(settings, node.services);
   std::array<FakeStream, 2> streams;
   clients.accept(Instant(), "a:1", streams[0]);
   clients.accept(Instant(), "a:2", streams[1])->received(Instant(), "AUTH secret\r\n");
@@ -125,6 +127,7 @@ TEST(Clients, SilentOnes_AreClosedAfterTheirTime) {
 class ConnectedClients : public testing::Test {
  protected:
   ConnectedClients() {
+    node_.options = &settings_;
     for (std::size_t i = 0; i < streams_.size(); ++i) {
       ends_[i] = clients_.accept(Instant(), "a:1", streams_[i]);
       node_.connected.insert(i + 1);
@@ -146,7 +149,7 @@ class ConnectedClients : public testing::Test {
 
   frontend::Settings settings_;
   frontend::FakeNode node_;
-  Clients clients_{10, settings_, node_.services};
+  Clients clients_{settings_, node_.services};
   std::array<FakeStream, 3> streams_;
   std::array<Client*, 3> ends_;
   const std::string invalidated_ = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n";

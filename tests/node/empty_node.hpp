@@ -66,7 +66,7 @@ struct EmptyNode {
   Context context{options, start, environment};
   frontend::Settings settings;
   frontend::FakeNode fake;
-  Clients clients{9, settings, fake.services};
+  Clients clients{settings, fake.services};
 };
 
 }  // namespace holdfast::node

@@ -68,7 +68,7 @@ class LongPipeline : public testing::Test, private ClientStream {
   std::string value_ = std::string(4000, 'v');
   frontend::Settings settings_;
   frontend::FakeNode node_;
-  Clients clients_{10, settings_, node_.services};
+  Clients clients_{settings_, node_.services};
   Client* client_ = nullptr;
   Instant now_;
   std::string received_;
@@ -87,7 +87,7 @@ TEST_F(LongPipeline, LargeReplies_TheRequestsWaitAndAllAreAnswered) {
 }
 
 TEST_F(LongPipeline, SmallReplies_MoreRequestsThanTheLimitAreExecutedAsTheyArrive) {
-  node_.shared.statistics.tunables.maxmemory_clients = 15'000'000;
+  settings_.maxmemory_clients = 15'000'000;
   value_.resize(200);
   connect();
   ASSERT_TRUE(write_all(repeated(get_, 20'000)));
@@ -95,7 +95,7 @@ TEST_F(LongPipeline, SmallReplies_MoreRequestsThanTheLimitAreExecutedAsTheyArriv
 }
 
 TEST_F(LongPipeline, BeyondTheLimit_IsClosedAndReported) {
-  node_.shared.statistics.tunables.maxmemory_clients = 15'000'000;
+  settings_.maxmemory_clients = 15'000'000;
   connect();
   EXPECT_FALSE(write_all(repeated(get_, 20'000)));
   EXPECT_FALSE(is_open_);

@@ -1,9 +1,12 @@
 #include "cli/settings/arguments.hpp"
 
 #include <CLI/App.hpp>
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <utility>
+
+#include "cli/settings/secrets.hpp"
 
 namespace holdfast::cli {
 
@@ -52,8 +55,9 @@ std::string explain_extras(const CLI::App& app) {
   }
   for (const CLI::App* known : command->get_subcommands({})) names.push_back(known->get_name());
   if (!names.empty()) return "there is no command " + shown(first) + suggest(first, names, "");
-  const CLI::Option* password = command->get_option_no_throw("--password");
-  const bool may_be_secret = password != nullptr && password->count() > 0;
+  const bool may_be_secret = std::ranges::any_of(command->parse_order(), [](const auto* option) {
+    return !option->get_lnames().empty() && is_secret_flag("--" + option->get_lnames().front());
+  });
   return (may_be_secret ? "an argument" : "the argument " + shown(first)) +
          " is not expected; a value with blanks needs quotes, and a list needs commas without "
          "blanks";

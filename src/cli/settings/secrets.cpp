@@ -1,8 +1,10 @@
 #include "cli/settings/secrets.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "base/text_file.hpp"
+#include "config/setting.hpp"
 
 namespace holdfast::cli {
 
@@ -43,8 +45,6 @@ std::string_view oddity_of(std::string_view secret, SecretKind kind) {
   return std::ranges::any_of(secret, is_control) ? "contains an invisible control character" : "";
 }
 
-}  // namespace
-
 std::string read_secret_file(const std::string& path) {
   auto secret = read_small_file(path);
   if (!secret) {
@@ -58,11 +58,33 @@ std::string read_secret_file(const std::string& path) {
   return *secret;
 }
 
+}  // namespace
+
+const std::string& SecretFile::read(const std::string& path, Remarks& remarks) {
+  const bool was_read = !secret_.empty() && path == path_;
+  std::error_code unknown;
+  if (was_read && std::filesystem::is_other(path, unknown)) return secret_;
+  try {
+    secret_ = read_secret_file(path);
+    path_ = path;
+  } catch (const BadValue& error) {
+    if (!was_read) throw;
+    remarks.push_back(std::string(error.what()) + "; the secret stays as it is");
+  }
+  return secret_;
+}
+
 void examine_secret(std::string_view secret, SecretKind kind, Remarks& remarks) {
   const std::string_view oddity = oddity_of(secret, kind);
   if (oddity.empty()) return;
   remarks.push_back("the secret " + std::string(oddity) +
                     ". All of its bytes count, so whoever lacks one of them is refused");
+}
+
+bool is_secret_flag(std::string_view flag) {
+  if (!flag.starts_with("--")) return false;
+  const config::Setting* row = config::find_setting(flag.substr(2));
+  return row != nullptr && row->secret != config::Secret::kNo;
 }
 
 void hide_passwords(int argc, char** argv) {
@@ -73,9 +95,9 @@ void hide_passwords(int argc, char** argv) {
     };
     const std::size_t scheme = arg.find("://");
     const std::size_t at = arg.rfind('@');
-    if (std::string_view(argv[i - 1]) == "--password") {
+    if (is_secret_flag(argv[i - 1])) {
       hide(0, arg.size());
-    } else if (arg.starts_with("--password=")) {
+    } else if (arg.contains('=') && is_secret_flag(arg.substr(0, arg.find('=')))) {
       hide(arg.find('=') + 1, arg.size());
     } else if (scheme < at && at != std::string_view::npos) {
       hide(scheme + 3, at);

@@ -11,13 +11,25 @@ namespace holdfast::cli {
 // People type a password. A key is only copied from machine to machine, so it may have any bytes.
 enum class SecretKind : std::uint8_t { kPassword, kKey };
 
-// Returns the bytes of a file without the line breaks at its end. Throws BadValue if the file can't
-// be read or is empty.
-std::string read_secret_file(const std::string& path);
+// A file with a secret, which each reload reads again.
+class SecretFile {
+ public:
+  // Returns the bytes of the file without the line breaks at its end. Throws BadValue if it can't
+  // be read or is empty. If the last call has read the same path, that secret stays instead: it may
+  // have come from a pipe, or from a file that was removed after the start.
+  const std::string& read(const std::string& path, Remarks& remarks);
+
+ private:
+  std::string path_;
+  std::string secret_;
+};
 
 // Adds a remark if the secret has bytes that an editor does not show. They are not removed, because
 // clients and other nodes may already use the secret with them.
 void examine_secret(std::string_view secret, SecretKind kind, Remarks& remarks);
+
+// Whether the value of this flag, such as "--password", is a secret.
+bool is_secret_flag(std::string_view flag);
 
 // Overwrites the passwords in the process's arguments, which ps shows to every user of the machine.
 void hide_passwords(int argc, char** argv);

@@ -3,6 +3,7 @@
 #include <CLI/App.hpp>
 #include <algorithm>
 #include <iostream>
+#include <ranges>
 #include <utility>
 
 #include "base/text_file.hpp"
@@ -56,9 +57,13 @@ CLI::Option* Settings::add_list(const std::string& name, const std::string& type
   return option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-void Settings::add_flag(const std::string& name, const std::string& help, bool& is_on) {
+void Settings::add_flag(const std::string& name, const std::string& help, Reader reader) {
   add_setting(name, command_.add_flag("--" + name)->description(with_variable(help, name)),
-              [&is_on](const Given& given, Remarks&) { is_on = read_switch(given.text); });
+              std::move(reader));
+}
+
+void Settings::add_flag(const std::string& name, const std::string& help, bool& is_on) {
+  add_flag(name, help, [&is_on](const Given& given, Remarks&) { is_on = read_switch(given.text); });
 }
 
 CLI::Option* Settings::add_text(const std::string& name, const std::string& help,
@@ -71,43 +76,6 @@ void Settings::add_path(const std::string& name, const std::string& type, const 
   add(name, type, help, [&path](const Given& given, Remarks& remarks) {
     path = read_path(given.text, given.file_folder, remarks);
   });
-}
-
-void Settings::add_size(const std::string& name, const std::string& help, std::uint64_t& bytes) {
-  add(name, "SIZE", help, [&bytes](const Given& given, Remarks& remarks) {
-    bytes = read_size(given.text, remarks);
-  })->default_str(size_as_text(bytes));
-}
-
-void Settings::add_time(const std::string& name, const std::string& help, Duration& time,
-                        BareTime bare) {
-  add(name, "TIME", help, [&time, bare](const Given& given, Remarks& remarks) {
-    time = read_time(given.text, bare, remarks);
-  })->default_str(time_as_text(time));
-}
-
-CLI::Option* Settings::add_number(const std::string& name, const std::string& help,
-                                  std::uint64_t max, std::function<void(std::uint64_t)> set,
-                                  std::uint64_t min) {
-  return add(name, "N", help,
-             [min, max, set = std::move(set)](const Given& given, Remarks& remarks) {
-               set(read_number(given.text, min, max, remarks));
-             });
-}
-
-CLI::Option* Settings::add_choice(const std::string& name, const std::string& help,
-                                  const std::vector<std::string>& choices,
-                                  std::function<void(const std::string&)> set) {
-  return add(name, CLI::detail::join(choices, "|"), help,
-             [choices, set = std::move(set)](const Given& given, Remarks&) {
-               set(read_choice(given.text, choices));
-             });
-}
-
-void Settings::add_either(const std::string& name, const std::string& help,
-                          const std::string& usual, const std::string& other, bool& is_other) {
-  const auto set = [other, &is_other](const std::string& word) { is_other = word == other; };
-  add_choice(name, help, {usual, other}, set)->default_str(usual);
 }
 
 void Settings::add_secret(const std::string& name, SecretKind kind, const std::string& help,
@@ -129,10 +97,12 @@ void Settings::add_secret(const std::string& name, SecretKind kind, const std::s
     add(name, "TEXT", help, plain);
   }
   settings_.back().is_secret = true;
-  add(name + "-file", "FILE", file_help, [&secret, kind](const Given& given, Remarks& remarks) {
-    secret = read_secret_file(read_path(given.text, given.file_folder, remarks));
-    examine_secret(secret, kind, remarks);
-  });
+  add(name + "-file", "FILE", file_help,
+      [this, &secret, kind, last = SecretFile()](const Given& given, Remarks& remarks) mutable {
+        files_.push_back(read_path(given.text, given.file_folder, remarks));
+        secret = last.read(files_.back(), remarks);
+        examine_secret(secret, kind, remarks);
+      });
   Setting& file = settings_.back();
   file.stands_for = name;
   if (!help.empty()) return;
@@ -140,30 +110,49 @@ void Settings::add_secret(const std::string& name, SecretKind kind, const std::s
                            variable_of(name));
 }
 
-void Settings::add_config(const std::string& help, std::string& path) {
-  config_path_ = &path;
-  add_path("config", "FILE", help, path);
+void Settings::add_key(const std::string& name, Reader reader) {
+  add_setting(name, nullptr, std::move(reader)).is_only_in_file = true;
+}
+
+void Settings::add_other_name(const std::string& name, const std::string& other) {
+  Setting& setting = *find(name);
+  setting.other_name = other;
+  if (setting.option == nullptr) return;
+  setting.other_option = command_.add_option("--" + other, CLI::callback_t(), "")->group("");
+  setting.other_option->excludes(setting.option);
+  // CLI11 would name the hidden flag in the help of the other one.
+  setting.option->remove_excludes(setting.other_option);
+}
+
+void Settings::begin_group(const std::string& heading) {
+  command_.option_defaults()->group(heading);
 }
 
 void Settings::collect() {
+  notes_.clear();
+  files_.clear();
   const auto variables = setting_variables();
   for (Setting& setting : settings_) {
-    if (setting.option != nullptr && setting.option->count() > 0) {
-      const auto& texts = setting.option->results();
+    setting.given.clear();
+    for (const CLI::Option* option : {setting.option, setting.other_option}) {
+      if (option == nullptr || option->count() == 0) continue;
+      const auto& texts = option->results();
       setting.given[Source::kFlag] = {setting.is_list ? CLI::detail::join(texts) : texts.back(),
-                                      Source::kFlag, "--" + setting.name};
+                                      Source::kFlag, "--" + option->get_lnames().front()};
     }
-    if (const auto variable = variables.find(setting.name); variable != variables.end()) {
-      const std::string& text = variable->second;
-      setting.given[Source::kVariable] = {
-          setting.is_secret ? text : std::string(without_wrapping(text)), Source::kVariable,
-          variable_of(setting.name)};
-    }
+    const auto variable = variables.find(setting.name);
+    if (variable == variables.end() || setting.is_only_in_file) continue;
+    const std::string& text = variable->second;
+    setting.given[Source::kVariable] = {
+        setting.is_secret ? text : std::string(without_wrapping(text)), Source::kVariable,
+        variable_of(setting.name)};
   }
-  if (const auto [setting, given] = winner("config"); setting != nullptr) {
-    read_one(*setting, *given);
-    collect_file(*config_path_);
-  }
+  const Given* config = winner("config").second;
+  if (config == nullptr) return;
+  read("config");  // throws if the path is not valid
+  notes_.clear();  // read() repeats the remarks
+  Remarks unused;
+  collect_file(read_path(config->text, {}, unused));
 }
 
 void Settings::collect_file(const std::string& path) {
@@ -177,12 +166,18 @@ void Settings::collect_file(const std::string& path) {
         continue;
       }
       const std::string place = path + ":" + std::to_string(entry.line) + ": " + entry.name;
-      find(entry.name)->given[Source::kFile] = {entry.text, Source::kFile, place, entry.form,
-                                                folder};
+      const auto [stored, is_new] =
+          find(entry.name)
+              ->given.try_emplace(Source::kFile,
+                                  Given{entry.text, Source::kFile, place, entry.form, folder});
+      if (!is_new) {
+        throw BadValue(place + " is another name of " + stored->second.place + "; remove one");
+      }
     }
   } catch (const BadValue& error) {
     throw CLI::ValidationError(error.what());
   }
+  files_.push_back(path);
   notes_.push_back({false, "settings are read from " + path});
 }
 
@@ -204,20 +199,14 @@ void Settings::read() {
         continue;
       }
       if (source == Source::kVariable) variables.push_back(given.place);
-      if (setting.name != "config") read_one(setting, given);
+      read_one(setting, given);
     }
   }
   if (variables.empty()) return;
   notes_.push_back({false, "settings are read from " + CLI::detail::join(variables, ", ")});
 }
 
-void Settings::collect_file_again() {
-  notes_.clear();
-  for (Setting& setting : settings_) setting.given.erase(Source::kFile);
-  collect_file(*config_path_);
-}
-
-void Settings::read_again(const std::string& name) {
+void Settings::read(const std::string& name) {
   if (const auto [setting, given] = winner(name); setting != nullptr) read_one(*setting, *given);
 }
 
@@ -225,9 +214,26 @@ std::map<std::string, std::string> Settings::texts() const {
   std::map<std::string, std::string> texts;
   for (const Setting& setting : settings_) {
     const auto [source, given] = winner(setting.stands_for);
-    if (source == &setting) texts[setting.name] = given->text;
+    if (source == &setting) texts[setting.stands_for] = given->text;
   }
   return texts;
+}
+
+std::vector<Given> Settings::all_given(const std::string& name) const {
+  const Setting* setting = winner(name).first;
+  if (setting == nullptr) return {};
+  const auto given = std::views::values(setting->given);
+  return {given.begin(), given.end()};
+}
+
+std::vector<std::string> Settings::ignored_in_file() const {
+  std::vector<std::string> names;
+  for (const Setting& setting : settings_) {
+    if (setting.given.contains(Source::kFile) && source_of(setting.stands_for) != Source::kFile) {
+      names.push_back(setting.name);
+    }
+  }
+  return names;
 }
 
 void Settings::read_one(const Setting& setting, const Given& given) {
@@ -248,7 +254,9 @@ void Settings::read_one(const Setting& setting, const Given& given) {
 }
 
 Settings::Setting* Settings::find(const std::string& name) {
-  const auto setting = std::ranges::find(settings_, name, &Setting::name);
+  const auto setting = std::ranges::find_if(settings_, [&](const Setting& known) {
+    return known.name == name || known.other_name == name;
+  });
   return setting == settings_.end() ? nullptr : &*setting;
 }
 
@@ -268,7 +276,10 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
 std::vector<std::string> Settings::file_names() const {
   std::vector<std::string> names;
   for (const Setting& setting : settings_) {
-    if (setting.option != nullptr && setting.name != "config") names.push_back(setting.name);
+    if ((setting.option == nullptr && !setting.is_only_in_file) || setting.name == "config")
+      continue;
+    names.push_back(setting.name);
+    if (!setting.other_name.empty()) names.push_back(setting.other_name);
   }
   return names;
 }
@@ -286,10 +297,12 @@ Source Settings::source_of(const std::string& name) const {
 
 void Settings::note_misspelled_variables() {
   std::vector<std::string> names;
-  names.reserve(settings_.size());
-  for (const Setting& setting : settings_) names.push_back(setting.name);
+  for (const Setting& setting : settings_) {
+    if (!setting.is_only_in_file) names.push_back(setting.name);
+  }
   for (const auto& [name, value] : setting_variables()) {
-    const auto meant = find(name) == nullptr ? probably_meant(name, names) : std::nullopt;
+    const bool is_known = std::ranges::find(names, name) != names.end();
+    const auto meant = is_known ? std::nullopt : probably_meant(name, names);
     if (!meant) continue;
     notes_.push_back({true, variable_of(name) + " is ignored: there is no such setting; did you " +
                                 "mean " + variable_of(*meant) + "?"});

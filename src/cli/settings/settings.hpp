@@ -41,42 +41,42 @@ class Settings {
   // between them.
   CLI::Option* add_list(const std::string& name, const std::string& type, const std::string& help,
                         Reader reader);
+  void add_flag(const std::string& name, const std::string& help, Reader reader);
   void add_flag(const std::string& name, const std::string& help, bool& is_on);
   CLI::Option* add_text(const std::string& name, const std::string& help, std::string& text);
   void add_path(const std::string& name, const std::string& type, const std::string& help,
                 std::string& path);
-  void add_size(const std::string& name, const std::string& help, std::uint64_t& bytes);
-  void add_time(const std::string& name, const std::string& help, Duration& time,
-                BareTime bare = BareTime::kRefused);
-  CLI::Option* add_number(const std::string& name, const std::string& help, std::uint64_t max,
-                          std::function<void(std::uint64_t)> set, std::uint64_t min = 1);
-  CLI::Option* add_choice(const std::string& name, const std::string& help,
-                          const std::vector<std::string>& choices,
-                          std::function<void(const std::string&)> set);
-  // A choice between two words, of which `usual` is the default.
-  void add_either(const std::string& name, const std::string& help, const std::string& usual,
-                  const std::string& other, bool& is_other);
   // Adds two ways to give one secret: NAME and NAME-file. If one source has both, the file counts.
   // If `help` is empty, NAME is only a variable.
   void add_secret(const std::string& name, SecretKind kind, const std::string& help,
                   const std::string& file_help, std::string& secret);
-  // Adds --config, which names the configuration file.
-  void add_config(const std::string& help, std::string& path);
+  // Adds a setting that only the file can have.
+  void add_key(const std::string& name, Reader reader);
+  // Gives a setting a second flag and key, which --help does not show, but no second variable.
+  void add_other_name(const std::string& name, const std::string& other);
+  // The settings that are added next stand below this heading in --help.
+  void begin_group(const std::string& heading);
 
-  // Finds the text of each setting. REQUIRES: the command line is parsed.
+  // Finds the text of each setting, also in the file that the setting `config` names, if there is
+  // one. Each call begins afresh. REQUIRES: the command line is parsed.
   void collect();
+  // Finds the texts in this file alone.
+  void collect_file(const std::string& path);
   // Lets a setting come from the file or its default instead of its variable, and notes the reason.
   void ignore_variable(const std::string& name, const std::string& reason);
   // Passes each text to its reader. REQUIRES: collect() was called.
   void read();
+  // Passes the text that counts for one setting to its reader, if there is one.
+  void read(const std::string& name);
 
-  // Reads the configuration file again, but passes nothing to the readers.
-  void collect_file_again();
-  // Passes the text that counts for this setting to its reader, if there is one.
-  void read_again(const std::string& name);
   // The text that counts for each setting that is given.
   std::map<std::string, std::string> texts() const;
-
+  // The texts of all sources that have a setting. The one that counts comes last.
+  std::vector<Given> all_given(const std::string& name) const;
+  // The keys of the file over which a flag or a variable takes precedence.
+  std::vector<std::string> ignored_in_file() const;
+  // The configuration file and the files of secrets that were read.
+  const std::vector<std::string>& files() const { return files_; }
   // Whether this source has the setting, even if another one takes precedence.
   bool is_given(const std::string& name, Source source) const;
   // The source that counts. For a secret, `name` stands for both of its forms.
@@ -93,10 +93,13 @@ class Settings {
  private:
   struct Setting {
     std::string name;
-    CLI::Option* option = nullptr;  // null: it is only a variable
+    CLI::Option* option = nullptr;  // null: it is only a variable, or only a key of the file
     Reader reader;
     bool is_list = false;
     bool is_secret = false;
+    bool is_only_in_file = false;
+    std::string other_name = {};
+    CLI::Option* other_option = nullptr;
     std::string stands_for;              // the name of the setting whose value it gives
     std::map<Source, Given> given = {};  // by each source that has it
   };
@@ -106,12 +109,11 @@ class Settings {
   // The setting and the text that count for `name`. Both are null if nothing is given.
   std::pair<const Setting*, const Given*> winner(const std::string& name) const;
   std::vector<std::string> file_names() const;
-  void collect_file(const std::string& path);
   void read_one(const Setting& setting, const Given& given);
 
   CLI::App& command_;
   std::vector<Setting> settings_;
-  std::string* config_path_ = nullptr;
+  std::vector<std::string> files_;
   std::vector<Note> notes_;
 };
 

@@ -86,7 +86,7 @@ std::string read_path(const std::string& text, const fs::path& file_folder, Rema
       fs::equivalent(file_folder, ".", error)) {
     return text;
   }
-  const bool is_beside = !fs::exists(text, error) && holds_data(file_folder / text);
+  const bool is_beside = !holds_data(text) && holds_data(file_folder / text);
   const std::string path = is_beside ? in_full(file_folder / text) : text;
   remarks.push_back("this relative path is read from " +
                     (is_beside ? "the folder of the file, " + in_full(file_folder)

@@ -22,7 +22,7 @@ Reply wrong_password(LocalCall& call, std::string_view user) {
                           .user = std::string(user.substr(0, 128)),
                           .client = describe(call.client, call.load, call.now),
                           .at = call.now},
-                         statistics.tunables.acllog_length_max);
+                         call.settings.acllog_length_max);
   if (++call.client.wrong_passwords >= call.settings.wrong_passwords_max) {
     call.client.closing = true;
   }

@@ -100,7 +100,7 @@ void clients(const Facts& facts, Section& section) {
 
 void memory(const Facts& facts, Section& section) {
   const std::uint64_t used = facts.call.services.process.used_memory();
-  const std::uint64_t bound = facts.call.services.shared.statistics.tunables.maxmemory;
+  const std::uint64_t bound = facts.call.settings.maxmemory;
   section.add("used_memory", used);
   section.add("used_memory_human", human(used));
   add_process_lines(facts, is_memory, section);

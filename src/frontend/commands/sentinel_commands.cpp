@@ -42,7 +42,7 @@ Fields sentinel_entry(const LocalCall& call, const std::string& name, const Addr
   fields.add("last-ok-ping-reply", std::to_string(silence));
   fields.add("last-ping-reply", std::to_string(silence));
   fields.add("down-after-milliseconds",
-             std::to_string(call.settings.down_after / std::chrono::milliseconds(1)));
+             std::to_string(config::down_after(call.settings) / std::chrono::milliseconds(1)));
   return fields;
 }
 
@@ -62,7 +62,7 @@ Reply master_entry(const LocalCall& call, const SentinelView& view) {
   fields.add("num-other-sentinels", std::to_string(view.other_sentinels().size()));
   fields.add("quorum", std::to_string(view.quorum));
   fields.add("failover-timeout",
-             std::to_string(call.settings.down_after / std::chrono::milliseconds(1)));
+             std::to_string(config::down_after(call.settings) / std::chrono::milliseconds(1)));
   fields.add("parallel-syncs", std::to_string(view.replicas().size()));
   return fields.take();
 }

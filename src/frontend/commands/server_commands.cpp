@@ -5,7 +5,7 @@ namespace holdfast::frontend {
 namespace {
 
 std::optional<Reply> refuse_debug(const LocalCall& call) {
-  if (call.settings.enable_debug) return std::nullopt;
+  if (call.settings.enable_debug_command) return std::nullopt;
   return Reply::error("ERR DEBUG command not allowed on this server");
 }
 
@@ -87,7 +87,7 @@ Reply do_memory_stats(LocalCall& call) {
 }
 
 Reply do_memory_doctor(LocalCall& call) {
-  const std::uint64_t bound = call.services.shared.statistics.tunables.maxmemory;
+  const std::uint64_t bound = call.settings.maxmemory;
   const std::uint64_t used = call.services.process.used_memory();
   if (bound != 0 && used > bound) {
     return Reply::verbatim(

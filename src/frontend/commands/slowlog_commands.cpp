@@ -126,8 +126,7 @@ Reply do_latency_histogram(LocalCall& call) {
 }
 
 Reply do_latency_doctor(LocalCall& call) {
-  const Statistics& statistics = call.services.shared.statistics;
-  if (statistics.tunables.latency_threshold_ms == 0) {
+  if (call.settings.latency_threshold_ms == 0) {
     return Reply::verbatim(
         "Latency monitoring is off. CONFIG SET latency-monitor-threshold <milliseconds> turns it "
         "on.\n");

@@ -83,17 +83,19 @@ std::uint64_t Statistics::errors_total() const {
   return total;
 }
 
-void Statistics::record_latency(std::uint64_t unix_seconds, const TimeSpent& spent) {
-  record_spike("command", unix_seconds, spent.total);
-  record_spike("waiting", unix_seconds, spent.waiting);
-  record_spike("disk", unix_seconds, spent.disk);
-  record_spike("quorum", unix_seconds, spent.quorum);
-  record_spike("apply", unix_seconds, spent.applying);
+void Statistics::record_latency(std::uint64_t unix_seconds, const TimeSpent& spent,
+                                std::uint64_t threshold_ms) {
+  for (const auto& [name, time] : {std::pair{"command", spent.total},
+                                   {"waiting", spent.waiting},
+                                   {"disk", spent.disk},
+                                   {"quorum", spent.quorum},
+                                   {"apply", spent.applying}}) {
+    const auto ms = static_cast<std::uint64_t>(std::max<Duration::rep>(time.count(), 0)) / 1000;
+    if (threshold_ms != 0 && ms >= threshold_ms) record_spike(name, unix_seconds, ms);
+  }
 }
 
-void Statistics::record_spike(const char* name, std::uint64_t unix_seconds, Duration time) {
-  const auto ms = static_cast<std::uint64_t>(std::max<Duration::rep>(time.count(), 0)) / 1000;
-  if (tunables.latency_threshold_ms == 0 || ms < tunables.latency_threshold_ms) return;
+void Statistics::record_spike(const char* name, std::uint64_t unix_seconds, std::uint64_t ms) {
   Event& event = latency_[name];
   event.milliseconds_max = std::max(event.milliseconds_max, ms);
   if (!event.history.empty() && event.history.back().unix_seconds == unix_seconds) {

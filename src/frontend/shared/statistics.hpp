@@ -15,40 +15,6 @@
 
 namespace holdfast::frontend {
 
-// Limits for what a client has not read yet, as in Redis's client-output-buffer-limit. Zero: none.
-struct OutputLimit {
-  std::uint64_t bytes_max = 0;   // above this, the client is disconnected
-  std::uint64_t bytes_slow = 0;  // also above this, if it lasts for `slow_seconds`
-  std::uint64_t slow_seconds = 0;
-};
-
-// Settings that CONFIG SET may change while the node runs.
-struct Tunables {
-  std::uint64_t maxmemory = 0;           // bytes; zero: no limit
-  std::int64_t slower_than_us = 10'000;  // requests this slow go to the slow log; negative: none
-  std::uint64_t slowlog_length_max = 128;
-  std::uint64_t acllog_length_max = 128;
-  std::uint64_t latency_threshold_ms = 0;       // LATENCY records phases this slow; zero: none
-  std::uint64_t tracking_keys_max = 1'000'000;  // see Tracking; zero: no limit
-
-  // The memory that all clients together may take, in bytes; zero: no limit. -5 is 5 % of
-  // `maxmemory`.
-  std::int64_t maxmemory_clients = 1 << 30;
-  std::uint64_t client_bytes_max() const {
-    if (maxmemory_clients >= 0) return static_cast<std::uint64_t>(maxmemory_clients);
-    return maxmemory / 100 * static_cast<std::uint64_t>(-maxmemory_clients);
-  }
-  // A subscriber gets messages however fast it reads them. Others get replies to their requests
-  // only.
-  OutputLimit normal_output;
-  OutputLimit subscriber_output{32 << 20, 8 << 20, 60};
-  OutputLimit replica_output{256 << 20, 64 << 20, 60};  // has no effect: replicas are no clients
-
-  // The values that CONFIG SET gave to options without an effect, by their names. See
-  // IgnoredOption in config_commands.cpp.
-  std::map<std::string_view, std::string> ignored;
-};
-
 // Counts events per second.
 class PerSecond {
  public:
@@ -104,8 +70,9 @@ class Statistics {
   }
   void received(Instant now, std::size_t bytes);
   void sent(Instant now, std::size_t bytes);
-  // Records the phases of a request that took at least `tunables.latency_threshold_ms`.
-  void record_latency(std::uint64_t unix_seconds, const TimeSpent& spent);
+  // Records the phases of a request that took at least `threshold_ms`. Zero records none.
+  void record_latency(std::uint64_t unix_seconds, const TimeSpent& spent,
+                      std::uint64_t threshold_ms);
   // `keys_expired` and `keys_evicted` count the keys that the node has removed since it started.
   void reset(std::uint64_t keys_expired, std::uint64_t keys_evicted);
 
@@ -126,7 +93,6 @@ class Statistics {
   std::uint64_t bytes_out() const { return bytes_out_; }
   std::map<std::string, Event, std::less<>>& latency() { return latency_; }
 
-  Tunables tunables;
   std::size_t clients = 0;   // open connections
   std::size_t monitors = 0;  // connections that sent MONITOR
   RequestTimes times;
@@ -136,7 +102,7 @@ class Statistics {
  private:
   void count_keys(const kv::Reply& reply);
   void count_error(const kv::Reply& reply);
-  void record_spike(const char* event, std::uint64_t unix_seconds, Duration time);
+  void record_spike(const char* event, std::uint64_t unix_seconds, std::uint64_t ms);
 
   std::map<std::string_view, CommandCounters> commands_;
   // The same by the address of the name, which is faster to find.

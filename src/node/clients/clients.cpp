@@ -188,7 +188,7 @@ void Client::abort() {
 Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
                         const std::optional<std::string>& certificate_name) {
   ++accepted_;
-  const bool is_local = Address::parse(address).value_or(Address{}).is_loopback();
+  const bool is_local = frontend::is_of_this_machine(address);
   auto client = std::make_unique<Client>(accepted_, std::move(address), settings_, services_,
                                          stream, *this, now);
   client->connection_.set_local_address(stream.local_address());
@@ -198,8 +198,8 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
     refuse(stream, kProtected);
     return nullptr;
   }
-  if (is_full(clients_max_) && !make_room()) {
-    if (!is_local || is_full(clients_max_ + kReservedPlaces)) {
+  if (is_full(settings_.max_clients) && !make_room()) {
+    if (!is_local || is_full(settings_.max_clients + kReservedPlaces)) {
       ++refused_;
       refuse(stream, resp::error_text(resp::ErrorCode::kTooManyClients));
       return nullptr;
@@ -237,7 +237,7 @@ void Clients::touch_stalled(Instant now) {
 
 // Closes the connections of the clients that take the most memory, until the limit is kept.
 void Clients::limit_memory() {
-  const std::uint64_t bytes_max = services_.shared.statistics.tunables.client_bytes_max();
+  const std::uint64_t bytes_max = settings_.client_bytes_max();
   while (bytes_max != 0 && memory_ > bytes_max) {
     Client* largest = nullptr;
     const auto size = [](const Client& client) {
@@ -453,7 +453,7 @@ void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
 
 void Clients::limit_tracked_keys(Instant now) {
   frontend::Tracking& tracking = services_.shared.tracking;
-  const std::uint64_t keys_max = services_.shared.statistics.tunables.tracking_keys_max;
+  const std::uint64_t keys_max = settings_.tracking_keys_max;
   while (keys_max != 0 && tracking.keys() > keys_max) {
     tell_readers(now, tracking.next_victim(), 0);
   }

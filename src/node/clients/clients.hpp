@@ -73,19 +73,16 @@ class Client {
 class Clients final : public frontend::ConnectedClients {
  public:
   // REQUIRES: the settings and the services outlive this object.
-  Clients(std::size_t clients_max, const frontend::Settings& settings,
-          frontend::NodeServices& services)
-      : clients_max_(clients_max), settings_(settings), services_(services) {}
+  Clients(const frontend::Settings& settings, frontend::NodeServices& services)
+      : settings_(settings), services_(services) {}
 
-  // If there are `clients_max` already, closes the oldest connection that has not authenticated. If
+  // If there are `max_clients` already, closes the oldest connection that has not authenticated. If
   // all have, or if Settings::protected_mode excludes the client, returns null: the client gets an
   // error, and its stream is closed. Some further places are kept for operators on this machine;
   // see Connection::serve_operator_only(). `certificate_name` is that of Connection::log_in().
   // REQUIRES: the stream lives until it is closed by either side.
   Client* accept(Instant now, std::string address, ClientStream& stream,
                  const std::optional<std::string>& certificate_name = {});
-  // Clients that are connected already may stay.
-  void set_clients_max(std::size_t clients_max) { clients_max_ = clients_max; }
   // Passes the reply to its client, if that is still connected.
   void complete(Instant now, replica::Completion&& completion);
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
@@ -137,7 +134,7 @@ class Clients final : public frontend::ConnectedClients {
   std::size_t kill(const frontend::ClientFilter& filter) override;
   bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) override;
 
-  // Connections since the start: all, and those that were refused because of `clients_max`.
+  // Connections since the start: all, and those that were refused because of `max_clients`.
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t refused() const { return refused_; }
 
@@ -163,7 +160,6 @@ class Clients final : public frontend::ConnectedClients {
   // Returns null if the client is not connected.
   Client* find_open(std::uint64_t id) const;
 
-  std::size_t clients_max_;
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
 

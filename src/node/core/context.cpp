@@ -13,7 +13,7 @@ namespace {
 // must fit into a message to a peer.
 std::size_t transaction_bytes_max(const Options& options) {
   constexpr std::size_t kEntryBytesMax = 768 << 20;
-  return std::max(options.value_bytes_max + options.value_bytes_max / 2,
+  return std::max(options.argument_bytes_max(),
                   std::min(options.replica.pending_bytes_max, kEntryBytesMax));
 }
 
@@ -65,24 +65,8 @@ std::map<NodeId, Address> first_nodes(const Options& options, const Start& start
 }
 
 frontend::Settings make_settings(const Options& options) {
-  frontend::Settings settings;
-  settings.node = options.id;
-  settings.password = options.password;
-  settings.protected_mode = options.protected_mode;
-  settings.idle_time_max = options.idle_time_max;
-  settings.is_standalone = options.is_standalone;
-  settings.announces_moves = options.announces_moves;
-  settings.has_replica_port = options.replica_listen.has_value();
-  settings.sentinel_name = options.sentinel_name;
-  settings.down_after = down_after(options);
-  settings.enable_debug = options.enable_debug_command;
-  settings.has_config_file = !options.config_file.empty();
-  settings.databases = options.databases;
-  settings.key_bytes_max = options.key_bytes_max;
-  settings.value_bytes_max = options.value_bytes_max;
-  settings.command_bytes_max = options.value_bytes_max + options.value_bytes_max / 2;
+  frontend::Settings settings(options);
   settings.transaction_bytes_max = transaction_bytes_max(options);
-  settings.pending_bytes_max = options.value_bytes_max;
   return settings;
 }
 

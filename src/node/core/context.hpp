@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "frontend/node_services.hpp"
+#include "frontend/settings.hpp"
 #include "node/core/environment.hpp"
 #include "node/core/exit.hpp"
 #include "node/core/options.hpp"

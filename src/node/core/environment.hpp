@@ -11,6 +11,7 @@
 
 #include "base/address.hpp"
 #include "base/time.hpp"
+#include "config/options.hpp"
 #include "health/metrics.hpp"
 #include "raft/effects.hpp"
 #include "replica/output.hpp"
@@ -85,6 +86,11 @@ class Environment {
   virtual void end_work() = 0;
 
   virtual void stop_accepting_clients() = 0;
+
+  // CONFIG SET wants these options. Returns why the machine can't follow them, if it can't.
+  virtual std::optional<std::string> prepare_for(const config::Options& /*wanted*/) { return {}; }
+  // The node's options have changed, by CONFIG SET or by a reload.
+  virtual void options_changed(const config::Options& /*before*/) {}
 
   // Memory that the process has allocated; compared with --maxmemory.
   virtual std::size_t allocated_bytes() const = 0;

@@ -4,22 +4,15 @@
 #include <set>
 
 #include "base/integer.hpp"
-#include "kv/core/call.hpp"
 
 namespace holdfast::node {
 
 namespace {
 
 constexpr std::size_t kNodesMax = 9;
-constexpr std::size_t kMinSegment = 1 << 20;
-constexpr std::size_t kMaxSegment = std::size_t{1} << 30;
-constexpr std::size_t kValueBytesLimit = 512 << 20;
-constexpr std::size_t kPendingBytesLimit = std::size_t{1} << 40;
+constexpr std::uint64_t kClientBytesMin = 1 << 20;
 constexpr std::size_t kHostBytesMax = 255;  // the longest host name (RFC 1035, 2.3.4)
 constexpr std::size_t kNameBytesMax = 100;
-constexpr Duration kElectionTimeoutLimit = std::chrono::minutes(1);
-constexpr Duration kRequestTimeoutLimit = std::chrono::hours(1);
-constexpr Duration kSilenceLimit = std::chrono::seconds(32'000);  // the kernel's, for keepalive
 
 std::string describe_cluster(const std::map<NodeId, Address>& cluster) {
   std::string text;
@@ -160,23 +153,6 @@ std::optional<std::string> check_hosts(const Options& options) {
 // The election timeout must be several heartbeats long, so that followers do not start an election
 // when one or two heartbeats are late.
 std::optional<std::string> check_times(const Options& options) {
-  const Duration longest =
-      std::max({options.replica.raft.heartbeat_interval, options.replica.raft.election_timeout_min,
-                options.replica.raft.election_timeout_max});
-  if (longest > kElectionTimeoutLimit) {
-    return "--heartbeat-interval, --election-timeout-min and --election-timeout-max can be at most "
-           "1m";
-  }
-  if (options.replica.request_timeout > kRequestTimeoutLimit) {
-    return "--request-timeout can be at most 1h";
-  }
-  if (options.idle_time_max < Duration() || options.idle_time_max > kSilenceLimit ||
-      options.keepalive_time < Duration() || options.keepalive_time > kSilenceLimit) {
-    return "--timeout and --tcp-keepalive can be at most 32000s";
-  }
-  if (options.replica.raft.heartbeat_interval < std::chrono::milliseconds(1)) {
-    return "--heartbeat-interval must be at least 1 ms";
-  }
   if (options.replica.raft.election_timeout_min < 3 * options.replica.raft.heartbeat_interval) {
     return "--election-timeout-min must be at least three times --heartbeat-interval";
   }
@@ -193,42 +169,22 @@ std::optional<std::string> check_times(const Options& options) {
 }
 
 std::optional<std::string> check_limits(const Options& options) {
-  if (options.key_bytes_max < 1 || options.key_bytes_max > options.value_bytes_max) {
+  if (options.key_bytes_max > options.value_bytes_max) {
     return "--max-key-bytes must be between 1 and --max-value-bytes";
   }
-  if (options.databases < 1 || options.databases > kv::kDatabasesMax) {
-    return "--databases must be between 1 and " + std::to_string(kv::kDatabasesMax);
+  if (options.replica.pending_bytes_max < 2 * options.value_bytes_max) {
+    return "--max-pending-bytes must be at least twice --max-value-bytes";
   }
-  if (options.value_bytes_max > kValueBytesLimit) {
-    return "--max-value-bytes can be at most 536870912 (512 MiB)";
+  const std::uint64_t client_bytes = options.client_bytes_max();
+  if (client_bytes != 0 && client_bytes < std::min(kClientBytesMin, 2 * options.value_bytes_max)) {
+    return "--maxmemory-clients must be 0, or at least 1mb";
   }
-  if (options.replica.pending_bytes_max < 2 * options.value_bytes_max ||
-      options.replica.pending_bytes_max > kPendingBytesLimit) {
-    return "--max-pending-bytes must be at least twice --max-value-bytes, and at most 1 TiB";
-  }
-  if (options.maxmemory_clients != 0 && (options.maxmemory_clients < 2 * options.value_bytes_max ||
-                                         options.maxmemory_clients > kPendingBytesLimit)) {
-    return "--maxmemory-clients must be 0, or at least twice --max-value-bytes, and at most 1 TiB";
-  }
-  if (options.segment_bytes < kMinSegment || options.segment_bytes > kMaxSegment) {
-    return "--segment-bytes must be between 1 MiB and 1 GiB";
-  }
-  if (options.replica.snapshot_log_bytes < kMinSegment) {
-    return "--snapshot-log-bytes must be at least 1 MiB, or the node would take snapshots all the "
-           "time";
-  }
-  if (options.replica.snapshot_bytes_per_second < kMinSegment) {
-    return "--snapshot-rate must be at least 1 MiB a second, or a node that lags may never catch "
-           "up";
-  }
-  if (options.max_clients < 1) return "--max-clients must be at least 1";
   return std::nullopt;
 }
 
 }  // namespace
 
 std::optional<std::string> check(const Options& options) {
-  if (!options.id) return "--id must be at least 1";
   if (options.data.empty())
     return "--data DIR is missing: name the folder for this node's log and snapshots";
   if (auto error = check_hosts(options)) return error;
@@ -245,18 +201,8 @@ std::optional<std::string> check(const Options& options) {
   return check_security(options);
 }
 
-PeerProof peer_proof(const Options& options) {
-  if (!options.cluster_secret.empty()) return PeerProof::kSecret;
-  if (!options.tls.authorities.empty()) return PeerProof::kCertificate;
-  return options.password.empty() ? PeerProof::kNone : PeerProof::kSecret;
-}
-
 const std::string& peer_secret(const Options& options) {
   return options.cluster_secret.empty() ? options.password : options.cluster_secret;
-}
-
-Duration down_after(const Options& options) {
-  return std::max<Duration>(std::chrono::seconds(2), 2 * options.replica.raft.election_timeout_max);
 }
 
 std::string certificate_name(NodeId node, const std::string& cluster_name) {

@@ -19,6 +19,8 @@ std::unexpected<StartError> refuse(const storage::StorageError& error) {
 
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
                    const storage::legacy::Report& report = {}) {
+  const auto released = storage::release_if_unused(disk, options.data, options.id);
+  if (!released) return refuse(released.error());
   auto folder = storage::DataFolder::open(disk, options.data, {new_directory, options.id}, report);
   if (!folder) return refuse(folder.error());
   const storage::WalOptions log{.identity = folder->identity(),
@@ -92,6 +94,16 @@ Result join(const Options& options, Recovered recovered, ClusterToJoin& cluster)
 
 }  // namespace
 
+std::optional<std::string> why_cluster_is_unknown(const Options& options) {
+  if (!options.join.empty() || !options.cluster.empty() || !options.id_is_given)
+    return std::nullopt;
+  return options.data + " has no data, so node " + std::to_string(options.id.value()) +
+         " does not know its cluster. If the data should be there, check that the right volume is "
+         "mounted. Otherwise say with --join which cluster this node joins, or with --cluster "
+         "which "
+         "nodes begin a new one.";
+}
+
 Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
                ClusterToJoin& cluster, const storage::legacy::Report& report) {
   Result opened = open_or_repair(disk, options, new_directory, report);
@@ -112,13 +124,7 @@ Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_di
   }
   const bool was_added = static_cast<bool>(restored.hard_state.votes_from.index);
   if (was_added) return opened;
-  if (options.cluster.empty() && options.id_is_given) {
-    return refuse(Exit::kFailed,
-                  options.data + " has no data, so node " + std::to_string(options.id.value()) +
-                      " does not know its cluster. If the data should be there, check that the "
-                      "right volume is mounted. Otherwise say with --join which cluster this node "
-                      "joins, or with --cluster which nodes begin a new one.");
-  }
+  if (auto unknown = why_cluster_is_unknown(options)) return refuse(Exit::kFailed, *unknown);
   opened->may_begin_cluster = !opened->folder.was_set_aside();
   return opened;
 }

@@ -39,6 +39,9 @@ class ClusterToJoin {
                                                           std::uint64_t directory) = 0;
 };
 
+// Returns why a node with these options can't start without data, or nullopt if it can.
+std::optional<std::string> why_cluster_is_unknown(const Options& options);
+
 // Opens the node's data folder, or creates it with the random id `new_directory`, and reads the
 // node's state. A node that joins a cluster is added to it before this function returns. With
 // --repair, a damaged folder is moved aside first, and so is a restored backup if the node joins.

@@ -49,10 +49,24 @@ class LineFormat final : public spdlog::formatter {
   bool is_json_;
 };
 
-}  // namespace
-
 void set_log_format(const node::Options& options) {
   spdlog::set_formatter(std::make_unique<LineFormat>(options.id, options.logs_json));
+}
+
+void set_log_level(const node::Options& options) {
+  spdlog::set_level(spdlog::level::from_str(options.log_level));
+}
+
+}  // namespace
+
+void apply_log_settings(const node::Options& options) {
+  set_log_level(options);
+  set_log_format(options);
+}
+
+void follow_log_settings(const node::Options& options, const node::Options& before) {
+  if (options.log_level != before.log_level) set_log_level(options);
+  if (options.logs_json != before.logs_json) set_log_format(options);
 }
 
 }  // namespace holdfast::server

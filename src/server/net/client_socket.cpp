@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/address.hpp"
+#include "server/net/unix_socket.hpp"
 
 namespace holdfast::server {
 
@@ -23,6 +24,7 @@ constexpr std::size_t kClientReadBytes = 64 << 10;
 constexpr std::size_t kEncryptedBytes = 64 << 10;
 
 std::string local_address_of(const tcp::socket& socket) {
+  if (auto path = unix_address(socket)) return std::move(*path);
   ErrorCode error;
   const auto endpoint = socket.local_endpoint(error);
   return error ? "" : Address{endpoint.address().to_string(), endpoint.port()}.to_string();

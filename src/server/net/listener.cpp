@@ -15,14 +15,20 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // with a margin.
 constexpr rlim_t kOtherFiles = 512;
 
+std::unexpected<std::string> listening_failed(const Address& address, const std::string& flag,
+                                              const std::string& why) {
+  return std::unexpected("can't listen on " + address.to_string() + " (" + flag + "): " + why);
+}
+
+std::string reason_of(const ErrorCode& error) {
+  return error == asio::error::address_in_use ? kPortInUse : error.message();
+}
+
 }  // namespace
 
-std::expected<tcp::acceptor, std::string> listen_on(const asio::any_io_executor& executor,
-                                                    const Address& address,
-                                                    const std::string& flag) {
-  const auto failed = [&](const std::string& why) {
-    return std::unexpected("can't listen on " + address.to_string() + " (" + flag + "): " + why);
-  };
+std::expected<tcp::acceptor, std::string> bind_to(const asio::any_io_executor& executor,
+                                                  const Address& address, const std::string& flag) {
+  const auto failed = [&](const std::string& why) { return listening_failed(address, flag, why); };
   ErrorCode error;
   tcp::resolver resolver(executor);
   const auto endpoints =
@@ -33,11 +39,17 @@ std::expected<tcp::acceptor, std::string> listen_on(const asio::any_io_executor&
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
-  if (error == asio::error::address_in_use) {
-    return failed("another program uses this port; stop it or choose another port");
-  }
-  if (error) return failed(error.message());
+  if (error) return failed(reason_of(error));
+  return acceptor;
+}
+
+std::expected<tcp::acceptor, std::string> listen_on(const asio::any_io_executor& executor,
+                                                    const Address& address,
+                                                    const std::string& flag) {
+  auto acceptor = bind_to(executor, address, flag);
+  ErrorCode error;
+  if (acceptor) acceptor->listen(tcp::acceptor::max_listen_connections, error);
+  if (error) return listening_failed(address, flag, reason_of(error));
   return acceptor;
 }
 

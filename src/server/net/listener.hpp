@@ -9,8 +9,13 @@
 
 namespace holdfast::server {
 
-// Opens a listening socket. The error is one line for the operator, which names the command-line
-// option `flag`.
+inline constexpr const char* kPortInUse =
+    "another program uses this port; stop it or choose another port";
+
+// These open a socket that is only bound, and one that listens. The error is one line for the
+// operator, which names the command-line option `flag`.
+[[nodiscard]] std::expected<tcp::acceptor, std::string> bind_to(
+    const asio::any_io_executor& executor, const Address& address, const std::string& flag);
 [[nodiscard]] std::expected<tcp::acceptor, std::string> listen_on(
     const asio::any_io_executor& executor, const Address& address, const std::string& flag);
 

@@ -13,6 +13,7 @@
 #include "server/net/handshake.hpp"
 #include "server/net/listener.hpp"
 #include "server/net/refusal_log.hpp"
+#include "server/net/unix_socket.hpp"
 #include "tls/certificate_reloader.hpp"
 
 namespace holdfast::server {
@@ -59,6 +60,7 @@ spdlog::level::level_enum log_level_of(const tls::CertificateReloader::Notice& n
 }  // namespace
 
 std::string remote_address(const tcp::socket& socket) {
+  if (auto path = unix_address(socket)) return std::move(*path);
   ErrorCode error;
   const auto endpoint = socket.remote_endpoint(error);
   if (error) return "?:0";

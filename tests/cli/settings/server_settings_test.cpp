@@ -199,7 +199,7 @@ TEST_F(ServerSettingsTest, MistakeInTheFile_IsNamedWithItsLineAndWithoutTheSecre
         {"\npassword = \"\\hunter2\"", "single quotes"},
         {"\npassword = 'a' hunter2", "TOML"},
         {"\nhunter2", "no value"},
-        {"\nrequirepass = 'hunter2'", "did you mean 'password'"},
+        {"\npass = 'hunter2'", "did you mean 'password'"},
         {"\nmax_clients = 1", "did you mean 'max-clients'"},
         {"\n[server]", "no table [server]"},
         {"id = 1\nid = 2", "twice"},

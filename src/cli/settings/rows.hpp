@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string>
+
+#include "cli/settings/addresses.hpp"
+#include "cli/settings/settings.hpp"
+#include "config/setting.hpp"
+
+// Turns the rows of config::settings() into flags, variables and keys of the file.
+namespace holdfast::cli {
+
+// Adds all settings of a server. Their values go to `options`, and the logins in the URLs of --join
+// to `members`. REQUIRES: both outlive `settings`.
+void add_rows(Settings& settings, config::Options& options, ServerList& members);
+
+// These describe a row as people write its values. Each is empty if there is nothing to say.
+std::string form_of(const config::Setting& row);  // "SIZE" or "voter|learner"
+std::string default_of(const config::Setting& row, const config::Options& defaults);
+std::string range_of(const config::Setting& row);  // "from 1mb to 1gb"
+
+// The text of docs/settings.md.
+std::string settings_page();
+
+}  // namespace holdfast::cli

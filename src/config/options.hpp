@@ -1,0 +1,147 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/address.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "replica/types.hpp"
+#include "tls/context.hpp"
+
+namespace holdfast::config {
+
+inline constexpr std::int64_t kNodeIdMax = 65'535;
+
+// Limits for the replies that a client has not read yet. Zero means no limit.
+struct OutputLimit {
+  std::uint64_t bytes_max = 0;   // above this, the client is disconnected
+  std::uint64_t bytes_slow = 0;  // also above this, if it lasts for `slow_seconds`
+  std::uint64_t slow_seconds = 0;
+
+  bool operator==(const OutputLimit&) const = default;
+};
+
+struct OutputLimits {
+  OutputLimit normal;
+  OutputLimit replica;  // has no effect, because replicas are no clients
+  OutputLimit subscriber;
+
+  bool operator==(const OutputLimits&) const = default;
+};
+
+// The values of a server's settings. The rows in config/table.cpp say what each field means, and
+// give it its default.
+struct Options {
+  Options();
+
+  NodeId id;
+  bool id_is_given{};  // whether `id` comes from a setting and not from its default
+  std::string data;
+  std::string config_file;
+  Address listen;
+  Address peer_listen;
+  std::optional<Address> http_listen;
+  std::string unix_socket;
+  std::uint32_t unix_socket_mode{};
+  std::string unix_socket_group;
+  std::optional<Address> advertise;
+  std::optional<Address> advertise_peer;
+
+  // If `cluster` is empty, this node joins the cluster of `join`. If that is empty too, it begins a
+  // cluster of one, unless `id_is_given`.
+  std::map<NodeId, Address> cluster;
+  std::string cluster_name;
+  std::vector<Address> join;
+  bool join_as_learner{};
+  bool repair{};
+
+  std::string password;
+  std::string cluster_secret;
+  std::string other_cluster_secret;
+  std::string join_user;
+  std::string join_password;
+  tls::Files tls;
+  tls::Demand client_certificates{};
+  bool allow_plaintext{};
+  bool protected_mode{};
+
+  std::optional<Address> sentinel_listen;
+  std::optional<Address> advertise_sentinel;
+  std::string sentinel_name;
+  std::string sentinel_password;
+  std::optional<Address> replica_listen;
+  std::optional<Address> advertise_replica;
+  bool is_standalone{};
+  bool announces_moves{};
+
+  std::uint64_t max_clients{};
+  std::optional<std::uint64_t> io_threads;
+  Duration idle_time_max{};
+  Duration keepalive_time{};
+  OutputLimits output_limits;
+  std::uint64_t tracking_keys_max{};
+  std::uint32_t databases{};
+  std::uint64_t key_bytes_max{};
+  std::uint64_t value_bytes_max{};
+
+  std::uint64_t maxmemory{};
+  std::int64_t maxmemory_clients{};  // -5 is 5 % of `maxmemory`; see client_bytes_max()
+  std::uint64_t segment_bytes{};
+  std::uint64_t disk_reserve_bytes{};
+
+  // The values that this node wants its cluster to have, in the form that CONFIG GET shows. Those
+  // in force are part of the replicated state.
+  std::optional<std::string> caches;
+  std::optional<std::string> maxmemory_policy;
+  std::optional<std::string> key_events;
+  std::optional<std::string> work_ms_max;
+  std::optional<std::string> reply_bytes_max;
+  std::optional<std::string> script_bytes_max;
+
+  // Timeouts and limits for consensus, requests and snapshots. The node fills in the ids, the seeds
+  // and the values that follow from other settings.
+  replica::Config replica;
+
+  std::string log_level;
+  bool logs_json{};
+  std::int64_t slower_than_us{};
+  std::uint64_t slowlog_length_max{};
+  std::uint64_t latency_threshold_ms{};
+  std::uint64_t acllog_length_max{};
+  bool enable_fault_injection{};
+  bool enable_debug_command{};
+
+  std::map<std::string_view, std::string> without_effect;  // see Owner::kNobody
+  std::string build;                                       // the program's version and commit
+
+  // The limit for all arguments of one command together, and their overhead.
+  std::uint64_t argument_bytes_max() const { return value_bytes_max + value_bytes_max / 2; }
+  // The memory that all clients together may take. Zero means no limit.
+  std::uint64_t client_bytes_max() const {
+    if (maxmemory_clients >= 0) return static_cast<std::uint64_t>(maxmemory_clients);
+    return maxmemory / 100 * static_cast<std::uint64_t>(-maxmemory_clients);
+  }
+};
+
+// Changes some settings of a running node. It must touch no other field, because other threads read
+// those.
+using Change = std::function<void(Options&)>;
+
+// How the nodes of a cluster prove to each other that they belong to it.
+enum class PeerProof : std::uint8_t {
+  kNone,         // not at all
+  kSecret,       // they know the same secret
+  kCertificate,  // they have certificates with the names that node::certificate_name() returns
+};
+PeerProof peer_proof(const Options& options);
+
+// A member that is silent for this long counts as down.
+Duration down_after(const Options& options);
+
+}  // namespace holdfast::config

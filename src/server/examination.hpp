@@ -1,0 +1,30 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/core/exit.hpp"
+#include "node/core/options.hpp"
+
+// Finds out whether a server can start on this machine. Nothing here changes a file or accepts a
+// connection. REQUIRES: node::check() accepts the options.
+namespace holdfast::server {
+
+struct Remark {
+  std::string text;                     // one line for the operator
+  std::optional<node::Exit> exit = {};  // with which a start would end; nullopt: only a warning
+};
+
+// Examines the addresses, the certificates, the data folder and the memory. The node may be
+// running.
+std::vector<Remark> examine(const node::Options& options);
+
+// Returns why the first start of a node would fail, so that it leaves no data folder behind.
+// Returns nullopt if the folder was used before.
+std::optional<Remark> obstacle_to_first_start(const node::Options& options);
+
+// Whether a program listens at this address of this machine.
+bool is_in_use(const Address& address);
+
+}  // namespace holdfast::server

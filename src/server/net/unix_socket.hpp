@@ -1,0 +1,40 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <expected>
+#include <optional>
+#include <string>
+
+#include "config/options.hpp"
+#include "server/net/asio.hpp"
+
+namespace holdfast::server {
+
+// The file of --unixsocket, which is removed when this object is destroyed. Errors are one line for
+// the operator.
+class UnixSocket {
+ public:
+  UnixSocket() = default;
+  ~UnixSocket();
+  UnixSocket(const UnixSocket&) = delete;
+  UnixSocket& operator=(const UnixSocket&) = delete;
+
+  // Returns why open() would fail, and changes nothing. `may_be_in_use` accepts a socket at which a
+  // server listens.
+  static std::optional<std::string> objection(const config::Options& options, bool may_be_in_use);
+
+  // Replaces a socket that a killed server has left behind. The result has the type for TCP,
+  // because the server only accepts, reads and writes, which is the same for all stream sockets.
+  [[nodiscard]] std::expected<tcp::acceptor, std::string> open(
+      const asio::any_io_executor& executor, const config::Options& options);
+
+ private:
+  std::string path_;
+  ino_t inode_ = 0;
+};
+
+// Returns "/PATH:0", as Redis names both ends of such a connection, or nullopt for a TCP socket.
+std::optional<std::string> unix_address(const tcp::socket& socket);
+
+}  // namespace holdfast::server

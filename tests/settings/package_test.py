@@ -1,0 +1,83 @@
+"""dpkg runs the package's scripts in a temporary root. The packages have only the configuration file."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tomllib
+
+from nodes import ROOT, NodeTest
+
+RELEASED = pathlib.Path(__file__).with_name("holdfast-0.3.0.toml")
+
+
+class Package(NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.root = self.folder / "root"
+        self.installed = self.root / "etc/holdfast/holdfast.toml"
+        for folder in ("var/lib/dpkg", "var/lib/holdfast"):
+            (self.root / folder).mkdir(parents=True)
+        # The scripts find that the user exists, so they leave this machine's users alone.
+        (self.folder / "bin").mkdir()
+        (self.folder / "bin/getent").symlink_to(shutil.which("true"))
+
+    def dpkg(self, *arguments):
+        subprocess.run(["dpkg", f"--root={self.root}", f"--log={self.folder}/dpkg.log", "--force-not-root",
+                        "--force-script-chrootless", *arguments], check=True, stdin=subprocess.DEVNULL,
+                       stdout=subprocess.DEVNULL, env={"PATH": f"{self.folder}/bin:/usr/sbin:/sbin:{os.defpath}"})
+
+    def install(self, version, files):
+        tree = self.folder / version
+        for name, source in {"DEBIAN/control": self.write("control", (
+                f"Package: holdfast\nVersion: {version}\nArchitecture: all\nMaintainer: none\nDescription: a test\n")),
+                **files}.items():
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(source, tree / name)
+        (tree / "etc/holdfast").mkdir(parents=True, exist_ok=True)
+        for path in (tree / "DEBIAN", *tree.glob("DEBIAN/p*")):
+            path.chmod(0o755)
+        subprocess.run(["dpkg-deb", "-Znone", "--build", tree, f"{tree}.deb"], check=True, stdout=subprocess.DEVNULL)
+        self.dpkg("--install", f"{tree}.deb")
+
+    def install_release(self):
+        self.install("0.3.0", {"etc/holdfast/holdfast.toml": RELEASED,
+                               "DEBIAN/conffiles": self.write("conffiles", "/etc/holdfast/holdfast.toml\n")})
+
+    def install_present(self, version="9.0"):
+        self.install(version, {"usr/share/holdfast/holdfast.toml": ROOT / "packaging/holdfast.toml",
+                               **{f"DEBIAN/{path.name}": path for path in (ROOT / "packaging/deb").iterdir()}})
+
+    def settings_in_force(self):
+        """Starts a node with the installed file, at the test's own folder and ports."""
+        own = ("data", "listen", "peer-listen", "sentinel-listen", "http-listen")
+        self.configure({name: value for name, value in tomllib.loads(self.installed.read_text()).items()
+                        if name not in own})
+        self.start()
+        return self.connect().config_get("redis-mode", "cluster-enabled", "client-eviction")
+
+    def test_UpgradeOfTheUneditedRelease_ChangesNothing(self):
+        self.install_release()
+        self.install_present()
+        self.install_present("9.1")
+        self.assertEqual(self.installed.read_bytes(), RELEASED.read_bytes())
+        self.assertEqual(self.settings_in_force(), {"redis-mode": "cluster", "cluster-enabled": "yes"})
+        self.dpkg("--purge", "holdfast")
+        self.assertFalse(self.installed.parent.exists())
+
+    def test_FirstInstallation_IsStandaloneAndStaysSo(self):
+        self.install_present()
+        first = self.installed.read_bytes()
+        self.install_present("9.1")
+        self.dpkg("--remove", "holdfast")
+        self.install_present("9.2")
+        self.assertEqual(self.installed.read_bytes(), first)
+        self.assertEqual(self.settings_in_force(), {"redis-mode": "standalone", "cluster-enabled": "no"})
+        self.dpkg("--purge", "holdfast")
+        self.assertFalse(self.installed.parent.exists())
+
+    def test_FileThatWasThereBeforeTheFirstInstallation_Stays(self):
+        self.installed.parent.mkdir(parents=True)
+        self.installed.write_text("# of the operator\n")
+        self.install_present()
+        self.assertEqual(self.installed.read_text(), "# of the operator\n")
