@@ -134,7 +134,6 @@ void Node::process() {
   report(output);
   distribute(std::move(output));
   health_.end_turn(now);
-  cache_options_.end_turn(now);
   follow_presence(now);
   cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
@@ -169,7 +168,8 @@ void Node::follow_presence(Instant now) {
 // leader before that client can tell anybody to publish.
 void Node::tell_peers(Instant now) {
   if (node_.exit) return;
-  if (cross_node_.subscribers.end_turn(now)) {
+  cross_node_.subscribers.end_turn(now);
+  if (node_.own_writes.end_turn(now)) {
     note_memory();
     distribute(node_.replica.take_urgent(node_.now()));
   }
@@ -207,8 +207,7 @@ void Node::distribute(replica::Output output) {
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
-  cross_node_.subscribers.completed(output.completions);
-  cache_options_.completed(output.completions);
+  node_.own_writes.completed(output.completions);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
   node_.environment.end_work();

@@ -7,6 +7,7 @@
 #include "node/core/environment.hpp"
 #include "node/core/exit.hpp"
 #include "node/core/options.hpp"
+#include "node/core/own_writes.hpp"
 #include "node/core/peer_reports.hpp"
 #include "node/core/peers.hpp"
 #include "replica/replica.hpp"
@@ -65,6 +66,7 @@ struct Context {
   const Instant started;
   Peers peers;
   replica::Replica replica;
+  OwnWrites own_writes{*this};
   PeerReports reports;
   Payload facts;  // for this node's reports; see HealthCollector
   frontend::Link link = frontend::Link::kNoCluster;

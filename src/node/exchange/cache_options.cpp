@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "kv/core/cache_settings.hpp"
@@ -9,58 +10,43 @@
 
 namespace holdfast::node {
 
-namespace {
-
-constexpr std::uint64_t kCacheOptionsClient = UINT64_MAX - 1;  // no connection has this number
-constexpr Duration kCacheOptionsPause = std::chrono::seconds(1);
-
-}  // namespace
+// The first attempt is made at once, so that it comes before the writes of this node's clients.
+CacheOptions::CacheOptions(Context& node)
+    : node_(node),
+      topic_(node.own_writes.add({.needs = kv::feature::kCaches,
+                                  .write_missing = [this] { write_missing(); },
+                                  .begins_at_once = true})),
+      has_caches_(node.options.caches.has_value()),
+      has_policy_(node.options.maxmemory_policy.has_value()) {}
 
 // A line that is removed from the file ends its declaration, because evicting is the greater harm.
 void CacheOptions::options_changed(const Options& before) {
-  const bool changes_caches = node_.options.caches != before.caches;
-  const bool changes_policy = node_.options.maxmemory_policy != before.maxmemory_policy;
-  if (!changes_caches && !changes_policy) return;
-  has_caches_ |= changes_caches;
-  has_policy_ |= changes_policy;
-  is_under_way_ = false;
-  next_attempt_ = {};
+  has_caches_ |= node_.options.caches != before.caches;
+  has_policy_ |= node_.options.maxmemory_policy != before.maxmemory_policy;
+  write_missing();
 }
 
-// The first attempt is made at once, so that it comes before the writes of this node's clients.
-void CacheOptions::end_turn(Instant now) {
-  if ((!has_caches_ && !has_policy_) || is_under_way_ || now < next_attempt_) return;
-  const bool can_succeed =
-      kv::has(node_.rules(), kv::feature::kCaches) && node_.replica.is_current();
-  if (last_request_ > 0 && !can_succeed) return;
-  const std::string caches = node_.options.caches.value_or("");
-  const std::string policy =
-      node_.options.maxmemory_policy.value_or(std::string(kv::kMemoryPolicies[0]));
-  std::vector<std::string_view> words{kv::kConfigure};
-  const auto add = [&](std::string_view name, std::string_view value) {
-    words.insert(words.end(), {name, value});
+void CacheOptions::write_missing() {
+  const bool has_caches = std::exchange(has_caches_, false);
+  const bool has_policy = std::exchange(has_policy_, false);
+  if (!has_caches && !has_policy) return;
+  std::vector<std::string> words{std::string(kv::kConfigure)};
+  const auto add = [&](std::string_view name, const std::string& value) {
+    words.insert(words.end(), {std::string(name), value});
     node_.log(LogLevel::kInfo, "setting {} to '{}' for the whole cluster", name, value);
   };
-  if (has_caches_) add(kv::kCachesSetting, caches);
-  if (has_policy_) add(kv::kPolicySetting, policy);
-  node_.replica.submit_write(node_.submission_time(), {kCacheOptionsClient, ++last_request_},
-                             kv::parse_logged_call(words));
-  node_.has_work = is_under_way_ = true;
-  if (can_succeed) next_attempt_ = now + kCacheOptionsPause;
-}
-
-void CacheOptions::completed(std::span<const replica::Completion> completions) {
-  if (!is_under_way_) return;
-  for (const replica::Completion& done : completions) {
-    if (done.key != replica::RequestKey{kCacheOptionsClient, last_request_}) continue;
-    is_under_way_ = false;
-    if (const auto* error = std::get_if<kv::Reply::Error>(&done.reply.value)) {
-      node_.log(LogLevel::kInfo, "the caches are not declared yet, and will be later: {}",
-                error->text);
-    } else {
-      has_caches_ = has_policy_ = false;
-    }
-  }
+  if (has_caches) add(kv::kCachesSetting, node_.options.caches.value_or(""));
+  if (has_policy)
+    add(kv::kPolicySetting,
+        node_.options.maxmemory_policy.value_or(std::string(kv::kMemoryPolicies[0])));
+  node_.own_writes.submit(topic_, words, [this, has_caches, has_policy](const kv::Reply& reply) {
+    const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
+    if (error == nullptr) return;
+    node_.log(LogLevel::kInfo, "the caches are not declared yet, and will be later: {}",
+              error->text);
+    has_caches_ |= has_caches;
+    has_policy_ |= has_policy;
+  });
 }
 
 }  // namespace holdfast::node

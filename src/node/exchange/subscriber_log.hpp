@@ -1,6 +1,5 @@
 #pragma once
 
-#include <span>
 #include <string>
 #include <vector>
 
@@ -17,26 +16,21 @@ namespace holdfast::node {
 // failed write, a restart, and a leader that took this node for dead.
 class SubscriberLog {
  public:
-  SubscriberLog(Context& node, frontend::Subscriptions& own) : node_(node), own_(own) {}
+  SubscriberLog(Context& node, frontend::Subscriptions& own);
 
   // Submits the changes so far, so that a script that is submitted next counts them.
   void submit_changes();
-  // Returns true if it has submitted a write.
-  bool end_turn(Instant now);
+  void end_turn(Instant now);
   Instant next_deadline() const;
-  void completed(std::span<const replica::Completion> completions);
 
  private:
-  bool may_write() const;
-  void repair(Instant now);
+  void repair();
   void submit_counts(const frontend::Subscriptions::Changes& names);
-  void submit(NodeId node, const std::vector<std::string>& counts);
+  void submit(NodeId node, std::vector<std::string> counts);
 
   Context& node_;
   frontend::Subscriptions& own_;
-  std::size_t under_way_ = 0;
-  std::uint64_t last_request_ = 0;
-  Instant next_repair_;
+  OwnWrites::TopicId topic_;
   Instant paced_until_;  // when the writes so far would have been made at the lasting pace
 };
 

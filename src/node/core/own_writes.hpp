@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "kv/core/rules.hpp"
+#include "replica/types.hpp"
+
+namespace holdfast::node {
+
+struct Context;
+
+// The one queue for the writes that a node makes for itself, and for which no client waits. They
+// are applied in the order in which they are submitted.
+//
+// A write that fails is not repeated, because its content may be outdated by then. Instead, each
+// topic is asked again and again to write whatever the log still lacks.
+class OwnWrites {
+ public:
+  struct Topic {
+    kv::Feature needs;
+    // Calls submit() if the log lacks something. It is called in each turn in which this node is
+    // current, the feature is in force, and no write of the topic is under way. After a call that
+    // has submitted a write, it is not called for a second.
+    std::function<void()> write_missing;
+    bool begins_at_once = false;  // it is also called in the first turn, whatever the node's state
+  };
+  enum class TopicId : std::size_t {};
+  using Done = std::function<void(const kv::Reply&)>;
+
+  explicit OwnWrites(Context& node) : node_(node) {}
+
+  TopicId add(Topic topic);
+  // REQUIRES: the words are a command that writes, with a valid number of arguments.
+  void submit(TopicId topic, const std::vector<std::string>& words, Done done = {});
+  std::size_t under_way(TopicId topic) const;
+
+  // Returns true if a write was submitted since the last call.
+  bool end_turn(Instant now);
+  void completed(std::span<const replica::Completion> completions);
+
+ private:
+  struct TopicState {
+    Topic topic;
+    std::size_t under_way = 0;
+    Instant paused_until = {};
+  };
+  struct OpenWrite {
+    TopicId topic;
+    Done done;
+  };
+
+  Context& node_;
+  std::vector<TopicState> topics_;
+  std::map<std::uint64_t, OpenWrite> open_;  // by the number of the request
+  std::uint64_t last_request_ = 0;
+  bool has_submitted_ = false;
+};
+
+}  // namespace holdfast::node
