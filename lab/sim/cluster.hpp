@@ -84,6 +84,7 @@ class Cluster final : private Process::Surroundings,
   bool survives_loss_of(NodeId id) const;
   // Whether the cluster survives if this node is removed. If so, the removal is noted as planned.
   bool may_remove(NodeId id);
+  bool was_to_be_removed(NodeId id) const { return ever_leaving_.contains(id); }
   // Starts the node and crashes it at once. Power fails at the n-th disk operation, if the start
   // takes that many.
   void start_and_lose_power(NodeId id, std::uint64_t operation);
@@ -194,7 +195,8 @@ class Cluster final : private Process::Surroundings,
   };
   std::map<NodeId, DiskCopy> disk_copies_;
   std::function<void(NodeId)> on_must_join_ = [](NodeId) {};
-  std::set<NodeId> leaving_;     // nodes whose removal is planned
+  std::set<NodeId> leaving_;  // nodes whose removal is planned
+  std::set<NodeId> ever_leaving_;
   std::set<NodeId> recovering_;  // nodes that lost data and are not yet voters with all of it again
   std::vector<std::pair<NodeId, std::string>> stops_;
   std::uint64_t starts_ = 0;

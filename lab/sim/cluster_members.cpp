@@ -193,6 +193,7 @@ bool Cluster::may_remove(NodeId id) {
   leaving.insert(id);
   if (!survives(recovering_, leaving)) return false;
   leaving_ = std::move(leaving);
+  ever_leaving_.insert(id);
   return true;
 }
 

@@ -13,10 +13,6 @@ constexpr Duration kStopTimeMax = std::chrono::seconds(9);
 constexpr Duration kRestartPause = std::chrono::milliseconds(700);
 constexpr Duration kFlapMax = std::chrono::milliseconds(400);
 constexpr Duration kSlowest = std::chrono::milliseconds(1500);
-// The rules that the older version of Holdfast knows. It is one of the last two releases.
-std::uint32_t old_rules(const Plan& plan) {
-  return plan.seed % 3 == 0 ? kv::feature::kUndo.since : kv::feature::kCollections.since;
-}
 
 bool affects_link(FaultKind kind) {
   return kind == FaultKind::kOneWayCut || kind == FaultKind::kFlapping ||
@@ -52,10 +48,8 @@ Faults::Faults(Cluster& cluster, const Plan& plan, std::uint64_t clients, Counte
       plan_(plan),
       clients_(clients),
       counters_(counters),
-      members_(cluster, plan, counters) {
-  if (!plan.begins_old) return;
-  for (const NodeId node : cluster.nodes()) cluster.process(node).set_known_rules(old_rules(plan));
-}
+      members_(cluster, plan, counters),
+      upgrades_(cluster, plan) {}
 
 void Faults::schedule() {
   for (const Fault& fault : plan_.faults) {
@@ -172,7 +166,9 @@ void Faults::begin(const Fault& fault) {
     case FaultKind::kBitRot:
       return rot(node, rng);
     case FaultKind::kOtherVersion:
-      return change_version(node, rng);
+      return upgrades_.change_version(node, rng);
+    case FaultKind::kOldNodeLosesData:
+      return upgrades_.upgrade_all_but(node);
     case FaultKind::kStateDiffers:
       return dispute_state(node, fault.draw);
     case FaultKind::kLeadershipTransfer:
@@ -211,6 +207,11 @@ void Faults::end(const Fault& fault) {
     case FaultKind::kCrashLoop:
     case FaultKind::kOtherVersion:
       cluster_.start(node);
+      break;
+    case FaultKind::kOldNodeLosesData:
+      members_.lose_data(node);
+      cluster_.start(node);
+      if (fault.draw % 2 == 0) crash_leader_when_vote_is_lost(node);
       break;
     case FaultKind::kWrongDisk:
       if (cluster_.has_wrong_disk(node)) cluster_.lose_data(node);
@@ -417,12 +418,18 @@ void Faults::rot(NodeId node, Rng& rng) {
   cluster_.lose_data(node);
 }
 
-// An older version refuses to start once newer rules are in force. The node then stays down until
-// it is upgraded again.
-void Faults::change_version(NodeId node, Rng& rng) {
-  cluster_.crash(node, rng.chance(0.3));
-  Process& process = cluster_.process(node);
-  process.set_known_rules(process.known_rules() == kv::kRules ? old_rules(plan_) : kv::kRules);
+// The next leader must finish the joining of a node that has lost its data.
+void Faults::crash_leader_when_vote_is_lost(NodeId node) {
+  if (over_ || cluster_.has_data(node)) return;
+  const raft::Membership members = cluster_.membership();
+  if (members.members.empty() || members.is_voter(node)) {
+    return cluster_.events().after(std::chrono::milliseconds(2), kFault,
+                                   [this, node] { crash_leader_when_vote_is_lost(node); });
+  }
+  counters_.add("members: the leader dies while a node joins again");
+  const NodeId leader = cluster_.leader();
+  cluster_.crash(leader, false);
+  cluster_.start(leader);
 }
 
 // To this node it looks as if its memory was damaged: the other nodes had another state than this
@@ -441,6 +448,7 @@ void Faults::dispute_state(NodeId node, std::uint64_t digest) {
 
 void Faults::end_all() {
   over_ = true;
+  upgrades_.check_way_back();
   cluster_.heal();
   for (const NodeId a : cluster_.nodes()) {
     for (const NodeId b : cluster_.nodes()) {

@@ -4,6 +4,7 @@
 #include "sim/counters.hpp"
 #include "sim/member_faults.hpp"
 #include "sim/plan.hpp"
+#include "sim/upgrades.hpp"
 
 namespace holdfast::sim {
 
@@ -36,7 +37,7 @@ class Faults {
   void bridge(Rng& rng);
   void cut_clients(NodeId node);
   void rot(NodeId node, Rng& rng);
-  void change_version(NodeId node, Rng& rng);
+  void crash_leader_when_vote_is_lost(NodeId node);
   void dispute_state(NodeId node, std::uint64_t digest);
   NodeId node_of(const Fault& fault) const;
   NodeId victim_of(const Fault& fault) const;
@@ -48,6 +49,7 @@ class Faults {
   std::uint64_t clients_;
   Counters& counters_;
   MemberFaults members_;
+  Upgrades upgrades_;
   bool over_ = false;
 };
 

@@ -12,6 +12,8 @@ class MemberFaults {
   MemberFaults(Cluster& cluster, const Plan& plan, Counters& counters);
 
   void begin(const Fault& fault);
+  // Does nothing if the cluster might not survive it.
+  void lose_data(NodeId node);
   // Ends a kVolumeSnapshot.
   void put_disk_back(NodeId node);
   void transfer_leadership(NodeId node) { operator_.send(node, {"RAFT", "TRANSFER"}); }
@@ -24,7 +26,6 @@ class MemberFaults {
   void add(const Fault& fault);
   void ask(const Fault& fault, replica::MemberRequest request);
   void ask_for_snapshot(NodeId node);
-  void lose_data(NodeId node);
   void join(NodeId node);
   NodeId any_node(const Fault& fault) const;
   NodeId member(const Fault& fault) const;

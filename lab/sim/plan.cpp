@@ -172,6 +172,20 @@ void draw_birth(Plan& plan, Rng& rng) {
   std::ranges::stable_sort(plan.faults, {}, &Fault::at);
 }
 
+// Adds a fault that only some plans can have.
+void add_fault(Plan& plan, FaultKind kind, Rng& rng) {
+  Fault fault{.kind = kind, .at = rng.between(milliseconds(200), plan.duration / 2)};
+  fault.lasts = rng.between(milliseconds(500), seconds(2));
+  fault.draw = rng.seed();
+  plan.faults.insert(std::ranges::upper_bound(plan.faults, fault.at, {}, &Fault::at), fault);
+}
+
+void draw_special_faults(Plan& plan, Rng rng) {
+  if (plan.faults.empty()) return;
+  if (plan.begins_old && plan.nodes >= 3 && rng.chance(0.5))
+    add_fault(plan, FaultKind::kOldNodeLosesData, rng);
+}
+
 }  // namespace
 
 std::string_view to_string(FaultKind kind) {
@@ -260,6 +274,8 @@ std::string_view to_string(FaultKind kind) {
       return "data lost";
     case FaultKind::kVolumeSnapshot:
       return "volume snapshot";
+    case FaultKind::kOldNodeLosesData:
+      return "last old node loses its data";
     case FaultKind::kToolKilled:
       return "tool killed";
     case FaultKind::kAddressReused:
@@ -300,6 +316,7 @@ Plan Plan::draw(std::uint64_t seed) {
   if (limits.chance(0.3)) plan.replica.turn_work_max = limits.between(200, 5'000);
   plan.has_feed = Rng(seed ^ 0x46656564).chance(0.2);
   plan.has_caches = Rng(seed ^ 0x43616368).chance(0.15);
+  draw_special_faults(plan, Rng(seed ^ 0x53706563));
   return plan;
 }
 

@@ -58,12 +58,15 @@ enum class FaultKind : std::uint8_t {
   kDataLost,      // a node goes down and loses its data
   // A snapshot of a node's volume is taken. At the end of the fault, the volume is put back to it.
   kVolumeSnapshot,
+  // All nodes but one are upgraded. At the end of the fault, that one loses its data and joins
+  // again.
+  kOldNodeLosesData,
   // Only plans with a tool have these (see lab/toolsim):
   kToolKilled,
   kAddressReused,  // for the tools, the address of a node leads to another cluster
   kSourceFails,    // the Redis that is followed hangs, drops its connections, or restarts
 };
-// The number of kinds that Plan::draw() uses.
+// The number of kinds that any plan may have.
 inline constexpr std::size_t kFaultKinds = static_cast<std::size_t>(FaultKind::kVolumeSnapshot) + 1;
 std::string_view to_string(FaultKind kind);
 

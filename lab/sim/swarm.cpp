@@ -36,6 +36,8 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "that the other nodes run. Its data can stay as it is",
     "log: the data of this node is damaged: /data is set aside, and this node joins the cluster "
     "again",
+    "fault: last old node loses its data",
+    "members: the leader dies while a node joins again",
     "members: data lost",
     "members: disk put back",
     "members: a node without data has joined",

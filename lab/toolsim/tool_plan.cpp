@@ -71,6 +71,8 @@ bool confuses(std::string_view tool, FaultKind kind) {
   if (kind == FaultKind::kWallClock || kind == FaultKind::kClockJump) return true;
   // A node with the disk of another cluster may be the first one that answers a client.
   if (kind == FaultKind::kWrongDisk) return true;
+  // These need the clients or the versions of a plan without a tool.
+  if (static_cast<std::size_t>(kind) >= kFaultKinds) return true;
   return tool == "member" && (kind > FaultKind::kSnapshotRequested || kind == FaultKind::kBitRot);
 }
 

@@ -101,6 +101,12 @@ std::expected<Index, Refusal> Core::change_membership(Instant now, const Members
 
 Index Core::append_membership(Instant now, const Membership& membership) {
   trace("the membership becomes " + to_string(membership));
+  // A learner that gets another data folder has none of the entries that it has acknowledged.
+  std::erase_if(std::get<Leader>(role_).peers, [&](const auto& peer) {
+    const Member* before = this->membership().find(peer.first);
+    const Member* after = membership.find(peer.first);
+    return before != nullptr && after != nullptr && before->directory != after->directory;
+  });
   append_to_log({term(), EntryKind::kMembership, Payload(encode(membership))});
   std::get<Leader>(role_).awaited = log_.last_index();
   follow_membership(now);

@@ -120,14 +120,21 @@ std::expected<Membership, std::string> without(Membership membership, NodeId nod
   return membership;
 }
 
-// Adds a node that has an empty data folder. If it is a member with another folder, that member is
-// removed; the next step then adds the node.
+// Adds a node that has an empty data folder. If it is a voter with another folder, it first becomes
+// a learner, and gets the new folder in the next step. It stays a member all the time, because the
+// rules for log entries would be raised without it, although it may run an older version.
 std::expected<Membership, std::string> with_joining_node(Membership membership,
                                                          const MemberRequest& request) {
   Member* member = find(membership, request.node);
   if (member == nullptr) return with_learner(std::move(membership), request);
   if (member->directory != request.directory) {
-    if (!planted(Bug::kEmptyFolderCounts)) return without(std::move(membership), request.node);
+    if (auto objection = check_address(request, membership)) return std::unexpected(*objection);
+    member->joins = !request.stays_learner;
+    if (member->votes && !planted(Bug::kEmptyFolderCounts)) {
+      if (auto others = without(membership, request.node); !others) return others;
+      member->votes = false;
+      return membership;
+    }
     member->directory = request.directory;
   }
   member->address = request.address;

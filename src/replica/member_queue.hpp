@@ -20,10 +20,10 @@ struct MemberRequest {
     kRemove,
     kReplace,  // like kAdd; `replaces` is removed in the step that makes the new node a voter
     kMove,     // changes a member's address
-    // A node with an empty data folder requests this for itself. If it was a member with another
-    // folder, whose data is lost, that member is removed first. The request is complete as soon as
-    // the node is a learner. The reply is an array: the term, the leader's id and its commit index.
-    // The node must start with these; see server/join.hpp.
+    // A node with an empty data folder requests this for itself. If it was a voter with another
+    // folder, whose data is lost, it loses its vote first. The request is complete as soon as the
+    // node is a learner with the new folder. The reply is an array: the term, the leader's id and
+    // its commit index. The node must start with these; see server/join.hpp.
     kJoin,
   };
   Kind kind = Kind::kAdd;

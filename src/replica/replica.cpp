@@ -348,8 +348,8 @@ Output Replica::take_output(Instant now) {
   s.now = now;
   s.work_in_turn = 0;
   s.notice_leader();
-  s.disk.step(now, s.core, s.output.messages);
-  s.members.step(now, s.core);
+  s.disk.step(now, s.core);
+  s.change_members();
   s.send_writes();
   s.request_read_index();
   s.run_core();
@@ -369,7 +369,7 @@ Output Replica::take_output(Instant now) {
   s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
-  s.members.step(now, s.core);
+  s.change_members();
   s.notice_membership();
   s.gather_completions();
   s.output.removed = s.core.is_removed();

@@ -107,7 +107,8 @@ class Replica {
   bool transfer_leadership(Instant now, NodeId target = {});
   void set_peer_hints(PeerHints hints);
   // All members know this version of the rules for log entries, so the leader may put them in
-  // force; see kv::kRules. Zero: the versions of some members are not known.
+  // force; see kv::kRules. Zero: the versions of some members are not known. A change of the
+  // membership by this node sets it to zero.
   void set_known_rules(std::uint32_t version);
   // Sets this node's wall clock, in milliseconds of Unix time. To be called at the start and then
   // about once a second, because the expiry of keys depends on it (see ClusterClock). Peers tell

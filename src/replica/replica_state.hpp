@@ -35,6 +35,12 @@ struct Replica::State {
     return refusal.has_value();
   }
   void send_writes();
+  // A new member may run an older version, so the known rules must be set again after a change.
+  void change_members() {
+    const Index before = core.membership_index();
+    members.step(now, core);
+    if (core.membership_index() != before) proposer.set_known_rules(0);
+  }
   void request_read_index();
   void run_core();
   void take_effects();

@@ -129,6 +129,24 @@ TEST_F(MemberQueueTest, EachRequest_HasItsOwnDeadline) {
   EXPECT_EQ(queue_.next_deadline(), first + std::chrono::seconds(1));
 }
 
+// Kills: a leader that keeps the match index of the lost folder, and promotes the empty node.
+TEST_F(MemberQueueTest, LearnerJoinsWithAnotherFolder_StaysAMemberAndLosesItsProgress) {
+  add(1, Kind::kAddLearner, 4);
+  const Index last = core_.log().last_index();
+  const raft::AppendResponse has_all{.term = core_.term(), .accepted = true, .match = last};
+  core_.receive(now_, {NodeId(4), NodeId(1), has_all});
+  ASSERT_EQ(core_.matches().at(NodeId(4)), last);
+  now_ += std::chrono::seconds(5);
+  queue_.add(
+      now_, {1, 2},
+      {.kind = Kind::kJoin, .node = NodeId(4), .address = "n4:1", .replaces = {}, .directory = 9});
+  run();
+  EXPECT_FALSE(answers_.at(2).is_error());
+  EXPECT_EQ(core_.log().last_index(), last.next()) << "no membership is without node 4";
+  EXPECT_EQ(core_.membership().find(NodeId(4))->directory, 9u);
+  EXPECT_EQ(core_.matches().at(NodeId(4)), Index());
+}
+
 // Kills: a cluster that shrinks to two voters, of which one has just set its data aside.
 TEST_F(MemberQueueTest, RemovalWhileANeededVoterWantsToJoinAgain_Waits) {
   add(1, Kind::kAddLearner, 4);

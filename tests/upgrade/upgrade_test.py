@@ -3,6 +3,7 @@
 import functools
 import os
 import random
+import shutil
 import signal
 import unittest
 
@@ -104,6 +105,19 @@ class Upgrade(unittest.TestCase):
                 for node in (1, 2):
                     cluster.change_version(node, self.old)
             self.check(cluster, writers)
+
+    def test_last_old_node_that_loses_its_disk_joins_again_under_its_rules(self):
+        with Mixed(self.old) as cluster:
+            cluster.wait_for_newest_rules()
+            before = cluster.rules()
+            for node in (1, 2):
+                cluster.change_version(node, new)
+            cluster.stop(3)
+            shutil.rmtree(os.path.join(cluster.folder, "node-3"))
+            cluster.binary = self.old
+            cluster.start(3)
+            cluster.wait_for(3)
+            self.assertEqual(cluster.rules(), before)
 
     def test_downgrade_after_new_rules_are_in_force_is_refused(self):
         with Mixed(new) as cluster:

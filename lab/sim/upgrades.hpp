@@ -1,0 +1,31 @@
+#pragma once
+
+#include <set>
+
+#include "sim/cluster.hpp"
+#include "sim/plan.hpp"
+
+namespace holdfast::sim {
+
+// Installs other versions of Holdfast on the nodes, and checks that the operator keeps a way back
+// for as long as one member has never been upgraded.
+class Upgrades {
+ public:
+  // Installs the older version on all nodes if the plan begins with it.
+  Upgrades(Cluster& cluster, const Plan& plan);
+
+  // Upgrades the node, or gives it the older version again. It is down afterwards.
+  void change_version(NodeId node, Rng& rng);
+  // Upgrades and restarts the other nodes.
+  void upgrade_all_but(NodeId node);
+  // Throws a violation if rules are in force that such a member does not know.
+  void check_way_back() const;
+
+ private:
+  Cluster& cluster_;
+  const Plan& plan_;
+  std::uint32_t old_rules_;  // those of one of the last two releases
+  std::set<NodeId> never_upgraded_;
+};
+
+}  // namespace holdfast::sim
