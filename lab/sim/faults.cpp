@@ -441,7 +441,7 @@ void Faults::dispute_state(NodeId node, std::uint64_t digest) {
     const std::uint64_t applied = program.applied_index().value();
     const Index checkpoint(applied - applied % plan_.replica.limits.checkpoint_interval);
     for (const NodeId other : cluster_.others(node)) {
-      program.receive(other, wire::StateDigest{checkpoint, digest});
+      program.receive(other, wire::Report{.digests = {{checkpoint, digest}}});
     }
   });
 }

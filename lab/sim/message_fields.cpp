@@ -72,6 +72,13 @@ Fields fields_of(const raft::Message& message) {
       message);
 }
 
+Fields fields_of(const wire::Report& report) {
+  return {{"applied", report.serving ? report.serving->applied.value() : 0},
+          {"disk_full", report.is_disk_full.value_or(false)},
+          {"digests", report.digests.size()},
+          {"waiter_bytes", report.waiters ? report.waiters->places.size() : 0}};
+}
+
 }  // namespace
 
 Fields fields_of(const wire::PeerMessage& message) {
@@ -88,25 +95,13 @@ Fields fields_of(const wire::PeerMessage& message) {
                              [](const wire::SnapshotAck& m) -> Fields {
                                return {{"term", m.term.value()}, {"received", m.received}};
                              },
-                             [](const wire::StateDigest& m) -> Fields {
-                               return {{"index", m.index.value()}};
-                             },
                              [](const wire::Alive& m) -> Fields {
                                return {{"term", m.term.value()}};
                              },
-                             [](const wire::DiskFull&) { return Fields(); },
-                             [](const wire::Report& m) -> Fields {
-                               return {{"applied", m.applied.value()}};
-                             },
-                             [](const wire::Waiters& m) -> Fields {
-                               return {{"bytes", m.places.size()}};
-                             },
+                             [](const wire::Report& m) { return fields_of(m); },
+                             [](const wire::OlderReport& m) { return fields_of(m.report); },
                              [](const wire::Question&) { return Fields(); },
-                             [](const wire::Answer&) { return Fields(); },
-                             [](const wire::CacheReport&) { return Fields(); },
-                             [](const wire::WallClock& m) -> Fields {
-                               return {{"unix_ms", m.unix_ms}};
-                             }},
+                             [](const wire::Answer&) { return Fields(); }},
                     message);
 }
 

@@ -91,15 +91,11 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return "Forward";
   if (std::holds_alternative<wire::SnapshotChunk>(message)) return "SnapshotChunk";
   if (std::holds_alternative<wire::SnapshotAck>(message)) return "SnapshotAck";
-  if (std::holds_alternative<wire::StateDigest>(message)) return "StateDigest";
-  if (std::holds_alternative<wire::DiskFull>(message)) return "DiskFull";
-  if (std::holds_alternative<wire::WallClock>(message)) return "WallClock";
   if (std::holds_alternative<wire::Alive>(message)) return "Alive";
   if (std::holds_alternative<wire::Report>(message)) return "HeartbeatReport";
-  if (std::holds_alternative<wire::Waiters>(message)) return "Waiters";
+  if (std::holds_alternative<wire::OlderReport>(message)) return "HeartbeatOlderReport";
   if (std::holds_alternative<wire::Question>(message)) return "Question";
   if (std::holds_alternative<wire::Answer>(message)) return "Answer";
-  if (std::holds_alternative<wire::CacheReport>(message)) return "CacheReport";
   using View = std::string_view;
   return std::visit(
       Overload{[](const raft::VoteRequest& m) -> View { return m.pre ? "PreVote" : "RequestVote"; },

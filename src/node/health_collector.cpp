@@ -142,8 +142,8 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
   Index committed = std::max(status.commit_index, status.applied_index);
   for (const raft::Member& member : status.membership.members) {
     if (!node_.is_up(member.id)) raft.unheard.push_back(member.id);
-    const wire::Report* report = node_.report_of(member.id);
-    if (report != nullptr) committed = std::max(committed, report->applied);
+    const wire::ServingState* serving = node_.serving_state_of(member.id);
+    if (serving != nullptr) committed = std::max(committed, serving->applied);
   }
   const bool awaits_election =
       node_.link == frontend::Link::kElecting && leader_ &&
@@ -183,8 +183,8 @@ health::SecurityFacts HealthCollector::security_facts(const health::Host& host) 
 std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   std::vector<std::int64_t> aheads{0};
   for (const raft::Member& member : node_.raft().membership().members) {
-    const std::uint64_t ms = clocks_.of(member.id, now);
-    if (ms == 0 || !node_.is_up(member.id)) continue;
+    const std::uint64_t ms = node_.replica.wall_clocks().of(member.id, now);
+    if (ms == 0 || member.id == node_.options.id || !node_.is_up(member.id)) continue;
     aheads.push_back(static_cast<std::int64_t>(node_.unix_ms() - ms));
   }
   std::ranges::sort(aheads);
@@ -218,8 +218,7 @@ health::View HealthCollector::view_with(health::Facts own) const {
     const auto known = node_.reports.find(member.id);
     if (known != node_.reports.end() && known->second.heard_at != Instant()) {
       shown.silent_ms = std::max<std::uint64_t>(whole_ms(node_.now() - known->second.heard_at), 1);
-      if (known->second.report)
-        shown.facts = health::decode_facts(known->second.report->facts.view());
+      shown.facts = health::decode_facts(known->second.health.view());
     }
     view.members.push_back(std::move(shown));
   }

@@ -3,7 +3,6 @@
 #include "health/catch_up.hpp"
 #include "health/metrics.hpp"
 #include "node/lifecycle/shutdown.hpp"
-#include "replica/cluster_clock.hpp"
 
 namespace holdfast::node {
 
@@ -16,10 +15,6 @@ class HealthCollector {
                   frontend::NodeServices& services)
       : node_(node), shutdown_(shutdown), settings_(settings), services_(services) {}
 
-  // A report with the peer's wall clock has arrived.
-  void note_clock(NodeId peer, std::uint64_t unix_ms) {
-    clocks_.reported(peer, node_.now(), unix_ms);
-  }
   void end_turn(Instant now);
   health::View view();
   health::Sample sample(const Clients& clients);
@@ -36,7 +31,6 @@ class HealthCollector {
   const Shutdown& shutdown_;
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
-  replica::WallClocks clocks_;
   health::CatchUp catch_up_;
   bool has_been_current_ = false;  // see replica::Replica::is_current()
   Instant due_;

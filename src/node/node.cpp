@@ -290,11 +290,9 @@ void Node::peer_introduced(const wire::Hello& hello) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
   }
-  peer_monitor_.introduced(hello.from);
+  peer_monitor_.introduced(hello);
   cross_node_.waiters.link_reset(hello.from);
   node_.replica.peer_connected(hello.from, hello.directory);
-  // This node may be elected before the peer sends its clock again.
-  node_.replica.receive(node_.now(), hello.from, wire::WallClock{hello.unix_ms});
   node_.environment.connect_to(node_.peers.addresses());
 }
 
@@ -308,9 +306,7 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   peer_monitor_.heard(from, now);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
     peer_monitor_.receive(from, *report);
-    health_.note_clock(from, report->unix_ms);
-  } else if (const auto* waiters = std::get_if<wire::Waiters>(&message)) {
-    cross_node_.waiters.receive(from, *waiters);
+    if (report->waiters) cross_node_.waiters.receive(from, *report->waiters);
   } else if (const auto* question = std::get_if<wire::Question>(&message)) {
     cross_node_.questions.receive(from, *question);
   } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {

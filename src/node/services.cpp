@@ -64,11 +64,10 @@ frontend::NodeState Services::state_of(NodeId node) const {
   state.silence =
       node_.now() - (known == node_.reports.end() ? node_.started : known->second.heard_at);
   state.answers_questions = state.is_up && node_.knows_reports(node);
-  state.is_current = !node_.knows_reports(node);  // an older version does not tell
-  if (const wire::Report* report = node_.report_of(node)) {
-    state.is_current = report->is_current;
-    state.applied = report->applied;
-    state.unapplied = report->unapplied;
+  if (const wire::ServingState* serving = node_.serving_state_of(node)) {
+    state.is_current = serving->is_current;
+    state.applied = serving->applied;
+    state.unapplied = serving->unapplied;
   }
   return state;
 }

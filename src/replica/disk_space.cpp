@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
@@ -12,12 +13,18 @@ namespace holdfast::replica {
 
 namespace {
 
-constexpr int kReportsLostMax = 3;  // in sequence, before a disk counts as one that has room again
+constexpr Duration kFullPeerLasts = 8 * wire::kReportInterval;  // unless the peer repeats it
 
 }  // namespace
 
-void DiskSpace::note_full_peer(Instant now, NodeId peer) {
-  full_peers_[peer] = now + (kReportsLostMax + 1) * config_.resend_interval;
+void DiskSpace::note_peer(Instant now, NodeId peer, bool is_full) {
+  full_peers_.erase(peer);
+  if (is_full) full_peers_[peer] = now + kFullPeerLasts;
+}
+
+void DiskSpace::add_to(wire::Report& report, bool is_complete) {
+  const bool is_news = std::exchange(was_full_, is_full()) != is_full();
+  if (is_news || is_complete) report.is_disk_full = is_full();
 }
 
 std::optional<kv::Reply> DiskSpace::refuse(const kv::Call& write,
@@ -38,13 +45,10 @@ std::optional<kv::Reply> DiskSpace::refuse(const kv::Call& write,
        "accepts only commands that delete keys"});
 }
 
-void DiskSpace::step(Instant now, raft::Core& core, std::vector<Outgoing>& messages) {
+void DiskSpace::step(Instant now, raft::Core& core) {
   std::erase_if(full_peers_, [&](const auto& peer) { return peer.second <= now; });
-  if (!is_full() || now < next_report_) return;
-  next_report_ = now + config_.resend_interval;
-  for (const raft::Member& member : core.membership().members) {
-    if (member.id != core.id()) messages.push_back({member.id, wire::DiskFull()});
-  }
+  if (!is_full() || now < next_transfer_) return;
+  next_transfer_ = now + config_.resend_interval;
   if (core.is_leader()) transfer_leadership(now, core);
 }
 

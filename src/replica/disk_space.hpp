@@ -1,13 +1,12 @@
 #pragma once
 
 #include <map>
-#include <vector>
 
 #include "raft/core.hpp"
-#include "replica/output.hpp"
 #include "replica/read_queue.hpp"
 #include "replica/types.hpp"
 #include "storage/disk/disk_reserve.hpp"
+#include "wire/messages.hpp"
 
 namespace holdfast::replica {
 
@@ -26,15 +25,16 @@ class DiskSpace {
   bool is_full() const { return room_ != storage::DiskRoom::kEnough; }
   // Whether the log can be written. A full disk may still have its reserve.
   bool can_write() const { return room_ != storage::DiskRoom::kNone; }
-  // The disk of another node is full. This is forgotten unless the node repeats it.
-  void note_full_peer(Instant now, NodeId peer);
+  // Another node has reported on its disk. A full one is forgotten unless the node repeats it.
+  void note_peer(Instant now, NodeId peer, bool is_full);
+  void add_to(wire::Report& report, bool is_complete);  // see Replica::take_report()
 
   // The reply to a client's write if it is refused because of a full disk.
   std::optional<kv::Reply> refuse(const kv::Call& write, const raft::Membership& membership) const;
-  // While this disk is full, tells the other members, and transfers leadership if this node leads.
-  // Does both again every Config::resend_interval. If no other node has room, this one stays the
-  // leader as long as it can write. To be called in each turn.
-  void step(Instant now, raft::Core& core, std::vector<Outgoing>& messages);
+  // While this disk is full and this node leads, tries every Config::resend_interval to transfer
+  // leadership. If no other node has room, this one stays the leader as long as it can write. To be
+  // called in each turn.
+  void step(Instant now, raft::Core& core);
   // Follower: while nothing can be written, refuses the reads that need entries which this node
   // does not have. Otherwise they would wait until there is room.
   void maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) const;
@@ -46,7 +46,8 @@ class DiskSpace {
   const Config& config_;
   storage::DiskRoom room_ = storage::DiskRoom::kEnough;
   std::map<NodeId, Instant> full_peers_;  // until when the last report of each node counts
-  Instant next_report_;
+  bool was_full_ = false;                 // in this node's last report
+  Instant next_transfer_;
 };
 
 }  // namespace holdfast::replica

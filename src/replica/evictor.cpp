@@ -14,40 +14,35 @@ constexpr std::size_t kEvictionsUnderWayMax = 16;  // batches
 constexpr std::uint64_t kGrowthPerLogByte = 4;
 // So many bytes of writes may always be under way, so that a small cache does not slow all clients.
 constexpr std::uint64_t kWriteRoomMin = 256 << 10;
-// The pauses between two reports, if there are reads to tell and if there is only a limit.
-constexpr Duration kReadsPause = std::chrono::milliseconds(2);
-constexpr Duration kLimitPause = std::chrono::milliseconds(250);
+constexpr Duration kReadsPause = std::chrono::milliseconds(2);  // between two reports of reads
 
 }  // namespace
 
-void Evictor::receive(Instant now, NodeId from, const wire::CacheReport& report) {
-  limit_.set_peer(now, from, report.data_bytes_max);
-  machine_.eviction().add_reads(report.reads.view());
+void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
+  if (report.data_bytes_max) limit_.set_peer(now, from, *report.data_bytes_max);
+  if (report.cache_reads) machine_.eviction().add_reads(report.cache_reads->view());
 }
 
-void Evictor::end_turn(Instant now, const raft::Core& core, std::vector<Outgoing>& messages) {
+void Evictor::end_turn() {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
   if (eviction.is_indexing()) bytes_before_.clear();  // older keys are no growth
   eviction.index_more();
-  if (now < reported_at_ + kReadsPause) return;
-  std::string reads = eviction.take_reads();
-  if (reads.empty() && !must_tell_limit(now)) return;
-  reported_at_ = now;
-  reported_limit_ = limit_.own_bytes();
-  const wire::CacheReport report{reported_limit_, Payload(std::move(reads))};
-  for (const raft::Member& member : core.membership().members) {
-    if (member.id != core.id()) messages.push_back({member.id, report});
-  }
 }
 
 // A limit that is new or much lower is told at once. Until the leader evicts by it, the clients of
 // this node may get OOM.
-bool Evictor::must_tell_limit(Instant now) const {
-  if (!machine_.eviction().settings().has_policy()) return false;
+void Evictor::add_to(wire::Report& report, Instant now, bool is_complete) {
+  kv::Eviction& eviction = machine_.eviction();
+  if (eviction.caches().empty() || (now < reported_at_ + kReadsPause && !is_complete)) return;
+  std::string reads = eviction.take_reads();
   const std::uint64_t limit = limit_.own_bytes();
-  const bool is_lower = reported_limit_ == 0 || limit < reported_limit_ - reported_limit_ / 20;
-  return (limit != 0 && is_lower) || now >= reported_at_ + kLimitPause;
+  const bool is_lower =
+      limit != 0 && (reported_limit_ == 0 || limit < reported_limit_ - reported_limit_ / 20);
+  if (reads.empty() && !is_lower && !is_complete) return;
+  reported_at_ = now;
+  report.data_bytes_max = reported_limit_ = limit;
+  if (!reads.empty()) report.cache_reads = Payload(std::move(reads));
 }
 
 std::vector<CacheStatus> Evictor::describe() const {

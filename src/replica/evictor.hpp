@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "kv/state/eviction.hpp"
-#include "raft/core.hpp"
 #include "replica/data_limit.hpp"
-#include "replica/output.hpp"
+#include "replica/types.hpp"
+#include "wire/messages.hpp"
 
 namespace holdfast::replica {
 
@@ -27,9 +27,9 @@ class Evictor {
   explicit Evictor(kv::StateMachine& machine) : machine_(machine), limit_(machine) {}
 
   DataLimit& limit() { return limit_; }
-  void receive(Instant now, NodeId from, const wire::CacheReport& report);
-  // Indexes further keys, and adds the reports that are due to `messages`.
-  void end_turn(Instant now, const raft::Core& core, std::vector<Outgoing>& messages);
+  void receive(Instant now, NodeId from, const wire::Report& report);
+  void end_turn();                                                   // indexes further keys
+  void add_to(wire::Report& report, Instant now, bool is_complete);  // see Replica::take_report()
   std::vector<CacheStatus> describe() const;
 
   // The remaining functions are for the leader.
@@ -57,7 +57,6 @@ class Evictor {
     std::uint64_t bytes = 0;
   };
 
-  bool must_tell_limit(Instant now) const;
   Fill fill_of(const kv::Cache& cache) const;
   std::uint64_t bytes_being_evicted(const kv::Cache& cache) const;
   std::uint64_t bytes_to_evict(const kv::Cache& cache) const;

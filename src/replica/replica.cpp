@@ -192,11 +192,8 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::Forward& m) { state_->proposer.receive(from, m, state_->output.trace); },
           [&](const wire::SnapshotChunk& m) { state_->snapshots.receive(now, from, m); },
           [&](const wire::SnapshotAck& m) { state_->snapshots.receive(now, from, m); },
-          [&](const wire::StateDigest& m) { state_->note_digest(from, m); },
-          [&](const wire::DiskFull&) { state_->disk.note_full_peer(now, from); },
-          [&](const wire::WallClock& m) { state_->wall_clocks.reported(from, now, m.unix_ms); },
           [&](const wire::Alive& m) { state_->note_alive(from, m); },
-          [&](const wire::CacheReport& m) { state_->evictor.receive(now, from, m); },
+          [&](const wire::Report& m) { state_->note_report(from, m); },
           [](const auto& /*for_the_node*/) {},
       },
       message);
@@ -297,17 +294,17 @@ void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
   State& s = *state_;
   s.now = now;
   s.wall_clocks.set(s.core.id(), now, unix_ms);
-  // Any voter may be elected at any moment, and then needs the clocks of the others.
-  for (const raft::Member& member : s.core.membership().members) {
-    const bool may_lead = member.votes || member.id == s.core.leader();
-    if (may_lead && member.id != s.core.id() &&
-        kv::has(s.machine.rules(), kv::feature::kClockMessages)) {
-      s.output.messages.push_back({member.id, wire::WallClock{unix_ms}});
-    }
-  }
   if (auto warning = s.clock.set_unix_time(now, unix_ms, s.agreed_unix_ms())) {
     s.output.warnings.push_back(std::move(*warning));
   }
+}
+
+wire::Report Replica::take_report(Instant now, bool is_complete) {
+  State& s = *state_;
+  wire::Report report{.digests = std::exchange(s.digests_to_tell, {})};
+  s.disk.add_to(report, is_complete);
+  s.evictor.add_to(report, now, is_complete);
+  return report;
 }
 
 Instant Replica::tick_due() const {
@@ -365,7 +362,7 @@ Output Replica::take_output(Instant now) {
     s.reads.refuse_ready(
         kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
-  s.evictor.end_turn(now, s.core, s.output.messages);
+  s.evictor.end_turn();
   s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
@@ -544,7 +541,8 @@ bool Replica::State::apply(const raft::Committed& next) {
     // rules are in force. Writes that arrived earlier were not checked.
     writes.refuse_if([this](kv::Args args) { return check_rules(kv::parse_logged_call(args)); });
   }
-  if (const auto digest = machine.digest_to_compare()) compare_state(*digest);
+  if (const auto digest = machine.digest_to_compare())
+    note_digest(core.id(), digests_to_tell.emplace_back(machine.applied_index(), *digest));
   if (!was_paused) note_time(next.entry.term);
   if (auto dropped = machine.take_dropped()) {
     output.snapshot_jobs.emplace_back(job::Free{std::move(*dropped)});
@@ -554,12 +552,11 @@ bool Replica::State::apply(const raft::Committed& next) {
   return true;
 }
 
-void Replica::State::compare_state(std::uint64_t digest) {
-  const wire::StateDigest state{machine.applied_index(), digest};
-  note_digest(core.id(), state);
-  for (const raft::Member& member : core.membership().members) {
-    if (member.id != core.id()) output.messages.push_back({member.id, state});
-  }
+void Replica::State::note_report(NodeId peer, const wire::Report& report) {
+  if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
+  if (report.is_disk_full) disk.note_peer(now, peer, *report.is_disk_full);
+  for (const wire::StateDigest& state : report.digests) note_digest(peer, state);
+  evictor.receive(now, peer, report);
 }
 
 void Replica::State::note_digest(NodeId node, const wire::StateDigest& state) {

@@ -9,6 +9,7 @@
 
 #include "kv/core/command.hpp"
 #include "raft/core.hpp"
+#include "replica/cluster_clock.hpp"
 #include "replica/member_queue.hpp"
 #include "replica/output.hpp"
 #include "replica/types.hpp"
@@ -112,7 +113,7 @@ class Replica {
   void set_known_rules(std::uint32_t version);
   // Sets this node's wall clock, in milliseconds of Unix time. To be called at the start and then
   // about once a second, because the expiry of keys depends on it (see ClusterClock). Peers tell
-  // their wall clocks by wire::WallClock.
+  // their wall clocks in their reports.
   void set_unix_time(Instant now, std::uint64_t unix_ms);
   // Handles timeouts. To be called at tick_due() or soon after; earlier calls do no harm.
   void tick(Instant now);
@@ -128,6 +129,10 @@ class Replica {
   Output take_urgent(Instant now);
   // Ends the turn: applies committed entries and returns everything that the caller must do.
   Output take_output(Instant now);
+  // The replica's fields of the report that the caller must send to all other members after
+  // take_output(). They are empty if there is no news. `is_complete` must be true at least every
+  // wire::kReportInterval, and the caller must then add its wall clock.
+  wire::Report take_report(Instant now, bool is_complete);
   // take_output() ran from `begin` to `end`. If that was long, the requests that have waited
   // meanwhile get more time; see Extension.
   void turn_took(Instant begin, Instant end);
@@ -140,6 +145,7 @@ class Replica {
   // Config::rules is lower than its rules(), this node applies no further entry and must be
   // stopped.
   const kv::StateMachine& machine() const;
+  const WallClocks& wall_clocks() const;
   bool needs_memory() const;  // whether set_memory() must be called in this turn
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;

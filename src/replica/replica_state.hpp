@@ -50,7 +50,7 @@ struct Replica::State {
     if (config.entry_in_execution == nullptr) return;
     config.entry_in_execution->store(entry.value(), std::memory_order_relaxed);
   }
-  void compare_state(std::uint64_t digest);
+  void note_report(NodeId peer, const wire::Report& report);
   void note_digest(NodeId node, const wire::StateDigest& state);
   void note_alive(NodeId peer, const wire::Alive& alive);
   Duration work_patience() const;
@@ -83,6 +83,7 @@ struct Replica::State {
   Proposer proposer;
   Snapshots snapshots;
   StateCheck state_check;
+  std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
 
   Instant now;                                          // of the last call
   Leadership leadership;                                // as of the last notice_leader()

@@ -108,6 +108,10 @@ bool Replica::is_free() const {
   return s.core.is_leader() ? requests <= 1 && !s.proposer.is_awaited() : requests == 0;
 }
 
+const WallClocks& Replica::wall_clocks() const {
+  return state_->wall_clocks;
+}
+
 bool Replica::needs_memory() const {
   return state_->writes.unsent_bytes() > 0 || state_->machine.eviction().settings().has_policy();
 }

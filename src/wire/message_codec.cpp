@@ -1,11 +1,10 @@
 #include "wire/message_codec.hpp"
 
 #include <concepts>
-#include <type_traits>
 
-#include "base/checksum.hpp"
 #include "base/overload.hpp"
-#include "base/planted.hpp"
+#include "wire/fields.hpp"
+#include "wire/older_reports.hpp"
 
 namespace holdfast::wire {
 
@@ -25,118 +24,11 @@ enum class Type : std::uint8_t {
   kForward = 11,
   kSnapshotChunk = 12,
   kSnapshotAck = 13,
-  kStateDigest = 14,
-  kDiskFull = 15,
-  kWallClock = 16,
   kAlive = 17,
-  kReport = 18,
-  kWaiters = 19,
   kQuestion = 20,
   kAnswer = 21,
-  kCacheReport = 22,
+  kReport = 23,  // the numbers in between are those of older_reports.cpp
 };
-
-// For each type of message, a function fields() lists the fields in their order on the wire. With a
-// FieldWriter it writes them, and with a FieldReader it reads them.
-class FieldWriter {
- public:
-  FieldWriter(Writer& out, std::vector<Payload>& payloads) : out_(out), payloads_(payloads) {}
-
-  template <class Tag>
-  void field(const Strong<Tag>& id) {
-    out_.put(id);
-  }
-  void field(const std::uint64_t& n) { out_.put(n); }
-  void field(const Duration& time) { out_.put(static_cast<std::uint64_t>(time.count())); }
-  void field(const bool& flag) { out_.put(static_cast<std::uint8_t>(flag)); }
-  void field(const raft::TermRun& run) {
-    field(run.term);
-    field(run.first);
-  }
-  void field(const Payload& payload) {
-    out_.put(static_cast<std::uint32_t>(payload.size()));
-    out_.put(checksum(payload.view()));
-    payloads_.push_back(payload);
-  }
-  void field(const raft::Entry& entry) {
-    field(entry.term);
-    out_.put(static_cast<std::uint8_t>(entry.kind));
-    field(entry.payload);
-  }
-  template <class T>
-  void field(const std::vector<T>& items) {
-    out_.put(static_cast<std::uint32_t>(items.size()));
-    for (const T& item : items) field(item);
-  }
-
- private:
-  Writer& out_;
-  std::vector<Payload>& payloads_;
-};
-
-class FieldReader {
- public:
-  FieldReader(Reader& in, std::string payloads)
-      : in_(in), string_(std::move(payloads)), payloads_(string_) {}
-
-  template <class Tag>
-  void field(Strong<Tag>& id) {
-    id = in_.id<Strong<Tag>>();
-  }
-  void field(std::uint64_t& n) { n = in_.u64(); }
-  void field(Duration& time) {
-    const std::uint64_t count = in_.u64();
-    if (count > INT64_MAX) return in_.fail();
-    time = Duration(static_cast<Duration::rep>(count));
-  }
-  void field(bool& flag) {
-    const std::uint8_t value = in_.u8();
-    if (value > 1) in_.fail();
-    flag = value == 1;
-  }
-  void field(raft::TermRun& run) {
-    field(run.term);
-    field(run.first);
-  }
-  void field(Payload& payload) {
-    const std::uint32_t size = in_.u32();
-    const std::uint64_t sum = in_.u64();
-    if (!in_.ok() || size > payloads_.size()) return in_.fail();
-    const auto bytes = payloads_.substr(0, size);
-    payloads_.remove_prefix(size);
-    if (checksum(bytes) != sum && !planted(Bug::kFrameChecksumSkipped)) {
-      damaged_ = true;
-      return;
-    }
-    payload = Payload(size == string_.size() ? std::move(string_) : std::string(bytes));
-  }
-  void field(raft::Entry& entry) {
-    field(entry.term);
-    const auto kind = raft::entry_kind(in_.u8());
-    if (!kind) return in_.fail();
-    entry.kind = *kind;
-    field(entry.payload);
-  }
-  template <class T>
-  void field(std::vector<T>& items) {
-    const std::uint32_t count = in_.u32();
-    // `count` may be too large, so no memory is reserved for it. Every item takes bytes, so the
-    // loop ends with the input at the latest.
-    for (std::uint32_t i = 0; i < count && in_.ok() && !damaged_; ++i) field(items.emplace_back());
-  }
-
-  bool damaged() const { return damaged_; }
-  bool finished() const { return in_.finished() && payloads_.empty(); }
-
- private:
-  Reader& in_;
-  std::string string_;
-  std::string_view payloads_;  // the part of string_ that was not read yet
-  bool damaged_ = false;
-};
-
-template <class M, class T>
-concept Is = std::same_as<std::remove_const_t<M>, T>;
 
 void fields(auto& io, Is<raft::VoteRequest> auto& m) {
   io.field(m.term);
@@ -212,31 +104,9 @@ void fields(auto& io, Is<SnapshotAck> auto& m) {
   io.field(m.number);
   io.field(m.received);
 }
-void fields(auto& io, Is<StateDigest> auto& m) {
-  io.field(m.index);
-  io.field(m.digest);
-}
 void fields(auto& io, Is<Alive> auto& m) {
   io.field(m.term);
   io.field(m.leads);
-}
-void fields(auto&, Is<DiskFull> auto&) {}
-void fields(auto& io, Is<WallClock> auto& m) {
-  io.field(m.unix_ms);
-}
-
-void fields(auto& io, Is<Report> auto& m) {
-  io.field(m.applied);
-  io.field(m.unapplied);
-  io.field(m.is_current);
-  io.field(m.has_listeners);
-  io.field(m.hears_receiver);
-  io.field(m.unix_ms);
-  io.field(m.facts);
-}
-void fields(auto& io, Is<Waiters> auto& m) {
-  io.field(m.is_complete);
-  io.field(m.places);
 }
 void fields(auto& io, Is<Question> auto& m) {
   io.field(m.number);
@@ -247,9 +117,28 @@ void fields(auto& io, Is<Answer> auto& m) {
   io.field(m.reply);
 }
 
-void fields(auto& io, Is<CacheReport> auto& m) {
-  io.field(m.data_bytes_max);
-  io.field(m.reads);
+// A tag must never get another meaning.
+void for_each_tagged(Is<Report> auto& m, const auto& visit) {
+  visit(1, m.serving);
+  visit(2, m.unix_ms);
+  visit(3, m.health);
+  visit(4, m.is_disk_full);
+  visit(5, m.digests);
+  visit(6, m.data_bytes_max);
+  visit(7, m.cache_reads);
+  visit(8, m.waiters);
+}
+void fields(FieldWriter& io, const Report& m) {
+  for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });
+}
+void fields(FieldReader& io, Report& m) {
+  while (!io.at_end()) {
+    io.tagged([&](std::uint16_t found, FieldReader& in) {
+      for_each_tagged(m, [&](std::uint16_t tag, auto& value) {
+        if (tag == found) in.field(value);
+      });
+    });
+  }
 }
 
 Type type_of(const raft::Message& message) {
@@ -264,8 +153,7 @@ std::expected<PeerMessage, FrameError> get(Reader& in, std::string payloads) {
   FieldReader io(in, std::move(payloads));
   fields(io, message);
   if (io.damaged()) return std::unexpected(FrameError::kDamaged);
-  const bool is_valid = std::same_as<M, Report> ? in.ok() : io.finished();
-  if (!is_valid) return std::unexpected(FrameError::kMalformed);
+  if (!io.finished()) return std::unexpected(FrameError::kMalformed);
   return PeerMessage(std::move(message));
 }
 
@@ -284,15 +172,11 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const Forward& forward) { put(Type::kForward, forward); },
                  [&](const SnapshotChunk& chunk) { put(Type::kSnapshotChunk, chunk); },
                  [&](const SnapshotAck& ack) { put(Type::kSnapshotAck, ack); },
-                 [&](const StateDigest& state) { put(Type::kStateDigest, state); },
-                 [&](const DiskFull& full) { put(Type::kDiskFull, full); },
-                 [&](const WallClock& clock) { put(Type::kWallClock, clock); },
                  [&](const Alive& alive) { put(Type::kAlive, alive); },
                  [&](const Report& report) { put(Type::kReport, report); },
-                 [&](const Waiters& waiters) { put(Type::kWaiters, waiters); },
                  [&](const Question& question) { put(Type::kQuestion, question); },
                  [&](const Answer& answer) { put(Type::kAnswer, answer); },
-                 [&](const CacheReport& report) { put(Type::kCacheReport, report); },
+                 [&](const OlderReport& older) { put_older_report(older, out, payloads); },
              },
              message);
 }
@@ -326,26 +210,16 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<SnapshotChunk>(in, std::move(payloads));
     case Type::kSnapshotAck:
       return get<SnapshotAck>(in, std::move(payloads));
-    case Type::kStateDigest:
-      return get<StateDigest>(in, std::move(payloads));
-    case Type::kDiskFull:
-      return get<DiskFull>(in, std::move(payloads));
     case Type::kAlive:
       return get<Alive>(in, std::move(payloads));
-    case Type::kWallClock:
-      return get<WallClock>(in, std::move(payloads));
     case Type::kReport:
       return get<Report>(in, std::move(payloads));
-    case Type::kWaiters:
-      return get<Waiters>(in, std::move(payloads));
     case Type::kQuestion:
       return get<Question>(in, std::move(payloads));
     case Type::kAnswer:
       return get<Answer>(in, std::move(payloads));
-    case Type::kCacheReport:
-      return get<CacheReport>(in, std::move(payloads));
   }
-  return std::unexpected(FrameError::kMalformed);
+  return get_older_report(bytes, std::move(payloads));
 }
 
 }  // namespace holdfast::wire

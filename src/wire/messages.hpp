@@ -1,7 +1,10 @@
 #pragma once
 
+#include <chrono>
+#include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
@@ -10,8 +13,8 @@
 namespace holdfast::wire {
 
 // Nodes with different versions of the protocol can't work together, so a cluster can't be upgraded
-// node by node if this changes. That is seldom necessary: a hello may get further fields at its
-// end, and a new kind of message is sent only when newer rules are in force (see kv::kRules).
+// node by node if this changes. That is seldom necessary: a hello and a report may get further
+// fields, and a new kind of message is sent only when newer rules are in force (see kv::kRules).
 inline constexpr std::uint16_t kVersion = 6;
 
 // The first message in each direction of a peer connection. With it the receiver decides whether
@@ -33,7 +36,7 @@ struct Hello {
   Index membership_index;
   std::string client_address;  // where `from` serves clients, HOST:PORT
   std::string peer_address;    // where its peers reach it, HOST:PORT
-  std::uint64_t unix_ms = 0;   // its wall clock; see WallClock
+  std::uint64_t unix_ms = 0;   // its wall clock, until the first Report arrives
   // The newest version of the rules for log entries that `from` knows, and the version by which it
   // executes them now; see kv::kRules.
   std::uint32_t rules = 0;
@@ -93,28 +96,6 @@ struct SnapshotAck {
   bool operator==(const SnapshotAck&) const = default;
 };
 
-// The digest of the sender's state after the entry at `index`; see kv::StateMachine. Each node
-// sends it to all others when it passes a checkpoint, so that a damaged state is noticed.
-struct StateDigest {
-  Index index;
-  std::uint64_t digest = 0;
-
-  bool operator==(const StateDigest&) const = default;
-};
-
-// The disk of the sender is full. Repeated at short intervals while that is so.
-struct DiskFull {
-  bool operator==(const DiskFull&) const = default;
-};
-
-// The sender's wall clock, in Unix time. Followers send it to the leader about once a second,
-// because a clock may become wrong, or be corrected, long after the hello.
-struct WallClock {
-  std::uint64_t unix_ms = 0;
-
-  bool operator==(const WallClock&) const = default;
-};
-
 // The sender executes a command that takes long, and can neither send nor answer heartbeats.
 // Another thread repeats this message meanwhile, so that no election begins. A follower that gets
 // it from its leader answers with its own. It only resets timers, so Raft's safety does not depend
@@ -126,29 +107,24 @@ struct Alive {
   bool operator==(const Alive&) const = default;
 };
 
-// Each node sends this to all others while caches are declared; see replica::Evictor.
-struct CacheReport {
-  std::uint64_t data_bytes_max = 0;  // follows from the sender's maxmemory; zero: there is no limit
-  Payload reads;  // by its clients: for each, u16 database, u16 number of the cache, u32 key's hash
+// The digest of the sender's state after the entry at `index`; see kv::StateMachine. Each node
+// tells all others when it passes a checkpoint, so that a damaged state is noticed.
+struct StateDigest {
+  Index index;
+  std::uint64_t digest = 0;
 
-  bool operator==(const CacheReport&) const = default;
+  bool operator==(const StateDigest&) const = default;
 };
 
-// The following messages concern neither the log nor the state. They are sent to every member whose
-// hello names version 5 of the rules or a newer one, whichever rules are in force.
-
-// The sender's own state, which it tells all members several times a second; see node::PeerMonitor.
-// Newer versions of Holdfast may add fields at the end, which older ones ignore.
-struct Report {
+// How well the sender can serve its clients; see node::PeerMonitor.
+struct ServingState {
   Index applied;
   std::uint64_t unapplied = 0;  // entries that it knows to be committed, but has not applied
   bool is_current = false;      // it knows a leader, and has applied the log from before its start
   bool has_listeners = false;   // its clients wait for messages, elements or invalidations
   bool hears_receiver = true;
-  std::uint64_t unix_ms = 0;  // its wall clock
-  Payload facts = {};         // written by health::encode()
 
-  bool operator==(const Report&) const = default;
+  bool operator==(const ServingState&) const = default;
 };
 
 // The places of the sender's clients that wait in commands such as BLPOP; see frontend::Waiters.
@@ -159,6 +135,38 @@ struct Waiters {
   Payload places;
 
   bool operator==(const Waiters&) const = default;
+};
+
+// Everything that a node tells the other members about itself. It sends all of its present state
+// every kReportInterval. In between, a report has only the fields with news. A field that is empty
+// says nothing.
+//
+// To add a field, give it a new tag in for_each_tagged() in message_codec.cpp. Readers skip tags
+// that they do not know, and bytes at the end of a known field. So it needs no new rules.
+struct Report {
+  std::optional<ServingState> serving = {};
+  std::optional<std::uint64_t> unix_ms = {};  // the wall clock; see replica::WallClocks
+  std::optional<Payload> health = {};         // for operators; written by health::encode()
+  std::optional<bool> is_disk_full = {};
+  std::vector<StateDigest> digests = {};
+  // Follows from the sender's maxmemory, and is zero without a limit; see replica::DataLimit.
+  std::optional<std::uint64_t> data_bytes_max = {};
+  // The reads of cached keys by the sender's clients; see replica::Evictor. For each: u16 database,
+  // u16 number of the cache, u32 hash of the key.
+  std::optional<Payload> cache_reads = {};
+  std::optional<Waiters> waiters = {};
+
+  bool operator==(const Report&) const = default;
+};
+inline constexpr Duration kReportInterval = std::chrono::milliseconds(250);
+
+// A part of a report, in one of the messages that releases up to 0.3.0 know. It is only sent: the
+// reader turns it into a Report again. See older_reports.hpp.
+struct OlderReport {
+  std::uint8_t type = 0;
+  Report report;
+
+  bool operator==(const OlderReport&) const = default;
 };
 
 // A command that the receiver runs for a client of the sender; see node::PeerQuestions.
@@ -175,8 +183,7 @@ struct Answer {
   bool operator==(const Answer&) const = default;
 };
 
-using PeerMessage =
-    std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, StateDigest, DiskFull,
-                 WallClock, Alive, Report, Waiters, Question, Answer, CacheReport>;
+using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report,
+                                 Question, Answer, OlderReport>;
 
 }  // namespace holdfast::wire

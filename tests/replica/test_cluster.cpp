@@ -87,7 +87,7 @@ void TestCluster::read_wall_clocks(std::uint64_t reader, Replica& replica) const
     if (id == reader) {
       replica.set_unix_time(now_, unix_ms);
     } else if (is_up(id)) {
-      replica.receive(now_, NodeId(id), wire::WallClock{unix_ms});
+      replica.receive(now_, NodeId(id), wire::Report{.unix_ms = unix_ms});
     }
   }
 }
@@ -113,6 +113,12 @@ void TestCluster::collect(std::uint64_t id, Node& node) {
     const Instant earliest = node.writing.empty() ? now_ : node.writing.back().first;
     const auto delay = milliseconds(prng_.below(static_cast<std::uint64_t>(disk_delay_ms_max) + 1));
     node.writing.emplace_back(std::max(earliest, now_ + delay), std::move(batch));
+  }
+  const bool is_complete = now_.time_since_epoch() % wire::kReportInterval == Duration();
+  if (const auto report = node.replica->take_report(now_, is_complete); report != wire::Report()) {
+    for (const raft::Member& member : node.replica->core().membership().members) {
+      if (member.id != NodeId(id)) output.messages.push_back({member.id, report});
+    }
   }
   for (Outgoing& out : output.messages) {
     const std::uint64_t to = out.to.value();

@@ -174,7 +174,7 @@ class DamagedState : public testing::Test {
     cluster.expect_damage(node);
     cluster.process(node).input([this, node](Program& program) {
       for (const NodeId other : cluster.others(node)) {
-        program.receive(other, wire::StateDigest{program.applied_index(), 1});
+        program.receive(other, wire::Report{.digests = {{program.applied_index(), 1}}});
       }
     });
   }

@@ -84,15 +84,31 @@ bool Context::is_up(NodeId node) const {
   return environment.is_connected(node) && (known == reports.end() || !known->second.is_silent);
 }
 
-const wire::Report* Context::report_of(NodeId peer) const {
+const wire::ServingState* Context::serving_state_of(NodeId peer) const {
   const auto known = reports.find(peer);
-  return known == reports.end() || !known->second.report ? nullptr : &*known->second.report;
+  if (known == reports.end()) return nullptr;
+  const std::optional<wire::ServingState>& serving = known->second.serving;
+  return serving ? &*serving : nullptr;
 }
 
 bool Context::knows_reports(NodeId peer) const {
   const wire::Hello* hello = peers.hello_of(peer);
   return hello != nullptr &&
          kv::has(std::min(hello->rules, options.replica.rules), kv::feature::kPeerReports);
+}
+
+wire::OlderPeer Context::as_older_peer(NodeId peer) const {
+  return {.knows_clock = kv::has(rules(), kv::feature::kClockMessages),
+          .knows_serving_state = knows_reports(peer)};
+}
+
+void Context::add_report(std::vector<replica::Outgoing>& messages, NodeId peer,
+                         wire::Report report) const {
+  if (kv::has(rules(), kv::feature::kTaggedReport))
+    return messages.push_back({peer, std::move(report)});
+  for (wire::OlderReport& part : wire::split_for(as_older_peer(peer), report)) {
+    messages.push_back({peer, std::move(part)});
+  }
 }
 
 void Context::send_later(std::vector<replica::Outgoing> messages) {

@@ -11,6 +11,7 @@
 #include "node/core/peer_reports.hpp"
 #include "node/core/peers.hpp"
 #include "replica/replica.hpp"
+#include "wire/older_reports.hpp"
 
 namespace holdfast::node {
 
@@ -43,9 +44,12 @@ struct Context {
   std::optional<Address> address_to_move_to() const;
   // Whether the node is connected, and has not been silent for long. True for this node itself.
   bool is_up(NodeId node) const;
-  const wire::Report* report_of(NodeId peer) const;  // null if there is none
-  // Whether both nodes know wire::Report and the messages after it.
+  const wire::ServingState* serving_state_of(NodeId peer) const;  // null if it has not told it
+  // Whether both nodes send their serving states, and answer questions.
   bool knows_reports(NodeId peer) const;
+  wire::OlderPeer as_older_peer(NodeId peer) const;
+  // Appends the report to `messages`, in a form that the peer understands.
+  void add_report(std::vector<replica::Outgoing>& messages, NodeId peer, wire::Report report) const;
   // The time for a request to the replica, which needs times that don't go back.
   Instant submission_time(std::optional<Instant> known = {}) {
     return submitted_at = std::max(submitted_at, known ? *known : now());

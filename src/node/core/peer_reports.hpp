@@ -11,9 +11,11 @@ namespace holdfast::node {
 
 // The last news of a peer. See PeerMonitor, which keeps it up to date.
 struct PeerReport {
-  Instant heard_at;                    // when its last message of any kind arrived
-  bool is_silent = false;              // that was too long ago; see down_after()
-  std::optional<wire::Report> report;  // the last one since it has connected
+  Instant heard_at;        // when its last message of any kind arrived
+  bool is_silent = false;  // that was too long ago; see down_after()
+  // These are the newest ones that it has told since it has connected.
+  std::optional<wire::ServingState> serving = {};
+  Payload health = {};
 };
 using PeerReports = std::map<NodeId, PeerReport>;
 

@@ -10,8 +10,7 @@ namespace holdfast::node {
 namespace {
 
 using frontend::Link;
-
-constexpr Duration kReportInterval = std::chrono::milliseconds(250);
+using wire::kReportInterval;
 
 // Several elections fit into this time.
 Duration cut_off_after(const Options& options) {
@@ -20,9 +19,11 @@ Duration cut_off_after(const Options& options) {
 
 }  // namespace
 
-void PeerMonitor::introduced(NodeId peer) {
-  node_.reports[peer] = {.heard_at = node_.now(), .report = {}};
+void PeerMonitor::introduced(const wire::Hello& hello) {
+  node_.reports[hello.from] = {.heard_at = node_.now()};
   has_new_peer_ = true;
+  // This node may be elected before the peer reports, and then needs its wall clock.
+  receive(hello.from, wire::report_in(hello, node_.as_older_peer(hello.from)));
 }
 
 void PeerMonitor::heard(NodeId peer, Instant now) {
@@ -32,22 +33,26 @@ void PeerMonitor::heard(NodeId peer, Instant now) {
 }
 
 void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
-  node_.reports[peer].report = report;
+  node_.replica.receive(node_.now(), peer, report);
+  if (report.health) node_.reports[peer].health = *report.health;
+  if (!report.serving) return;
+  node_.reports[peer].serving = report.serving;
   give_hints();
 }
 
 bool PeerMonitor::end_turn(Instant now, bool has_listeners) {
   const bool is_due = now >= due_;
-  const wire::Report report = own_report(has_listeners);
+  const wire::ServingState state = own_state(has_listeners);
   if (is_due) {
     check_silence(now);
     due_ = now + kReportInterval;
   }
-  if (is_due || std::exchange(has_new_peer_, false) || is_urgent(report)) {
-    sent_ = report;
-    send_reports();
+  const bool is_complete = std::exchange(has_new_peer_, false) || is_due || is_urgent(state);
+  if (is_complete) {
+    sent_ = state;
     give_hints();
   }
+  send_reports(is_complete);
   const Link link = find_link(now);
   const NodeId leader = node_.raft().leader();
   const bool has_new_leader = std::exchange(leader_, leader) != leader;
@@ -57,7 +62,7 @@ bool PeerMonitor::end_turn(Instant now, bool has_listeners) {
   return true;
 }
 
-wire::Report PeerMonitor::own_report(bool has_listeners) const {
+wire::ServingState PeerMonitor::own_state(bool has_listeners) const {
   const Index applied = node_.replica.machine().applied_index();
   return {.applied = applied,
           .unapplied = std::max(node_.raft().commit_index(), applied).value() - applied.value(),
@@ -65,10 +70,10 @@ wire::Report PeerMonitor::own_report(bool has_listeners) const {
           .has_listeners = has_listeners};
 }
 
-bool PeerMonitor::is_urgent(const wire::Report& report) const {
-  const bool has_replayed = !report.is_current && report.unapplied == 0 && sent_.unapplied > 0;
-  return has_replayed || report.is_current != sent_.is_current ||
-         (report.has_listeners && !sent_.has_listeners);
+bool PeerMonitor::is_urgent(const wire::ServingState& state) const {
+  const bool has_replayed = !state.is_current && state.unapplied == 0 && sent_.unapplied > 0;
+  return has_replayed || state.is_current != sent_.is_current ||
+         (state.has_listeners && !sent_.has_listeners);
 }
 
 void PeerMonitor::check_silence(Instant now) {
@@ -83,15 +88,21 @@ void PeerMonitor::check_silence(Instant now) {
   }
 }
 
-void PeerMonitor::send_reports() {
+void PeerMonitor::send_reports(bool is_complete) {
+  wire::Report report = node_.replica.take_report(node_.now(), is_complete);
+  if (is_complete) {
+    report.serving = sent_;
+    report.unix_ms = node_.unix_ms();
+    report.health = node_.facts;
+  }
+  if (report == wire::Report()) return;
   std::vector<replica::Outgoing> messages;
   for (const raft::Member& member : node_.raft().membership().members) {
-    if (!node_.knows_reports(member.id)) continue;
-    wire::Report report = sent_;
-    report.hears_receiver = !node_.reports[member.id].is_silent;
-    report.unix_ms = node_.unix_ms();
-    report.facts = node_.facts;
-    messages.push_back({member.id, std::move(report)});
+    if (member.id == node_.options.id) continue;
+    const auto known = node_.reports.find(member.id);
+    if (report.serving)
+      report.serving->hears_receiver = known == node_.reports.end() || !known->second.is_silent;
+    node_.add_report(messages, member.id, report);
   }
   if (!messages.empty()) node_.environment.send(std::move(messages));
 }
@@ -99,10 +110,9 @@ void PeerMonitor::send_reports() {
 void PeerMonitor::give_hints() {
   replica::PeerHints hints;
   for (const auto& [peer, known] : node_.reports) {
-    const auto& report = known.report;
-    const bool is_behind = !report || !report->is_current || report->unapplied > 0;
-    if (is_behind && node_.knows_reports(peer)) hints.behind.insert(peer);
-    hints.have_listeners |= report && report->has_listeners && node_.is_up(peer);
+    const auto& state = known.serving;
+    if (!state || !state->is_current || state->unapplied > 0) hints.behind.insert(peer);
+    hints.have_listeners |= state && state->has_listeners && node_.is_up(peer);
   }
   node_.replica.set_peer_hints(std::move(hints));
 }
@@ -111,16 +121,16 @@ void PeerMonitor::give_hints() {
 bool PeerMonitor::has_leader() const {
   const NodeId leader = node_.raft().leader();
   if (!leader || leader == node_.options.id) return static_cast<bool>(leader);
-  const wire::Report* report = node_.report_of(leader);
-  return node_.environment.is_connected(leader) && (report == nullptr || report->hears_receiver);
+  const wire::ServingState* serving = node_.serving_state_of(leader);
+  return node_.environment.is_connected(leader) && (serving == nullptr || serving->hears_receiver);
 }
 
 // Whether a majority, with this node, is connected and looks for a leader.
 bool PeerMonitor::is_election_possible() const {
   return node_.raft().membership().has_quorum([&](NodeId id) {
     if (id == node_.options.id) return true;
-    const wire::Report* report = node_.report_of(id);
-    return node_.is_up(id) && report != nullptr && report->hears_receiver && !report->is_current;
+    const wire::ServingState* serving = node_.serving_state_of(id);
+    return node_.is_up(id) && serving != nullptr && serving->hears_receiver && !serving->is_current;
   });
 }
 

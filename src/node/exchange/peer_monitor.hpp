@@ -4,17 +4,18 @@
 
 namespace holdfast::node {
 
-// Finds out which members are up, and whether this node is linked to a leader. Raft tells only the
-// leader about the others, so all nodes send each other a wire::Report. The results are in
-// Context::reports and Context::link. They are hints for clients and operators, on which no
-// guarantee depends.
+// Sends this node's wire::Report to the other members. From theirs it finds out which members are
+// up, and whether this node is linked to a leader; Raft tells only the leader about the others. The
+// results are in Context::reports and Context::link. They are hints for clients and operators, on
+// which no guarantee depends.
 class PeerMonitor {
  public:
   explicit PeerMonitor(Context& node) : node_(node), unlinked_since_(node.started) {}
 
   // The peer has opened a connection, so it may be a new process.
-  void introduced(NodeId peer);
+  void introduced(const wire::Hello& hello);
   void heard(NodeId peer, Instant now);
+  // Takes the report's fields for this class and for the replica.
   void receive(NodeId peer, const wire::Report& report);
   // Sends the reports that are due, and updates Context::link. `has_listeners`: clients of this
   // node wait for what others write. Returns true if the state of a node may have changed.
@@ -22,10 +23,10 @@ class PeerMonitor {
   Instant next_deadline() const { return due_; }
 
  private:
-  wire::Report own_report(bool has_listeners) const;
-  bool is_urgent(const wire::Report& report) const;
+  wire::ServingState own_state(bool has_listeners) const;
+  bool is_urgent(const wire::ServingState& state) const;
   void check_silence(Instant now);
-  void send_reports();
+  void send_reports(bool is_complete);
   void give_hints();
   bool has_leader() const;
   bool is_election_possible() const;
@@ -33,8 +34,8 @@ class PeerMonitor {
   void log_link(frontend::Link link, Instant now) const;
 
   Context& node_;
-  Instant due_;        // of the next regular reports
-  wire::Report sent_;  // the last one
+  Instant due_;              // of the next regular reports
+  wire::ServingState sent_;  // the last one
   bool has_new_peer_ = false;
   NodeId leader_;           // at the end of the last turn
   Instant unlinked_since_;  // when this node was last linked to a leader

@@ -54,15 +54,15 @@ void WaiterExchange::end_turn(Instant now) {
   if (!changed.empty()) quiet_until_ = now + kQuietTime;
   std::vector<replica::Outgoing> messages;
   for (const raft::Member& member : node_.raft().membership().members) {
-    if (!node_.knows_reports(member.id)) continue;
     // A peer that does not hear this node forgets its places.
-    const wire::Report* report = node_.report_of(member.id);
-    if (report == nullptr || !report->hears_receiver || !node_.is_up(member.id)) {
+    const wire::ServingState* serving = node_.serving_state_of(member.id);
+    if (serving == nullptr || !serving->hears_receiver || !node_.is_up(member.id)) {
       informed_.erase(member.id);
     } else if (informed_.insert(member.id).second) {
-      messages.push_back({member.id, wire::Waiters{true, encode(waiters_.contested_keys())}});
+      node_.add_report(messages, member.id,
+                       {.waiters = wire::Waiters{true, encode(waiters_.contested_keys())}});
     } else if (!changed.empty()) {
-      messages.push_back({member.id, wire::Waiters{false, changes}});
+      node_.add_report(messages, member.id, {.waiters = wire::Waiters{false, changes}});
     }
   }
   if (!messages.empty()) node_.environment.send(std::move(messages));
