@@ -1,5 +1,6 @@
 """An import looks at its source, and deletes nothing without evidence."""
 
+import os
 import re
 import shutil
 import threading
@@ -117,6 +118,52 @@ class Repeating(OneNode):
         self.assertEqual(self.source.client.info("sync_full"), "0")
         Tool(cluster, *self.command, "--switch-over", *option).finish()
         self.assertEqual(self.node.do("MGET stock new"), [None, b"1"])
+
+    def cut_a_copy_short(self):
+        """Kills the tool when the cluster has the first step of a copy, with the key `stock`, but not the second."""
+        self.source.client.must(["SET stock 6", "SELECT 1", *[["SET", key, os.urandom(10_000)] for key in range(140)],
+                                 "SELECT 2", "SET last the-end", "SELECT 0"])
+        is_over = threading.Event()
+        self.addCleanup(is_over.set)
+        with Proxy(cluster.ports[1], b"the-end", is_over.wait) as line, Tool(cluster, *self.command, via=line.port):
+            self.await_value("stock", b"6")
+        self.assertEqual(self.node.info("import_phase"), "copying")
+
+    def assert_unfinished_copy_stays(self):
+        self.restart_source("SET new 1")
+        refused = Tool(cluster, *self.command).finish(1)
+        self.assertIn("keeps its unfinished copy", refused)
+        self.assertEqual((self.node.do("GET stock"), self.source.client.info("sync_full")), (b"6", "0"))
+        Tool(cluster, *self.command, "--switch-over", *start_over_option(refused)).finish()
+        self.assertEqual(self.node.do("MGET stock new"), [None, b"1"])
+
+    def test_SourceRestartsDuringTheFirstCopy_ThePartStaysUntilThatIsAskedFor(self):
+        self.cut_a_copy_short()
+        self.assert_unfinished_copy_stays()
+
+    def test_SourceRestartsDuringARepeatedCopy_ThePartStaysUntilThatIsAskedFor(self):
+        self.source.client.must(["CONFIG SET repl-backlog-size 16384"])
+        with Tool(cluster, *self.command) as follower:
+            follower.await_output("following at offset")
+        wait_until("the replica is gone", lambda: self.source.client.info("connected_slaves") == "0")
+        self.cut_a_copy_short()
+        self.assert_unfinished_copy_stays()
+
+    def test_UnfinishedCopyOfTheSameHistory_IsRepeated(self):
+        self.cut_a_copy_short()
+        Tool(cluster, *self.command, "--switch-over").finish()
+        self.assertIn("142 keys compared", Tool(cluster, "compare", self.source.url).finish())
+
+    def test_ResumedWithOtherDatabases_IsRefused(self):
+        self.source.client.must(["SELECT 2", "SET a 1"])
+        for begun, others in (([], [["--source-database", "0"]]),
+                              (["--source-database", "2"], [[], ["--source-database", "0"]])):
+            number = self.node.do("IMPORT STATUS")[5]
+            with Tool(cluster, *self.command, *begun, "--start-over", str(number)) as follower:
+                follower.await_output("following at offset")
+            for other in others:
+                self.assertIn("has begun with", Tool(cluster, *self.command, *other).finish(1))
+        self.assertIn("resuming", Tool(cluster, *self.command, *begun, "--switch-over").finish())
 
     def test_SourceRestartsFromAnOlderFile_TheCopyStays(self):
         with Tool(cluster, *self.command) as follower:

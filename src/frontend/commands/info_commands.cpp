@@ -249,7 +249,7 @@ void replication(const Facts& facts, Section& section) {
   const kv::ImportState& import = call.services.machine.import_state();
   section.add("import_phase", import.phase_name());
   if (!import.is_active()) return;
-  section.add("import_source", import.source.substr(0, import.source.find(' ')));
+  section.add("import_source", import.source);
   section.add("import_offset", import.offset);
   section.add("import_last_step_ms", import.stepped_ms);
 }

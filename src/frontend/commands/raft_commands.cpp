@@ -93,8 +93,7 @@ Reply do_raft_status(LocalCall& call) {
   fields.add("snapshot_total", status.snapshot_total);
   fields.add("snapshot_trouble", status.snapshot_trouble);
   const kv::ImportState& import = call.services.machine.import_state();
-  const std::string source = import.source.substr(0, import.source.find(' '));
-  fields.add("import_source", import.is_active() ? source : "");
+  fields.add("import_source", import.is_active() ? import.source : "");
   fields.add("import_stepped_ms", import.is_active() ? import.stepped_ms : 0);
   return fields.take();
 }

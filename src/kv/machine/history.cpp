@@ -42,7 +42,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   if (has(rules, feature::kSubscriberCounts)) {
     for (const auto& [id, digest] : subscribers.digests()) out.put(digest + id.value());
   }
-  if (has(rules, feature::kImport)) put_import_state(import, out);
+  if (has(rules, feature::kImport)) put_import_state(import, rules, out);
   if (has(rules, feature::kFeeds)) bytes += feeds.encoded();
   const CacheSettings& caches = databases.cache_settings();
   if (has(rules, feature::kCaches) && !caches.is_default()) {

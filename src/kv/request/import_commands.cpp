@@ -7,12 +7,13 @@
 // the stored position.
 //
 // From feature::kImportHistory on, the cluster remembers its imports, so that the tool can tell a
-// repeated command from a new one: IMPORT END keeps the source and the position, and
-// ImportState::source goes on with the URLs of earlier sources, each after a blank.
+// repeated command from a new one: IMPORT END keeps the source and the position, and IMPORT BEGIN
+// keeps the earlier sources. The steps of a copy name their snapshot. Its position has fields of
+// its own, because a tool resumes the stream wherever `replication-id` is set.
 
 #include <algorithm>
-#include <ranges>
 #include <string>
+#include <vector>
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
@@ -24,36 +25,34 @@ namespace {
 
 using Phase = ImportState::Phase;
 
-std::string last_source(const ImportState& state) {
-  return state.source.substr(0, state.source.find(' '));
-}
-
 Reply describe_import(const ImportState& state, std::uint32_t rules) {
-  const std::string source = last_source(state);
   std::vector<Reply> fields{Reply::bulk("phase"),          Reply::bulk_of(state.phase_name()),  //
-                            Reply::bulk("source"),         Reply::bulk(source),                 //
+                            Reply::bulk("source"),         Reply::bulk(state.source),           //
                             Reply::bulk("owner"),          size_reply(state.owner),             //
                             Reply::bulk("writes"),         size_reply(state.writes),            //
                             Reply::bulk("replication-id"), Reply::bulk(state.replication_id),   //
                             Reply::bulk("offset"),         size_reply(state.offset),            //
                             Reply::bulk("database"),       size_reply(state.database)};
-  if (has(rules, feature::kImportHistory)) {
-    fields.push_back(Reply::bulk("earlier-sources"));
-    fields.push_back(
-        Reply::bulk(state.source.substr(std::min(source.size() + 1, state.source.size()))));
-  }
+  if (!has(rules, feature::kImportHistory)) return Reply::map(std::move(fields));
+  const auto& [id, offset, only] = state.snapshot;
+  std::vector<Reply> earlier(state.earlier_sources.size());
+  std::ranges::transform(state.earlier_sources, earlier.begin(), Reply::bulk_of);
+  fields.insert(fields.end(),
+                {Reply::bulk("snapshot-id"), Reply::bulk(id),                             //
+                 Reply::bulk("snapshot-offset"), size_reply(offset),                      //
+                 Reply::bulk("only-database"), only ? size_reply(*only) : Reply::null(),  //
+                 Reply::bulk("earlier-sources"), Reply::array(std::move(earlier))});
   return Reply::map(std::move(fields));
 }
 
-// Puts the URL in front of the sources that the cluster remembers.
-std::string with_earlier_sources(std::string_view url, std::string_view sources) {
-  constexpr std::size_t kBytesMax = 4096;
-  std::string all(url);
-  for (const auto part : std::views::split(sources, ' ')) {
-    const std::string_view earlier(part);
-    if (earlier != url && all.size() < kBytesMax) all.append(" ").append(earlier);
-  }
-  return all;
+// Returns the sources that the cluster remembers besides this one.
+std::vector<std::string> sources_before(std::string_view url, const ImportState& state) {
+  constexpr std::size_t kSourcesMax = 100;
+  std::vector<std::string> sources = state.earlier_sources;
+  if (!state.source.empty()) sources.insert(sources.begin(), state.source);
+  std::erase(sources, url);
+  sources.resize(std::min(sources.size(), kSourcesMax));
+  return sources;
 }
 
 // The text appears in errors and in INFO, whose fields are lines.
@@ -77,7 +76,7 @@ Reply do_import_begin(Execution& execution, Args args) {
       (expected[0] != state.phase_name() || expected[1] != std::to_string(state.owner))) {
     return Reply::error(resp::ErrorCode::kImportTaken, {"the state of the import has changed"});
   }
-  std::string sources = with_earlier_sources(args[2], remembers ? state.source : "");
+  auto earlier = remembers ? sources_before(args[2], state) : std::vector<std::string>();
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
   if (!state.is_active()) {
     const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
@@ -86,15 +85,28 @@ Reply do_import_begin(Execution& execution, Args args) {
     state = {.phase = Phase::kCopying};
     execution.databases.hold_expiry(true);
   }
-  state.source = std::move(sources);
+  state.source = args[2];
+  state.earlier_sources = std::move(earlier);
   state.owner = owner;
   state.writes = 0;
   state.stepped_ms = execution.keyspace().now_ms();
   return describe_import(state, execution.rules);
 }
 
-// IMPORT STEP owner first last replication-id offset database [LENIENT]. An error of any command
-// takes the whole transaction back, except with LENIENT.
+// [SNAPSHOT replication-id offset [ONLY database]]
+ImportState::Copied read_copied_snapshot(OptionReader& in) {
+  if (!in.take("snapshot", 2)) return {};
+  ImportState::Copied snapshot{std::string(in.word()), in.count(kSyntaxError)};
+  if (in.take("only", 1)) {
+    snapshot.only_database =
+        static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
+  }
+  return snapshot;
+}
+
+// IMPORT STEP owner first last replication-id offset database [LENIENT] [SNAPSHOT …]. An error of
+// any command takes the whole transaction back, except with LENIENT. A step of a copy has an empty
+// replication-id, and no other step may have SNAPSHOT.
 Reply do_import_step(Execution& execution, Args args) {
   if (execution.budget == nullptr) return Reply::error("ERR IMPORT STEP without MULTI");
   execution.aborts_at_error = true;
@@ -106,6 +118,9 @@ Reply do_import_step(Execution& execution, Args args) {
   const std::uint64_t offset = in.count(kSyntaxError);
   const auto database = static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
   const bool is_lenient = in.take("lenient");
+  const bool copies = replication_id.empty();
+  const bool may_name = copies && has(execution.rules, feature::kImportHistory);
+  const auto snapshot = may_name ? read_copied_snapshot(in) : ImportState::Copied();
   if (auto error = in.finish()) return std::move(*error);
 
   const ImportState& state = execution.import;
@@ -117,14 +132,16 @@ Reply do_import_step(Execution& execution, Args args) {
     return Reply::error(resp::ErrorCode::kImportAt, {std::to_string(state.writes)});
   }
   execution.aborts_at_error = !is_lenient;
-  execution.import_after = {.phase = replication_id.empty() ? Phase::kCopying : Phase::kFollowing,
+  execution.import_after = {.phase = copies ? Phase::kCopying : Phase::kFollowing,
                             .source = state.source,
                             .owner = owner,
                             .writes = last,
                             .stepped_ms = execution.keyspace().now_ms(),
                             .replication_id = std::string(replication_id),
                             .offset = offset,
-                            .database = database};
+                            .database = database,
+                            .snapshot = copies ? snapshot : state.snapshot,
+                            .earlier_sources = state.earlier_sources};
   return Reply::ok();
 }
 
@@ -163,7 +180,7 @@ bool is_refused_by_import(const Command& command, Args args) {
 }
 
 Reply import_refusal(const ImportState& state) {
-  const std::string source = last_source(state);
+  const std::string& source = state.source;
   return Reply::error(
       resp::ErrorCode::kReadOnly,
       {"this cluster follows " + source + ", and takes no other writes until `holdfast import " +
@@ -184,7 +201,8 @@ constexpr Command kImportCommands[] = {
      .run = do_import_status, .since = "0.3.0",
      .summary = "Tells whether the cluster follows a Redis server, and how far it has got."},
     {.name = "import|step", .arity = -8, .flags = flag::kAdmin | kNoScript, .run = do_import_step,
-     .since = "0.3.0", .syntax = "owner first last replication-id offset database [LENIENT]",
+     .since = "0.3.0", .syntax = "owner first last replication-id offset database [LENIENT] "
+                                 "[SNAPSHOT replication-id offset [ONLY database]]",
      .summary = "For `holdfast import`: makes a transaction the next step of the import."},
 };
 // clang-format on

@@ -125,7 +125,7 @@ void put_header(const StateHeader& header, Writer& out) {
   for (const LimitSetting& setting : limit_settings())
     out.put(header.request_limits.*setting.field);
   out.put_bytes(header.subscribers);
-  put_import_state(header.import, out);
+  put_import_state(header.import, header.rules, out);
   out.put_bytes(header.feeds);
   out.put_bytes(header.caches.caches());
   out.put_bytes(header.caches.policy());
@@ -172,7 +172,7 @@ StateHeader get_header(Reader& in) {
     if (!setting.allows(header.request_limits.*setting.field)) in.fail();
   }
   header.subscribers = in.bytes();
-  header.import = get_import_state(in);
+  header.import = get_import_state(header.rules, in);
   header.feeds = in.bytes();
   if (!header.caches.set_caches(in.bytes()) || !header.caches.set_policy(in.bytes())) in.fail();
   if (!has(header.rules, feature::kRenumbering)) return header;

@@ -46,8 +46,11 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               bytes subscribers, for each name and each node that has some:
 //                 u64 node, u8 kind (0: channel, 1: pattern, 2: shard channel), bytes name,
 //                 u32 number of clients
-//               u8 phase of an import (see ImportState), and unless that is zero: bytes source,
-//               u64 owner, u64 writes, u64 time, bytes replication id, u64 offset, u32 database
+//               u8 phase of an import (see ImportState). Under version 5, zero ends this part:
+//                 bytes source, u64 owner, u64 writes, u64 time, bytes replication id, u64 offset,
+//                 u32 database. From version 6 on also: bytes replication id and u64 offset of the
+//                 copied snapshot, u32 its only database plus one (zero: all), u32 number of
+//                 earlier sources, and bytes for each
 //               bytes feeds, empty if there has never been one: u64 number above those of all
 //               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
 //                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its renewal

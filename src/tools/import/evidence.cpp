@@ -3,26 +3,40 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "base/planted.hpp"
 
 namespace holdfast::tools::importing {
+namespace {
+
+// The stream continues only the databases that the snapshot has brought.
+void require_same_databases(const ImportRecord& record, const Options& options) {
+  if (record.snapshot.id.empty() || record.only_database == options.source_database) return;
+  throw Failure(fmt::format(
+      "this import has begun {}, and can go on only in that way, so nothing was changed. {}",
+      record.only_database ? fmt::format("with --source-database {}", *record.only_database)
+                           : "without --source-database",
+      record.how_to_start_over()));
+}
+
+}  // namespace
 
 ImportRecord::ImportRecord(const Fields& status)
     : phase(status.text("phase")),
       url(status.text("source")),
       number(status.number("owner")),
       position{status.text("replication-id"), status.number("offset")},
-      takes_condition(status.fields.contains("earlier-sources")) {
-  const std::string earlier = status.text("earlier-sources");
-  for (const auto word : std::views::split(earlier, ' ')) {
-    earlier_urls.emplace_back(word.begin(), word.end());
+      has_memory(status.fields.contains("earlier-sources")),
+      snapshot{status.text("snapshot-id"), status.number("snapshot-offset")},
+      only_database(status.maybe_number("only-database")) {
+  if (!has_memory) return;
+  for (const resp::Value& item : items_in(status.fields.at("earlier-sources"))) {
+    earlier_urls.push_back(text_in(item));
   }
 }
 
 bool ImportRecord::is_of(const Source& source, const Look& look) const {
-  return url == source.url() || look.has_history(position.id);
+  return url == source.url() || look.has_history(newest().id);
 }
 
 std::string ImportRecord::how_to_start_over() const {
@@ -34,7 +48,10 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                  const Look& look, const Options& options) {
   const bool remembers = !record.url.empty();
   if (remembers && options.starts_over == record.number) return Plan::kReplace;
-  if (record.is_active() && record.is_of(source, look)) return Plan::kResume;
+  if (record.is_active() && record.is_of(source, look)) {
+    require_same_databases(record, options);
+    return Plan::kResume;
+  }
   if (planted(Bug::kReplaceAfterSwitchOver) && options.replaces) return Plan::kReplace;
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
@@ -66,9 +83,11 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
 
 void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
                           const Look& look, bool has_moved) {
-  const Position& stored = record.position;
+  if (record.position.id.empty() && is_cluster_empty) return;
+  // A copy has no known position before its first step, and under older rules.
+  const Position& stored = record.newest();
   if (stored.id.empty()
-          ? is_cluster_empty || !look.is_empty
+          ? !look.is_empty
           : stored.id == look.position().id && stored.offset <= look.position().offset) {
     return;
   }
@@ -84,12 +103,12 @@ void require_same_history(const ImportRecord& record, bool is_cluster_empty, con
     if (stored.offset < fork || (source.has_sentinel() && was_replica)) return;
   }
   throw Failure(fmt::format(
-      "the source {}, so the cluster keeps its copy, which may be the only one. {}",
+      "the source {}, so the cluster keeps its {}, which may be the only one. {}",
       look.is_empty                 ? "has come back empty"
       : look.has_history(stored.id) ? "has lost its last writes"
                                     : "has another history, as after a restart or after "
                                       "repl-backlog-ttl without a replica",
-      record.how_to_start_over()));
+      record.position.id.empty() ? "unfinished copy" : "copy", record.how_to_start_over()));
 }
 
 }  // namespace holdfast::tools::importing

@@ -17,6 +17,9 @@ struct ImportRecord {
 
   bool is_active() const { return phase == "copying" || phase == "following"; }
   bool is_switched() const { return phase == "switched"; }
+  // Returns the position of the newest data that the cluster has of the source, if that is known.
+  // During a copy, it has only a part of the data at this position.
+  const Position& newest() const { return position.id.empty() ? snapshot : position; }
   // Whether the last import came from this server, or from one with the same history.
   bool is_of(const Source& source, const Look& look) const;
   // Returns the sentence that tells how to delete the data and copy anew.
@@ -26,8 +29,11 @@ struct ImportRecord {
   std::string url;  // empty if the cluster remembers no import
   std::uint64_t number;
   Position position;
+  // The rules in force have the fields below, IMPORT BEGIN … IF, and IMPORT STEP … SNAPSHOT.
+  bool has_memory;
   Words earlier_urls;
-  bool takes_condition;  // the rules in force have IMPORT BEGIN … IF
+  Position snapshot;
+  std::optional<std::uint64_t> only_database;  // known only together with `snapshot`
 };
 
 enum class Plan : std::uint8_t {

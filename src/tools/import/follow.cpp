@@ -156,7 +156,7 @@ Plan SourceFollower::begin(const Look& look) {
     const Plan planned = plan(record, look);
     Words words{"IMPORT", "BEGIN", source_.url()};
     if (planned == Plan::kReplace) words.emplace_back("REPLACE");
-    if (record.takes_condition) {
+    if (record.has_memory) {
       words.insert(words.end(), {"IF", record.phase, std::to_string(record.number)});
     }
     try {
@@ -236,7 +236,7 @@ void SourceFollower::follow_one_connection() {
 }
 
 // The cluster keeps its old data until the new snapshot has been verified. Returns false if
-// another process has made the first copy meanwhile, so that this one only has to resume.
+// another process has begun to copy meanwhile, so that this one must look at the source again.
 bool SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   // The server that has answered PSYNC may have replaced the one that was checked before.
   Look look = check_source();
@@ -251,8 +251,11 @@ bool SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   cluster_.run(kUntilItServes, [&](Cluster::Node& node) {
     check_snapshot(environment_, snapshot, node.link, target_, options_);
   });
-  if (!has_begun() && begin(look) != Plan::kReplace && !writer_->stream().empty()) return false;
+  const bool may_be_late = !has_begun() && begin(look) != Plan::kReplace;
+  const ImportRecord record = read_record();
+  if (may_be_late && !record.newest().id.empty()) return false;
   writer_->use_stream({});
+  if (record.has_memory) writer_->name_snapshot(position, options_.source_database);
   writer_->add_words({}, {"FLUSHALL"});
   writer_->add_words({}, {"FUNCTION", "FLUSH"});
   Translator translator(environment_, *writer_, target_,
@@ -348,7 +351,7 @@ int copy_hosted_server(Environment& environment, Source& source, Cluster& cluste
     // The cluster must remember this source. Otherwise a repeat with --replace would take it for a
     // new one as soon as it allows PSYNC.
     const ImportRecord record(import_status(cluster));
-    if (record.takes_condition && !record.is_active()) {
+    if (record.has_memory && !record.is_active()) {
       cluster.demand(
           {"IMPORT", "BEGIN", source.url(), "IF", record.phase, std::to_string(record.number)});
       cluster.demand({"IMPORT", "END"});

@@ -57,6 +57,14 @@ StepWriter::StepWriter(Environment& environment, Cluster& cluster, const Fields&
 void StepWriter::use_stream(const std::string& id) {
   flush();
   stream_ = id;
+  snapshot_words_.clear();
+}
+
+void StepWriter::name_snapshot(const Position& position,
+                               std::optional<std::uint32_t> only_database) {
+  snapshot_words_ = {"SNAPSHOT", position.id, std::to_string(position.offset)};
+  if (!only_database) return;
+  snapshot_words_.insert(snapshot_words_.end(), {"ONLY", std::to_string(*only_database)});
 }
 
 void StepWriter::add(const Place& place, Args args) {
@@ -92,6 +100,7 @@ Words StepWriter::first_command(std::uint64_t first, Pipeline::Writes writes) {
               std::to_string(writes.back().offset),
               std::to_string(writes.back().database)};
   if (first == lenient_ && writes.size() == 1) words.emplace_back("LENIENT");
+  words.insert(words.end(), snapshot_words_.begin(), snapshot_words_.end());
   return words;
 }
 

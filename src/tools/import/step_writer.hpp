@@ -1,10 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "tools/import/pipeline.hpp"
-#include "tools/import/servers.hpp"
+#include "tools/import/replica_link.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -26,6 +27,8 @@ class StepWriter : public Destination, Pipeline::Guard {
   // The later writes belong to the replication stream with this id. If it is empty, they copy a
   // snapshot, and each command is a write of its own.
   void use_stream(const std::string& id);
+  // Until the next use_stream(), each step tells the cluster which snapshot it copies.
+  void name_snapshot(const Position& position, std::optional<std::uint32_t> only_database);
   void add(const Place& place, Args args) override;
   // The commands that were added since the last call are one write, which ends at this offset.
   void end_write(std::uint64_t offset);
@@ -49,6 +52,7 @@ class StepWriter : public Destination, Pipeline::Guard {
   std::uint32_t databases_;
   bool skips_errors_;
   std::string stream_;
+  Words snapshot_words_;
   std::uint64_t first_offset_;
   std::uint32_t database_;
   Pipeline::Write open_;

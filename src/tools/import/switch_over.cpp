@@ -228,8 +228,8 @@ int switch_over(Environment& environment, const Server& server, Cluster& cluster
     Link link = source.connect();
     const Look look = look_at(link);
     require_switchable(look);
-    if (!record.position.id.empty() && !look.info.fields.empty() &&
-        !look.has_history(record.position.id)) {
+    if (!record.newest().id.empty() && !look.info.fields.empty() &&
+        !look.has_history(record.newest().id)) {
       throw Failure("the cluster follows " + record.url + ", and " + link.name() +
                     " has another history, so nothing was changed");
     }

@@ -101,9 +101,29 @@ TEST_F(Importing, EndedImport_IsRememberedThroughASnapshot) {
   auto restored = state_from(snapshot_of(machine_.state()));
   ASSERT_TRUE(restored);
   EXPECT_EQ(restored->digest(), machine_.state().digest());
-  EXPECT_EQ(restored->import_state().source, "redis://old:6379 redis://new:6379");
+  EXPECT_EQ(restored->import_state().source, "redis://old:6379");
+  EXPECT_EQ(restored->import_state().earlier_sources, std::vector<std::string>{"redis://new:6379"});
   EXPECT_EQ(restored->import_state().phase_name(), "none");
   EXPECT_TRUE(has(machine_.run({"IMPORT", "END", "id", "100"}), "IMPORTBEHIND"));
+}
+
+TEST_F(Importing, StepOfACopy_NamesItsSnapshotButNoPositionToResumeAt) {
+  const std::string owner = std::to_string(owner_);
+  ASSERT_FALSE(transaction({{"IMPORT", "STEP", owner, "1", "1", "", "0", "0", "SNAPSHOT", "id",
+                             "70", "ONLY", "0"}})
+                   .is_error());
+  EXPECT_TRUE(has(machine_.run({"IMPORT", "END", "id", "70"}), "IMPORTBEHIND"));
+  ASSERT_FALSE(step(2, {}).is_error());
+  auto restored = state_from(snapshot_of(machine_.state()));
+  ASSERT_TRUE(restored);
+  EXPECT_EQ(restored->digest(), machine_.state().digest());
+  const auto& [id, offset, only_database] = restored->import_state().snapshot;
+  EXPECT_EQ(id, "id");
+  EXPECT_EQ(offset, 70u);
+  EXPECT_EQ(only_database, 0u);
+  // The tool of 0.3.0 names no snapshot, so the old name must not stay for its copy.
+  ASSERT_FALSE(transaction({{"IMPORT", "STEP", owner, "3", "3", "", "0", "0"}}).is_error());
+  EXPECT_EQ(machine_.state().import_state().snapshot.replication_id, "");
 }
 
 TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
@@ -112,6 +132,9 @@ TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
   EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379", "IF", "none", "0"}),
             Reply::error("ERR syntax error"));
   ASSERT_FALSE(machine.run({"IMPORT", "BEGIN", "redis://old:6379"}).is_error());
+  TransactionWords step(0);
+  step.command(views({"IMPORT", "STEP", "1", "1", "1", "", "0", "0", "SNAPSHOT", "id", "70"}));
+  EXPECT_TRUE(error_of(machine.run(step.words())).contains("syntax error"));
   EXPECT_EQ(machine.run({"IMPORT", "END"}), n(1));
   EXPECT_EQ(machine.state().import_state().source, "");
 }
