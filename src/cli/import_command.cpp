@@ -85,8 +85,8 @@ client::Link connect_before_sending(client::Cluster& cluster) {
 int run_import(tools::Environment& environment, ImportSettings& settings) {
   client::Cluster cluster(environment, *settings.endpoints);
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
-  if (is_server && settings.options.only_missing) {
-    throw CLI::ValidationError("--only-missing needs a file or a pipe");
+  if (settings.options.only_missing && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError("--only-missing excludes --follow and --switch-over");
   }
   if (!is_server && (settings.follows || settings.switches || settings.options.copies_users)) {
     throw CLI::ValidationError(
@@ -160,8 +160,9 @@ void add_import_command(CLI::App& app, int& exit_code) {
                     "Import a file that is cut off, up to the cut");
   command->add_flag("--skip-unsupported", options.skips_unsupported,
                     "Skip and list what Holdfast can't store, such as the\ndata of modules");
-  command->add_flag("--only-missing", options.only_missing,
-                    "Import only the keys that the cluster lacks, from a\nsnapshot or an export");
+  command->add_flag(
+      "--only-missing", options.only_missing,
+      "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a server");
   auto* follow = command->add_flag("--follow", settings->follows,
                                    "Copy the server, and then apply its writes until the\n"
                                    "switch-over. The cluster refuses other writers");

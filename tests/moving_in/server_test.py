@@ -169,6 +169,18 @@ class Copying(OneNode):
             Tool(cluster, "import", source.url).finish()
             self.assertEqual(self.node.do_all(["MGET a own", "INCR a"]), [[b"1", b"1"], 2])
 
+    def test_RepeatedCopy_ReplacesNewerValuesUnlessOnlyMissingKeysAreAskedFor(self):
+        for options in ((), ("--rename-command", "PSYNC", "")):
+            with self.subTest(options), Redis(program, *options) as source:
+                self.node.must(["FLUSHALL"])
+                source.client.must(["SET a 1", "RPUSH b 1"])
+                self.assertNotIn("--only-missing", Tool(cluster, "import", source.url).finish())
+                self.node.must(["INCR a", "DEL b"])
+                Tool(cluster, "import", source.url, "--only-missing").finish()
+                self.assertEqual(self.node.do_all(["GET a", "LLEN b", "DBSIZE"]), [b"2", 1, 2])
+                self.assertIn("--only-missing", Tool(cluster, "import", source.url).finish())
+                self.assertEqual(self.node.do("GET a"), b"1")
+
     def test_SourceThatForbidsPsync_IsScanned(self):
         with Redis(program, "--rename-command", "PSYNC", "") as source:
             fill(source)

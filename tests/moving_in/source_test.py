@@ -94,6 +94,7 @@ class Repeating(OneNode):
             other.client.must(["SET stock 7"])
             Tool(cluster, "import", other.url, "--follow", "--replace", "--switch-over").finish()
         Tool(cluster, *self.command).finish(1)
+        self.assertIn("newer data", Tool(cluster, "import", self.source.url).finish(1))
         self.assertEqual(self.node.do("DECR stock"), 6)
 
     def test_SwitchOverJustBeforeTheBegin_IsNoticed(self):

@@ -39,6 +39,10 @@ bool ImportRecord::is_of(const Source& source, const Look& look) const {
   return url == source.url() || look.has_history(newest().id);
 }
 
+bool ImportRecord::has_followed(const Source& source, const Look& look) const {
+  return is_of(source, look) || std::ranges::count(earlier_urls, source.url()) > 0;
+}
+
 std::string ImportRecord::how_to_start_over() const {
   return fmt::format("`--follow --start-over {}` deletes the cluster's data, and copies anew",
                      number);
@@ -57,9 +61,7 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
   // A saved fence gives away a source that has come back with another address and history.
-  const bool is_known = record.is_of(source, look) || (remembers && look.is_fenced == true) ||
-                        std::ranges::count(record.earlier_urls, source.url()) > 0;
-  if (is_known) {
+  if (record.has_followed(source, look) || (remembers && look.is_fenced == true)) {
     // An empty cluster may only have run out of work. But somebody has ended a trial if the same
     // process of the source takes writes again.
     const bool is_reopened = look.is_fenced == false && look.position().id == record.position.id;

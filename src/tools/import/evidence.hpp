@@ -22,6 +22,8 @@ struct ImportRecord {
   const Position& newest() const { return position.id.empty() ? snapshot : position; }
   // Whether the last import came from this server, or from one with the same history.
   bool is_of(const Source& source, const Look& look) const;
+  // The same for any import that the cluster remembers.
+  bool has_followed(const Source& source, const Look& look) const;
   // Returns the sentence that tells how to delete the data and copy anew.
   std::string how_to_start_over() const;
 

@@ -58,12 +58,21 @@ void copy_keys(Environment& environment, Link& source, Translator& translator) {
 // The old values would overwrite what clients have written since.
 void refuse_after_following(Cluster& cluster, const Source& source, const Look& look) {
   const ImportRecord record(Fields::of_pairs(cluster.call({"IMPORT", "STATUS"})));
-  if (record.is_active() || !record.is_of(source, look)) return;
+  if (record.is_active() || !record.has_followed(source, look)) return;
   if (cluster.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); })) return;
   throw Failure(
       "the cluster has taken over from this server, and may have newer data, so nothing "
-      "was changed. " +
+      "was changed. --only-missing adds the keys that the cluster lacks. " +
       record.how_to_start_over());
+}
+
+// A copy works like the import of a file, and programs rely on that to refresh a cluster. So it
+// can't be refused only because the cluster has keys.
+void warn_of_replacing(Environment& environment, Cluster& cluster) {
+  if (!text_in(cluster.call({"INFO", "keyspace"})).contains(":keys=")) return;
+  environment.notice(
+      "the cluster has keys. Those of the source replace the ones with the same names, also newer "
+      "ones; --only-missing would keep them");
 }
 
 }  // namespace
@@ -79,11 +88,20 @@ int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
   const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
   Importer importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
-  Translator translator(environment, importer, target, leave_out,
-                        OneDatabase(options.source_database));
+  OnlyMissing missing(importer, environment.random());
+  Translator translator(environment,
+                        options.only_missing ? missing : static_cast<Destination&>(importer),
+                        target, leave_out, OneDatabase(options.source_database));
   const auto copy_all = [&] {
-    copy_functions(from, translator, leave_out);
-    copy_keys(environment, from, translator);
+    if (!options.only_missing) copy_functions(from, translator, leave_out);
+    try {
+      copy_keys(environment, from, translator);
+    } catch (const Failure&) {
+      environment.forget_interruption();
+      missing.end_key(false);
+      throw;
+    }
+    missing.end_key();
     if (has_changed(before, Fields::of_info(from.call({"INFO", "persistence"})))) {
       throw Failure(
           "the source was written to during the copy, so some of these writes may be missing. Stop "
@@ -98,7 +116,10 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
   Source source(environment, server, options.sentinel_master);
   Link link = source.connect();
   const Look look = look_at(link);
-  refuse_after_following(cluster, source, look);
+  if (!options.only_missing) {
+    refuse_after_following(cluster, source, look);
+    warn_of_replacing(environment, cluster);
+  }
   if (look.is_shard) {
     environment.notice(link.name() +
                        " has only a part of the keys of a Redis Cluster: import each master");
