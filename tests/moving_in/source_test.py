@@ -16,6 +16,10 @@ def start_over_option(output):
     return re.search(r"--start-over \d+", output)[0].split()
 
 
+def start_over_option_of(node):
+    return ["--start-over", str(ask(node.ports[1], "IMPORT STATUS")[5])]
+
+
 def replica_of(master):
     return Redis(program, "--replicaof", "127.0.0.1", str(master.port))
 
@@ -159,8 +163,7 @@ class Repeating(OneNode):
         self.source.client.must(["SELECT 2", "SET a 1"])
         for begun, others in (([], [["--source-database", "0"]]),
                               (["--source-database", "2"], [[], ["--source-database", "0"]])):
-            number = self.node.do("IMPORT STATUS")[5]
-            with Tool(cluster, *self.command, *begun, "--start-over", str(number)) as follower:
+            with Tool(cluster, *self.command, *begun, *start_over_option_of(cluster)) as follower:
                 follower.await_output("following at offset")
             for other in others:
                 self.assertIn("has begun with", Tool(cluster, *self.command, *other).finish(1))
@@ -295,11 +298,19 @@ class KindsOfSources(OneNode):
                 self.assertIn("2 keys compared", output)
                 self.assertIn("'other'", Tool(cluster, "compare", source.url).finish(1))
 
-    def test_DataThatWouldBeEvicted_IsNotSwitchedOver(self):
+    def test_DataThatWouldBeEvicted_StopsTheFollowingAndIsNotSwitchedOver(self):
         with Cluster(cluster.binary, 1, ["--caches", "db=0 budget=1mb"]) as small, Redis(program) as source:
-            source.client.must([["SET", number, "x" * 10000] for number in range(200)])
-            self.assertIn("evict", Tool(small, "import", source.url, "--follow", "--switch-over").finish(1))
-            source.client.must(["SET a 1"])
+            with Tool(small, "import", source.url, "--follow") as follower:
+                follower.await_output("following at offset")
+                source.client.must([["SET", number, "x" * 10000] for number in range(100)])
+                self.assertIn("going to evict", follower.finish(1))
+            refused = Tool(small, "import", source.url, "--follow", "--switch-over").finish(1)
+            self.assertIn("going to evict", refused)
+            refused = Tool(small, "import", source.url, "--follow", *start_over_option_of(small)).finish(1)
+            self.assertIn("going to evict", refused)
+            self.assertNotIn("following at offset", refused)
+            source.client.must(["FLUSHALL", "SET a 1"])
+            Tool(small, "import", source.url, "--follow", "--switch-over").finish()
 
     def test_ClusterGoesDownDuringTheFirstCopy_TheSnapshotIsKept(self):
         with Redis(program) as source, Proxy(source.port, b"PSYNC", cluster.kill_all) as line:

@@ -15,6 +15,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
+constexpr Duration kCacheCheckInterval = 5s;
 
 // Leaves out the commands with which a server only watches its replicas, and sentinels each other.
 class WithoutPings : public Destination {
@@ -82,6 +83,7 @@ class SourceFollower {
   void wait_for_source(const LinkLost& lost);
   void show_lag(ReplicaLink& replica, StatusLine& line);
   void tend_switch();
+  void check_caches();
 
   Environment& environment_;
   Source& source_;
@@ -264,7 +266,7 @@ bool SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   load_snapshot(environment_, snapshot, translator, options_);
   writer_->use_stream(position.id);
   writer_->end_write(position.offset);
-  writer_->flush();
+  check_caches();
   return true;
 }
 
@@ -280,12 +282,17 @@ void SourceFollower::apply_stream(ReplicaLink& replica, const Position& position
   const std::unique_ptr<Task> failover = source_.watch_for_failover();
   StatusLine line(environment_);
   const Instant begin = environment_.now();
+  Instant checked_at = begin;
   for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
     // An empty step shows that this process is alive, and tells it if the import has been ended.
     if (environment_.now() - stepped_at >= 1s) {
       end_write(offset);
       stepped_at = environment_.now();
       pace_.note_stream(stepped_at - begin);
+    }
+    if (!switch_ && environment_.now() - checked_at >= kCacheCheckInterval) {
+      check_caches();
+      checked_at = environment_.now();
     }
     std::string bytes = replica.take(0ms);
     if (bytes.empty()) writer_->flush();
@@ -295,6 +302,18 @@ void SourceFollower::apply_stream(ReplicaLink& replica, const Position& position
     if (failover && failover->is_done()) throw LinkLost("the sentinels have replaced the master");
     if (bytes.empty()) bytes = replica.take(200ms);
     commands.feed(bytes, end_write);
+  }
+}
+
+// The cluster evicts nothing while it follows. But the switch-over would be refused, and the user
+// should not learn that only then.
+void SourceFollower::check_caches() {
+  writer_->flush();
+  try {
+    require_room_in_caches(environment_, writer_->cluster(), kUntilItServes);
+  } catch (const Failure&) {
+    read_record();  // the cache may evict because the import has ended meanwhile
+    throw;
   }
 }
 

@@ -50,8 +50,11 @@ constexpr std::string_view kEvictionRemedy =
     ". Holdfast needs more memory than Redis for the same data: raise --maxmemory or the cache's "
     "budget, and import again";
 
-Fields cache_facts(Cluster& cluster) {
-  return Fields::of_info(cluster.call({"INFO", "caches", "memory"}));
+// The nodes need this time to measure their memory, and to tell the leader their limits.
+constexpr std::chrono::milliseconds kMeasuringTime(1200);
+
+Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
+  return Fields::of_info(cluster.call({"INFO", "caches", "memory"}, attempts));
 }
 
 // This follows replica::Evictor and DataLimit. A line of INFO CACHES ends with
@@ -69,6 +72,21 @@ bool is_about_to_evict(const std::string& line, const Fields& facts) {
     budget = limit - std::min(used - std::min(used, bytes), limit / 2);
   }
   return number("keys") > 0 && budget > 0 && bytes > budget - budget / 10;
+}
+
+// Returns the line of a cache that is about to evict, or an empty one.
+std::string find_full_cache(const Fields& facts) {
+  for (std::size_t number = 0;; ++number) {
+    std::string line = facts.text("cache" + std::to_string(number));
+    if (line.empty() || is_about_to_evict(line, facts)) return line;
+  }
+}
+
+void refuse_full_cache(const Fields& facts) {
+  const std::string line = find_full_cache(facts);
+  if (line.empty()) return;
+  throw Failure("the cluster is going to evict keys, because the cache " + in_quotes(line) +
+                " is full" + std::string(kEvictionRemedy));
 }
 
 }  // namespace
@@ -200,8 +218,7 @@ std::map<std::string, std::uint64_t> EvictionWatch::count_evicted() {
 
 void EvictionWatch::check() {
   if (!cache_facts(cluster_).fields.contains("cache0")) return;
-  // The nodes need this time to measure their memory, and to tell the leader their limits.
-  environment_.pause(std::chrono::milliseconds(1200));
+  environment_.pause(kMeasuringTime);
   const Fields facts = cache_facts(cluster_);
   const auto counts = count_evicted();
   if (counts.empty()) throw Failure("no node tells whether it has evicted keys");
@@ -214,13 +231,15 @@ void EvictionWatch::check() {
     throw Failure("the cluster has evicted " + std::to_string(evicted) +
                   " keys meanwhile, so data is missing" + std::string(kEvictionRemedy));
   }
-  for (std::size_t number = 0;; ++number) {
-    const std::string line = facts.text("cache" + std::to_string(number));
-    if (line.empty()) return;
-    if (!is_about_to_evict(line, facts)) continue;
-    throw Failure("the cluster is going to evict keys, because the cache " + in_quotes(line) +
-                  " is full" + std::string(kEvictionRemedy));
-  }
+  refuse_full_cache(facts);
+}
+
+// The buffers of the last writes may make a cache look full, so that is checked again after a
+// pause.
+void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts) {
+  if (find_full_cache(cache_facts(cluster, attempts)).empty()) return;
+  environment.pause(kMeasuringTime);
+  refuse_full_cache(cache_facts(cluster, attempts));
 }
 
 }  // namespace holdfast::tools::importing

@@ -56,4 +56,7 @@ class EvictionWatch {
   std::map<std::string, std::uint64_t> before_;  // by address
 };
 
+// The part of that check for a cluster that follows. Unless a cache looks full, it costs one INFO.
+void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts);
+
 }  // namespace holdfast::tools::importing

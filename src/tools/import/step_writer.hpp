@@ -35,6 +35,7 @@ class StepWriter : public Destination, Pipeline::Guard {
   // Returns when the cluster has stored all writes.
   void flush() { pipeline_.flush(); }
 
+  Cluster& cluster() { return pipeline_.cluster(); }  // others may use it right after flush()
   const std::string& stream() const { return stream_; }
   std::uint64_t stored_offset() const {
     return pipeline_.confirmed() == 0 ? first_offset_ : pipeline_.confirmed_offset();
