@@ -3,10 +3,13 @@
 //
 //   clock -> N   the wall clock is N seconds ahead
 //   full -> 1    each write to a file fails, because the disk is full
+//   hang -> 1    the next write to a file named making.tmp, a new snapshot, never returns. It
+//                removes the link, so only one of several programs with this folder hangs
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -28,7 +31,17 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   return (int)result;
 }
 
+static void hang_at_snapshot(int file) {
+  char path[4096], name[4096] = "";
+  snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
+  if (readlink(path, name, sizeof(name) - 1) < 0 || strstr(name, "/making.tmp") == NULL) return;
+  snprintf(path, sizeof(path), "%s/hang", getenv("FAULTS"));
+  if (unlink(path) != 0) return;
+  for (;;) pause();
+}
+
 ssize_t pwrite(int file, const void* bytes, size_t size, off_t offset) {
+  if (fault("hang") != 0) hang_at_snapshot(file);
   if (fault("full") == 0) return syscall(SYS_pwrite64, file, bytes, size, offset);
   errno = ENOSPC;
   return -1;

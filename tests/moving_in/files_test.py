@@ -416,6 +416,18 @@ class Sending(Files):
             self.assertIn("interrupted", tool.finish(1))
         self.assertEqual(self.node.do("PEXPIRETIME a"), LATER)
 
+    def test_InterruptedWhileANamedPipeHasNoWriter_Ends(self):
+        def has_opened_it():
+            with contextlib.suppress(OSError):  # a descriptor may be closed meanwhile
+                return any(os.readlink(link) == path for link in glob.glob(f"/proc/{tool.process.pid}/fd/*"))
+
+        path = os.path.realpath(f"{self.folder}/pipe")
+        os.mkfifo(path)
+        with Tool(cluster, "import", path) as tool:
+            wait_until("the tool has opened the pipe", has_opened_it)
+            tool.process.send_signal(signal.SIGINT)
+            self.assertIn("interrupted", tool.finish(1))
+
     def test_ClusterEvictsKeys_TheImportFails(self):
         with Cluster(cluster.binary, 1, ["--caches=prefix=c: budget=1mb"]) as small:
             values = [["SET", f"c:{number}", os.urandom(10_000)] for number in range(200)]

@@ -129,6 +129,17 @@ class Following(OneNode):
             self.assertIn("resuming", Tool(small, "import", source.url, "--follow", "--switch-over").finish())
             self.assertEqual([ask(small.ports[1], command) for command in ("GET n", "BITCOUNT wide")], [b"2", 1])
 
+    def test_LittleRoomForWaitingWrites_StepsShrinkUntilOneWriteIsTooLarge(self):
+        limits = ["--max-key-bytes=100", "--max-value-bytes=2048", "--max-pending-bytes=4096"]
+        writes = [["SET", key, "x" * 1000] for key in range(20)]
+        with Cluster(cluster.binary, 1, limits) as small, Redis(program) as source:
+            source.client.must(writes)
+            with Tool(small, "import", source.url, "--follow") as follower:
+                follower.await_output("following at offset")
+                source.client.must(["MULTI", *writes[:4], "EXEC"])
+                self.assertIn("--max-pending-bytes", follower.finish(1))
+            self.assertEqual(ask(small.ports[1], "DBSIZE"), 20)
+
     def test_CommandThatHoldfastLacks_StopsTheImportOrIsSkipped(self):
         with Redis(program) as source:
             with Tool(cluster, "import", source.url, "--follow") as follower:
