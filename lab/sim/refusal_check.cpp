@@ -10,8 +10,8 @@ namespace holdfast::sim {
 
 bool is_refusal(std::string_view error) {
   using enum resp::ErrorCode;
-  constexpr std::array kRefusals{kOutOfMemory, kNoPermission, kExecAbort, kStepUndone,
-                                 kTooMuchWork};
+  constexpr std::array kRefusals{kOutOfMemory, kNoKeyPermission, kNoPermission,
+                                 kExecAbort,   kStepUndone,      kTooMuchWork};
   return std::ranges::find(kRefusals, resp::classify_error(error).code) != kRefusals.end();
 }
 

@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "base/check.hpp"
+#include "base/integer.hpp"
 
 namespace holdfast::resp {
 namespace {
 
 constexpr std::string_view kDetail = "{}";
+constexpr std::string_view kCommandNumber = " (command ";
 
 // The rows are in the order of their codes. A row comes before those that fit its texts, too.
 constexpr auto kErrorRows = [] {
@@ -33,6 +35,9 @@ constexpr auto kErrorRows = [] {
       {kLcsTooLarge, "ERR LCS would need more memory than {} bytes", kNo, kUseless, true},
       {kConsumerNameTooLong, "ERR the name of a consumer can have at most {} bytes", kNo, kUseless,
        true},
+      {kStringTooLong, "ERR string exceeds maximum allowed size ({} bytes)"},
+      {kNotABitOffset, "ERR bit offset is not an integer or out of range"},
+      {kNoSuchDatabase, "ERR DB index is out of range"},
       {kMoved, "MOVED {} {}", kNo, kLater},
       {kNotLeader, "ERR this node is not the leader; {}", kNo, kLater},
       {kLosesQuorum,
@@ -59,6 +64,8 @@ constexpr auto kErrorRows = [] {
       {kNoAuth, "NOAUTH {}"},
       {kWrongPassword, "WRONGPASS {}"},
       {kNoPasswordSet, "ERR AUTH {}"},
+      {kNoKeyPermission,
+       "NOPERM this user has no permissions to access one of the keys used as arguments"},
       {kNoPermission, "NOPERM {}"},
       {kNoSession, "NOSESSION {}"},
       {kSessionFull, "SESSIONFULL {}"},
@@ -127,8 +134,24 @@ const ErrorRow& classify_error(std::string_view text) {
 }
 
 const ErrorRow& cause_of_error(std::string_view text) {
-  const auto quoted = details_in(text, error_text(ErrorCode::kExecAbort, {"of: {}"}));
-  return classify_error(quoted ? quoted->front() : text);
+  return classify_error(quoted_error(text).text);
+}
+
+std::string exec_abort_text(const QuotedError& cause) {
+  std::string text = error_text(ErrorCode::kExecAbort, {"of: "}).append(cause.text);
+  if (cause.command) text.append(kCommandNumber).append(std::to_string(*cause.command) + ")");
+  return text;
+}
+
+QuotedError quoted_error(std::string_view text) {
+  const auto quoted = details_in(text, exec_abort_text({kDetail}));
+  if (!quoted) return {text};
+  text = quoted->front();
+  const std::size_t at = text.rfind(kCommandNumber);
+  if (at == std::string_view::npos || !text.ends_with(')')) return {text};
+  const std::string_view rest = text.substr(at + kCommandNumber.size());
+  const auto number = parse_unsigned<std::size_t>(rest.substr(0, rest.size() - 1));
+  return {number ? text.substr(0, at) : text, number};
 }
 
 std::string_view error_detail(std::string_view text, std::size_t position) {

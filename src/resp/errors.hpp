@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +23,9 @@ enum class ErrorCode : std::uint8_t {
   kPatternTooLong,
   kLcsTooLarge,
   kConsumerNameTooLong,
+  kStringTooLong,
+  kNotABitOffset,
+  kNoSuchDatabase,
   kMoved,
   kNotLeader,
   kLosesQuorum,
@@ -44,6 +48,7 @@ enum class ErrorCode : std::uint8_t {
   kNoAuth,
   kWrongPassword,
   kNoPasswordSet,
+  kNoKeyPermission,
   kNoPermission,
   kNoSession,
   kSessionFull,
@@ -91,6 +96,16 @@ std::string error_text(ErrorCode code, std::initializer_list<std::string_view> d
 const ErrorRow& classify_error(std::string_view text);
 // The same, but for an EXECABORT that quotes another error, it returns the row of that one.
 const ErrorRow& cause_of_error(std::string_view text);
+
+// The error that an EXECABORT quotes. For a step of an import, it also names the failed command.
+struct QuotedError {
+  std::string_view text;
+  std::optional<std::size_t> command = {};  // its number in the transaction, from one
+};
+std::string exec_abort_text(const QuotedError& cause);
+// Returns the text itself if it quotes no error.
+QuotedError quoted_error(std::string_view text);
+
 // Returns what the text has in place of a {} of its row, counted from zero.
 std::string_view error_detail(std::string_view text, std::size_t position);
 

@@ -22,6 +22,17 @@ TEST(Errors, Details_AreWrittenAndFoundAgain) {
   EXPECT_EQ(error_detail(text, 2), "");
 }
 
+TEST(Errors, QuotedError_IsFoundAgainWithItsCommand) {
+  const std::string text = exec_abort_text({"ERR no such key (command 1)", 3});
+  EXPECT_EQ(text,
+            "EXECABORT Transaction discarded because of: ERR no such key (command 1) (command 3)");
+  EXPECT_EQ(quoted_error(text).text, "ERR no such key (command 1)");
+  EXPECT_EQ(quoted_error(text).command, 3u);
+  const std::string plain = exec_abort_text({"ERR x (command y)"});
+  EXPECT_EQ(quoted_error(plain).text, "ERR x (command y)");
+  EXPECT_EQ(quoted_error("ERR x (command 3)").command, std::nullopt);
+}
+
 TEST(Errors, SimilarWord_IsAnotherError) {
   EXPECT_EQ(classify_error("BUSYKEY Target key name already exists.").code, ErrorCode::kOther);
   EXPECT_EQ(classify_error("").code, ErrorCode::kOther);

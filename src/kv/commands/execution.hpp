@@ -108,8 +108,7 @@ inline void stop_for_value_size(const Execution& execution) {
 inline Reply too_long(const Execution& execution, std::uint64_t size = 0) {
   constexpr std::uint64_t kRedisBytesMax = 512 << 20;
   if (size <= kRedisBytesMax) stop_for_value_size(execution);
-  return Reply::error("ERR string exceeds maximum allowed size (" +
-                      std::to_string(execution.value_bytes_max) + " bytes)");
+  return string_too_long(execution.value_bytes_max);
 }
 inline Reply value_or_null(const Entry* entry) {
   return entry == nullptr ? Reply::null() : Reply::bulk(entry->value());

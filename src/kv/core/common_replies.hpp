@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,20 +35,17 @@ inline Reply cannot_be_negated() {
       "ERR value is out of range, value must between -9223372036854775807 and "
       "9223372036854775807");
 }
-inline Reply not_a_bit_offset() {
-  return Reply::error("ERR bit offset is not an integer or out of range");
-}
-inline Reply no_such_database() {
-  return Reply::error("ERR DB index is out of range");
-}
+Reply not_a_bit_offset();
+Reply no_such_database();
+Reply string_too_long(std::uint64_t bytes_max);
 inline Reply no_such_key() {
   return Reply::error("ERR no such key");
 }
 inline constexpr std::string_view kOutOfMemoryCause =
     "command not allowed when used memory > 'maxmemory'.";
 Reply out_of_memory();
-// The reply to EXEC if nothing was executed because of this error.
-Reply discarded_because_of(const std::string& error);
+// The reply to EXEC if nothing was executed because of this error; see resp::QuotedError.
+Reply discarded_because_of(const std::string& error, std::optional<std::size_t> command = {});
 Reply reply_too_long();
 inline Reply transaction_replies_too_long() {
   return Reply::error("ERR the replies of the transaction would exceed " +

@@ -19,10 +19,9 @@ std::optional<Denial> check_transaction(const User& user, const Transaction& tra
 }  // namespace
 
 Reply no_permission(const Denial& denial) {
+  if (denial.reason == Denial::Reason::kKey) return Reply::error(resp::ErrorCode::kNoKeyPermission);
   const std::string action = denial.reason == Denial::Reason::kCommand
                                  ? "run the '" + std::string(denial.object) + "' command"
-                             : denial.reason == Denial::Reason::kKey
-                                 ? "access one of the keys used as arguments"
                                  : "access one of the channels used as arguments";
   return Reply::error(resp::ErrorCode::kNoPermission,
                       {"this user has no permissions to " + action});

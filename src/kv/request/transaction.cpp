@@ -52,8 +52,7 @@ Reply do_exec(Execution& execution, Args args) {
   }
   execution.database = database_outside;
   if (execution.aborts_at_error && replies.back().is_error()) {
-    return discarded_because_of(std::get<Reply::Error>(replies.back().value).text + " (command " +
-                                std::to_string(replies.size()) + ")");
+    return discarded_because_of(std::get<Reply::Error>(replies.back().value).text, replies.size());
   }
   return Reply::array(std::move(replies));
 }

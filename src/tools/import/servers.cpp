@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -14,11 +13,23 @@ namespace holdfast::tools::importing {
 namespace {
 
 // A node checks a command when it is queued in a transaction, so nothing needs to be executed.
-std::string refusal_of(Link& node, const Words& words) {
-  if (node.call({"MULTI"}).is_error()) return {};
+bool refuses_with(resp::ErrorCode code, Link& node, const Words& words) {
+  if (node.call({"MULTI"}).is_error()) return false;
   const resp::Value reply = node.call(words);
   node.call({"DISCARD"});
-  return reply.is_error() ? *error_in(reply) : "";
+  return is_error(reply, code);
+}
+
+// Returns the servers' option that sets the limit behind this error, or nothing.
+std::string_view option_behind(std::string_view error) {
+  using enum resp::ErrorCode;
+  const resp::ErrorCode code = resp::classify_error(error).code;
+  const std::string_view what = code == kTooLong ? resp::error_detail(error, 0) : "";
+  if (what == "key") return "--max-key-bytes";
+  if (what == "value" || what == "command" || code == kStringTooLong || code == kNotABitOffset) {
+    return "--max-value-bytes";
+  }
+  return code == kNoSuchDatabase ? "--databases" : "";
 }
 
 // A new cluster puts its newest rules in force shortly after its first election.
@@ -153,9 +164,10 @@ Target examine_target(Environment& environment, Link& node) {
   };
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
-  target.takes_import_commands =
-      has_rules_for_imports(environment, node) &&
-      !refusal_of(node, {"IMPORT", "RESTORE", "0", "key", "0", ""}).contains("to run the");
+  // A user who may not write this key gets another error, and may still write the imported ones.
+  target.takes_import_commands = has_rules_for_imports(environment, node) &&
+                                 !refuses_with(resp::ErrorCode::kNoPermission, node,
+                                               {"IMPORT", "RESTORE", "0", "key", "0", ""});
   return target;
 }
 
@@ -172,8 +184,7 @@ void check_limits(Link& node, const Target& target, const Extremes& extremes) {
                   std::to_string(target.value_bytes_max) +
                   ". The servers' option --max-value-bytes sets the limit");
   }
-  if (resp::classify_error(refusal_of(node, {"EXISTS", extremes.longest_key})).code ==
-      resp::ErrorCode::kTooLong) {
+  if (refuses_with(resp::ErrorCode::kTooLong, node, {"EXISTS", extremes.longest_key})) {
     throw Failure("the key " + in_quotes(extremes.longest_key) + " has " +
                   std::to_string(extremes.longest_key.size()) +
                   " bytes, which is too long. The servers' option --max-key-bytes sets the limit");
@@ -181,20 +192,9 @@ void check_limits(Link& node, const Target& target, const Extremes& extremes) {
 }
 
 std::string with_remedy(const std::string& error) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kSettings{{
-      {"ERR key is longer", "--max-key-bytes"},
-      {"ERR value is longer", "--max-value-bytes"},
-      {"ERR command is longer", "--max-value-bytes"},
-      {"ERR string exceeds", "--max-value-bytes"},
-      {"ERR bit offset is not", "--max-value-bytes"},
-      {"ERR DB index is out", "--databases"},
-  }};
-  for (const auto& [beginning, setting] : kSettings) {
-    if (error.contains(beginning) && !error.contains(setting)) {
-      return fmt::format("{} (the servers' option {} sets the limit)", error, setting);
-    }
-  }
-  return error;
+  const std::string_view option = option_behind(resp::quoted_error(error).text);
+  return option.empty() ? error
+                        : fmt::format("{} (the servers' option {} sets the limit)", error, option);
 }
 
 EvictionWatch::EvictionWatch(Environment& environment, Cluster& cluster)

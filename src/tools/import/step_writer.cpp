@@ -1,6 +1,5 @@
 #include "tools/import/step_writer.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -26,18 +25,13 @@ struct FailedCommand {
 
 // A command is refused when it is queued, or EXEC names its number after its error.
 FailedCommand find_failed_command(const Pipeline::Step& step) {
-  constexpr std::string_view kNumber = " (command ";
   for (const Pipeline::Command* command : step.sent) {
     if (command != nullptr && !command->error.empty()) return {command, command->error};
   }
-  const std::string& error = step.own_error.empty() ? step.exec_error : step.own_error;
-  const bool is_quoted = resp::classify_error(error).code == resp::ErrorCode::kExecAbort;
-  const std::string cause = error.substr(is_quoted ? error.find(": ") + 2 : 0);
-  const std::size_t end = std::min(cause.rfind(kNumber), cause.size());
-  const std::string digits = cause.substr(std::min(end + kNumber.size(), cause.size()));
-  const auto number = parse_unsigned<std::size_t>(digits.substr(0, digits.find(')')));
+  const auto [cause, number] =
+      resp::quoted_error(step.own_error.empty() ? step.exec_error : step.own_error);
   const bool is_known = number && *number < step.sent.size() && step.sent[*number] != nullptr;
-  return {is_known ? step.sent[*number] : nullptr, cause.substr(0, end), is_known};
+  return {is_known ? step.sent[*number] : nullptr, std::string(cause), is_known};
 }
 
 }  // namespace

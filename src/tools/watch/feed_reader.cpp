@@ -97,7 +97,8 @@ std::uint64_t FeedReader::create_feed() {
     is_created_ = true;
     return number_in(last).value_or(0);
   } catch (const Failure& failure) {
-    if (failure.error().code != resp::ErrorCode::kNoPermission) throw;
+    const resp::ErrorCode code = failure.error().code;
+    if (code != resp::ErrorCode::kNoPermission && code != resp::ErrorCode::kNoKeyPermission) throw;
     throw Failure(fmt::format(
         "{}. A watch must be allowed to read {} and to use the keys '{}*', or needs --feed",
         failure.what(), in_quotes(options_.prefix + "*"), kOwnFeeds));
