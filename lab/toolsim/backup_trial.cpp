@@ -171,7 +171,8 @@ void try_backup(World& world) {
     if (tool.has_succeeded()) promised = acknowledged;
     disk = tool.disk_after_power_loss();
     if (!promised && !disk->exists(kBackupPath)) return tool;
-    if (writes_in(tools::load_backup(*disk, kBackupPath)) < promised.value_or(0)) {
+    const auto file = tools::or_throw(disk->open(kBackupPath, storage::OpenMode::kRead));
+    if (writes_in(tools::load_backup(*file, kBackupPath)) < promised.value_or(0)) {
       throw World::Violation("a backup lacks writes that were acknowledged before it began");
     }
     return tool;

@@ -123,10 +123,6 @@ void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
   or_throw(draft.append(encoder.footer()));
 }
 
-Replay load_backup(storage::Disk& disk, const std::string& path) {
-  return load_backup(*or_throw(disk.open(path, storage::OpenMode::kRead)), path);
-}
-
 Replay load_backup(storage::File& file, const std::string& path) {
   kv::StateBuilder builder;
   bool is_newer = false;

@@ -35,7 +35,6 @@ class Replay {
 };
 
 // Reads a backup into memory.
-Replay load_backup(storage::Disk& disk, const std::string& path);
 Replay load_backup(storage::File& file, const std::string& path);
 
 // Returns the data of a node that is not running: its newest snapshot and the whole log after it.

@@ -60,10 +60,6 @@ bool has_option(Args options, std::string_view name) {
   return std::ranges::any_of(options, [&](auto word) { return same_word(word, name); });
 }
 
-std::uint32_t database_in(std::string_view word) {
-  return kv::parse_database(word, kv::kDatabasesMax).value_or(0);
-}
-
 // Returns nullopt for a time that is too late to be shifted, and too early to look shifted.
 std::optional<std::uint64_t> shifted(std::uint64_t ms, const kv::DeadlineShift& shift) {
   if (ms < shift.range_ms) return ms + shift.added_ms;
@@ -97,7 +93,8 @@ void HeldDeadlines::add(const Place& place, Args args) {
   const kv::Call call = kv::parse_call(args);
   if (!call.is_valid() || call.once || !call.row->is_write()) {
     next_.add(place, args);
-    if (args.size() == 2 && same_word(args[0], "select")) database_ = database_in(args[1]);
+    if (args.size() == 2 && same_word(args[0], "select"))
+      database_ = database_named(args[1]).value_or(0);
     return;
   }
   words_.assign(args.begin(), args.end());
@@ -173,16 +170,16 @@ void HeldDeadlines::note_copies(const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
   if (name == "swapdb") {
-    const std::uint32_t first = database_in(args[1]);
-    const std::uint32_t second = database_in(args[2]);
+    const std::uint32_t first = database_named(args[1]).value_or(0);
+    const std::uint32_t second = database_named(args[2]).value_or(0);
     keyspace_of(std::max(first, second));
     std::swap(keyspaces_[first], keyspaces_[second]);
   } else if (name == "move") {
-    note(args[1], database_in(args[2]));
+    note(args[1], database_named(args[2]).value_or(0));
   } else if (call.has(kv::flag::kMovesValue | kv::flag::kRunsScript)) {
     std::uint32_t database = database_;
     for (std::size_t at = 3; name == "copy" && at + 1 < args.size(); ++at) {
-      if (same_word(args[at], "db")) database = database_in(args[at + 1]);
+      if (same_word(args[at], "db")) database = database_named(args[at + 1]).value_or(0);
     }
     kv::for_each_key(call.row->keys, args, [&](std::size_t at) { note(args[at], database); });
   }

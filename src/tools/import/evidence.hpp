@@ -14,6 +14,8 @@ namespace holdfast::tools::importing {
 // The reply to IMPORT STATUS.
 struct ImportRecord {
   explicit ImportRecord(const Fields& status);
+  explicit ImportRecord(Cluster& cluster, Attempts attempts = {})
+      : ImportRecord(Fields::of_pairs(cluster.demand({"IMPORT", "STATUS"}, attempts))) {}
 
   bool is_active() const { return phase == "copying" || phase == "following"; }
   bool is_switched() const { return phase == "switched"; }

@@ -103,7 +103,7 @@ class SourceFollower {
 
 // It waits for the cluster as long as that takes, so the source is left alone meanwhile.
 ImportRecord SourceFollower::read_record() {
-  ImportRecord record(Fields::of_pairs(cluster_.demand({"IMPORT", "STATUS"}, kUntilItServes)));
+  ImportRecord record(cluster_, kUntilItServes);
   if (has_begun() && !record.is_active()) throw ImportEnded("the import was ended");
   if (has_begun() && record.number != owner_)
     throw Failure("another `holdfast import` has taken over");
@@ -369,7 +369,7 @@ int copy_hosted_server(Environment& environment, Source& source, Cluster& cluste
   if (is_hosted && may_scan) {
     // The cluster must remember this source. Otherwise a repeat with --replace would take it for a
     // new one as soon as it allows PSYNC.
-    const ImportRecord record(import_status(cluster));
+    const ImportRecord record(cluster);
     if (record.has_memory && !record.is_active()) {
       cluster.demand(
           {"IMPORT", "BEGIN", source.url(), "IF", record.phase, std::to_string(record.number)});
@@ -393,7 +393,7 @@ int follow(Environment& environment, const Server& server, Cluster& cluster, con
   } catch (const ImportEnded&) {
     if (!follower.has_begun()) return confirm_switch_over(environment, source, cluster);
     const int code = follower.finish_switch();
-    if (!ImportRecord(import_status(cluster)).is_switched()) {
+    if (!ImportRecord(cluster).is_switched()) {
       throw Failure("the import was ended without a switch-over, so later writes are missing");
     }
     environment.notice("the import has ended with a switch-over");

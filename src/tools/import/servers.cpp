@@ -153,10 +153,6 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
-Fields import_status(Cluster& cluster) {
-  return Fields::of_pairs(cluster.demand({"IMPORT", "STATUS"}));
-}
-
 Target examine_target(Environment& environment, Link& node) {
   Target target;
   const auto number_of = [&](const std::string& name) {

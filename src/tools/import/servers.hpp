@@ -26,7 +26,6 @@ void scan(Link& link, std::uint32_t database, const std::function<void(const Wor
 
 // Tries each node once, and prefers the leader, which need not forward commands.
 Link connect(Cluster& cluster);
-Fields import_status(Cluster& cluster);  // see IMPORT STATUS
 
 // Asks a node for its limits. It needs no leader for that.
 Target examine_target(Environment& environment, Link& node);

@@ -21,7 +21,7 @@ constexpr Duration kPauseMax = 10s;
 
 // Throws ImportEnded if the cluster follows no server.
 ImportRecord active_import(Cluster& cluster, Attempts attempts = {}) {
-  ImportRecord record(Fields::of_pairs(cluster.demand({"IMPORT", "STATUS"}, attempts)));
+  ImportRecord record(cluster, attempts);
   if (!record.is_active()) throw ImportEnded("the import has ended");
   return record;
 }
@@ -194,7 +194,7 @@ void require_switchable(const Look& look) {
 }
 
 int confirm_switch_over(Environment& environment, Source& source, Cluster& cluster) {
-  const ImportRecord record(import_status(cluster));
+  const ImportRecord record(cluster);
   if (!record.is_switched()) {
     throw Failure("the cluster follows no server. Run `holdfast import " + source.url() +
                   " --follow` first, or add --follow");
