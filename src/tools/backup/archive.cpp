@@ -16,10 +16,6 @@ constexpr std::size_t kBasesHeldMax = 200;
 constexpr int kLoadsMax = 10;
 constexpr std::uint64_t kClockErrorMaxMs = 10'000;
 
-Failure missing_entries(const std::string& dir, Index first) {
-  return damage(fmt::format("{} lacks the log file with entry {}.", dir, first.value()));
-}
-
 }  // namespace
 
 Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms)
@@ -39,8 +35,7 @@ bool Archive::load() {
   held_.clear();
   try {
     head_ = read_archive_head(*disk_, dir_);
-  } catch (const Failure& error) {
-    if (!is_damage(error)) throw;
+  } catch (const Damage& error) {
     head_damage_ = error;
     head_.last = head_.log = Index(kUnknownEnd);
     head_.complete_ms = kUnknownEnd;
@@ -92,9 +87,7 @@ void Archive::correct_ends(std::uint64_t now_ms) {
       const std::string path = log_file_path(dir_, gap.first);
       gap.previous_ms =
           read_archive_block(*open(path), path, kArchiveLogHeaderBytes, head_.cluster).before_ms;
-    } catch (const Failure& error) {
-      // read_log() reports the damage if the file is needed.
-      if (!is_damage(error)) throw;
+    } catch (const Damage&) {  // NOLINT(bugprone-empty-catch): read_log() reports it
     }
   }
 }
@@ -108,9 +101,7 @@ void Archive::add_log(const LogFile& file, storage::File& opened) {
       previous = header.previous;
       gaps_.push_back(header);
     }
-  } catch (const Failure& error) {
-    // read_log() reports the damage if the file is needed.
-    if (!is_damage(error)) throw;
+  } catch (const Damage&) {  // NOLINT(bugprone-empty-catch): read_log() reports it
   }
   if (!logs_.empty()) logs_.back().last = previous;
   logs_.push_back({file, head_.last});
@@ -157,13 +148,14 @@ void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& 
   const Index last_removed = begins_after_gap ? gaps_.front().previous : first_in_files.prev();
   if (!bases_.empty()) {
     const Index needed = std::max(first, bases_.front().index.next());
-    if (needed <= last_removed) damaged(missing_entries(dir_, needed));
+    if (needed <= last_removed) {
+      damaged(Damage(fmt::format("{} lacks the log file with entry {}.", dir_, needed.value())));
+    }
   }
   for (const Log& log : logs_) {
     try {
       if (first <= log.last && !read_log(log, first, visit)) return;
-    } catch (const Failure& error) {
-      if (!is_damage(error)) throw;
+    } catch (const Damage& error) {
       damaged(head_damage_ && &log == &logs_.back() ? *head_damage_ : error);
     }
   }
@@ -174,14 +166,12 @@ bool Archive::read_log(const Log& log, Index first, const EntryVisitor& visit) c
   const auto file = open(path);
   const ArchiveLogHeader header = read_archive_log_header(*file, path);
   if (header.cluster != head_.cluster || header.first != log.file.first) {
-    throw failure_of(storage::damaged_at(path, 0, "the file has another name or another archive"));
+    throw Damage(path, 0, "the file has another name or another archive");
   }
   std::uint64_t offset = kArchiveLogHeaderBytes;
   for (Index next = header.first; next <= log.last;) {
     const ArchiveBlock block = read_archive_block(*file, path, offset, head_.cluster);
-    const auto misplaced = [&] {
-      return failure_of(storage::damaged_at(path, offset, "a block has the wrong entries"));
-    };
+    const auto misplaced = [&] { return Damage(path, offset, "a block has the wrong entries"); };
     if (block.first != next) throw misplaced();
     const Index end = std::min(next.plus(block.count), log.last.next());
     if (end > first) {
@@ -204,8 +194,7 @@ void Archive::check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
                          std::uint64_t time_ms) const {
   const bool is_of_cluster = head_.cluster == 0 || meta.membership.cluster == head_.cluster;
   if (is_of_cluster && meta.last.index == base.index && time_ms == base.time_ms) return;
-  throw failure_of(
-      storage::damaged_at(base.path, 0, "the file has another name or another archive"));
+  throw Damage(base.path, 0, "the file has another name or another archive");
 }
 
 std::string describe_gap(const ArchiveLogHeader& header) {

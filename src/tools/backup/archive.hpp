@@ -41,7 +41,7 @@ class Archive {
  public:
   // Returns false to end the reading.
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
-  using DamageVisitor = std::function<void(const Failure&)>;
+  using DamageVisitor = std::function<void(const Damage&)>;
 
   // An end of the archive that is far after `now_ms` is not believed: 0.3.0 took it from the nodes'
   // wall clocks.
@@ -50,7 +50,7 @@ class Archive {
   const std::string& dir() const { return dir_; }
   // If the head is damaged, its `last` and `complete_ms` are beyond all others.
   const ArchiveHead& head() const { return head_; }
-  const std::optional<Failure>& head_damage() const { return head_damage_; }
+  const std::optional<Damage>& head_damage() const { return head_damage_; }
   Index last_known() const { return head_damage_ ? Index() : head_.last; }
   const std::vector<BaseFile>& bases() const { return bases_; }
   // The headers of the log files that follow a gap. The beginning of the archive is a gap, too,
@@ -86,7 +86,7 @@ class Archive {
   storage::Disk* disk_;
   std::string dir_;
   ArchiveHead head_;
-  std::optional<Failure> head_damage_;
+  std::optional<Damage> head_damage_;
   std::vector<BaseFile> bases_;
   std::vector<Log> logs_;
   std::vector<ArchiveLogHeader> gaps_;

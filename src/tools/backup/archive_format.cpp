@@ -45,19 +45,18 @@ std::string begin_header(std::string_view magic) {
 Reader open_header(std::string_view bytes, std::string_view magic, const std::string& path) {
   Reader in = without_checksum(bytes);
   if (in.raw(magic.size()) != magic) {
-    throw failure_of(storage::damaged_at(path, 0, "the header is damaged or cut off"));
+    throw Damage(path, 0, "the header is damaged or cut off");
   }
   const std::uint32_t version = in.u32();
   if (version == kArchiveVersion) return in;
-  throw failure_of(storage::too_new(path, fmt::format("the archive has version {}", version)));
+  throw_error(storage::too_new(path, fmt::format("the archive has version {}", version)));
 }
 
 std::string read_exactly(storage::File& file, const std::string& path, std::uint64_t offset,
                          std::size_t size) {
   std::string bytes = or_throw(file.read(offset, size));
   if (bytes.size() == size) return bytes;
-  throw failure_of(
-      storage::damaged_at(path, offset, "the file is cut off, or the next one is missing"));
+  throw Damage(path, offset, "the file is cut off, or the next one is missing");
 }
 
 // Returns the part of the name between the prefix and the suffix, or nothing.
@@ -88,7 +87,7 @@ ArchiveHead read_archive_head(storage::Disk& disk, const std::string& dir) {
   const std::string path = archive_head_path(dir);
   auto file = disk.open(path, storage::OpenMode::kRead);
   if (!file && file.error().kind == storage::IoError::Kind::kNotFound) {
-    throw damage(path + " is missing, which says where the archive ends.");
+    throw Damage(path + " is missing, which says where the archive ends.");
   }
   const std::string bytes = or_throw(or_throw(std::move(file))->read(0, kHeadBytesMax));
   Reader in = open_header(bytes, kHeadMagic, path);
@@ -138,7 +137,7 @@ ArchiveBlock read_archive_block(storage::File& file, const std::string& path, st
   const std::string bytes = read_exactly(file, path, offset, kArchiveBlockHeadBytes);
   Reader in = without_checksum(bytes, cluster);
   const ArchiveBlock block{in.id<Index>(), in.u32(), in.u64(), in.u32(), in.u32(), in.u64()};
-  if (!in.ok()) throw failure_of(storage::damaged_at(path, offset, "a block's head is damaged"));
+  if (!in.ok()) throw Damage(path, offset, "a block's head is damaged");
   return block;
 }
 
@@ -149,7 +148,7 @@ std::string read_archive_entries(storage::File& file, const std::string& path, s
   auto entries = checksum(stored) == block.stored_checksum
                      ? storage::decompress(stored, block.entries_bytes)
                      : std::nullopt;
-  if (!entries) throw failure_of(storage::damaged_at(path, offset, "a block is damaged"));
+  if (!entries) throw Damage(path, offset, "a block is damaged");
   return std::move(*entries);
 }
 

@@ -78,9 +78,8 @@ ArchiveWriter::ArchiveWriter(storage::Disk& disk, std::string dir, std::optional
   const bool is_new = !is_archive(disk_, dir_);
   try {
     if (!is_new) open_existing();
-  } catch (const Failure& error) {
-    if (!is_damage(error)) throw;
-    throw damage(std::string(error.what()) +
+  } catch (const Damage& error) {
+    throw Damage(std::string(error.what()) +
                  " Nothing can be added to this archive: keep it for restores, and "
                  "begin a new one in another folder.");
   }
@@ -103,7 +102,7 @@ void ArchiveWriter::reopen() {
 // A crash may have left bytes and files that the head does not count. The bytes are overwritten.
 void ArchiveWriter::open_existing() {
   const Archive archive(disk_, dir_);
-  if (archive.head_damage()) throw Failure(*archive.head_damage());
+  if (archive.head_damage()) throw Damage(*archive.head_damage());
   head_ = archive.head();
   if (!archive.gaps().empty()) gap_end_ = archive.gaps().back().first;
   if (!archive.bases().empty()) {
@@ -126,7 +125,7 @@ void ArchiveWriter::open_existing() {
   const std::string path = log_file_path(dir_, head_.log);
   const bool exists = std::ranges::count(files.logs, head_.log, &LogFile::first) > 0;
   if (!exists || size_of_file(disk_, path) < head_.log_bytes) {
-    throw damage(path + " is missing or cut off.");
+    throw Damage(path + " is missing or cut off.");
   }
   log_ = or_throw(disk_.open(path, storage::OpenMode::kWrite));
 }

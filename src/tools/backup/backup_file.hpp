@@ -10,13 +10,6 @@
 
 namespace holdfast::tools {
 
-inline Failure damage(const std::string& text) {
-  return Failure(text, Failure::Kind::kDamaged);
-}
-inline bool is_damage(const Failure& failure) {
-  return failure.kind == Failure::Kind::kDamaged;
-}
-
 struct DiskFull : Failure {
   using Failure::Failure;
 };

@@ -39,7 +39,7 @@ class Export {
           show_progress("reading", pair);
           if (rdb_ && is_chosen(pair.key)) rdb_->survey(database, pair);
         }));
-    if (!feeds_.restore(summary.state.feeds)) throw damage(name + " has malformed feeds");
+    if (!feeds_.restore(summary.state.feeds)) throw Damage(name + " has malformed feeds");
     if (rdb_) rdb_->put_header(buffer_);
     if (!destination_.is_stream()) {
       const std::string path = destination_.name() + ".part";

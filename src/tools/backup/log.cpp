@@ -220,7 +220,7 @@ std::uint64_t search_archive(Environment& environment, const TextSink& out, cons
   };
   if (given.limit > 0) archive.read(first, visit, damaged);
   given.json ? environment.print_error(archive.describe()) : out(archive.describe());
-  if (has_damage) throw damage(given.dir + " is damaged");
+  if (has_damage) throw Damage(given.dir + " is damaged");
   return found;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tools/common/files.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -38,9 +39,7 @@ kv::RdbHead RdbExport::load(const kv::Pair& pair) {
   } else {
     part_ = kv::make_content(pair.type);
   }
-  if (!kv::add_piece(part_, pair.value)) {
-    throw Failure("the backup has a malformed value", Failure::Kind::kDamaged);
-  }
+  if (!kv::add_piece(part_, pair.value)) throw Damage("the backup has a malformed value");
   if (auto* hash = kv::find_in<collection::Hash>(part_); hash != nullptr && hash->expiring() > 0) {
     hash->erase_expired(now_ms_, hash->count());
     if (server_ != nullptr && server_->fields == FieldExpiries::kOfRedis) limit_expiries(*hash);

@@ -78,14 +78,13 @@ std::pair<Replay, Index> load_best_base(Environment& environment, const Archive&
       Replay replay = load_backup(*archive.open(base.path), base.path);
       archive.check_base(base, replay.end(), replay.state().cluster_time_ms());
       return {std::move(replay), span.last};
-    } catch (const Failure& error) {
-      if (!is_damage(error)) throw;
+    } catch (const Damage& error) {
       environment.notice(error.what());
       has_damage = true;
     }
   }
   if (has_damage) {
-    throw damage(archive.dir() + " has no sound base backup that leads to this moment.");
+    throw Damage(archive.dir() + " has no sound base backup that leads to this moment.");
   }
   throw Failure(fmt::format("{} does not have the state before {}; choose with --until:\n{}",
                             archive.dir(), moment.to_string(), archive.describe()));
@@ -130,11 +129,11 @@ Replay load_backup(storage::File& file, const std::string& path) {
     is_newer = kv::is_from_newer_version(chunk);
     return !is_newer && builder.add(chunk);
   });
-  if (is_newer) throw failure_of(storage::too_new(path, "the state has a newer format"));
+  if (is_newer) throw_error(storage::too_new(path, "the state has a newer format"));
   raft::SnapshotMeta meta = or_throw(std::move(header)).meta;
   auto state = builder.finish();
   if (!state || state->applied_index() != meta.last.index) {
-    throw failure_of(storage::incomplete_state(path));
+    throw_error(storage::incomplete_state(path));
   }
   return {std::move(*state), std::move(meta), path};
 }
@@ -188,14 +187,13 @@ Replay replay_archive(Environment& environment, const Archive& archive, const Mo
   };
   try {
     const Index base = replay.end().last.index;
-    if (base != last) archive.read(base.next(), apply, [](const Failure& error) { throw error; });
-  } catch (const Failure& error) {
-    if (!is_damage(error)) throw;
+    if (base != last) archive.read(base.next(), apply, [](const Damage& error) { throw error; });
+  } catch (const Damage& error) {
     const std::string text = fmt::format("{} The last sound entry is {}, at {}.", error.what(),
                                          replay.end().last.index.value(),
                                          local_time_text(replay.state().cluster_time_ms()));
     if (!options.stops_at_damage) {
-      throw damage(text + " To restore up to there and lose the rest, add --stop-at-damage.");
+      throw Damage(text + " To restore up to there and lose the rest, add --stop-at-damage.");
     }
     environment.notice(text + " All later ones are left out.");
   }

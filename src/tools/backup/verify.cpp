@@ -112,7 +112,7 @@ int verify_archive(Environment& environment, const std::string& dir, bool json) 
   archive.read(Index(1), count, report);
   if (environment.has_terminal()) line.show("");
   if (exit_code != 0) return exit_code;
-  if (archive.head_damage()) throw Failure(*archive.head_damage());
+  if (archive.head_damage()) throw Damage(*archive.head_damage());
   if (archive.bases().empty()) throw Failure(archive.dir() + " has no base backup yet");
   environment.print(
       json ? archive_json(archive, entries)

@@ -4,9 +4,9 @@
 
 namespace holdfast::tools {
 
-Failure failure_of(const storage::StorageError& error) {
-  const bool is_damage = error.kind == storage::StorageError::Kind::kDamaged;
-  return Failure(error.message, is_damage ? Failure::Kind::kDamaged : Failure::Kind::kFailed);
+void throw_error(const storage::StorageError& error) {
+  if (error.kind == storage::StorageError::Kind::kDamaged) throw Damage(error.message);
+  throw Failure(error.message);
 }
 
 storage::SnapshotDraft make_spool(Environment& environment, const std::string& near) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <type_traits>
@@ -10,12 +11,19 @@
 
 namespace holdfast::tools {
 
-Failure failure_of(const storage::StorageError& error);
+// A file is missing, cut off or changed.
+struct Damage : Failure {
+  explicit Damage(const std::string& text) : Failure(text, Kind::kDamaged) {}
+  Damage(const std::string& path, std::uint64_t offset, const std::string& reason)
+      : Damage(storage::damaged_at(path, offset, reason).message) {}
+};
 
-// Returns the value, or throws the error of the storage as Failure.
+[[noreturn]] void throw_error(const storage::StorageError& error);
+
+// Returns the value, or throws the error of the storage as Damage or another Failure.
 template <class T, class Error>
 T or_throw(std::expected<T, Error> result) {
-  if (!result) throw failure_of(storage::StorageError(result.error()));
+  if (!result) throw_error(storage::StorageError(result.error()));
   if constexpr (!std::is_void_v<T>) return std::move(*result);
 }
 

@@ -79,7 +79,7 @@ TEST(Archive, PowerFailsAtAnyOperation_IsSoundAndCanBeContinued) {
       EXPECT_GT(operation, 100U);
       return;
     } catch (const Failure& error) {
-      EXPECT_FALSE(is_damage(error)) << error.what();
+      EXPECT_NE(error.kind, Failure::Kind::kDamaged) << error.what();
     }
     disk.power_on(sim::VirtualDisk::Unsynced::kRandom, prng);
     int damaged = 0;
