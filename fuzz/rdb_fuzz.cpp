@@ -51,9 +51,9 @@ std::vector<std::string> read_pass(Input input, bool loads) {
     transcript.events.push_back(what);
     return true;
   };
-  Extremes extremes;
+  LargestParts largest;
   try {
-    SnapshotReader(input, loads ? &transcript : nullptr, skip, extremes).read({});
+    SnapshotReader(input, loads ? &transcript : nullptr, skip, largest).read({});
     transcript.events.push_back(std::to_string(input.offset()));
   } catch (const Failure&) {
     transcript.events.emplace_back("refused");

@@ -201,7 +201,7 @@ void ArchiveWriter::end_log_file() {
   if (head_.last >= head_.log) begin_log(head_.last.next());
 }
 
-ArchiveWriter::Room ArchiveWriter::fit_limit(const ArchiveFiles& files, std::size_t& oldest) {
+ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std::size_t& oldest) {
   // The files are added up from the newest one on. The next base backup needs room, too.
   std::uint64_t bytes = base_bytes_;
   std::size_t log = files.logs.size();
@@ -214,27 +214,27 @@ ArchiveWriter::Room ArchiveWriter::fit_limit(const ArchiveFiles& files, std::siz
     if (bytes > head_.bytes_max) {
       const bool is_newest = base + 1 == files.bases.size();
       oldest = is_newest ? base : base + 1;
-      return is_newest ? Room::kTooSmall : Room::kShortensKeep;
+      return is_newest ? SizeState::kTooSmall : SizeState::kShortensKeep;
     }
     spare_bytes_ = head_.bytes_max - bytes + 1;
   }
-  return Room::kEnough;
+  return SizeState::kEnough;
 }
 
 // The earlier of the two times counts. So nothing is removed while the cluster is down, or because
 // the clock of this machine or the cluster time has jumped.
-ArchiveWriter::Room ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
+ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
   ArchiveFiles files = list_archive(disk_, dir_);
   std::erase_if(files.bases, [this](const BaseFile& base) { return base.index > head_.last; });
   spare_bytes_ = head_.bytes_max;
-  if (files.bases.empty()) return Room::kEnough;
+  if (files.bases.empty()) return SizeState::kEnough;
   const std::uint64_t end_ms = std::min(now_ms, std::max(head_.last_ms, cluster_ms));
   std::size_t needed = 0;  // the newest base backup before the oldest promised moment
   while (needed + 1 < files.bases.size() &&
          files.bases[needed + 1].time_ms + head_.keep_ms < end_ms) {
     ++needed;
   }
-  const Room room = head_.bytes_max == 0 ? Room::kEnough : fit_limit(files, needed);
+  const SizeState size_state = head_.bytes_max == 0 ? SizeState::kEnough : fit_limit(files, needed);
   for (std::size_t i = 0; i < needed; ++i) or_throw(disk_.remove(files.bases[i].path));
   // A base backup must not come back after a power loss when its log is gone.
   or_throw(disk_.sync_dir(dir_));
@@ -243,7 +243,7 @@ ArchiveWriter::Room ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t clu
     or_throw(disk_.remove(files.logs[i].path));
     or_throw(disk_.sync_dir(dir_));
   }
-  return room;
+  return size_state;
 }
 
 void ArchiveWriter::begin_log(Index first) {

@@ -22,7 +22,7 @@ class ArchiveWriter {
   static constexpr Duration kDefaultKeep = std::chrono::days(7);
 
   // How the limit of size affects the archive.
-  enum class Room : std::uint8_t {
+  enum class SizeState : std::uint8_t {
     kEnough,
     kShortensKeep,  // files were removed that the time to keep asks for
     kTooSmall,      // even for the newest base backup, its log, and the next base backup
@@ -58,14 +58,14 @@ class ArchiveWriter {
   // Removes the files that no moment within the time to keep needs, and then the oldest ones until
   // the limit of size is met. The newest base backup and its log always stay. `now_ms` is the time
   // of this machine, and `cluster_ms` one that the cluster has reached, or zero.
-  Room prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
+  SizeState prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
   // Whether the archive has outgrown its limit since the last prune().
   bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }
 
  private:
   void open_existing();
   // Advances `oldest`, the first base backup to stay, as far as the limit of size demands.
-  Room fit_limit(const ArchiveFiles& files, std::size_t& oldest);
+  SizeState fit_limit(const ArchiveFiles& files, std::size_t& oldest);
   void begin_log(Index first);
   void write_head();
 

@@ -155,14 +155,15 @@ class Archiver {
   }
 
   void prune() {
-    const ArchiveWriter::Room room = archive_.prune(environment_.unix_ms(), source_.cluster_ms());
+    const ArchiveWriter::SizeState size_state =
+        archive_.prune(environment_.unix_ms(), source_.cluster_ms());
     prune_due_ = environment_.now() + std::min<Duration>(kPruneInterval, keep() / 4);
     const std::string limit = "--max-size " + size_as_text(archive_.head().bytes_max);
-    if (room == ArchiveWriter::Room::kShortensKeep) {
+    if (size_state == ArchiveWriter::SizeState::kShortensKeep) {
       warn(Warning::kLimitShortensKeep,
            fmt::format("{} shortens --keep {}; the archive now {}", limit, time_as_text(keep()),
                        Archive(environment_.disk(), archive_.dir()).describe()));
-    } else if (room == ArchiveWriter::Room::kTooSmall) {
+    } else if (size_state == ArchiveWriter::SizeState::kTooSmall) {
       warn(Warning::kLimitTooSmall,
            limit +
                " shortens --keep to the time since the newest base backup. The archive may "

@@ -123,12 +123,13 @@ void CommandReader::finish(bool needs_last_line_break) {
     is_cut = event == resp::RequestParser::Event::kError || parser_.is_within_command();
   }
   if (!transaction_.empty()) {
-    throw CutOff("the input ends within the transaction that begins with " +
-                 transaction_.front().place.text() + ", so none of its commands is executed");
+    throw TruncatedInput("the input ends within the transaction that begins with " +
+                         transaction_.front().place.text() +
+                         ", so none of its commands is executed");
   }
   if (!is_cut) return;
-  throw CutOff("the input ends within command " + std::to_string(next_.number) +
-               ", which begins at " + Place{next_.file, 0, next_.offset}.text());
+  throw TruncatedInput("the input ends within command " + std::to_string(next_.number) +
+                       ", which begins at " + Place{next_.file, 0, next_.offset}.text());
 }
 
 }  // namespace holdfast::tools::importing

@@ -35,8 +35,8 @@ class CommandReader {
   // Calls `reached`, if it is set, with the offset after each command or whole transaction. Throws
   // Failure if a command is malformed.
   void feed(std::string_view bytes, const std::function<void(std::uint64_t)>& reached = {});
-  // Throws CutOff if the input has ended within a command or a transaction. People often leave out
-  // the last line break, but Redis never does.
+  // Throws TruncatedInput if the input has ended within a command or a transaction. People often
+  // leave out the last line break, but Redis never does.
   void finish(bool needs_last_line_break);
 
   bool is_typed() const { return is_typed_; }

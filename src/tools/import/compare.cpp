@@ -182,7 +182,7 @@ class Comparison {
 int compare(Environment& environment, const Server& server, Cluster& cluster,
             const Options& options) {
   Link source = Source(environment, server, options.sentinel_master).connect();
-  look_at(source);
+  ask_about(source);
   return Comparison(environment, std::move(source), cluster).run(options.source_database);
 }
 

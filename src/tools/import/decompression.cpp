@@ -137,7 +137,7 @@ class Decompressor : public ByteSource {
       input_.skip(decoded.taken);
       if (decoded.ends_frame) codec_.reset();
       if (decoded.written > 0) return decoded.written;
-      if (in.empty() && codec_) throw CutOff(describe("is cut off at"));
+      if (in.empty() && codec_) throw TruncatedInput(describe("is cut off at"));
     }
   }
 

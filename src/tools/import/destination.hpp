@@ -20,7 +20,7 @@ namespace holdfast::tools::importing {
 using kv::Args;
 
 // The input ends in the middle of something.
-struct CutOff : Failure {
+struct TruncatedInput : Failure {
   using Failure::Failure;
 };
 

@@ -35,12 +35,12 @@ ImportRecord::ImportRecord(const Fields& status)
   }
 }
 
-bool ImportRecord::is_of(const Source& source, const Look& look) const {
-  return url == source.url() || look.has_history(newest().id);
+bool ImportRecord::is_of(const Source& source, const SourceInfo& about) const {
+  return url == source.url() || about.has_history(newest().id);
 }
 
-bool ImportRecord::has_followed(const Source& source, const Look& look) const {
-  return is_of(source, look) || std::ranges::count(earlier_urls, source.url()) > 0;
+bool ImportRecord::has_followed(const Source& source, const SourceInfo& about) const {
+  return is_of(source, about) || std::ranges::count(earlier_urls, source.url()) > 0;
 }
 
 std::string ImportRecord::how_to_start_over() const {
@@ -49,10 +49,10 @@ std::string ImportRecord::how_to_start_over() const {
 }
 
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                 const Look& look, const Options& options) {
+                 const SourceInfo& about, const Options& options) {
   const bool remembers = !record.url.empty();
   if (remembers && options.starts_over == record.number) return Plan::kReplace;
-  if (record.is_active() && record.is_of(source, look)) {
+  if (record.is_active() && record.is_of(source, about)) {
     require_same_databases(record, options);
     return Plan::kResume;
   }
@@ -61,17 +61,17 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
   // A saved fence gives away a source that has come back with another address and history.
-  if (record.has_followed(source, look) || (remembers && look.is_fenced == true)) {
+  if (record.has_followed(source, about) || (remembers && about.is_fenced == true)) {
     // An empty cluster may only have run out of work. But somebody has ended a trial if the same
     // process of the source takes writes again.
-    const bool is_reopened = look.is_fenced == false && look.position().id == record.position.id;
+    const bool is_reopened = about.is_fenced == false && about.position().id == record.position.id;
     if (is_cluster_empty && (record.is_switched() ? is_reopened : !record.is_active())) {
       return Plan::kFill;
     }
     if (record.is_switched()) return Plan::kNothing;
     throw refusal("the cluster has copied this server before, and may have newer data");
   }
-  if (options.replaces && !(remembers && look.is_empty)) return Plan::kReplace;
+  if (options.replaces && !(remembers && about.is_empty)) return Plan::kReplace;
   if (is_cluster_empty && !record.is_active()) return Plan::kFill;
   if (options.replaces) {
     throw refusal("the source is empty, and the cluster has the data of " + record.url);
@@ -84,32 +84,33 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
 }
 
 void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                          const Look& look, bool has_moved) {
+                          const SourceInfo& about, bool has_moved) {
   if (record.position.id.empty() && is_cluster_empty) return;
   // A copy has no known position before its first step, and under older rules.
   const Position& stored = record.newest();
   if (stored.id.empty()
-          ? !look.is_empty
-          : stored.id == look.position().id && stored.offset <= look.position().offset) {
+          ? !about.is_empty
+          : stored.id == about.position().id && stored.offset <= about.position().offset) {
     return;
   }
-  if (stored.id == look.position().id && look.is_replica()) {
+  if (stored.id == about.position().id && about.is_replica()) {
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
-  if (stored.id != look.position().id && look.has_history(stored.id)) {
+  if (stored.id != about.position().id && about.has_history(stored.id)) {
     // The old history ends before this offset. The applications go on with a replica that the
     // sentinels have promoted, even if it lacks the last writes. Unlike a server that has loaded a
     // file, such a replica has a backlog from the old history, until new writes displace it.
-    const std::uint64_t fork = look.info.number("second_repl_offset");
-    const bool was_replica = has_moved || look.info.number("repl_backlog_first_byte_offset") < fork;
+    const std::uint64_t fork = about.info.number("second_repl_offset");
+    const bool was_replica =
+        has_moved || about.info.number("repl_backlog_first_byte_offset") < fork;
     if (stored.offset < fork || (source.has_sentinel() && was_replica)) return;
   }
   throw Failure(fmt::format(
       "the source {}, so the cluster keeps its {}, which may be the only one. {}",
-      look.is_empty                 ? "has come back empty"
-      : look.has_history(stored.id) ? "has lost its last writes"
-                                    : "has another history, as after a restart or after "
-                                      "repl-backlog-ttl without a replica",
+      about.is_empty                 ? "has come back empty"
+      : about.has_history(stored.id) ? "has lost its last writes"
+                                     : "has another history, as after a restart or after "
+                                       "repl-backlog-ttl without a replica",
       record.position.id.empty() ? "unfinished copy" : "copy", record.how_to_start_over()));
 }
 

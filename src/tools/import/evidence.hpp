@@ -23,9 +23,9 @@ struct ImportRecord {
   // During a copy, it has only a part of the data at this position.
   const Position& newest() const { return position.id.empty() ? snapshot : position; }
   // Whether the last import came from this server, or from one with the same history.
-  bool is_of(const Source& source, const Look& look) const;
+  bool is_of(const Source& source, const SourceInfo& about) const;
   // The same for any import that the cluster remembers.
-  bool has_followed(const Source& source, const Look& look) const;
+  bool has_followed(const Source& source, const SourceInfo& about) const;
   // Returns the sentence that tells how to delete the data and copy anew.
   std::string how_to_start_over() const;
 
@@ -49,12 +49,12 @@ enum class Plan : std::uint8_t {
 
 // Throws Failure if the cluster must not follow this source.
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                 const Look& look, const Options& options);
+                 const SourceInfo& about, const Options& options);
 
 // Throws Failure unless a snapshot of the source may replace the copy of an active import. That is
 // so if the source has all the writes that the cluster has got. `has_moved` says that the sentinels
 // have named another master since the cluster got them.
 void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                          const Look& look, bool has_moved);
+                          const SourceInfo& about, bool has_moved);
 
 }  // namespace holdfast::tools::importing

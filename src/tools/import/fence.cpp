@@ -17,11 +17,11 @@ constexpr Duration kSourceSilenceMax = 10s;
 
 }  // namespace
 
-Fence::Fence(Environment& environment, Link link, const Look& look)
+Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
     : environment_(environment),
       link_(std::move(link)),
-      has_unchecked_scripts_(look.info.maybe_number("redis_version").value_or(7) < 7) {
-  if (!look.is_fenced.has_value()) {
+      has_unchecked_scripts_(about.info.maybe_number("redis_version").value_or(7) < 7) {
+  if (!about.is_fenced.has_value()) {
     throw Failure(
         "the source does not allow CONFIG, so it can't be made to refuse writes. Stop its writers, "
         "wait until the lag is zero, and run `holdfast import --end`");
@@ -97,9 +97,9 @@ void Fence::end_pause() {
 }
 
 Position Fence::position() {
-  const Look look{.info = Fields::of_info(demand({"INFO", "replication"}))};
-  if (look.is_replica()) throw Failure(link_.name() + " has become a replica");
-  return look.position();
+  const SourceInfo about{.info = Fields::of_info(demand({"INFO", "replication"}))};
+  if (about.is_replica()) throw Failure(link_.name() + " has become a replica");
+  return about.position();
 }
 
 void Fence::change(const Words& words, Words undo) {

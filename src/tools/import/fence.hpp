@@ -21,7 +21,7 @@ namespace holdfast::tools::importing {
 class Fence {
  public:
   // Throws Failure if the server can't be fenced.
-  Fence(Environment& environment, Link link, const Look& look);
+  Fence(Environment& environment, Link link, const SourceInfo& about);
 
   // Waits until no other switch-over is connected. Call it before the functions below.
   void take_turn();

@@ -148,19 +148,19 @@ class Survey : Destination {
     Pass pass(environment_, file, "decoding");
     TrialDecoder decoder;
     const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
-    SnapshotReader snapshot(pass.input(), &decoder, ignore, extremes_);
+    SnapshotReader snapshot(pass.input(), &decoder, ignore, largest_);
     read_snapshot_at(snapshot, pass.input(), name, options_);
   }
 
   // Throws Failure if the files can't be imported.
   void judge(Link& node) {
-    if (options_.source_database) extremes_.highest_database = *options_.source_database;
+    if (options_.source_database) largest_.highest_database = *options_.source_database;
     if (unsupported_ > 0) {
       throw Failure("the input has " + std::to_string(unsupported_) +
                     " keys, commands or other things that Holdfast can't store. --skip-unsupported "
                     "imports the rest, and lists them");
     }
-    check_limits(node, target_, extremes_);
+    check_limits(node, target_, largest_);
   }
   bool has_commands() const { return has_commands_; }
 
@@ -175,7 +175,7 @@ class Survey : Destination {
       return true;
     };
     if (is_snapshot(input)) {
-      SnapshotReader snapshot(input, nullptr, note, extremes_);
+      SnapshotReader snapshot(input, nullptr, note, largest_);
       read_snapshot_at(snapshot, input, name, options_);
       lacks_checksum_ = !snapshot.has_checksum();
       if (!has_commands_after(environment_, snapshot, input, true)) return true;
@@ -197,22 +197,22 @@ class Survey : Destination {
     has_commands_ = true;
     if (args.size() == 2 && kv::same_word(args[0], "select")) {
       const std::uint64_t database = parse_unsigned<std::uint64_t>(args[1]).value_or(0);
-      extremes_.highest_database = std::max(extremes_.highest_database, database);
+      largest_.highest_database = std::max(largest_.highest_database, database);
     }
     const kv::Call call = kv::parse_call(args);
     if (!call.is_valid()) return;
     kv::for_each_key(call.row->keys, call.args,
-                     [&](std::size_t at) { extremes_.note_key(call.args[at]); });
+                     [&](std::size_t at) { largest_.note_key(call.args[at]); });
     const std::size_t longest = std::ranges::max(args, {}, &std::string_view::size).size();
-    if (longest <= extremes_.longest_value) return;
-    extremes_.longest_value = longest;
-    extremes_.place_of_longest_value = place.text();
+    if (longest <= largest_.longest_value) return;
+    largest_.longest_value = longest;
+    largest_.place_of_longest_value = place.text();
   }
 
   Environment& environment_;
   const Target& target_;
   const Options& options_;
-  Extremes extremes_;
+  LargestParts largest_;
   std::uint64_t unsupported_ = 0;
   bool has_commands_ = false;
   bool lacks_checksum_ = false;
@@ -257,7 +257,7 @@ bool FileImport::read_whole(const InputFile& file, bool tells,
   try {
     read();
     return true;
-  } catch (const CutOff& cut) {
+  } catch (const TruncatedInput& cut) {
     const std::string text = with_name(cut.what());
     if (&file != &files_.back()) throw Failure(text + ", and later files build on it");
     if (!options_.allows_truncated) {
@@ -310,7 +310,7 @@ void FileImport::send_file(const InputFile& file, Importer& importer, Translator
   if (file.name.empty() && input.peek().empty()) environment_.notice("the input is empty");
   if (is_snapshot(input)) {
     const LeaveOut leave_out = leave_out_if_allowed(environment_, options_);
-    Extremes unused;
+    LargestParts unused;
     SnapshotReader snapshot(input, &translator, leave_out, unused);
     read_snapshot_at(snapshot, input, file.name, options_);
     if (!has_commands_after(environment_, snapshot, input, false)) return;
@@ -408,7 +408,7 @@ void load_snapshot(Environment& environment, const File& file, Translator& trans
                    const Options& options) {
   Pass pass(environment, file, "copying");
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
-  Extremes unused;
+  LargestParts unused;
   SnapshotReader snapshot(pass.input(), &translator, leave_out, unused);
   read_snapshot_at(snapshot, pass.input(), {}, options);
   translator.add_words({}, {"SELECT", snapshot.stream_database()});

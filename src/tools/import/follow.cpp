@@ -73,10 +73,10 @@ class SourceFollower {
 
  private:
   ImportRecord read_record();
-  Plan plan(const ImportRecord& record, const Look& look);
+  Plan plan(const ImportRecord& record, const SourceInfo& about);
   void examine_both_sides();
-  Plan begin(const Look& look);
-  Look check_source();
+  Plan begin(const SourceInfo& about);
+  SourceInfo check_source();
   void follow_one_connection();
   bool copy(ReplicaLink& replica, const Position& position);
   [[noreturn]] void apply_stream(ReplicaLink& replica, const Position& position);
@@ -117,8 +117,8 @@ bool SourceFollower::is_cluster_empty() {
   });
 }
 
-Plan SourceFollower::plan(const ImportRecord& record, const Look& look) {
-  const Plan plan = plan_import(record, is_cluster_empty(), source_, look, options_);
+Plan SourceFollower::plan(const ImportRecord& record, const SourceInfo& about) {
+  const Plan plan = plan_import(record, is_cluster_empty(), source_, about, options_);
   if (plan == Plan::kNothing) throw ImportEnded("it was switched over");
   return plan;
 }
@@ -133,15 +133,15 @@ void SourceFollower::examine_both_sides() {
   const ImportRecord record = read_record();
   try {
     Link link = source_.connect();
-    const Look look = look_at(link);
-    const bool resumes = plan(record, look) == Plan::kResume;
-    if (switches_ || look.is_shard) require_switchable(look);
-    if (resumes && !look.info.fields.empty()) {
-      require_same_history(record, is_cluster_empty(), source_, look, false);
+    const SourceInfo about = ask_about(link);
+    const bool resumes = plan(record, about) == Plan::kResume;
+    if (switches_ || about.is_shard) require_switchable(about);
+    if (resumes && !about.info.fields.empty()) {
+      require_same_history(record, is_cluster_empty(), source_, about, false);
     }
     if (options_.copies_users) copy_users(environment_, link, cluster_);
-    if (!switches_) name_differences(environment_, link, look, cluster_);
-    if (resumes) begin(look);
+    if (!switches_) name_differences(environment_, link, about, cluster_);
+    if (resumes) begin(about);
   } catch (const LinkLost&) {
     if (!record.is_switched() || record.url != source_.url() ||
         options_.starts_over == record.number)
@@ -152,10 +152,10 @@ void SourceFollower::examine_both_sides() {
 
 // The cluster executes IMPORT BEGIN only in the state for which the plan was made. Under older
 // rules it can't check that, and then the plan is only one round trip old.
-Plan SourceFollower::begin(const Look& look) {
+Plan SourceFollower::begin(const SourceInfo& about) {
   for (;; environment_.pause(100ms)) {
     const ImportRecord record = read_record();
-    const Plan planned = plan(record, look);
+    const Plan planned = plan(record, about);
     Words words{"IMPORT", "BEGIN", source_.url()};
     if (planned == Plan::kReplace) words.emplace_back("REPLACE");
     if (record.has_memory) {
@@ -201,16 +201,16 @@ void SourceFollower::wait_for_source(const LinkLost& lost) {
 }
 
 // Throws Failure if a snapshot of the source must not replace the cluster's copy.
-Look SourceFollower::check_source() {
+SourceInfo SourceFollower::check_source() {
   const ImportRecord record = read_record();
   Link link = source_.connect();
-  Look look = look_at(link);
-  if (look.is_shard) require_switchable(look);
-  if (has_begun() && !look.info.fields.empty()) {
+  SourceInfo about = ask_about(link);
+  if (about.is_shard) require_switchable(about);
+  if (has_begun() && !about.info.fields.empty()) {
     const bool has_moved = followed_ && *followed_ != source_.server().address;
-    require_same_history(record, is_cluster_empty(), source_, look, has_moved);
+    require_same_history(record, is_cluster_empty(), source_, about, has_moved);
   }
-  return look;
+  return about;
 }
 
 void SourceFollower::follow_one_connection() {
@@ -241,19 +241,19 @@ void SourceFollower::follow_one_connection() {
 // another process has begun to copy meanwhile, so that this one must look at the source again.
 bool SourceFollower::copy(ReplicaLink& replica, const Position& position) {
   // The server that has answered PSYNC may have replaced the one that was checked before.
-  Look look = check_source();
-  if (look.info.fields.empty()) {
-    look.info.fields["master_replid"] = {resp::Value::Bulk{position.id}};
-    look.info.fields["master_repl_offset"] = {static_cast<std::int64_t>(position.offset)};
-    if (has_begun()) require_same_history(read_record(), false, source_, look, false);
+  SourceInfo about = check_source();
+  if (about.info.fields.empty()) {
+    about.info.fields["master_replid"] = {resp::Value::Bulk{position.id}};
+    about.info.fields["master_repl_offset"] = {static_cast<std::int64_t>(position.offset)};
+    if (has_begun()) require_same_history(read_record(), false, source_, about, false);
   }
-  if (!look.has_history(position.id)) throw LinkLost("the source has changed its history");
+  if (!about.has_history(position.id)) throw LinkLost("the source has changed its history");
   const File snapshot = source_.receive_snapshot(replica);
   replica.start(position.offset);
   cluster_.run(kUntilItServes, [&](Cluster::Node& node) {
     check_snapshot(environment_, snapshot, node.link, target_, options_);
   });
-  const bool may_be_late = !has_begun() && begin(look) != Plan::kReplace;
+  const bool may_be_late = !has_begun() && begin(about) != Plan::kReplace;
   const ImportRecord record = read_record();
   if (may_be_late && !record.newest().id.empty()) return false;
   writer_->use_stream({});

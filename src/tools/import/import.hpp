@@ -63,12 +63,12 @@ int compare(Environment& environment, const Server& source, Cluster& cluster,
 
 // The functions above share these.
 class Source;
-struct Look;
+struct SourceInfo;
 // Copies by SCAN and DUMP, for a source that sends no snapshot for this reason.
 int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
                      const Options& options, const std::string& reason);
 // Throws Failure if stopping this server's writers would not stop those of all the data.
-void require_switchable(const Look& look);
+void require_switchable(const SourceInfo& about);
 // Answers a command that is repeated after the end of the import. It changes nothing, and succeeds
 // if the cluster has been switched over from this source, which still takes no writes.
 int confirm_switch_over(Environment& environment, Source& source, Cluster& cluster);

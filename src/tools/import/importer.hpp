@@ -52,7 +52,7 @@ class Importer : public Destination, Pipeline::Guard {
   Environment& environment_;
   Pipeline pipeline_;
   LiveFeeds feeds_;
-  EvictionWatch evictions_;
+  EvictionCheck evictions_;
   Pipeline::Write open_;  // a transaction that has no EXEC yet
   struct {
     std::string word = "0";

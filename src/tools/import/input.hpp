@@ -100,7 +100,7 @@ class Input {
 };
 
 // Returns the decompressed bytes of the input, or null if it does not begin like a file of gzip,
-// zstd, xz, bzip2 or lz4. The source throws CutOff or Failure if the input is not sound.
+// zstd, xz, bzip2 or lz4. The source throws TruncatedInput or Failure if the input is not sound.
 std::unique_ptr<ByteSource> decompressed(Input& input);
 
 struct InputFile {

@@ -156,17 +156,18 @@ void copy_users(Environment& environment, Link& source, Cluster& cluster) {
   }
 }
 
-void name_differences(Environment& environment, Link& source, const Look& look, Cluster& cluster) {
+void name_differences(Environment& environment, Link& source, const SourceInfo& about,
+                      Cluster& cluster) {
   Setup theirs(source);
-  theirs.is_standalone = look.info.text("cluster_enabled") != "1";
+  theirs.is_standalone = about.info.text("cluster_enabled") != "1";
   const Setup ours = cluster.run({}, [](Cluster::Node& node) { return Setup(node.link); });
   Words lines;
   compare_users(theirs, ours, lines);
   compare_settings(theirs, ours, lines);
-  if (look.info.number("number_of_cached_scripts") > 0) {
+  if (about.info.number("number_of_cached_scripts") > 0) {
     lines.emplace_back("cached scripts may not arrive: clients must load them again at NOSCRIPT");
   }
-  if (const Words replicas = replicas_in(look.info); !replicas.empty()) {
+  if (const Words replicas = replicas_in(about.info); !replicas.empty()) {
     lines.push_back(fmt::format(
         "the source has replicas: {}. One that is promoted takes writes that never reach the "
         "cluster, also after a switch-over. Then stop them, or send them CONFIG SET {} {}",

@@ -56,9 +56,9 @@ void copy_keys(Environment& environment, Link& source, Translator& translator) {
 }
 
 // The old values would overwrite what clients have written since.
-void refuse_after_following(Cluster& cluster, const Source& source, const Look& look) {
+void refuse_after_following(Cluster& cluster, const Source& source, const SourceInfo& about) {
   const ImportRecord record(Fields::of_pairs(cluster.call({"IMPORT", "STATUS"})));
-  if (record.is_active() || !record.has_followed(source, look)) return;
+  if (record.is_active() || !record.has_followed(source, about)) return;
   if (cluster.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); })) return;
   throw Failure(
       "the cluster has taken over from this server, and may have newer data, so nothing "
@@ -115,17 +115,17 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
                 const Options& options) {
   Source source(environment, server, options.sentinel_master);
   Link link = source.connect();
-  const Look look = look_at(link);
+  const SourceInfo about = ask_about(link);
   if (!options.only_missing) {
-    refuse_after_following(cluster, source, look);
+    refuse_after_following(cluster, source, about);
     warn_of_replacing(environment, cluster);
   }
-  if (look.is_shard) {
+  if (about.is_shard) {
     environment.notice(link.name() +
                        " has only a part of the keys of a Redis Cluster: import each master");
   }
   if (options.copies_users) copy_users(environment, link, cluster);
-  name_differences(environment, link, look, cluster);
+  name_differences(environment, link, about, cluster);
   std::vector<InputFile> files;
   try {
     ReplicaLink replica(environment, source.server());

@@ -167,22 +167,22 @@ Target examine_target(Environment& environment, Link& node) {
   return target;
 }
 
-void check_limits(Link& node, const Target& target, const Extremes& extremes) {
-  if (extremes.highest_database >= target.databases) {
-    throw Failure("the input uses database " + std::to_string(extremes.highest_database) +
+void check_limits(Link& node, const Target& target, const LargestParts& largest) {
+  if (largest.highest_database >= target.databases) {
+    throw Failure("the input uses database " + std::to_string(largest.highest_database) +
                   ", and the cluster has " + std::to_string(target.databases) +
                   ". The servers' option --databases sets how many there are");
   }
   // A user who may not read settings has only the default of the limit.
-  if (extremes.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
-    throw Failure(extremes.place_of_longest_value + " has a value of " +
-                  std::to_string(extremes.longest_value) + " bytes, and the cluster takes " +
+  if (largest.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
+    throw Failure(largest.place_of_longest_value + " has a value of " +
+                  std::to_string(largest.longest_value) + " bytes, and the cluster takes " +
                   std::to_string(target.value_bytes_max) +
                   ". The servers' option --max-value-bytes sets the limit");
   }
-  if (refuses_with(resp::ErrorCode::kTooLong, node, {"EXISTS", extremes.longest_key})) {
-    throw Failure("the key " + in_quotes(extremes.longest_key) + " has " +
-                  std::to_string(extremes.longest_key.size()) +
+  if (refuses_with(resp::ErrorCode::kTooLong, node, {"EXISTS", largest.longest_key})) {
+    throw Failure("the key " + in_quotes(largest.longest_key) + " has " +
+                  std::to_string(largest.longest_key.size()) +
                   " bytes, which is too long. The servers' option --max-key-bytes sets the limit");
   }
 }
@@ -193,14 +193,14 @@ std::string with_remedy(const std::string& error) {
                         : fmt::format("{} (the servers' option {} sets the limit)", error, option);
 }
 
-EvictionWatch::EvictionWatch(Environment& environment, Cluster& cluster)
+EvictionCheck::EvictionCheck(Environment& environment, Cluster& cluster)
     : environment_(environment), cluster_(cluster) {
   const Fields facts = cache_facts(cluster);
   if (facts.fields.empty()) environment.notice("without +info, the import can't notice evictions");
   if (facts.fields.contains("cache0")) before_ = count_evicted();
 }
 
-std::map<std::string, std::uint64_t> EvictionWatch::count_evicted() {
+std::map<std::string, std::uint64_t> EvictionCheck::count_evicted() {
   std::map<std::string, std::uint64_t> counts;
   for (const Address& address : cluster_.group().addresses()) {
     try {
@@ -212,7 +212,7 @@ std::map<std::string, std::uint64_t> EvictionWatch::count_evicted() {
   return counts;
 }
 
-void EvictionWatch::check() {
+void EvictionCheck::check() {
   if (!cache_facts(cluster_).fields.contains("cache0")) return;
   environment_.pause(kMeasuringTime);
   const Fields facts = cache_facts(cluster_);

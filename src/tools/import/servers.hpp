@@ -30,16 +30,16 @@ Link connect(Cluster& cluster);
 // Asks a node for its limits. It needs no leader for that.
 Target examine_target(Environment& environment, Link& node);
 // Throws Failure if the input has something above the node's limits.
-struct Extremes;
-void check_limits(Link& node, const Target& target, const Extremes& extremes);
+struct LargestParts;
+void check_limits(Link& node, const Target& target, const LargestParts& largest);
 // Adds the name of the setting to an error of the cluster that comes from a limit.
 std::string with_remedy(const std::string& error);
 
 // Notices if a cluster with caches evicts keys during an import, because data is missing then.
-class EvictionWatch {
+class EvictionCheck {
  public:
   // Notes how many keys each node has evicted so far.
-  EvictionWatch(Environment& environment, Cluster& cluster);
+  EvictionCheck(Environment& environment, Cluster& cluster);
 
   // Throws Failure if keys were evicted since then, or if a cache is so full that they will be. A
   // cluster that follows a server evicts only after the switch-over. With caches, this call takes

@@ -28,12 +28,12 @@ bool is_snapshot(Input& input) {
 }
 
 SnapshotReader::SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out,
-                               Extremes& extremes)
+                               LargestParts& largest)
     : input_(input),
       in_(input),
       sink_(sink),
       leave_out_(leave_out),
-      extremes_(extremes),
+      largest_(largest),
       values_(
           in_, sink == nullptr ? 0 : sink->part_bytes(),
           sink == nullptr ? ValueReader::TakePart()
@@ -78,7 +78,7 @@ bool SnapshotReader::read_opcode(unsigned opcode) {
   switch (opcode) {
     case kDatabase: {
       database_ = in_.length();
-      extremes_.highest_database = std::max(extremes_.highest_database, database_);
+      largest_.highest_database = std::max(largest_.highest_database, database_);
       key_.place.count = 0;
       give_command({"SELECT", std::to_string(database_)});
       break;
@@ -148,10 +148,10 @@ void SnapshotReader::read_value(unsigned type) {
   if (sink_ != nullptr) sink_->end_key(key_);
   key_.expires_ms = 0;
   if (only_database && *only_database != database_) return metadata_.clear();
-  extremes_.note_key(key_.name);
-  if (outcome.longest > extremes_.longest_value) {
-    extremes_.longest_value = outcome.longest;
-    extremes_.place_of_longest_value = key_.place.text() + ", the key " + in_quotes(key_.name);
+  largest_.note_key(key_.name);
+  if (outcome.longest > largest_.longest_value) {
+    largest_.longest_value = outcome.longest;
+    largest_.place_of_longest_value = key_.place.text() + ", the key " + in_quotes(key_.name);
   }
   if (!outcome.left_out.empty())
     leave_out(outcome.left_out + " in the key " + in_quotes(key_.name));

@@ -18,7 +18,7 @@ struct StoredKey {
 };
 
 // The parts of an input that come closest to the limits of a cluster.
-struct Extremes {
+struct LargestParts {
   std::string longest_key;
   std::uint64_t longest_value = 0;  // bytes of a string or an element
   std::string place_of_longest_value;
@@ -44,11 +44,12 @@ class SnapshotSink {
 // Whether the input begins like an RDB file, a snapshot of Redis or Valkey.
 bool is_snapshot(Input& input);
 
-// Reads a snapshot in the RDB format. Throws CutOff, or Failure if it is damaged.
+// Reads a snapshot in the RDB format. Throws TruncatedInput, or Failure if it is damaged.
 class SnapshotReader {
  public:
   // Without a sink, the reader skips the values, and verifies the checksum instead.
-  SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out, Extremes& extremes);
+  SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out,
+                 LargestParts& largest);
 
   // The keys of other databases are neither measured nor reported as unsupported.
   std::optional<std::uint32_t> only_database;
@@ -77,7 +78,7 @@ class SnapshotReader {
   RdbInput in_;
   SnapshotSink* sink_;
   const LeaveOut& leave_out_;
-  Extremes& extremes_;
+  LargestParts& largest_;
   ValueReader values_;
   StoredKey key_;         // the next one, as far as it is known
   std::string metadata_;  // the modules that have attached data to that key

@@ -27,30 +27,31 @@ Address address_from(const std::string& host, std::uint64_t port) {
 
 }  // namespace
 
-Position Look::position() const {
+Position SourceInfo::position() const {
   return {info.text("master_replid"), info.number("master_repl_offset")};
 }
 
-bool Look::has_history(const std::string& id) const {
+bool SourceInfo::has_history(const std::string& id) const {
   return !id.empty() && (id == info.text("master_replid") || id == info.text("master_replid2"));
 }
 
 // It sends no PING, to which a server that can't save its data answers MISCONF.
-Look look_at(Link& server) {
+SourceInfo ask_about(Link& server) {
   const resp::Value info = ask_if_allowed(server, {"INFO"});
-  Look look{.info = Fields::of_info(info),
-            .is_empty = text_in(info).contains("# Keyspace") && !text_in(info).contains(":keys=")};
-  if (look.info.number("loading") != 0) throw LinkLost(server.name() + " is loading its data");
-  if (look.is_replica() && look.is_empty && look.info.text("master_link_status") != "up") {
+  SourceInfo about{
+      .info = Fields::of_info(info),
+      .is_empty = text_in(info).contains("# Keyspace") && !text_in(info).contains(":keys=")};
+  if (about.info.number("loading") != 0) throw LinkLost(server.name() + " is loading its data");
+  if (about.is_replica() && about.is_empty && about.info.text("master_link_status") != "up") {
     throw LinkLost(server.name() + " is an empty replica without a link to its master");
   }
-  if (look.info.text("cluster_enabled") != "0") {
+  if (about.info.text("cluster_enabled") != "0") {
     const Fields cluster = Fields::of_info(ask_if_allowed(server, {"CLUSTER", "INFO"}));
-    look.is_shard = cluster.number("cluster_size") > 1;
-    if (look.is_replica()) server.call({"READONLY"});  // otherwise it redirects all reads
+    about.is_shard = cluster.number("cluster_size") > 1;
+    if (about.is_replica()) server.call({"READONLY"});  // otherwise it redirects all reads
   }
-  if (const auto value = setting_of(server, kFenceSetting)) look.is_fenced = *value == kFenceValue;
-  return look;
+  if (const auto value = setting_of(server, kFenceSetting)) about.is_fenced = *value == kFenceValue;
+  return about;
 }
 
 Source::Source(Environment& environment, Server named, const std::string& master)
@@ -90,7 +91,7 @@ File Source::receive_snapshot(ReplicaLink& replica) {
     return replica.receive_snapshot();
   } catch (const LinkLost&) {
     Link link(*environment_, server_);
-    if (look_at(link).info.text("rdb_last_bgsave_status") != "err") throw;
+    if (ask_about(link).info.text("rdb_last_bgsave_status") != "err") throw;
     throw NoSnapshot(
         "the source can't save a snapshot (after CONFIG SET repl-diskless-sync yes, it needs no "
         "disk for that)");

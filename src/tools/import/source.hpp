@@ -15,7 +15,7 @@ inline constexpr const char* kFenceSetting = "min-replicas-to-write";
 inline constexpr const char* kFenceValue = "1000000";
 
 // A Redis server's description of itself at one moment.
-struct Look {
+struct SourceInfo {
   Fields info = {};                    // empty if the server refuses INFO
   bool is_empty = false;               // false if that is not known
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
@@ -29,7 +29,7 @@ struct Look {
 };
 
 // Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
-Look look_at(Link& server);
+SourceInfo ask_about(Link& server);
 
 // The server from which data comes. The user names it, or a sentinel that knows it.
 class Source {
@@ -76,6 +76,7 @@ class Source {
 void copy_users(Environment& environment, Link& source, Cluster& cluster);
 
 // Tells the user what applications will miss in the cluster, or will find different.
-void name_differences(Environment& environment, Link& source, const Look& look, Cluster& cluster);
+void name_differences(Environment& environment, Link& source, const SourceInfo& about,
+                      Cluster& cluster);
 
 }  // namespace holdfast::tools::importing

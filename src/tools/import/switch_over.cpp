@@ -145,7 +145,7 @@ int SwitchOver::give_up(const std::string& reason) {
 
 int SwitchOver::run() {
   await_small_lag();
-  EvictionWatch(environment_, cluster_).check();
+  EvictionCheck(environment_, cluster_).check();
   fence_.take_turn();
   const Position early = active_import(cluster_).position;
   const Instant begin = environment_.now();
@@ -180,16 +180,16 @@ int SwitchOver::run() {
 
 }  // namespace
 
-void require_switchable(const Look& look) {
-  if (look.is_shard) {
+void require_switchable(const SourceInfo& about) {
+  if (about.is_shard) {
     throw Failure(
         "the source has only a part of the keys of a Redis Cluster. Stop its writers, and import "
         "each of its masters without --follow");
   }
-  if (look.is_replica()) {
+  if (about.is_replica()) {
     throw Failure(
         fmt::format("the source is a replica. Name its master {}:{}, whose writers must be stopped",
-                    look.info.text("master_host"), look.info.text("master_port")));
+                    about.info.text("master_host"), about.info.text("master_port")));
   }
 }
 
@@ -199,17 +199,17 @@ int confirm_switch_over(Environment& environment, Source& source, Cluster& clust
     throw Failure("the cluster follows no server. Run `holdfast import " + source.url() +
                   " --follow` first, or add --follow");
   }
-  Look look;
+  SourceInfo about;
   try {
     Link link = source.connect();
-    look = look_at(link);
+    about = ask_about(link);
   } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the source is no longer needed
   }
   const std::string done =
       fmt::format("The cluster was switched over from {} at offset {}, so nothing was changed.",
                   record.url, record.position.offset);
-  const bool is_same = record.is_of(source, look);
-  if (!is_same || (look.is_fenced == false && !look.is_replica())) {
+  const bool is_same = record.is_of(source, about);
+  if (!is_same || (about.is_fenced == false && !about.is_replica())) {
     throw Failure(
         fmt::format("{} {}. {}", done,
                     is_same ? "But the source takes writes again, which the cluster does not get"
@@ -226,16 +226,16 @@ int switch_over(Environment& environment, const Server& server, Cluster& cluster
   try {
     const ImportRecord record = active_import(cluster);
     Link link = source.connect();
-    const Look look = look_at(link);
-    require_switchable(look);
-    if (!record.newest().id.empty() && !look.info.fields.empty() &&
-        !look.has_history(record.newest().id)) {
+    const SourceInfo about = ask_about(link);
+    require_switchable(about);
+    if (!record.newest().id.empty() && !about.info.fields.empty() &&
+        !about.has_history(record.newest().id)) {
       throw Failure("the cluster follows " + record.url + ", and " + link.name() +
                     " has another history, so nothing was changed");
     }
     if (options.copies_users) copy_users(environment, link, cluster);
-    name_differences(environment, link, look, cluster);
-    Fence fence(environment, std::move(link), look);
+    name_differences(environment, link, about, cluster);
+    Fence fence(environment, std::move(link), about);
     return SwitchOver(environment, source, cluster, fence).run();
   } catch (const ImportEnded&) {
     return confirm_switch_over(environment, source, cluster);

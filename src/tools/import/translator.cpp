@@ -191,7 +191,7 @@ bool Translator::add_dumped(StoredKey key, std::string_view payload) {
   if (!opened || opened->body.empty()) return false;
   key.version = opened->version;
   Input input(opened->body);
-  Extremes unused;
+  LargestParts unused;
   SnapshotReader(input, this, leave_out_, unused).read_dumped(std::move(key));
   return true;
 }

@@ -23,8 +23,8 @@ std::string_view RdbInput::fetch(std::uint64_t size) {
   forget_earlier_strings();
   std::string_view bytes = input_.peek(size);
   if (bytes.size() < size) {
-    throw CutOff("the snapshot is cut off or damaged: it ends at offset " +
-                 std::to_string(offset() + bytes.size()));
+    throw TruncatedInput("the snapshot is cut off or damaged: it ends at offset " +
+                         std::to_string(offset() + bytes.size()));
   }
   bytes = bytes.substr(0, size);
   input_.skip(size);

@@ -11,7 +11,7 @@
 namespace holdfast::tools::importing {
 
 // Reads the RDB format from an Input, and can copy the bytes. It need not have a whole value in
-// memory. Throws CutOff and Failure.
+// memory. Throws TruncatedInput and Failure.
 class RdbInput final : public kv::RdbReader {
  public:
   explicit RdbInput(Input& input) : RdbReader({}, kStringBytesMax), input_(input) {}

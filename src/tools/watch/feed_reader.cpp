@@ -58,7 +58,7 @@ std::vector<resp::Value> Nodes::call_all(std::vector<Words> commands) {
     const std::uint64_t successor = cluster_.group().foreign_cluster();
     if (!replica::is_restored_cluster(successor)) throw;
     cluster_.group().pin(successor);
-    throw TrackLost("a restored cluster has taken the place of the old one");
+    throw FeedGap("a restored cluster has taken the place of the old one");
   }
 }
 
@@ -139,25 +139,25 @@ bool FeedReader::is_stream(const std::string& key) const {
 
 std::vector<Change> FeedReader::read() {
   keep_alive();
-  if (end_ < position_) throw TrackLost("the cluster has gone back to earlier data");
+  if (end_ < position_) throw FeedGap("the cluster has gone back to earlier data");
   const resp::Value reply = node_.call({"XREAD", "COUNT", "1000", "BLOCK", "250", "STREAMS", key_,
                                         std::to_string(position_) + "-0"});
   const auto& streams = items_in(reply);
   // The stream was deleted or trimmed, and nothing has been added since.
   if (streams.empty() && (is_behind() || is_inside_request())) {
-    throw TrackLost("changes are missing in the feed");
+    throw FeedGap("changes are missing in the feed");
   }
   std::vector<Change> changes;
   if (streams.empty()) return changes;
   for (const resp::Value& item : items_in(items_in(streams[0]).at(1))) {
     const std::uint64_t number = number_in(items_in(item).at(0)).value_or(0);
     if (std::exchange(position_, number) + 1 != number && !planted(Bug::kWatchIgnoresGap)) {
-      throw TrackLost("changes are missing in the feed");
+      throw FeedGap("changes are missing in the feed");
     }
     end_ = std::max(end_, position_);
     const Fields entry = Fields::of_pairs(items_in(item).at(1));
     if (entry.text("event") == "reset")
-      throw TrackLost("the database was flushed, swapped or restored");
+      throw FeedGap("the database was flushed, swapped or restored");
     if (entry.text("key").starts_with(options_.prefix)) unfinished_.push_back(change_of(entry));
     if (entry.number("more") > 0) continue;
     for (std::size_t more = unfinished_.size(); Change & change : unfinished_) {

@@ -23,7 +23,7 @@ struct Change {
 };
 
 // The feed does not tell all that has happened, so the reader must begin again with the state.
-struct TrackLost : std::runtime_error {
+struct FeedGap : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
@@ -36,7 +36,7 @@ class Nodes {
       : cluster_(cluster), select_{"SELECT", std::to_string(database)}, patience_(timeout) {}
 
   // Sends a pipeline, and returns its replies. Throws an error reply, except WRONGTYPE, as Failure.
-  // Throws TrackLost if another cluster has taken the place of the old one, as after a restore.
+  // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
   // REQUIRES: the commands may be executed several times.
   std::vector<resp::Value> call_all(std::vector<Words> commands);
   resp::Value call(const Words& words) { return std::move(call_all({words}).front()); }
@@ -68,7 +68,7 @@ class FeedReader {
   // Must be called every few seconds unless read() is, so that an own feed does not expire.
   void keep_alive();
   // Waits a moment for changes under the prefix, and returns those of whole requests.
-  // Throws TrackLost.
+  // Throws FeedGap.
   std::vector<Change> read();
 
   // Whether this key is the stream of a feed, whose changes are in no feed. It knows those at the

@@ -145,7 +145,7 @@ class KeyWatcher {
         print_state();
         has_printed = true;
         while (true) print_changes();
-      } catch (const TrackLost& lost) {
+      } catch (const FeedGap& lost) {
         environment_.notice(std::string(lost.what()) + "; reading the state again");
         if (std::exchange(has_printed, false)) printer_.print_mark("reset");
         printer_.flush();

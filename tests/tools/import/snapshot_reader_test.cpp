@@ -49,9 +49,9 @@ struct Recorded : Destination {
 
 void read_snapshot(Input& input, SnapshotSink* sink) {
   const LeaveOut refuse = [](const Place&, const std::string&) { return false; };
-  Extremes extremes;
+  LargestParts largest;
   if (!is_snapshot(input)) throw Failure("no snapshot");
-  SnapshotReader(input, sink, refuse, extremes).read({});
+  SnapshotReader(input, sink, refuse, largest).read({});
 }
 
 TEST(SnapshotReader, ForOlderRules_RebuildsKeysAndFunctionsWithPlainCommands) {
