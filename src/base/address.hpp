@@ -16,6 +16,8 @@ struct Address {
   std::string to_string() const;
   // Whether the host is this machine itself: localhost, 127.0.0.1 or another loopback address.
   bool is_loopback() const;
+  // Whether the host stands for all interfaces, so that others can't connect to it.
+  bool is_wildcard() const { return host == "0.0.0.0" || host == "::"; }
 
   // Returns nothing if the text is not HOST:PORT with a port from 0 to 65535.
   static std::optional<Address> parse(std::string_view text);

@@ -71,7 +71,8 @@ class Dictionary {
   }
   // Calls visit(entry) for about `count` entries whose hash positions are at least `position`.
   // Returns the position with which to continue, or zero if there are no more entries. Every entry
-  // that exists during the whole scan is visited. If the entries are not sorted, all are visited.
+  // that exists during the whole scan is visited. If `visit` returns false, the call ends as soon
+  // as possible. If the entries are not sorted, `position` and `count` are ignored.
   template <class Visit>
   std::uint64_t scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const;
 
@@ -108,7 +109,7 @@ std::uint64_t Dictionary::scan(std::uint64_t position, std::uint64_t count,
     // The scan can't continue between entries with the same position.
     if (visited >= count && next != position) return next;
     position = next;
-    visit(entry_of(*at));
+    if (!continues(visit, entry_of(*at))) count = 0;
   }
   return 0;
 }

@@ -73,8 +73,9 @@ class Hash {
   // For HSCAN: see Dictionary::scan(). Calls visit(field).
   template <class Visit>
   std::uint64_t scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const {
-    return fields_.scan(position, count,
-                        [&](const Dictionary::Entry& entry) { visit(field_of(entry)); });
+    return fields_.scan(position, count, [&](const Dictionary::Entry& entry) {
+      return continues(visit, field_of(entry));
+    });
   }
 
   // As for List.

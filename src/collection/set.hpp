@@ -82,8 +82,9 @@ void Set::visit(std::uint64_t index, std::uint64_t count, const Visit& visit) co
 template <class Visit>
 std::uint64_t Set::scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const {
   if (!has_integers()) {
-    return members_.scan(position, count,
-                         [&](const Dictionary::Entry& entry) { visit(entry.key); });
+    return members_.scan(position, count, [&](const Dictionary::Entry& entry) {
+      return continues(visit, entry.key);
+    });
   }
   this->visit(0, this->count(), visit);
   return 0;

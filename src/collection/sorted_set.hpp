@@ -69,7 +69,7 @@ class SortedSet {
   // For ZSCAN. Calls visit(member) for about `count` members whose hash positions are at least
   // `position`, or for all if there are only a few. Returns the position with which to continue, or
   // zero if there are no more. Every member that exists during the whole scan is visited, even if
-  // its score changes.
+  // its score changes. If `visit` returns false, the call ends as soon as possible.
   template <class Visit>
   std::uint64_t scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const;
 
@@ -124,7 +124,7 @@ std::uint64_t SortedSet::scan(std::uint64_t position, std::uint64_t count,
     if (visited >= count && next != position) return next;
     position = next;
     ++visited;
-    visit(member);
+    if (!continues(visit, member)) count = 0;
   }
   return 0;
 }

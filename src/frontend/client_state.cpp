@@ -30,6 +30,7 @@ std::string flags_of(const ClientState& client, const ConnectionLoad& load) {
   if (tracking.broadcasts) flags += 'B';
   if (client.address.starts_with('/')) flags += 'U';
   if (client.is_kept) flags += 'e';
+  if (client.is_no_touch) flags += 'T';
   return flags.empty() ? "N" : flags;
 }
 

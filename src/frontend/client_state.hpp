@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/address.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "frontend/shared/subscriptions.hpp"
@@ -67,10 +68,14 @@ struct ClientState {
 
   Transaction transaction;
   TrackingMode tracking;
-  bool is_monitor = false;  // MONITOR: gets a line for every command of every client
-  bool is_kept = false;     // CLIENT NO-EVICT; see Connection::is_kept()
+  bool is_monitor = false;   // MONITOR: gets a line for every command of every client
+  bool is_kept = false;      // CLIENT NO-EVICT; see Connection::is_kept()
+  bool is_no_touch = false;  // CLIENT NO-TOUCH; see kv::ReadContext
 
   bool closing = false;  // ignores further input, and closes when all replies are sent
+
+  // Empty if it is not known.
+  std::string local_host() const { return Address::parse(local_address).value_or(Address()).host; }
 };
 
 // The state of a connection that changes with every request. CLIENT LIST shows it beside the

@@ -393,11 +393,13 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   const kv::Command& spec = *call.outer();
   const kv::StateMachine& machine = c_.services.machine;
   call.database = c_.client.database;
+  call.is_no_touch = c_.client.is_no_touch;
   const bool behind_write =
       c_.out.replies.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite);
   // A script in ONCE always counts as a write.
   const bool may_write =
       spec.has(kv::flag::kRunsScript) ? !machine.is_read(call) : spec.writes(call.words);
+  if (behind_write && spec.has(kv::flag::kOfThisNode)) return Hold::kUntilAllAnswered;
   // In the log, a long read would delay the clients of all nodes. The estimate does not know the
   // results of this client's pending writes. If they are long or move a value, they may create a
   // large collection.
@@ -444,6 +446,7 @@ Hold Connection::run_local(const ClientCall& call) {
     return Hold::kNone;
   }
   if (auto refusal = refuse_local(c_, call)) {
+    if (call.is(LocalKind::kExec)) return abort_exec(c_, *refusal);
     c_.client.transaction.mark_failed();
     return c_.reject({}, std::move(*refusal)), Hold::kNone;
   }
@@ -508,6 +511,7 @@ void Connection::close_as_slow(std::size_t unread) {
   c_.services.audit.report_closed_client(
       c_.client.address,
       "it did not read " + std::to_string(unread) + " bytes that were sent to it");
+  ++c_.services.shared.statistics.counts.slow_readers;
   end_of_input();
   c_.out.overflowed = true;
   c_.out.replies = ReplyQueue();

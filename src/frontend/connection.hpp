@@ -47,6 +47,7 @@ class Connection {
   // Whether protected mode refuses the client; see Settings::protected_mode.
   bool is_denied() const;
   const ClientState& state() const { return c_.client; }
+  ConnectionLoad load() const { return c_.load(); }
   void receive(Instant now, std::string_view bytes);
   // The client sends no more input. Its requests are still answered; then should_close() is true.
   // But a client that waits in a command such as BLPOP is probably gone, so it gets nothing more.

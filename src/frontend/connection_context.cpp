@@ -95,7 +95,8 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
   };
   const Duration began = unix_time();
   kv::Reply reply = run_now(command, args);
-  const TimeSpent spent{.total = std::max(unix_time() - began, Duration())};
+  const Duration took = std::max(unix_time() - began, Duration());
+  const TimeSpent spent{.total = took, .execution = took};
   apply_limits();
   services.shared.statistics.answered(now, command.spec, spent.total, reply);
   note_time(*this, &command.spec, args, spent);

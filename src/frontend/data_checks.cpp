@@ -106,7 +106,7 @@ std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& c
                           .client = describe(c.client, c.load(), c.now),
                           .at = c.now},
                          c.settings.acllog_length_max);
-  return kv::no_permission(*denial);
+  return kv::no_permission(*denial, c.client.user);
 }
 
 std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& call) {

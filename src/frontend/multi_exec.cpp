@@ -159,6 +159,16 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call) {
   return Hold::kNone;
 }
 
+Hold abort_exec(ConnectionContext& c, const Reply& refusal) {
+  // The reply to a pending WATCH would otherwise count for the next transaction.
+  if (c.pending_watches > 0) return Hold::kUntilAllAnswered;
+  c.client.transaction = {};
+  std::string_view reason = std::get<Reply::Error>(refusal.value).text;
+  if (reason.starts_with("ERR ")) reason.remove_prefix(4);
+  c.reject({}, kv::discarded_because_of(std::string(reason)));
+  return Hold::kNone;
+}
+
 Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, Reply reply) {
   --c.pending_watches;
   const auto* versions = std::get_if<Reply::Array>(&reply.value);

@@ -15,6 +15,8 @@ inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
 void queue(ConnectionContext& c, const ClientCall& call);
 // Runs EXEC, or `ONCE … EXEC`.
 Hold run_exec(ConnectionContext& c, const ClientCall& call);
+// Answers an EXEC that was refused. As in Redis, this ends the transaction.
+Hold abort_exec(ConnectionContext& c, const kv::Reply& refusal);
 // Takes the versions of the keys from the reply, and returns the reply to WATCH.
 kv::Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, kv::Reply reply);
 

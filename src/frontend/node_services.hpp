@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -128,6 +129,9 @@ class ConnectedClients {
  public:
   virtual ~ConnectedClients() = default;
   virtual bool has_client(std::uint64_t id) const = 0;
+  // Visits the open connections, in an unspecified order.
+  using Visit = std::function<void(const ClientState&, const ConnectionLoad&)>;
+  virtual void for_each(const Visit& visit) const = 0;
   // Sends a line to every connection that runs MONITOR.
   virtual void notify_monitors(const std::string& line) = 0;
   // The text of CLIENT LIST, with a line for each connection that matches. The ids in it are higher

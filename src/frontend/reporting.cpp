@@ -25,6 +25,7 @@ TimeSpent spent_on(const replica::Timings& timings, Instant now) {
   spent.quorum = until(timings.committed);
   spent.applying = until(now);
   spent.total = now - timings.asked;
+  spent.execution = timings.execution;
   return spent;
 }
 
@@ -32,7 +33,7 @@ bool is_slow(const Settings& bounds, Duration took) {
   return bounds.slower_than_us >= 0 && took.count() >= bounds.slower_than_us;
 }
 
-// Whether the slow log or LATENCY shows a request that took this long.
+// Whether the slow log or LATENCY may show a request that took this long in all.
 bool is_notable(const Settings& bounds, Duration took) {
   const auto ms = static_cast<std::uint64_t>(took.count()) / 1000;
   return is_slow(bounds, took) ||
@@ -85,13 +86,21 @@ void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args
     return;
   const std::uint64_t unix_seconds = c.services.process.unix_time_us() / kMicros;
   statistics.record_latency(unix_seconds, spent, bounds.latency_threshold_ms);
-  if (!is_slow(bounds, spent.total)) return;
-  statistics.slowlog.add({.unix_seconds = unix_seconds,
-                          .spent = spent,
-                          .args = SlowLog::shorten(kv::without_passwords(row, args)),
-                          .address = c.client.address,
-                          .client_name = c.client.name},
-                         bounds.slowlog_length_max);
+  const auto add_to = [&](SlowLog& log) {
+    log.add({.unix_seconds = unix_seconds,
+             .spent = spent,
+             .args = SlowLog::shorten(kv::without_passwords(row, args)),
+             .address = c.client.address,
+             .client_name = c.client.name},
+            bounds.slowlog_length_max);
+  };
+  const Duration waited = spent.total - spent.execution;
+  if (waited > Duration() && is_slow(bounds, waited)) add_to(statistics.long_waits);
+  if (!is_slow(bounds, spent.execution)) return;
+  add_to(statistics.slowlog);
+  ++statistics.counts.slow_commands;
+  statistics.counts.slow_max = std::max(statistics.counts.slow_max, spent.execution);
+  statistics.counts.slow_sum += spent.execution;
 }
 
 // As in Redis, commands that are refused are not shown.

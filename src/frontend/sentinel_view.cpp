@@ -71,6 +71,19 @@ std::vector<const SentinelNode*> SentinelView::other_sentinels() const {
   return found;
 }
 
+SentinelView SentinelView::seen_at(const std::string& host) const {
+  SentinelView view = *this;
+  const auto complete = [&](Address& address) {
+    if (address.is_wildcard() && !host.empty()) address.host = host;
+  };
+  for (Node& node : view.nodes) {
+    complete(node.address);
+    if (node.state.replica_address) complete(*node.state.replica_address);
+    if (node.state.sentinel_address) complete(*node.state.sentinel_address);
+  }
+  return view;
+}
+
 SentinelView view_as_sentinel(const NodeServices& services) {
   const replica::Status status = services.replica.status();
   SentinelView view{.self = status.id,

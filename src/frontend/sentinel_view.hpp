@@ -25,6 +25,9 @@ struct SentinelView {
   const Node* master() const { return has_master ? find(leader) : nullptr; }
   std::vector<const Node*> replicas() const;
   std::vector<const Node*> other_sentinels() const;
+  // Returns the view for a client that has connected to this host. An address on all interfaces is
+  // one of this machine, so that host takes its place.
+  SentinelView seen_at(const std::string& host) const;
 
   NodeId self;
   NodeId leader;  // the last known one if there is no master

@@ -43,7 +43,4 @@ struct Settings : config::Options {
   std::size_t monitor_bytes_max = 8 << 20;
 };
 
-// The version of Redis that Holdfast is compatible with. Clients choose their features by it.
-inline constexpr const char* kRedisVersion = "7.2.4";
-
 }  // namespace holdfast::frontend

@@ -76,13 +76,33 @@ void HealthCollector::end_turn(Instant now) {
   if (const NodeId leader = core.leader(); leader && leader != leader_) {
     if (std::exchange(leader_, leader)) ++events_.leader_changes;
   }
-  if (std::exchange(snapshot_, core.snapshot().index) != core.snapshot().index) ++events_.snapshots;
+  if (std::exchange(snapshot_, core.snapshot().index) != core.snapshot().index) {
+    ++events_.snapshots;
+    snapshot_unix_ms_ = node_.unix_ms();
+  }
   if (now < due_) return;
   // The others learn soon that a node which has just started is ready.
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
   node_.facts =
       Payload(health::encode(own_facts(node_.replica.status(), node_.environment.host())));
+}
+
+// A snapshot is both the dump of Redis and the rewrite of its log.
+void HealthCollector::add_info(std::vector<std::pair<std::string, std::string>>& lines) const {
+  lines.emplace_back("rdb_last_save_time", std::to_string(snapshot_unix_ms_ / 1000));
+  lines.emplace_back("rdb_saves", std::to_string(events_.snapshots));
+  lines.emplace_back("aof_rewrites", std::to_string(events_.snapshots));
+  const std::vector<health::CertificateEnd> certificates = node_.environment.host().certificates;
+  const auto add_time_left = [&](const char* name, std::span<const health::CertificateEnd> some) {
+    if (some.empty()) return;
+    const auto end = std::ranges::min(some, {}, &health::CertificateEnd::unix_seconds).unix_seconds;
+    lines.emplace_back(name,
+                       std::to_string(end - static_cast<std::int64_t>(node_.unix_ms() / 1000)));
+  };
+  if (certificates.empty()) return;
+  add_time_left("tls_server_cert_expires_in_seconds", std::span(certificates).first(1));
+  add_time_left("tls_ca_cert_expires_in_seconds", std::span(certificates).subspan(1));
 }
 
 void HealthCollector::measure_load(Instant now) {
@@ -207,7 +227,7 @@ health::View HealthCollector::view_with(health::Facts own) const {
   }
   health::View view{.observer = self, .cluster = membership.cluster};
   for (const raft::Member& member : membership.members) {
-    const auto address = node_.peers.client_address(member.id);
+    const auto address = node_.client_address(member.id);
     health::Member shown{
         .id = member.id,
         .address = address ? address->to_string() : member.address,

@@ -17,6 +17,8 @@ class HealthCollector {
 
   void end_turn(Instant now);
   health::View view();
+  // Adds its lines to those of frontend::Process::process_info().
+  void add_info(std::vector<std::pair<std::string, std::string>>& lines) const;
   health::Sample sample(const Clients& clients);
 
  private:
@@ -41,6 +43,7 @@ class HealthCollector {
   Term term_ = node_.raft().term();
   NodeId leader_;  // stays during an election
   Index snapshot_ = node_.raft().snapshot().index;
+  std::uint64_t snapshot_unix_ms_ = node_.unix_ms();  // as in Redis, the start counts as one
 };
 
 }  // namespace holdfast::node

@@ -52,8 +52,18 @@ void Sentinel::publish_changes(Instant now) {
   if (node_.link == frontend::Link::kElecting) return;
   frontend::SentinelView view = frontend::view_as_sentinel(services_);
   if (!view.has_master) view.leader = published_.leader;
-  for (auto& [channel, text] : events_between(published_, view, settings_.sentinel_name)) {
-    clients_.publish(now, {.channel = std::move(channel), .text = std::move(text)});
+  const std::string& name = settings_.sentinel_name;
+  std::set<std::string> hosts;  // see SentinelView::seen_at()
+  if (!events_between(published_, view, name).empty()) {
+    clients_.for_each([&](const frontend::ClientState& client, const auto& /*load*/) {
+      hosts.insert(client.local_host());
+    });
+  }
+  for (const std::string& host : hosts) {
+    for (auto& [channel, text] :
+         events_between(published_.seen_at(host), view.seen_at(host), name)) {
+      clients_.publish(now, {.channel = std::move(channel), .text = std::move(text)}, &host);
+    }
   }
   published_ = std::move(view);
 }

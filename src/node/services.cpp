@@ -1,5 +1,6 @@
 #include "node/services.hpp"
 
+#include "base/checksum.hpp"
 #include "base/overload.hpp"
 #include "frontend/text.hpp"
 #include "resp/errors.hpp"
@@ -50,8 +51,8 @@ std::optional<kv::Sender> Services::sender_of(std::uint64_t client) const {
 frontend::NodeState Services::state_of(NodeId node) const {
   frontend::NodeState state{.is_up = node_.is_up(node)};
   const auto take_addresses = [&](const wire::Hello& hello) {
-    state.sentinel_address = Address::parse(hello.sentinel_address);
-    state.replica_address = Address::parse(hello.replica_address);
+    state.sentinel_address = node_.reachable(node, Address::parse(hello.sentinel_address));
+    state.replica_address = node_.reachable(node, Address::parse(hello.replica_address));
   };
   if (node == node_.options.id) {
     take_addresses(node_.peers.hello_to(node, 0));
@@ -72,6 +73,12 @@ frontend::NodeState Services::state_of(NodeId node) const {
   return state;
 }
 
+// Clients tell servers apart by these 40 digits, and notice a restart.
+std::string Services::run_id_of(std::uint64_t seed) {
+  const auto part = [&](std::string_view name) { return checksum(name, seed); };
+  return fmt::format("{:016x}{:016x}{:08x}", part("run"), part("id"), part("end") >> 32);
+}
+
 std::vector<std::pair<std::string, std::string>> Services::process_info() const {
   auto lines = node_.environment.process_info();
   const auto uptime = node_.now() - node_.started;
@@ -82,6 +89,20 @@ std::vector<std::pair<std::string, std::string>> Services::process_info() const 
   lines.emplace_back("maxclients", std::to_string(node_.options.max_clients));
   lines.emplace_back("total_connections_received", std::to_string(clients_.accepted()));
   lines.emplace_back("rejected_connections", std::to_string(clients_.refused()));
+  lines.emplace_back("run_id", run_id_);
+  lines.emplace_back("config_file", node_.options.config_file);
+  lines.emplace_back("listener0", fmt::format("name={},bind={},port={}",
+                                              node_.options.tls.certificate.empty() ? "tcp" : "tls",
+                                              node_.options.listen.host, port_));
+  const auto peers =
+      std::ranges::count_if(node_.raft().membership().members, [&](const raft::Member& member) {
+        return member.id != node_.options.id && node_.environment.is_connected(member.id);
+      });
+  lines.emplace_back("cluster_connections", std::to_string(peers));
+  lines.emplace_back("master_failover_state",
+                     node_.raft().is_transferring() ? "failover-in-progress" : "no-failover");
+  lines.emplace_back("rdb_last_load_keys_loaded", std::to_string(keys_loaded_));
+  health_.add_info(lines);
   return lines;
 }
 

@@ -22,7 +22,8 @@ class Services final : public frontend::LocalReplica,
         cross_node_(cross_node),
         health_(health),
         port_(start.client_address.port),
-        log_changes_users_(start.initial.log_changes_users) {}
+        log_changes_users_(start.initial.log_changes_users),
+        run_id_(run_id_of(start.seed)) {}
 
   void submit(replica::RequestKey key, const frontend::Request& request) override;
   void cancel_write(replica::RequestKey key) override { node_.replica.cancel_write(key); }
@@ -35,7 +36,7 @@ class Services final : public frontend::LocalReplica,
 
   NodeId leader() const override { return node_.raft().leader(); }
   std::optional<Address> client_address(NodeId node) const override {
-    return node_.peers.client_address(node);
+    return node_.client_address(node);
   }
   frontend::NodeState state_of(NodeId node) const override;
   frontend::Link link() const override { return node_.link; }
@@ -53,6 +54,7 @@ class Services final : public frontend::LocalReplica,
   std::function<void(const config::Change&)> change_options;  // see Node::change_options()
 
  private:
+  static std::string run_id_of(std::uint64_t seed);
   std::optional<kv::Sender> sender_of(std::uint64_t client) const;
 
   Context& node_;
@@ -63,6 +65,8 @@ class Services final : public frontend::LocalReplica,
   HealthCollector& health_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the log that the node has found at its start
+  const std::string run_id_;
+  const std::size_t keys_loaded_ = node_.replica.machine().key_count();  // from the snapshot
 };
 
 // Writes what clients have done to the node's log, in a way that can't fill the disk.

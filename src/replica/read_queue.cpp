@@ -40,6 +40,7 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
   read.key = key;
   read.deadline = now + config_.request_timeout;
   read.encode = encode;
+  read.is_no_touch = call.is_no_touch;
   Writer writer(read.command);
   kv::put_command(kv::LoggedWords(call).words(), writer);
   bytes_ += cost(read);
@@ -133,13 +134,19 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
   kv::DetachedRead detached;
+  const kv::Call call = kv::parse_logged_call(args_);
+  // Fast commands are not measured, because the clock would take a tenth of their time.
+  const bool is_measured = !call.has(kv::flag::kFast);
+  const Instant began = is_measured ? config_.stopwatch() : Instant();
   done.reply =
-      state.read(kv::parse_logged_call(args_),
+      state.read(call,
                  {.now_ms = cluster_time_ms_,
                   .seed = prng_.next(),
                   .work_done = &work,
-                  .keys_read = notes_keys_ ? &done.keys_read : nullptr},
+                  .keys_read = notes_keys_ ? &done.keys_read : nullptr,
+                  .is_no_touch = read.is_no_touch},
                  read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
+  if (is_measured) done.timings.execution = config_.stopwatch() - began;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
   done.timings.asked = read.deadline - config_.request_timeout;
   done.timings.sent = asked;

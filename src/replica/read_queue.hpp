@@ -75,6 +75,7 @@ class ReadQueue {
     std::string command;
     Instant deadline;
     ReplyEncoder encode;
+    bool is_no_touch;  // see kv::ReadContext
   };
   // A client whose long read is being executed.
   struct BusyClient {

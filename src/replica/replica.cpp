@@ -42,6 +42,9 @@ class OwnResults final : public kv::ApplyEvents {
     if (wanted.changes) keys_read = &keys_read_;
   }
 
+  void batch_begins(NodeId source) override {
+    if (source == self_) writes_.batch_begins();
+  }
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
     if (source != self_) return keys_read_.clear();
     if (std::exchange(has_failed_call_, false) && reply.is_error()) {

@@ -97,7 +97,8 @@ std::vector<DatabaseStatus> Replica::State::describe_databases() const {
     databases.push_back({.number = counts.number,
                          .keys = counts.keys,
                          .keys_expiring = counts.expiring,
-                         .ttl_mean_ms = std::max(counts.mean_expiry_ms, time_ms) - time_ms});
+                         .ttl_mean_ms = std::max(counts.mean_expiry_ms, time_ms) - time_ms,
+                         .hashes_expiring = counts.hashes_expiring});
   }
   return databases;
 }

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -70,6 +71,8 @@ struct Config {
   // If not null, this has the index of the entry that is being executed, or else zero. Other
   // threads and signal handlers may read it.
   std::atomic<std::uint64_t>* entry_in_execution = nullptr;
+  // Reads a monotonic clock for Timings::execution, and for nothing else.
+  std::function<Instant()> stopwatch = [] { return Instant(); };
 };
 
 // Identifies a request by the number of the client's connection, which is never zero, and by that
@@ -92,6 +95,7 @@ struct Timings {
   Instant sent = {};         // a write was proposed or forwarded; a read's index was requested
   Instant durable = {};      // on this node's disk; only for writes that this node proposed
   Instant committed = {};    // a write was applied here; a read's index was confirmed
+  Duration execution = {};   // of the command itself; zero for a read with the flag kFast
   std::string command = {};  // encoded by kv::put_command()
 };
 
@@ -119,8 +123,9 @@ std::string_view to_string(Role role);
 struct DatabaseStatus {
   std::uint32_t number = 0;
   std::size_t keys = 0;
-  std::size_t keys_expiring = 0;  // keys with an expiry
-  std::uint64_t ttl_mean_ms = 0;  // mean time to live of these
+  std::size_t keys_expiring = 0;    // keys with an expiry
+  std::uint64_t ttl_mean_ms = 0;    // mean time to live of these
+  std::size_t hashes_expiring = 0;  // hashes with fields that have an expiry
 };
 
 struct CacheStatus {

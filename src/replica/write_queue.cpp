@@ -203,7 +203,9 @@ void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&
   CHECK(!numbered_.empty() && seq == first_seq_);
   Write& write = numbered_.front();
   const std::size_t bytes = cost(write);
+  const Instant began = std::exchange(executing_since_, config_.stopwatch());
   if (Completion* done = finish(write, std::move(reply))) {
+    done->timings.execution = executing_since_ - began;
     done->timings.asked = write.deadline - config_.request_timeout;
     done->timings.sent = write.sent;
     done->timings.durable = durable;

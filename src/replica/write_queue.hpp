@@ -61,6 +61,7 @@ class WriteQueue {
 
   // Events from the state machine, see kv::ApplyEvents. `durable` is when the entry was durable on
   // this node; zero if unknown.
+  void batch_begins() { executing_since_ = config_.stopwatch(); }
   void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&& reply, Instant durable = {},
                kv::KeyNames&& keys_read = {});
   void gap(Index epoch, std::uint64_t expected);
@@ -128,7 +129,8 @@ class WriteQueue {
   std::uint64_t gap_seen_at_ = 0;  // the last gap after which the writes were sent again
 
   Extension extension_;
-  Instant applied_at_;  // when the last write was applied
+  Instant executing_since_;  // by Config::stopwatch
+  Instant applied_at_;       // when the last write was applied
   bool has_budgets_ = false;
   kv::MemoryBudget memory_;
   Duration resend_after_;

@@ -157,6 +157,10 @@ const Arena::Image& empty_interpreter(Rules rules) {
     static const Arena::Image older = build();
     return older;
   }
+  if (rules == Rules::kRealCost) {
+    static const Arena::Image of_redis_72 = build();
+    return of_redis_72;
+  }
   static const Arena::Image image = build();
   return image;
 }

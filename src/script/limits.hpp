@@ -14,11 +14,13 @@ enum class Rules : std::uint8_t {
   kInnerWork,
   // A step is about a nanosecond of an ordinary processor. All bytes of a string are hashed.
   kRealCost,
+  // redis.REDIS_VERSION is 7.4.0 instead of 7.2.4.
+  kRedis74,
 };
-inline constexpr Rules kNewestRules = Rules::kRealCost;
+inline constexpr Rules kNewestRules = Rules::kRedis74;
 
 constexpr bool has_real_cost(Rules rules) {
-  return rules == Rules::kRealCost;
+  return rules == Rules::kRealCost || rules == Rules::kRedis74;
 }
 
 // The limits for one run of a script. Steps and memory are counted and not measured, so a script

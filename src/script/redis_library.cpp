@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/check.hpp"
+#include "base/version.hpp"
 #include "script/arena.hpp"
 #include "script/costs.hpp"
 #include "script/function.hpp"
@@ -24,8 +25,6 @@ namespace holdfast::script {
 
 namespace {
 
-constexpr const char* kVersion = "7.2.4";  // of the Redis whose scripts are supported
-constexpr int kVersionNumber = 0x00070204;
 constexpr std::int64_t kStepsOfCommand = 500;
 
 // Pushes {err = text}, or {ok = text}.
@@ -200,17 +199,20 @@ int debug(lua_State* /*lua*/) {
 }
 
 void set_constants(lua_State* lua) {
-  constexpr std::pair<const char*, int> kConstants[] = {
+  static_assert(kRedisVersionNumber == 0x070400,
+                "scripts see the version, so a new one needs rules");
+  const bool is_74 = Arena::get().rules == Rules::kRedis74;
+  const std::pair<const char*, int> constants[] = {
       {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
       {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
       {"REPL_NONE", 0},  {"REPL_AOF", 1},
       {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
-      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", kVersionNumber}};
-  for (const auto& [name, value] : kConstants) {
+      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", is_74 ? kRedisVersionNumber : 0x070204}};
+  for (const auto& [name, value] : constants) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  lua_pushstring(lua, kVersion);
+  lua_pushstring(lua, is_74 ? kRedisVersion : "7.2.4");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

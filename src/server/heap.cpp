@@ -50,6 +50,12 @@ std::size_t anonymous_resident_bytes() {
 
 }  // namespace
 
+JemallocBytes jemalloc_totals() {
+  return {.allocated = read_jemalloc<std::size_t>("stats.allocated"),
+          .active = read_jemalloc<std::size_t>("stats.active"),
+          .resident = read_jemalloc<std::size_t>("stats.resident")};
+}
+
 // jemalloc may be loaded and yet unused, so this function tests whether it counts an allocation.
 Allocator find_allocator() {
   if (__sanitizer_get_current_allocated_bytes != nullptr) return Allocator::kSanitizer;

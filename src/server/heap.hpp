@@ -22,6 +22,15 @@ void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
 
+// The bytes that jemalloc has given out, those of the pages that contain them, and those of all its
+// resident pages. They are as old as the last sum of a MemoryMeter.
+struct JemallocBytes {
+  std::size_t allocated;
+  std::size_t active;
+  std::size_t resident;
+};
+JemallocBytes jemalloc_totals();
+
 // Tells how much memory the process uses. The time for that does not depend on the size or the
 // shape of the heap. Only one thread at a time may call an object.
 class MemoryMeter {

@@ -215,7 +215,9 @@ std::size_t Machine::allocated_bytes() const {
 }
 
 std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
-  return server::process_info(allocated_bytes(), memory_.allocator());
+  auto lines = server::process_info(allocated_bytes(), memory_.allocator());
+  lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
+  return lines;
 }
 
 void Machine::sleep(Duration duration) {

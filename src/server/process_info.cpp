@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -58,6 +60,25 @@ rusage main_thread_usage() {
   return usage;
 }
 
+using InfoLines = std::vector<std::pair<std::string, std::string>>;
+
+// Adds by how much the first amount exceeds the second one, as a ratio and in bytes.
+void add_excess(const std::string& name, std::size_t bytes, std::size_t base, InfoLines& lines) {
+  const auto divisor = static_cast<double>(std::max<std::size_t>(base, 1));
+  lines.emplace_back(name + "_ratio", fmt::format("{:.2f}", static_cast<double>(bytes) / divisor));
+  lines.emplace_back(name + "_bytes", std::to_string(static_cast<std::int64_t>(bytes - base)));
+}
+
+void add_jemalloc(std::size_t resident, InfoLines& lines) {
+  const JemallocBytes bytes = jemalloc_totals();
+  lines.emplace_back("allocator_allocated", std::to_string(bytes.allocated));
+  lines.emplace_back("allocator_active", std::to_string(bytes.active));
+  lines.emplace_back("allocator_resident", std::to_string(bytes.resident));
+  add_excess("allocator_frag", bytes.active, bytes.allocated, lines);
+  add_excess("allocator_rss", bytes.resident, bytes.active, lines);
+  add_excess("rss_overhead", resident, bytes.resident, lines);
+}
+
 }  // namespace
 
 std::vector<std::pair<std::string, std::string>> process_info(std::size_t allocated,
@@ -68,22 +89,34 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
   ::getrusage(RUSAGE_SELF, &usage);
   const rusage main_thread = main_thread_usage();
   const long resident = resident_bytes();
-  const double fragmentation =
-      static_cast<double>(resident) / static_cast<double>(std::max<std::size_t>(allocated, 1));
-  return {
+  std::error_code unknown;
+  InfoLines lines{
       {"os", fmt::format("{} {} {}", system.sysname, system.release, system.machine)},
+      {"monotonic_clock", "POSIX clock_gettime"},
+      {"multiplexing_api", "epoll"},
       {"process_id", std::to_string(::getpid())},
+      {"process_supervised", std::getenv("NOTIFY_SOCKET") != nullptr ? "systemd" : "no"},
+      {"executable", std::filesystem::read_symlink("/proc/self/exe", unknown).string()},
       {"used_memory_rss", std::to_string(resident)},
       // The kernel updates the peak less often than the current size.
       {"used_memory_peak", std::to_string(std::max(resident_bytes_max(), resident))},
-      {"mem_fragmentation_ratio", fmt::format("{:.2f}", fragmentation)},
-      {"mem_fragmentation_bytes", std::to_string(resident - static_cast<long>(allocated))},
       {"mem_allocator", std::string(allocator_name(allocator))},
       {"total_system_memory", std::to_string(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE))},
       {"used_cpu_sys", seconds(usage.ru_stime)},
       {"used_cpu_user", seconds(usage.ru_utime)},
       {"used_cpu_sys_main_thread", seconds(main_thread.ru_stime)},
       {"used_cpu_user_main_thread", seconds(main_thread.ru_utime)}};
+  add_excess("mem_fragmentation", static_cast<std::size_t>(resident), allocated, lines);
+  if (allocator == Allocator::kJemalloc) add_jemalloc(static_cast<std::size_t>(resident), lines);
+  rusage children{};
+  ::getrusage(RUSAGE_CHILDREN, &children);
+  lines.emplace_back("used_cpu_sys_children", seconds(children.ru_stime));
+  lines.emplace_back("used_cpu_user_children", seconds(children.ru_utime));
+#ifndef __clang__
+  lines.emplace_back("gcc_version",
+                     fmt::format("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__));
+#endif
+  return lines;
 }
 
 }  // namespace holdfast::server

@@ -39,7 +39,10 @@ void ReadThreads::run(replica::LongRead read) {
   asio::thread_pool& pool = read.read.work < kVeryLong ? pools_->for_long : pools_->for_very_long;
   asio::post(pool, [&pools = *pools_, job = std::move(read)]() mutable {
     ::setpriority(PRIO_PROCESS, 0, kNiceness);  // on Linux, only for this thread
+    const auto began = std::chrono::steady_clock::now();
     replica::Completion completion = replica::execute(std::move(job));
+    completion.timings.execution +=
+        std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - began);
     const std::lock_guard lock(pools.mutex);
     if (pools.report) pools.report(std::move(completion));
   });

@@ -47,7 +47,6 @@ class Caches(unittest.TestCase):
             events.subscribe("__keyspace@0__:page:first")
             self.assertEqual(events.get_message(timeout=60)["type"], "subscribe")
             watcher.watch("page:first")
-            self.assertRaisesRegex(redis.ResponseError, "in a cache", self.follower.object, "idletime", "page:first")
             fill(self.follower, "page:", 1000, 1000)
             self.assertEqual(events.get_message(timeout=60)["data"], "evicted")
             watcher.multi()
@@ -55,6 +54,23 @@ class Caches(unittest.TestCase):
         wait_until("the budget to hold", lambda: self.follower.info("caches")["cache0"]["bytes"] <= 100 << 10)
         self.assertEqual(self.follower.mget("page", "job"), ["kept", "kept"])
         self.assertGreater(self.follower.info("stats")["evicted_keys"], 900)
+
+    def test_Frequency_CountsUsesAndIsRefusedWhereNodesCouldDiffer(self):
+        self.follower.config_set("caches", "prefix=page: budget=1mb policy=lfu")
+        # OBJECT FREQ also works right behind a write.
+        first = self.follower.pipeline(False).mset({"page:1": 1, "other": 1}).object("freq", "page:1").execute()[1]
+        with redis.Redis(HOST, self.ports[1], single_connection_client=True) as quiet:
+            quiet.execute_command("CLIENT", "NO-TOUCH", "ON")
+            quiet.get("page:1")
+            self.assertEqual(self.follower.object("freq", "page:1"), first)
+            quiet.touch("page:1")
+        self.follower.get("page:1")
+        self.assertEqual(self.follower.object("freq", "page:1"), first + 2)
+        self.assertRaisesRegex(redis.ResponseError, "in no cache", self.follower.object, "freq", "other")
+        in_log = self.follower.pipeline().object("freq", "page:1")
+        self.assertRaisesRegex(redis.ResponseError, "can't show it", in_log.execute)
+        for key in ("page:1", "other"):
+            self.assertRaisesRegex(redis.ResponseError, "does not record", self.follower.object, "idletime", key)
 
     def test_Policy_IsNoevictionUnlessTheWholeDatabaseIsACache(self):
         self.follower.config_set("caches", "prefix=page: budget=1mb, db=1 budget=1mb policy=lfu")

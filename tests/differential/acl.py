@@ -59,7 +59,7 @@ def different_categories(pair, is_old):
 
 
 def worded_as_in_7_0(reply):
-    """Redis 8.0 names the user in a refusal of ACL DRYRUN."""
+    """Holdfast and Redis 8.0 name the user in a refusal of ACL DRYRUN."""
     is_refusal = reply.startswith(b"$")
     return parse(reply).replace(b"User ann has", b"This user has") if is_refusal else reply
 

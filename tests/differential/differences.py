@@ -214,7 +214,9 @@ DIFFERENCES = [
     ({"xread", "xreadgroup"}, unbalanced, "each version has another text"),
     ({"randomkey"}, both_are_keys, "any existing key is correct"),
     ({"memory"}, both_are_numbers, "Holdfast uses other data structures"),
-    ({"object"}, both_are_numbers, "Holdfast neither shares objects nor records their last access"),
+    ({"object"}, both_are_numbers, "Holdfast does not share objects"),
+    ({"object"}, lambda r, h: r[:1] == b":" and h.startswith(b"-ERR Holdfast does not record when"),
+     "Holdfast has no idle times"),
     ({"object"}, encodings_of_one_type, "in Redis, the encoding depends on how the value was made, and on the version"),
 ]
 

@@ -84,6 +84,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     closed_clients.push_back(address);
   }
   bool has_client(std::uint64_t id) const override { return connected.contains(id); }
+  void for_each(const Visit&) const override {}
   bool end_wait(Instant, std::uint64_t id, const kv::Reply& reply) override {
     unblocked.emplace_back(id, reply);
     return id == 7;

@@ -22,7 +22,8 @@ replica::Timings timings_of(const std::vector<std::string>& args) {
   replica::Timings timings{.asked = kStart,
                            .sent = kStart + milliseconds(2),
                            .durable = kStart + milliseconds(12),
-                           .committed = kStart + milliseconds(15)};
+                           .committed = kStart + milliseconds(15),
+                           .execution = milliseconds(1)};
   const std::vector<std::string_view> views(args.begin(), args.end());
   Writer out(timings.command);
   kv::put_command(views, out);
@@ -118,8 +119,8 @@ TEST(Info, Keyspace_ShowsKeysAndMeanTtl) {
       {.number = 0, .keys = 3, .keys_expiring = 2, .ttl_mean_ms = 1500},
       {.number = 12, .keys = 1, .keys_expiring = 0, .ttl_mean_ms = 0}};
   EXPECT_THAT(client.call({"INFO", "keyspace"}),
-              HasSubstr("\r\ndb0:keys=3,expires=2,avg_ttl=1500\r\n"
-                        "db12:keys=1,expires=0,avg_ttl=0\r\n"));
+              HasSubstr("\r\ndb0:keys=3,expires=2,avg_ttl=1500,subexpiry=0\r\n"
+                        "db12:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n"));
 }
 
 TEST(PerSecond, ReturnsTheLastCompleteSecond) {
@@ -142,17 +143,29 @@ TEST(Info, InputRate_IsInKilobytesPerSecond) {
   EXPECT_THAT(client.receive(), HasSubstr("\r\ninstantaneous_input_kbps:1.99\r\n"));
 }
 
+TEST(SlowLog, RequestThatOnlyWaited_IsListedApart) {
+  Client client;
+  client.send("SET a 1\r\n");
+  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
+  EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":0\r\n");
+  EXPECT_THAT(client.call({"SLOWLOG", "GET", "9", "WAITING"}),
+              AllOf(HasSubstr(":16000\r\n"), HasSubstr("disk 10000 us")));
+  client.call({"SLOWLOG", "RESET"});
+  EXPECT_EQ(client.call({"SLOWLOG", "GET", "9", "WAITING"}), "*0\r\n");
+}
+
 TEST(SlowLog, SlowRequest_IsLoggedWithItsPhases) {
   Client client;
+  client.settings.slower_than_us = 1000;
   client.call({"CLIENT", "SETNAME", "me"});
   client.send("SET a 1\r\n");
   client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(9), timings_of({"SET", "a", "1"}));
+  client.complete(Reply::ok(), kStart + milliseconds(16), {.asked = kStart});
   EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":1\r\n");
   const std::string text = "(waiting 2000 us, disk 10000 us, quorum 3000 us, apply 1000 us)";
   EXPECT_EQ(client.call({"SLOWLOG", "GET"}),
-            "*1\r\n*6\r\n:0\r\n:1700000000\r\n:16000\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
+            "*1\r\n*6\r\n:0\r\n:1700000000\r\n:1000\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
             "$8\r\nclient:9\r\n$2\r\nme\r\n");
   EXPECT_THAT(client.call({"SLOWLOG", "GET", "1", "PHASES"}),
               HasSubstr("*4\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n$" + std::to_string(text.size()) +
@@ -204,8 +217,8 @@ TEST(Latency, PhasesAboveTheThreshold_AreRecorded) {
   client.send("SET a 1\r\n");
   client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
   EXPECT_EQ(client.call({"LATENCY", "LATEST"}),
-            "*2\r\n*4\r\n$7\r\ncommand\r\n:1700000000\r\n:16\r\n:16\r\n"
-            "*4\r\n$4\r\ndisk\r\n:1700000000\r\n:10\r\n:10\r\n");
+            "*2\r\n*4\r\n$4\r\ndisk\r\n:1700000000\r\n:10\r\n:10\r\n"
+            "*4\r\n$7\r\nrequest\r\n:1700000000\r\n:16\r\n:16\r\n");
   EXPECT_EQ(client.call({"LATENCY", "HISTORY", "disk"}), "*1\r\n*2\r\n:1700000000\r\n:10\r\n");
   EXPECT_THAT(client.call({"LATENCY", "DOCTOR"}), HasSubstr("disk: 1 times"));
   EXPECT_EQ(client.call({"LATENCY", "RESET", "disk", "nosuch"}), ":1\r\n");

@@ -59,7 +59,7 @@ TEST_F(Rules, WriteAtANodeThatHasJustStarted_IsCheckedByTheRightsInTheLog) {
             kv::Reply::ok());
   cluster_.restart(other);
   EXPECT_EQ(cluster_.await(cluster_.write(other, {"SET", "k", "v"})),
-            kv::Reply::error("NOPERM this user has no permissions to run the 'set' command"));
+            kv::Reply::error("NOPERM User default has no permissions to run the 'set' command"));
 }
 
 TEST_F(Rules, StayUntilAllMembersKnowNewerOnes) {

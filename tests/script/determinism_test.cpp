@@ -59,7 +59,7 @@ TEST(Determinism, EarlierScriptsLeaveNothing) {
 // raised.
 TEST(Determinism, ResultIsTheSameInEveryBuild) {
   EXPECT_EQ(run(kSensitive, Rules::kInnerWork), "$f2796f664f5d1bf1c652ce024a0aabb0655a2881");
-  EXPECT_EQ(run_sensitive(), "$4712cccb26ac63cf24701fe3f793d40e7b85a139");
+  EXPECT_EQ(run(kSensitive, Rules::kRealCost), "$4712cccb26ac63cf24701fe3f793d40e7b85a139");
   // With the rules before version 4, os.clock() shows fewer steps.
   EXPECT_EQ(run(kSensitive, Rules::kInstructions), "$cf4daab9877ed6da43bf2b1f5c76d0fa4ecd30aa");
 }

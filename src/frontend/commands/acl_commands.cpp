@@ -174,16 +174,24 @@ Reply do_acl_log(LocalCall& call) {
   if (call.args.size() == 3 && same_word(call.args[2], "reset")) return log.clear(), Reply::ok();
   const auto count = call.args.size() == 3 ? parse_integer(call.args[2]) : kShownByDefault;
   if (!count) return not_an_integer();
+  const auto unix_ms = [&, now_us = call.services.process.unix_time_us()](Instant at) {
+    return Reply::integer((static_cast<std::int64_t>(now_us) - (call.now - at).count()) / 1000);
+  };
   Reply::Array shown;
   for (const AclLog::Entry& entry : log.entries()) {
     if (static_cast<std::int64_t>(shown.size()) >= *count) break;
-    shown.push_back(
-        Reply::map({Reply::bulk("count"), number_reply(entry.count), Reply::bulk("reason"),
-                    Reply::bulk(std::string(entry.reason)), Reply::bulk("context"),
-                    Reply::bulk(std::string(entry.context)), Reply::bulk("object"),
-                    Reply::bulk(entry.object), Reply::bulk("username"), Reply::bulk(entry.user),
-                    Reply::bulk("age-seconds"), Reply::bulk(seconds_since(entry.at, call.now)),
-                    Reply::bulk("client-info"), Reply::bulk(entry.client)}));
+    Fields fields;
+    fields.add("count", number_reply(entry.count));
+    fields.add("reason", entry.reason);
+    fields.add("context", entry.context);
+    fields.add("object", entry.object);
+    fields.add("username", entry.user);
+    fields.add("age-seconds", seconds_since(entry.at, call.now));
+    fields.add("client-info", entry.client);
+    fields.add("entry-id", number_reply(entry.id));
+    fields.add("timestamp-created", unix_ms(entry.first_at));
+    fields.add("timestamp-last-updated", unix_ms(entry.at));
+    shown.push_back(fields.take());
   }
   return Reply::array(std::move(shown));
 }
@@ -198,7 +206,7 @@ Reply do_acl_dryrun(LocalCall& call) {
   if (!spec->accepts(command.size())) return kv::wrong_arity(spec->name);
   const auto denial = user->check(*spec, command);
   if (!denial) return Reply::ok();
-  const std::string text = "This user has no permissions to ";
+  const std::string text = "User " + std::string(call.args[2]) + " has no permissions to ";
   switch (denial->reason) {
     case kv::Denial::Reason::kCommand:
       return Reply::bulk(text + "run the " + quoted(denial->object) + " command");

@@ -68,15 +68,11 @@ Reply do_client_maint_notifications(LocalCall& call) {
   return Reply::ok();
 }
 
+template <bool ClientState::*kFlag>
 Reply do_client_on_off(LocalCall& call) {
-  const bool known = same_word(call.args[2], "on") || same_word(call.args[2], "off");
-  return known ? Reply::ok() : syntax_error();
-}
-
-Reply do_client_no_evict(LocalCall& call) {
-  Reply reply = do_client_on_off(call);
-  if (!reply.is_error()) call.client.is_kept = same_word(call.args[2], "on");
-  return reply;
+  if (!same_word(call.args[2], "on") && !same_word(call.args[2], "off")) return syntax_error();
+  call.client.*kFlag = same_word(call.args[2], "on");
+  return Reply::ok();
 }
 
 // Sets flags only. The connection then decides whether to send the reply to this command.
@@ -433,10 +429,10 @@ constexpr LocalCommand kClientTable[] = {
     {.spec = {.name = "client|no-evict", .arity = 3, .flags = kAdmin, .since = "7.0.0",
      .syntax = "ON | OFF",
      .summary = "Keeps the client connected even if all clients take too much memory."},
-     .run = do_client_no_evict, .is_at_sentinel = true},
+     .run = do_client_on_off<&ClientState::is_kept>, .is_at_sentinel = true},
     {.spec = {.name = "client|no-touch", .arity = 3, .since = "7.2.0", .syntax = "ON | OFF",
-     .summary = "Accepted, but has no effect: reads count as a use of a cache."},
-     .run = do_client_on_off, .is_at_sentinel = true},
+     .summary = "Keeps the client's reads from counting as uses of the keys in a cache."},
+     .run = do_client_on_off<&ClientState::is_no_touch>, .is_at_sentinel = true},
     {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .since = "3.0.0",
      .syntax = "timeout [WRITE | ALL]", .summary = "Suspends the commands of this node's clients."},
      .run = do_client_pause},

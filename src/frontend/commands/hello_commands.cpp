@@ -140,8 +140,9 @@ Reply do_auth(LocalCall& call) {
 
 Reply do_ping(LocalCall& call) {
   if (call.args.size() > 2) return kv::wrong_arity("ping");
-  // Probes of liveness that are made for Redis know this error, and don't restart the server.
-  if (call.services.cluster.link() == Link::kCutOff) {
+  // Probes of liveness that are made for Redis know this error, and don't restart the server. Those
+  // for Sentinel expect PONG, even without a quorum.
+  if (call.services.cluster.link() == Link::kCutOff && !call.services.is_sentinel()) {
     return Reply::error(resp::ErrorCode::kMasterDown,
                         {"this node is cut off from the majority; use another one"});
   }

@@ -6,27 +6,12 @@
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "kv/core/info_text.hpp"
 
 namespace holdfast::frontend {
 namespace {
 
-// The text of one INFO section: "# Title" and name:value lines.
-class Section {
- public:
-  explicit Section(std::string_view title) : text_("# " + std::string(title) + "\r\n") {}
-  void add(std::string_view name, std::string_view value) {
-    text_ += name;
-    text_ += ':';
-    text_ += value;
-    text_ += "\r\n";
-  }
-  void add(std::string_view name, std::uint64_t value) { add(name, std::to_string(value)); }
-  const std::string& text() const { return text_; }
-
- private:
-  std::string text_;
-};
+using Section = kv::InfoText;
 
 // The sources of INFO's values, collected once for each call.
 struct Facts {
@@ -35,21 +20,20 @@ struct Facts {
   std::vector<std::pair<std::string, std::string>> process;  // from Process::process_info()
 };
 
-bool is_memory(std::string_view name) {
-  return name.starts_with("used_memory") || name.starts_with("mem_") ||
-         name == "total_system_memory";
-}
-bool is_cpu(std::string_view name) {
-  return name.starts_with("used_cpu");
-}
-bool is_statistic(std::string_view name) {
-  return !is_memory(name) && (name.starts_with("total_") || name.starts_with("rejected_"));
-}
-bool is_of_clients(std::string_view name) {
-  return name == "maxclients";
-}
-bool is_server(std::string_view name) {
-  return !is_memory(name) && !is_cpu(name) && !is_statistic(name) && !is_of_clients(name);
+// Returns the title of the section for a line of Process::process_info().
+std::string_view section_of(std::string_view name) {
+  constexpr std::pair<std::string_view, std::string_view> kByPrefix[] = {
+      {"used_memory", "Memory"}, {"mem_", "Memory"},
+      {"allocator_", "Memory"},  {"total_system", "Memory"},
+      {"rss_", "Memory"},        {"used_cpu", "CPU"},
+      {"total_", "Stats"},       {"rejected_", "Stats"},
+      {"maxclients", "Clients"}, {"cluster_", "Clients"},
+      {"rdb_", "Persistence"},   {"aof_", "Persistence"},
+      {"tls_", "TLS"},           {"master_", "Replication"}};
+  for (const auto& [prefix, title] : kByPrefix) {
+    if (name.starts_with(prefix)) return title;
+  }
+  return "Server";
 }
 
 std::string two_decimals(double number) {
@@ -69,57 +53,105 @@ std::string human(std::uint64_t bytes) {
   return (unit == 0 ? std::to_string(bytes) : two_decimals(amount)) + kUnits[unit];
 }
 
-void add_process_lines(const Facts& facts, bool (*belongs)(std::string_view), Section& section) {
-  for (const auto& [name, value] : facts.process) {
-    if (belongs(name)) section.add(name, value);
-  }
+std::string percent(std::uint64_t part, std::uint64_t whole) {
+  const auto divisor = static_cast<double>(std::max<std::uint64_t>(whole, 1));
+  return two_decimals(100 * static_cast<double>(part) / divisor) + "%";
+}
+
+void add_with_human(const std::string& name, std::uint64_t bytes, Section& section) {
+  section.add(name, bytes);
+  section.add(name + "_human", human(bytes));
+}
+
+// Sums and maxima over the open connections.
+struct ClientTotals {
+  std::size_t subscribing = 0;
+  std::size_t watching = 0;
+  std::size_t watched_keys = 0;
+  std::size_t input_bytes_max = 0;
+  std::size_t output_bytes_max = 0;
+  std::size_t bytes = 0;
+};
+
+ClientTotals client_totals(const Facts& facts) {
+  ClientTotals totals;
+  facts.call.services.clients.for_each([&](const ClientState& client, const ConnectionLoad& load) {
+    if (load.subscriptions != Subscriptions::Counts()) ++totals.subscribing;
+    if (!client.transaction.watches().empty()) ++totals.watching;
+    totals.watched_keys += client.transaction.watches().size();
+    totals.input_bytes_max = std::max(totals.input_bytes_max, load.query_bytes);
+    totals.output_bytes_max = std::max(totals.output_bytes_max, load.output_bytes);
+    totals.bytes += load.query_bytes + load.output_bytes + client.transaction.bytes();
+  });
+  return totals;
 }
 
 void server(const Facts& facts, Section& section) {
+  const char* const mode = facts.call.settings.is_standalone ? "standalone" : "cluster";
   section.add("redis_version", kRedisVersion);
   section.add("redis_git_sha1", "00000000");  // Redis shows this if it is unknown
-  section.add("redis_mode", facts.call.settings.is_standalone ? "standalone" : "cluster");
+  section.add("redis_mode", mode);
+  section.add("server_name", "holdfast");
+  section.add("server_mode", mode);
   section.add("holdfast_version", facts.call.settings.version);
   section.add("arch_bits", sizeof(void*) * 8);
   section.add("server_time_usec", facts.call.services.process.unix_time_us());
-  add_process_lines(facts, is_server, section);
+}
+
+void add_pause(const Facts& facts, Section& section) {
+  const auto& pause = facts.call.services.shared.pause;
+  const Duration left = pause ? std::max(pause->until - facts.call.now, Duration()) : Duration();
+  const bool is_paused = left > Duration();
+  const char* const actions = is_paused && pause->only_writes ? "write" : "all";
+  section.add("paused_reason", is_paused ? "client_pause" : "none");
+  section.add("paused_actions", is_paused ? actions : "none");
+  section.add("paused_timeout_milliseconds", std::to_string(left / std::chrono::milliseconds(1)));
 }
 
 void clients(const Facts& facts, Section& section) {
-  section.add("connected_clients", facts.call.services.shared.statistics.clients);
-  add_process_lines(facts, is_of_clients, section);
-  const auto& pause = facts.call.services.shared.pause;
+  const SharedState& shared = facts.call.services.shared;
+  const ClientTotals totals = client_totals(facts);
+  section.add("connected_clients", shared.statistics.clients);
+  section.add("client_recent_max_input_buffer", totals.input_bytes_max);
+  section.add("client_recent_max_output_buffer", totals.output_bytes_max);
   section.add("blocked_clients",
-              facts.call.services.shared.waiters.size() + (pause ? pause->clients.size() : 0));
-  section.add("tracking_clients", facts.call.services.shared.tracking.clients().size());
-  section.add("monitors", facts.call.services.shared.statistics.monitors);
-  const Waiters::KeyCounts awaited = facts.call.services.shared.waiters.count_keys();
+              shared.waiters.size() + (shared.pause ? shared.pause->clients.size() : 0));
+  section.add("tracking_clients", shared.tracking.clients().size());
+  section.add("pubsub_clients", totals.subscribing);
+  section.add("watching_clients", totals.watching);
+  section.add("clients_in_timeout_table", shared.waiters.count_with_deadline());
+  section.add("total_watched_keys", totals.watched_keys);
+  section.add("monitors", shared.statistics.monitors);
+  const Waiters::KeyCounts awaited = shared.waiters.count_keys();
   section.add("total_blocking_keys", awaited.all);
   section.add("total_blocking_keys_on_nokey", awaited.of_groups);
+  add_pause(facts, section);
 }
 
 void memory(const Facts& facts, Section& section) {
+  const replica::Status& status = facts.cluster.status;
   const std::uint64_t used = facts.call.services.process.used_memory();
-  const std::uint64_t bound = facts.call.settings.maxmemory;
-  section.add("used_memory", used);
-  section.add("used_memory_human", human(used));
-  add_process_lines(facts, is_memory, section);
+  add_with_human("used_memory", used, section);
   for (const auto& [name, value] : facts.process) {
-    const bool is_amount = is_memory(name) && !name.starts_with("mem_");
-    const auto bytes = parse_integer(value);
-    if (!is_amount || !bytes) continue;
-    section.add(name + "_human", human(static_cast<std::uint64_t>(*bytes)));
+    const auto bytes = parse_unsigned<std::uint64_t>(value);
+    if (!bytes || !name.contains("_memory")) continue;
+    section.add(name + "_human", human(*bytes));
+    if (name == "used_memory_peak") section.add("used_memory_peak_perc", percent(used, *bytes));
   }
-  section.add("used_memory_dataset", facts.cluster.status.state_bytes);
-  section.add("used_memory_log", facts.cluster.status.log_memory_bytes);
-  section.add("used_memory_scripts", facts.cluster.status.scripts.bytes);
-  section.add("number_of_cached_scripts", facts.cluster.status.scripts.scripts);
-  section.add("number_of_functions", facts.cluster.status.scripts.functions);
-  section.add("number_of_libraries", facts.cluster.status.scripts.libraries);
-  section.add("maxmemory", bound);
-  section.add("maxmemory_human", human(bound));
-  section.add("maxmemory_policy",
-              facts.cluster.status.cache_settings.policy_of(facts.call.client.database));
+  section.add("used_memory_overhead", used - std::min<std::uint64_t>(used, status.state_bytes));
+  section.add("used_memory_dataset", status.state_bytes);
+  section.add("used_memory_dataset_perc", percent(status.state_bytes, used));
+  section.add("used_memory_log", status.log_memory_bytes);
+  add_with_human("used_memory_scripts", status.scripts.bytes, section);
+  section.add("used_memory_scripts_eval", status.scripts.bytes - status.scripts.library_bytes);
+  section.add("used_memory_functions", status.scripts.library_bytes);
+  section.add("number_of_cached_scripts", status.scripts.scripts);
+  section.add("number_of_functions", status.scripts.functions);
+  section.add("number_of_libraries", status.scripts.libraries);
+  add_with_human("maxmemory", facts.call.settings.maxmemory, section);
+  section.add("maxmemory_policy", status.cache_settings.policy_of(facts.call.client.database));
+  section.add("mem_replication_backlog", status.log_memory_bytes);
+  section.add("mem_clients_normal", client_totals(facts).bytes);
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
 }
 
@@ -152,7 +184,6 @@ void persistence(const Facts& facts, Section& section) {
 void stats(const Facts& facts, Section& section) {
   const Statistics& statistics = facts.call.services.shared.statistics;
   const Instant now = facts.call.now;
-  add_process_lines(facts, is_statistic, section);
   section.add("total_commands_processed", statistics.commands_total());
   section.add("instantaneous_ops_per_sec", statistics.commands_per_second(now));
   section.add("total_net_input_bytes", statistics.bytes_in());
@@ -175,6 +206,19 @@ void stats(const Facts& facts, Section& section) {
   section.add("tracking_total_keys", tracking.keys());
   section.add("tracking_total_items", tracking.items());
   section.add("tracking_total_prefixes", tracking.prefixes().size());
+  const Statistics::Counts& counts = statistics.counts;
+  section.add("total_reads_processed", counts.reads);
+  section.add("total_writes_processed", counts.writes);
+  section.add("evicted_clients", counts.evicted_clients);
+  section.add("client_output_buffer_limit_disconnections", counts.slow_readers);
+  section.add("slowlog_commands_count", counts.slow_commands);
+  using Milliseconds = std::chrono::duration<double, std::milli>;
+  section.add("slowlog_commands_time_ms_max", two_decimals(Milliseconds(counts.slow_max).count()));
+  section.add("slowlog_commands_time_ms_sum", two_decimals(Milliseconds(counts.slow_sum).count()));
+  section.add("acl_access_denied_auth", statistics.acl_log.count_of("auth"));
+  section.add("acl_access_denied_cmd", statistics.acl_log.count_of("command"));
+  section.add("acl_access_denied_key", statistics.acl_log.count_of("key"));
+  section.add("acl_access_denied_channel", statistics.acl_log.count_of("channel"));
 }
 
 void command_statistics(const Facts& facts, Section& section) {
@@ -233,7 +277,10 @@ void add_master(const Facts& facts, Section& section) {
   section.add("master_link_status", leader ? "up" : "down");
   section.add("master_last_io_seconds_ago", leader ? "0" : "-1");
   section.add("master_sync_in_progress", status.snapshot_total > 0 ? 1 : 0);
+  section.add("slave_read_repl_offset", status.last_index.value());
   section.add("slave_repl_offset", status.applied_index.value());
+  // In Redis, 100 is the default, and a replica with 0 never becomes the master.
+  section.add("slave_priority", std::ranges::count(status.voters, status.id) > 0 ? 100 : 0);
   section.add("slave_read_only", 0);
   section.add("connected_slaves", 0);
 }
@@ -245,7 +292,13 @@ void replication(const Facts& facts, Section& section) {
   // Clients decide by the role alone. Monitoring needs the link also where the role is `master`.
   const bool leads = call.services.cluster.leader() == call.settings.node;
   leads ? add_replicas(facts, section) : add_master(facts, section);
-  section.add("master_repl_offset", facts.cluster.status.commit_index.value());
+  // Offsets are indexes in the log of the cluster, so its id names their history.
+  const replica::Status& status = facts.cluster.status;
+  section.add("master_replid", fmt::format("{:016x}{:024}", status.membership.cluster, 0));
+  section.add("master_repl_offset", status.commit_index.value());
+  section.add("repl_backlog_active", 1);
+  section.add("repl_backlog_first_byte_offset", status.first_index.value());
+  section.add("repl_backlog_histlen", status.last_index.value() + 1 - status.first_index.value());
   const kv::ImportState& import = call.services.machine.import_state();
   section.add("import_phase", import.phase_name());
   if (!import.is_active()) return;
@@ -254,20 +307,14 @@ void replication(const Facts& facts, Section& section) {
   section.add("import_last_step_ms", import.stepped_ms);
 }
 
-void cpu(const Facts& facts, Section& section) {
-  add_process_lines(facts, is_cpu, section);
-}
-
 void cluster(const Facts& facts, Section& section) {
   section.add("cluster_enabled", facts.call.settings.is_standalone ? 0 : 1);
 }
 
 void keyspace(const Facts& facts, Section& section) {
   for (const replica::DatabaseStatus& database : facts.cluster.status.databases) {
-    section.add("db" + std::to_string(database.number),
-                "keys=" + std::to_string(database.keys) +
-                    ",expires=" + std::to_string(database.keys_expiring) +
-                    ",avg_ttl=" + std::to_string(database.ttl_mean_ms));
+    section.add_database(database.number, database.keys, database.keys_expiring,
+                         database.ttl_mean_ms, database.hashes_expiring);
   }
 }
 
@@ -302,17 +349,19 @@ void raft(const Facts& facts, Section& section) {
 
 struct Row {
   std::string_view title;
-  void (*write)(const Facts&, Section&);
-  bool is_default = true;  // false: shown only for INFO <title>, INFO all and INFO everything
+  void (*write)(const Facts&, Section&) = nullptr;  // the lines of the process follow these
+  bool is_default = true;                           // see kv::InfoText::begin()
 };
 constexpr std::array kSections = {
     Row{"Server", server},
+    Row{"TLS"},
     Row{"Clients", clients},
     Row{"Memory", memory},
     Row{"Persistence", persistence},
     Row{"Stats", stats},
     Row{"Replication", replication},
-    Row{"CPU", cpu},
+    Row{"CPU"},
+    Row{"Modules"},
     Row{"Commandstats", command_statistics, false},
     Row{"Latencystats", latency_statistics, false},
     Row{"Errorstats", error_statistics},
@@ -322,27 +371,19 @@ constexpr std::array kSections = {
     Row{"Caches", caches, false},
 };
 
-bool is_wanted(const Row& row, kv::Args asked) {
-  if (asked.empty()) return row.is_default;
-  return std::ranges::any_of(asked, [&](std::string_view name) {
-    return same_word(name, row.title) || (row.is_default && same_word(name, "default")) ||
-           same_word(name, "all") || same_word(name, "everything");
-  });
-}
-
 // INFO [section …]
 Reply do_info(LocalCall& call) {
   const Facts facts{call, view_cluster(call.client, call.services, call.settings),
                     call.services.process.process_info()};
-  std::string text;
+  kv::InfoText text(call.args.subspan(1));
   for (const Row& row : kSections) {
-    if (!is_wanted(row, call.args.subspan(1))) continue;
-    Section section(row.title);
-    row.write(facts, section);
-    if (!text.empty()) text += "\r\n";
-    text += section.text();
+    if (!text.begin(row.title, row.is_default)) continue;
+    if (row.write != nullptr) row.write(facts, text);
+    for (const auto& [name, value] : facts.process) {
+      if (section_of(name) == row.title) text.add(name, value);
+    }
   }
-  return Reply::verbatim(std::move(text));
+  return text.take();
 }
 
 }  // namespace

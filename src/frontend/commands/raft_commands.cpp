@@ -171,7 +171,8 @@ Reply do_role(LocalCall& call) {
 // nodes. Connection::run_wait() repeats this until there are enough.
 Reply do_wait(LocalCall& call) {
   const auto timeout = parse_integer(call.args[2]);
-  if (!parse_integer(call.args[1]) || !timeout) return not_an_integer();
+  if (!parse_integer(call.args[1])) return not_an_integer();
+  if (!timeout) return Reply::error("ERR timeout is not an integer or out of range");
   if (*timeout < 0) return Reply::error("ERR timeout is negative");
   return Reply::integer(nodes_with_writes(call));
 }
@@ -182,7 +183,8 @@ Reply do_waitaof(LocalCall& call) {
   const auto local = parse_integer(call.args[1]);
   const auto replicas = parse_integer(call.args[2]);
   const auto timeout = parse_integer(call.args[3]);
-  if (!local || *local < 0 || *local > 1) {
+  if (!local) return not_an_integer();
+  if (*local < 0 || *local > 1) {
     return Reply::error("ERR value is out of range, value must between 0 and 1");
   }
   if (!replicas || *replicas < 0)

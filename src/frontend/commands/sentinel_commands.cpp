@@ -11,6 +11,7 @@
 #include "frontend/login.hpp"
 #include "frontend/sentinel_view.hpp"
 #include "frontend/text.hpp"
+#include "kv/core/info_text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -18,12 +19,8 @@ namespace {
 
 using WatchedNode = SentinelView::Node;
 
-// A node that listens on all interfaces and advertises no address knows only the host by which the
-// client has reached it.
-Address reachable(Address address, const LocalCall& call) {
-  const auto local = Address::parse(call.client.local_address);
-  if (local && (address.host == "0.0.0.0" || address.host == "::")) address.host = local->host;
-  return address;
+SentinelView view_for_client(const LocalCall& call) {
+  return view_as_sentinel(call.services).seen_at(call.client.local_host());
 }
 
 // Predis reads these fields by their position. All values are text, also in RESP3.
@@ -31,7 +28,7 @@ Fields sentinel_entry(const LocalCall& call, const std::string& name, const Addr
                       NodeId id, const std::string& flags) {
   Fields fields;
   fields.add("name", name);
-  fields.add("ip", reachable(address, call).host);
+  fields.add("ip", address.host);
   fields.add("port", std::to_string(address.port));
   fields.add("runid", node_name(id));
   fields.add("flags", flags);
@@ -73,10 +70,10 @@ std::string sentinel_flags(const std::string& role, bool serves, bool is_up) {
 
 Reply replica_entry(const LocalCall& call, const SentinelView& view, const WatchedNode& node) {
   const Address& address = *node.state.replica_address;
-  Fields fields = sentinel_entry(call, reachable(address, call).to_string(), address, node.id,
+  Fields fields = sentinel_entry(call, address.to_string(), address, node.id,
                                  sentinel_flags("slave", node.serves(), node.state.is_up));
   add_reported_role("slave", fields);
-  const Address master = reachable(view.master()->address, call);
+  const Address& master = view.master()->address;
   fields.add("master-link-down-time", "0");
   fields.add("master-link-status", node.serves() ? "ok" : "err");
   fields.add("master-host", master.host);
@@ -103,27 +100,27 @@ std::optional<Reply> refuse_without_master(const LocalCall& call, const Sentinel
 }
 
 Reply do_sentinel_address(LocalCall& call) {
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   if (refuse_without_master(call, view)) return Reply::null_array();
-  const Address address = reachable(view.master()->address, call);
+  const Address& address = view.master()->address;
   return Reply::array_of(Reply::bulk(address.host), Reply::bulk(std::to_string(address.port)));
 }
 
 Reply do_sentinel_master(LocalCall& call) {
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   auto refusal = refuse_without_master(call, view);
   return refusal ? std::move(*refusal) : master_entry(call, view);
 }
 
 Reply do_sentinel_masters(LocalCall& call) {
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   Reply::Array masters;
   if (view.master() != nullptr) masters.push_back(master_entry(call, view));
   return Reply::array(std::move(masters));
 }
 
 Reply do_sentinel_replicas(LocalCall& call) {
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   if (auto refusal = refuse_without_master(call, view)) return std::move(*refusal);
   Reply::Array replicas;
   for (const WatchedNode* node : view.replicas()) {
@@ -134,7 +131,7 @@ Reply do_sentinel_replicas(LocalCall& call) {
 
 Reply do_sentinel_sentinels(LocalCall& call) {
   if (!names_this_cluster(call)) return no_such_master();
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   Reply::Array sentinels;
   for (const WatchedNode* node : view.other_sentinels()) {
     const NodeState& state = node->state;
@@ -184,7 +181,7 @@ std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t req
     return Reply::error(resp::ErrorCode::kNoPermission,
                         {"SENTINEL FAILOVER needs the right to run RAFT TRANSFER"});
   }
-  const SentinelView view = view_as_sentinel(call.services);
+  const SentinelView view = view_for_client(call);
   if (auto refusal = refuse_without_master(call, view)) return refusal;
   const auto may_lead = [&](NodeId id) {
     return id != view.leader && view.find(id) != nullptr && view.find(id)->serves();
@@ -224,45 +221,36 @@ Reply do_sentinel_role(LocalCall& call) {
                          Reply::array({Reply::bulk(call.settings.sentinel_name)}));
 }
 
-std::string sentinel_section(const LocalCall& call) {
-  const SentinelView view = view_as_sentinel(call.services);
+void add_sentinel_section(const LocalCall& call, kv::InfoText& text) {
+  const SentinelView view = view_for_client(call);
   const WatchedNode* master = view.master();
-  return fmt::format(
-      "sentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\n"
-      "sentinel_running_scripts:0\r\nsentinel_scripts_queue_length:0\r\n"
-      "master0:name={},status={},address={},slaves={},sentinels={}\r\n",
-      call.settings.sentinel_name, master != nullptr ? "ok" : "odown",
-      master != nullptr ? reachable(master->address, call).to_string() : "?:0",
-      view.replicas().size(), view.other_sentinels().size() + 1);
-}
-
-std::string sentinel_server_section(const LocalCall& call) {
-  std::string text = fmt::format(
-      "redis_version:{}\r\nredis_mode:sentinel\r\nholdfast_version:{}\r\nrun_id:{}\r\n"
-      "tcp_port:{}\r\n",
-      kRedisVersion, call.settings.version, node_name(call.settings.node),
-      Address::parse(call.client.local_address).value_or(Address()).port);
-  for (const auto& [name, value] : call.services.process.process_info()) {
-    if (name.starts_with("uptime_")) text += fmt::format("{}:{}\r\n", name, value);
-  }
-  return text;
+  text.add("sentinel_masters", 1);
+  text.add("sentinel_tilt", "0");
+  text.add("sentinel_tilt_since_seconds", "-1");
+  text.add("sentinel_running_scripts", "0");
+  text.add("sentinel_scripts_queue_length", "0");
+  text.add("master0", fmt::format("name={},status={},address={},slaves={},sentinels={}",
+                                  call.settings.sentinel_name, master != nullptr ? "ok" : "odown",
+                                  master != nullptr ? master->address.to_string() : "?:0",
+                                  view.replicas().size(), view.other_sentinels().size() + 1));
 }
 
 // INFO [section …]
 Reply do_sentinel_info(LocalCall& call) {
-  std::string text;
-  const auto add = [&](std::string_view title, const std::string& lines) {
-    const auto names_it = [&](std::string_view name) {
-      return same_word(name, title) || same_word(name, "default") || same_word(name, "all") ||
-             same_word(name, "everything");
-    };
-    if (call.args.size() > 1 && std::ranges::none_of(call.args.subspan(1), names_it)) return;
-    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", title, lines);
-  };
-  add("Server", sentinel_server_section(call));
-  add("Clients", fmt::format("connected_clients:{}\r\n", call.services.shared.statistics.clients));
-  add("Sentinel", sentinel_section(call));
-  return Reply::verbatim(std::move(text));
+  kv::InfoText text(call.args.subspan(1));
+  if (text.begin("Server")) {
+    text.add("redis_version", kRedisVersion);
+    text.add("redis_mode", "sentinel");
+    text.add("holdfast_version", call.settings.version);
+    text.add("run_id", node_name(call.settings.node));
+    text.add("tcp_port", Address::parse(call.client.local_address).value_or(Address()).port);
+    for (const auto& [name, value] : call.services.process.process_info()) {
+      if (name.starts_with("uptime_")) text.add(name, value);
+    }
+  }
+  if (text.begin("Clients")) text.add("connected_clients", call.services.shared.statistics.clients);
+  if (text.begin("Sentinel")) add_sentinel_section(call, text);
+  return text.take();
 }
 
 // The row of a subcommand whose answer depends on the leader.

@@ -13,12 +13,12 @@ namespace {
 // Clients expect exactly the six fields that Redis sends. If the times of the phases are wanted,
 // they are therefore an additional last argument, where Redis puts remarks such as "... (10 more
 // arguments)".
-Reply describe(const SlowLog::Entry& entry, bool with_phases) {
+Reply describe(const SlowLog::Entry& entry, Duration time, bool with_phases) {
   Reply::Array args;
   for (const std::string& arg : entry.args) args.push_back(Reply::bulk(arg));
   if (with_phases) args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
   return Reply::array({number_reply(entry.id), number_reply(entry.unix_seconds),
-                       Reply::integer(entry.spent.total.count()), Reply::array(std::move(args)),
+                       Reply::integer(time.count()), Reply::array(std::move(args)),
                        Reply::bulk(entry.address), Reply::bulk(entry.client_name)});
 }
 
@@ -42,10 +42,15 @@ Reply histogram_of(const Statistics::CommandCounters& command) {
                      Reply::bulk("histogram_usec"), Reply::map(std::move(buckets))});
 }
 
-// SLOWLOG GET [count [PHASES]]: returns 10 entries by default, and all entries if `count` is -1.
+// SLOWLOG GET [count [PHASES | WAITING]]: returns 10 entries by default, and all entries if `count`
+// is -1. With WAITING, it shows the requests that have waited long, and their whole times.
 Reply do_slowlog_get(LocalCall& call) {
-  const bool with_phases = call.args.size() == 4 && same_word(call.args[3], "phases");
-  if (call.args.size() > 3 && !with_phases) return kv::wrong_arity("slowlog|get");
+  const bool of_waits = call.args.size() == 4 && same_word(call.args[3], "waiting");
+  const bool with_phases = of_waits || (call.args.size() == 4 && same_word(call.args[3], "phases"));
+  if (call.args.size() > 3 && !with_phases) {
+    return Reply::error(
+        "ERR unknown subcommand or wrong number of arguments for 'GET'. Try SLOWLOG HELP.");
+  }
   std::int64_t count = 10;
   if (call.args.size() > 2) {
     const auto asked = parse_integer(call.args[2]);
@@ -54,11 +59,15 @@ Reply do_slowlog_get(LocalCall& call) {
     }
     count = *asked;
   }
-  const auto& entries = call.services.shared.statistics.slowlog.entries();
+  const Statistics& statistics = call.services.shared.statistics;
+  const auto& entries = (of_waits ? statistics.long_waits : statistics.slowlog).entries();
   const std::size_t end =
       count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
   Reply::Array shown;
-  for (std::size_t i = 0; i < end; ++i) shown.push_back(describe(entries[i], with_phases));
+  for (std::size_t i = 0; i < end; ++i) {
+    const TimeSpent& spent = entries[i].spent;
+    shown.push_back(describe(entries[i], of_waits ? spent.total : spent.execution, with_phases));
+  }
   return Reply::array(std::move(shown));
 }
 
@@ -68,6 +77,7 @@ Reply do_slowlog_len(LocalCall& call) {
 
 Reply do_slowlog_reset(LocalCall& call) {
   call.services.shared.statistics.slowlog.clear();
+  call.services.shared.statistics.long_waits.clear();
   return Reply::ok();
 }
 
@@ -140,7 +150,8 @@ Reply do_latency_doctor(LocalCall& call) {
   return Reply::verbatim(
       text +
       "'waiting' is long if this node or the leader is busy, 'disk' if this node's disk is slow, "
-      "'quorum' if the network or the other nodes' disks are slow, 'apply' for large commands.\n");
+      "'quorum' if the network or the other nodes' disks are slow, 'apply' for large commands. "
+      "'command' is the execution alone, and 'request' the whole time.\n");
 }
 
 }  // namespace
@@ -167,8 +178,8 @@ constexpr LocalCommand kSlowlogTable[] = {
     {.spec = {.name = "slowlog", .arity = -2, .since = "2.2.12",
      .summary = "Requests that took long."}, .kind = Kind::kContainer},
     {.spec = {.name = "slowlog|get", .arity = -2, .flags = kAdmin, .since = "2.2.12",
-     .syntax = "[count [PHASES]]",
-     .summary = "Shows the newest slow requests; with PHASES, where their time went."},
+     .syntax = "[count [PHASES | WAITING]]",
+     .summary = "Shows the requests that took long to execute, or those that waited long."},
      .run = do_slowlog_get},
     help_of("slowlog|help", group::kServer, "6.2.0"),
     {.spec = {.name = "slowlog|len", .arity = 2, .flags = kAdmin, .since = "2.2.12",

@@ -14,6 +14,9 @@ void AclLog::add(Entry entry, std::size_t length_max) {
            earlier.object == entry.object && earlier.user == entry.user &&
            entry.at - earlier.at <= kSameWithin;
   });
+  ++counts_[entry.reason];
+  entry.id = known == entries_.end() ? next_id_++ : known->id;
+  entry.first_at = known == entries_.end() ? entry.at : known->first_at;
   if (known != entries_.end()) {
     entry.count += known->count;
     entries_.erase(known);

@@ -13,10 +13,11 @@ namespace holdfast::frontend {
 // How long each phase of a request took.
 struct TimeSpent {
   Duration total{};
-  Duration waiting{};   // until it was in the leader's log, or was sent to the leader
-  Duration disk{};      // until this node had it on disk; only for writes on the leader
-  Duration quorum{};    // until it was committed, or a read was confirmed by the leader
-  Duration applying{};  // until it was executed and answered
+  Duration waiting{};    // until it was in the leader's log, or was sent to the leader
+  Duration disk{};       // until this node had it on disk; only for writes on the leader
+  Duration quorum{};     // until it was committed, or a read was confirmed by the leader
+  Duration applying{};   // until it was executed and answered
+  Duration execution{};  // of the command itself; is a part of `total`
 };
 std::string to_string(const TimeSpent& spent);
 

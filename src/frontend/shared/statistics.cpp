@@ -48,11 +48,13 @@ void Statistics::answered(Instant now, const kv::Command& row, Duration took,
 }
 
 void Statistics::received(Instant now, std::size_t bytes) {
+  ++counts.reads;
   bytes_in_ += bytes;
   bytes_in_rate_.add(now, bytes);
 }
 
 void Statistics::sent(Instant now, std::size_t bytes) {
+  if (bytes > 0) ++counts.writes;
   bytes_out_ += bytes;
   bytes_out_rate_.add(now, bytes);
 }
@@ -85,7 +87,8 @@ std::uint64_t Statistics::errors_total() const {
 
 void Statistics::record_latency(std::uint64_t unix_seconds, const TimeSpent& spent,
                                 std::uint64_t threshold_ms) {
-  for (const auto& [name, time] : {std::pair{"command", spent.total},
+  for (const auto& [name, time] : {std::pair{"command", spent.execution},
+                                   {"request", spent.total},
                                    {"waiting", spent.waiting},
                                    {"disk", spent.disk},
                                    {"quorum", spent.quorum},
@@ -113,6 +116,8 @@ void Statistics::reset(std::uint64_t keys_expired, std::uint64_t keys_evicted) {
   commands_.clear();
   by_address_.clear();
   errors_.clear();
+  counts = {};
+  acl_log.reset_counts();
   total_ = hits_ = misses_ = bytes_in_ = bytes_out_ = 0;
 }
 

@@ -58,6 +58,17 @@ class Statistics {
     std::uint64_t milliseconds_max = 0;
   };
 
+  // These events are only counted.
+  struct Counts {
+    std::uint64_t reads = 0;  // of a client's bytes
+    std::uint64_t writes = 0;
+    std::uint64_t evicted_clients = 0;  // because of maxmemory-clients
+    std::uint64_t slow_readers = 0;     // were disconnected because of their unread output
+    std::uint64_t slow_commands = 0;
+    Duration slow_max{};  // of the execution of these commands
+    Duration slow_sum{};
+  };
+
   // REQUIRES: `name` outlives this object, as names in the command tables do.
   void answered(Instant now, const kv::Command& row, Duration took, const kv::Reply& reply);
   void rejected(std::string_view name, const kv::Reply& reply);
@@ -96,7 +107,9 @@ class Statistics {
   std::size_t clients = 0;   // open connections
   std::size_t monitors = 0;  // connections that sent MONITOR
   RequestTimes times;
-  SlowLog slowlog;
+  Counts counts;
+  SlowLog slowlog;     // the requests whose execution took long
+  SlowLog long_waits;  // those that waited long, for the disk for example
   AclLog acl_log;
 
  private:

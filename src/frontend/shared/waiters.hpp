@@ -56,6 +56,7 @@ class Waiters {
   }
   // When take_ready() must be called even if no key changes; Instant::max() if never.
   Instant yielding_ends_at() const { return remote_.next_deadline(); }
+  std::size_t count_with_deadline() const { return deadlines_.size(); }
 
   // For node::WaiterExchange. Keys are contested if one client takes from the others.
   void set_remote(NodeId node, const kv::Awaited& awaited, RemoteWaiters::Places places);

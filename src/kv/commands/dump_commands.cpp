@@ -58,10 +58,10 @@ Reply refusal(const Execution& execution, DumpError error) {
   return syntax_error();
 }
 
-Reply do_dump(const Keyspace& keyspace, Args args) {
+Reply do_dump(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const Entry* entry = keyspace.find(args[1]);
   if (entry == nullptr) return Reply::null();
-  std::string payload = dump(*entry);
+  std::string payload = dump(*entry, rules);
   const bool is_too_long = entry->type() != Type::kString && payload.size() > kReplyBytesMax;
   return is_too_long ? reply_too_long() : Reply::bulk(std::move(payload));
 }

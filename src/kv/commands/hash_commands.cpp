@@ -5,7 +5,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/commands/scan_options.hpp"
+#include "kv/commands/scan_page.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -122,13 +122,12 @@ Reply do_hscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (hash->count() == 0) return scan_reply(0, Reply::array({}));
   const auto options = parse_scan_options(args.subspan(3), ScanOf::kFields);
   if (!options) return options.error();
-  ReplyItems items;
-  const std::uint64_t next = hash->scan(*cursor, options->count, [&](const LiveHash::Field& field) {
-    if (!options->match(field.name)) return;
-    items.add(field.name);
-    if (!options->no_values) items.add(field.value.view());
-  });
-  return scan_reply(next, items.take(Reply::array));
+  const auto scan = [&](std::uint64_t at, std::uint64_t count, ScannedCollection::Visit visit) {
+    return hash->scan(at, count, [&](const LiveHash::Field& field) {
+      return visit(field.name, field.value.view());
+    });
+  };
+  return scan_page({hash->has_few(), scan}, *cursor, *options, rules);
 }
 
 Reply set_fields(Execution& execution, Args args, std::string_view command) {

@@ -97,9 +97,17 @@ Reply usage_is_not_shown() {
   return Reply::error("ERR this key is in a cache; Holdfast records its use, but can't show it");
 }
 
-Reply do_object_freq(const Keyspace& keyspace, Args args) {
+Reply do_object_freq(const Keyspace& keyspace, const ReadContext& context, Args args) {
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
-    if (keyspace.cache_index().cache_of(entry) != nullptr) return usage_is_not_shown();
+    const CacheIndex& index = keyspace.cache_index();
+    if (index.cache_of(entry) != nullptr) {
+      if (context.is_replicated) return usage_is_not_shown();
+      if (const auto frequency = index.frequency_of(entry)) return size_reply(*frequency);
+      return Reply::error("ERR this node has not yet counted the older keys of the cache");
+    }
+    if (index.has_caches() && !context.is_replicated) {
+      return Reply::error("ERR this key is in no cache, so its uses are not counted");
+    }
     return Reply::error(
         "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
         "that when switching between policies at runtime LRU and LFU data will take some time to "
@@ -107,9 +115,14 @@ Reply do_object_freq(const Keyspace& keyspace, Args args) {
   });
 }
 
-// Outside of caches, the time of the last access is not recorded.
-Reply do_object_idletime(const Keyspace& keyspace, Args args) {
+// Reads leave no trace in the log, and a cache orders its keys by uses instead of time.
+Reply do_object_idletime(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
+    if (has(rules, feature::kTruthfulObject)) {
+      return Reply::error(
+          "ERR Holdfast does not record when a key was last used. Let keys expire, or declare a "
+          "cache");
+    }
     const bool is_cached = keyspace.cache_index().cache_of(entry) != nullptr;
     return is_cached ? usage_is_not_shown() : Reply::integer(0);
   });
@@ -147,13 +160,14 @@ constexpr Command kObjectCommands[] = {
      .keys = second_key(Use::kLook), .run = do_object_encoding,
      .since = "2.2.3", .syntax = "key",
      .summary = "Names the encoding that Redis would use for a value."},
-    {.name = "object|freq", .arity = 3, .flags = flag::kNoTouch,
+    {.name = "object|freq", .arity = 3, .flags = flag::kNoTouch | flag::kOfThisNode,
      .keys = second_key(Use::kLook), .run = do_object_freq,
-     .since = "4.0.0", .syntax = "key", .summary = "Refused: no access frequency is shown."},
+     .since = "4.0.0", .syntax = "key",
+     .summary = "Tells how often a key in a cache was used lately, up to 255."},
     {.name = "object|idletime", .arity = 3, .flags = flag::kNoTouch,
      .keys = second_key(Use::kLook), .run = do_object_idletime,
      .since = "2.2.3", .syntax = "key",
-     .summary = "Returns 0, and is refused for a key in a cache."},
+     .summary = "Refused: the time of the last use is not recorded."},
     {.name = "object|refcount", .arity = 3, .flags = flag::kNoTouch,
      .keys = second_key(Use::kLook), .run = do_object_refcount,
      .since = "2.2.3", .syntax = "key",

@@ -6,7 +6,7 @@
 #include "base/checksum.hpp"
 #include "base/prng.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/commands/scan_options.hpp"
+#include "kv/commands/scan_page.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/text.hpp"
 
@@ -30,6 +30,11 @@ constexpr std::uint64_t kCursorGrain = kHashPositions >> 24;
 // `type` is empty if any type is wanted. An unknown type has no keys.
 bool has_type(const Keyspace& keyspace, std::string_view key, std::string_view type) {
   return type.empty() || same_word(type, name_of(keyspace.find(key)->type()));
+}
+
+// The cursor of the page that begins with this key.
+std::uint64_t cursor_at(const PositionedKey& key) {
+  return (key_slot(key.key) * kHashPositions + key.position) / kCursorGrain;
 }
 
 class Page {
@@ -152,7 +157,12 @@ Reply do_scan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   Reply::Array keys;
   keys.reserve(page.keys().size());
   std::size_t bytes = 0;
-  for (const auto& [position, key, has_expired] : page.keys()) {
+  const std::size_t bytes_max = has(rules, feature::kBoundedScanPages) ? kScanPageBytes : SIZE_MAX;
+  for (const PositionedKey& found : page.keys()) {
+    if (bytes >= bytes_max && cursor_at(found) != cursor_at(*std::prev(&found))) {
+      return scan_reply(cursor_at(found), Reply::array(std::move(keys)));
+    }
+    const std::string_view key = found.key;
     if (!options->match(key) || !has_type(keyspace, key, options->type)) continue;
     bytes += key.size();
     if (bytes > kReplyBytesMax) return reply_too_long();

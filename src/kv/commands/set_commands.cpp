@@ -1,7 +1,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/commands/scan_options.hpp"
+#include "kv/commands/scan_page.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/store/typed.hpp"
 
@@ -66,11 +66,10 @@ Reply do_sscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (*set == nullptr) return scan_reply(0, Reply::array({}));
   const auto options = parse_scan_options(args.subspan(3), ScanOf::kMembers);
   if (!options) return options.error();
-  ReplyItems members;
-  const std::uint64_t next = (*set)->scan(*cursor, options->count, [&](std::string_view member) {
-    if (options->match(member)) members.add(member);
-  });
-  return scan_reply(next, members.take(Reply::array));
+  const auto scan = [&](std::uint64_t at, std::uint64_t count, ScannedCollection::Visit visit) {
+    return (*set)->scan(at, count, [&](std::string_view member) { return visit(member, {}); });
+  };
+  return scan_page({(*set)->encoding() != Set::Encoding::kMany, scan}, *cursor, *options, rules);
 }
 
 Reply do_sadd(Execution& execution, Args args) {

@@ -56,6 +56,7 @@ struct Call {
   std::uint32_t database = 0;
   std::optional<Sender> sender = {};  // nullopt: the user `default`
   ScriptLimits limits = {};
+  bool is_no_touch = false;  // see ReadContext; the log does not have it
 
   // Whether the command is known and has a valid number of arguments.
   bool is_valid() const { return row != nullptr && row->accepts(args.size()); }

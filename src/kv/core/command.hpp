@@ -48,6 +48,10 @@ inline constexpr Flags kHasPassword = 1 << 23;   // MONITOR and the slow log nev
 inline constexpr Flags kFloatIncrement = 1 << 24;  // for the types in COMMAND DOCS
 inline constexpr Flags kNoTouch = 1 << 25;         // does not count as a use of a key in a cache
 inline constexpr Flags kReadsPrefix = 1 << 26;     // reads all keys that begin with its fourth word
+// A read whose reply differs between nodes. It is refused in the log, so a client's earlier writes
+// must be answered first.
+inline constexpr Flags kOfThisNode = 1 << 27;
+inline constexpr Flags kAlwaysTouches = 1 << 28;  // counts as a use in spite of CLIENT NO-TOUCH
 }  // namespace flag
 
 // A part of the documentation, and what its commands have in common.
@@ -97,6 +101,11 @@ struct ReadContext {
   // The keys that scripts read are added here, for the clients' own caches. Null: nobody needs
   // them.
   KeyNames* keys_read = nullptr;
+  bool is_no_touch = false;  // the read does not count as a use of its keys in a cache
+
+  bool counts_as_use(Flags flags) const {
+    return !is_no_touch || (flags & flag::kAlwaysTouches) != 0;
+  }
 };
 
 struct Execution;

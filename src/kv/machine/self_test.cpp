@@ -124,13 +124,14 @@ class SelfTestMachine : ApplyEvents {
 }  // namespace
 
 std::optional<std::string> self_test() {
-  // The older rules run other code of Lua, and are in force during an upgrade.
+  // The older rules run other code of Lua, and are in force during an upgrade. Rules after the
+  // second ones run the same code as these.
   SelfTestMachine older(feature::kScripts.since);
-  SelfTestMachine newest(kRules);
+  SelfTestMachine newer(feature::kRealScriptCost.since);
   for (const SelfTestPart& part : self_test_parts()) {
     std::string replies;
     older.run(part, replies);
-    newest.run(part, replies);
+    newer.run(part, replies);
     if (checksum(replies) != part.checksum) return std::string(part.name);
   }
   return std::nullopt;

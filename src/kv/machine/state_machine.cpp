@@ -112,6 +112,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .work_done = work_done,
                       .keys_read = events.keys_read,
                       .draws = draws};
+  events.batch_begins(batch.source);
   Reader in(batch.commands);
   for (std::uint32_t i = 0; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
@@ -197,6 +198,10 @@ void State::apply(const OpenEpoch& batch, ApplyEvents& events) {
 // The history begins with the rules that have it. So it is the same on all nodes, even if some of
 // them started from snapshots without a history.
 void State::apply(const RaiseRules& batch, ApplyEvents&) {
+  if (!has(rules, feature::kWatchOfMissingKeys) &&
+      has(batch.version, feature::kWatchOfMissingKeys)) {
+    for (Keyspace& keyspace : databases) keyspace.forget_removed_keys();
+  }
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
   libraries.set_rules(rules);
@@ -275,7 +280,9 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .limits = call.limits,
                         .context = context};
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
-  if (detached) reading.databases[call.database].note_use(*command, args, true);
+  if (detached && context.counts_as_use(command->flags)) {
+    reading.databases[call.database].note_use(*command, args, true);
+  }
   return detached ? Reply::null() : reading.executor.read(*command, reading, args);
 }
 
@@ -395,6 +402,8 @@ std::uint64_t StateMachine::digest_of_data() {
   std::string bytes = state_->users.encoded();
   Writer out(bytes);
   out.put(state_->databases.digest());
+  if (has(rules(), feature::kWatchOfMissingKeys))
+    out.put(state_->databases.digest_of_removed_keys());
   out.put(state_->libraries.digest());
   out.put_bytes(state_->feeds.encoded());
   out.put(footprint());
@@ -416,7 +425,8 @@ std::vector<DatabaseCounts> StateMachine::databases() const {
   std::vector<DatabaseCounts> counts;
   for (std::uint32_t number = 0; const Keyspace& keyspace : std::as_const(state_->databases)) {
     if (keyspace.size() > 0) {
-      counts.push_back({number, keyspace.size(), keyspace.expiring(), keyspace.mean_expiry_ms()});
+      counts.push_back({number, keyspace.size(), keyspace.expiring(), keyspace.mean_expiry_ms(),
+                        keyspace.hashes_expiring()});
     }
     ++number;
   }
@@ -441,7 +451,8 @@ StateMachine::ScriptCounts StateMachine::scripts() const {
   return {.scripts = state_->scripts.size(),
           .libraries = state_->libraries.all().size(),
           .functions = state_->libraries.function_count(),
-          .bytes = state_->scripts.bytes() + state_->libraries.bytes()};
+          .bytes = state_->scripts.bytes() + state_->libraries.bytes(),
+          .library_bytes = state_->libraries.bytes()};
 }
 std::size_t StateMachine::session_count() const {
   return state_->sessions.size();

@@ -29,6 +29,7 @@ struct DatabaseCounts {
   std::size_t keys = 0;
   std::size_t expiring = 0;          // keys that have an expiry
   std::uint64_t mean_expiry_ms = 0;  // of these keys; zero: there are none
+  std::size_t hashes_expiring = 0;   // hashes with fields that have an expiry
 };
 
 // The replicated state: the keys, the sessions, the scripts, the progress of each source node, and
@@ -142,7 +143,8 @@ class StateMachine {
     std::size_t scripts = 0;
     std::size_t libraries = 0;
     std::size_t functions = 0;
-    std::size_t bytes = 0;  // length of all sources
+    std::size_t bytes = 0;          // length of all sources
+    std::size_t library_bytes = 0;  // the part of the libraries
   };
   ScriptCounts scripts() const;
   // The work that the last log entry took, and the work that a command would take now; see

@@ -56,9 +56,16 @@ std::string with_footer(std::string body, unsigned version) {
   return body;
 }
 
-std::string dump(const Entry& entry) {
+std::string dump(const Entry& entry, std::uint32_t rules) {
   if (entry.type() == Type::kString) return dump_string(entry.view());
   std::string body;
+  const auto* stream = find_in<collection::Stream>(entry.content());
+  if (stream != nullptr && has(rules, feature::kLongListpackEntries) &&
+      has_disputed_string(*stream)) {
+    // Redis 7.0 would misread the short form, and refuses this version. Valkey takes no higher one.
+    put_rdb_value(*stream, body, true);
+    return with_footer(std::move(body), kRdbVersion + 1);
+  }
   put_rdb_collection(entry.content(), body);
   const auto* hash = find_in<collection::Hash>(entry.content());
   const bool has_expiry = hash != nullptr && hash->expiring() > 0;

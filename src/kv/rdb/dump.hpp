@@ -17,7 +17,7 @@ inline constexpr unsigned kRdbVersion = 10;  // the version that Redis 7.0 write
 
 // The payload of DUMP and RESTORE: the value in Redis's RDB format, the version of that format, and
 // a CRC-64 of both.
-std::string dump(const Entry& entry);
+std::string dump(const Entry& entry, std::uint32_t rules = kRules);
 std::string dump_string(std::string_view value);
 // Adds a version and a checksum to a value in the RDB format.
 std::string with_footer(std::string body, unsigned version = kRdbVersion);

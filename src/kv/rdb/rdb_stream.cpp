@@ -229,10 +229,10 @@ std::uint64_t put_items(const RdbHead& head, const Stream& stream, std::string& 
   return count;
 }
 
-void put_rdb_value(const Stream& stream, std::string& out) {
+void put_rdb_value(const Stream& stream, std::string& out, bool has_short_lengths) {
   std::string items;
   out += static_cast<char>(kStream2);
-  put_rdb_length(put_items({}, stream, items), out);
+  put_rdb_length(put_items({.has_short_lengths = has_short_lengths}, stream, items), out);
   out += items;
   put_stream_rest(stream, stream.count(), stream.count() == 0 ? StreamId() : stream.at(0).id, out);
 }

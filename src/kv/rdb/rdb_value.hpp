@@ -106,7 +106,8 @@ EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version
 // Writes the type and the value of a collection. Uses the oldest types that can hold it, which all
 // versions of Redis and Valkey can read.
 void put_rdb_collection(const Content& content, std::string& out);
-void put_rdb_value(const collection::Stream& stream, std::string& out);
+void put_rdb_value(const collection::Stream& stream, std::string& out,
+                   bool has_short_lengths = false);
 
 // With these, a collection can be written in parts. rdb_head_of() chooses the type as above, and
 // counts the elements. put_rdb_items() returns the number of items. Under the type kHash, fields

@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "kv/commands/rows.hpp"
+#include "kv/request/command_table.hpp"
 #include "kv/request/request.hpp"
 #include "kv/store/feeds.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -37,8 +39,23 @@ std::expected<FeedSettings, Reply> parse_feed(std::uint32_t database, Args args)
   return in.result(std::move(feed));
 }
 
-std::optional<Reply> refuse_new_feed(const Execution& execution, std::string_view stream) {
-  if (execution.keyspace().find(stream) != nullptr) {
+// Whether the user may run GET for all keys that begin with the prefix.
+bool may_get_all(const User& user, std::string_view prefix) {
+  std::array<std::string_view, 4> words{"get", "", "", prefix};
+  Command get = *parse_call(std::span(words).first(2)).row;
+  get.keys = {};
+  get.flags |= flag::kReadsPrefix;
+  return !user.check(get, words);
+}
+
+std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSettings& feed) {
+  const bool is_checked = execution.user != nullptr && has(execution.rules, feature::kFeedRights);
+  if (is_checked && feed.value_bytes > 0 && !may_get_all(*execution.user, feed.prefix)) {
+    return Reply::error(
+        resp::ErrorCode::kNoPermission,
+        {"a feed with VALUES needs the right to run GET on all keys of its prefix"});
+  }
+  if (execution.keyspace().find(feed.stream) != nullptr) {
     return Reply::error("BUSYKEY this key exists, and is not the stream of a feed");
   }
   if (execution.feeds.size() == Feeds::kCountMax) {
@@ -56,7 +73,7 @@ Reply do_feed_create(Execution& execution, Args args) {
   if (!settings) return std::move(settings.error());
   Feed* feed = execution.feeds.find(execution.database, args[2]);
   if (feed == nullptr) {
-    if (auto refusal = refuse_new_feed(execution, args[2])) return std::move(*refusal);
+    if (auto refusal = refuse_new_feed(execution, *settings)) return std::move(*refusal);
     feed = &execution.feeds.add(std::move(*settings), execution.databases);
   } else if (static_cast<const FeedSettings&>(*feed) != *settings) {
     return Reply::error("BUSYKEY this feed exists with another prefix or other options");

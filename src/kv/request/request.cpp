@@ -248,7 +248,9 @@ Reply execute(const Command& command, const Reading& reading, Args args) {
     return (*handler)(reading, nullptr, args);
   }
   const Keyspace& keyspace = reading.databases[reading.database];
-  keyspace.note_use(command, args, !reading.context.is_replicated);
+  if (reading.context.counts_as_use(command.flags)) {
+    keyspace.note_use(command, args, !reading.context.is_replicated);
+  }
   return execute(command, keyspace, reading.rules, reading.context, args);
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <expected>
+#include <string>
+#include <string_view>
 
 #include "kv/acl/users.hpp"
 #include "kv/core/call.hpp"
@@ -9,7 +11,9 @@
 namespace holdfast::kv {
 
 // The error for a client whose user may not execute a command.
-Reply no_permission(const Denial& denial);
+Reply no_permission(const Denial& denial, std::string_view user);
+// The same error without its code.
+std::string refusal_text(const Denial& denial, std::string_view user);
 
 // Checks a request by the rights that its user has at the request's place in the log. The node that
 // got the request has checked it, too, but that node may have been behind.

@@ -5,8 +5,13 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/version.hpp"
+#include "kv/core/info_text.hpp"
 #include "kv/request/command_table.hpp"
+#include "kv/request/rights.hpp"
 #include "kv/request/script_replies.hpp"
+#include "kv/state/libraries.hpp"
+#include "kv/state/scripts.hpp"
 #include "kv/state/subscribers.hpp"
 
 namespace holdfast::kv {
@@ -22,7 +27,21 @@ constexpr Command pubsub_row(std::string_view name, int arity) {
 
 // When a client sends one of these, its node answers it without the log. A script gets the same
 // answer on every node.
-constexpr std::array<Command, 9> kOwnCommands{{
+constexpr std::array<Command, 12> kOwnCommands{{
+    {.name = "cluster|keyslot",
+     .arity = 3,
+     .feature = feature::kRedis74Identity,
+     .group = &group::kCluster},
+    {.name = "info",
+     .arity = -1,
+     .feature = feature::kRedis74Identity,
+     .group = &group::kServer,
+     .categories = categories({"dangerous"})},
+    {.name = "lastsave",
+     .arity = 1,
+     .flags = flag::kFast | flag::kAdmin,
+     .feature = feature::kRedis74Identity,
+     .group = &group::kServer},
     {.name = "echo", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
     {.name = "ping", .arity = -1, .flags = flag::kFast, .group = &group::kConnection},
     {.name = "select", .arity = 2, .flags = flag::kFast, .group = &group::kConnection},
@@ -78,7 +97,12 @@ std::uint64_t work_of_check(Args args) {
   return kByteWork * bytes;
 }
 
-Reply refusal_of(const Denial& denial) {
+Reply refusal_of(const Denial& denial, const User& user, const Reading& reading) {
+  if (has(reading.rules, feature::kCommonReplies)) {
+    const auto named =
+        std::ranges::find(reading.users.all(), &user, [](const auto& one) { return &one.second; });
+    return Reply::error("ERR ACL failure in script: " + refusal_text(denial, named->first));
+  }
   const std::string text = "ERR The user executing the script can't ";
   switch (denial.reason) {
     case Denial::Reason::kCommand:
@@ -90,6 +114,37 @@ Reply refusal_of(const Denial& denial) {
       break;
   }
   return Reply::error(text + "publish to the channel mentioned in the command");
+}
+
+// A script gets only the lines of INFO that are the same on all replicas. Whichever node has got
+// the script, it runs on the newest data and may write, as on a master.
+Reply replicated_info(const Reading& reading, std::uint64_t now_ms, Args args) {
+  InfoText text(args.subspan(1));
+  if (text.begin("Server")) {
+    text.add("redis_version", kRedisVersion);
+    text.add("server_name", "holdfast");
+    text.add("server_time_usec", now_ms * 1000);
+  }
+  if (text.begin("Memory")) {
+    text.add("number_of_cached_scripts", reading.scripts.size());
+    text.add("number_of_functions", reading.libraries.function_count());
+    text.add("number_of_libraries", reading.libraries.all().size());
+    text.add("maxmemory_policy", reading.databases.cache_settings().policy_of(reading.database));
+  }
+  if (text.begin("Persistence")) {
+    text.add("loading", "0");
+    text.add("aof_enabled", "1");
+  }
+  if (text.begin("Replication")) text.add("role", "master");
+  if (!text.begin("Keyspace")) return text.take();
+  for (std::uint32_t number = 0; number < reading.databases.count(); ++number) {
+    const Keyspace& keyspace = reading.databases[number];
+    if (keyspace.size() == 0) continue;
+    text.add_database(number, keyspace.size(), keyspace.expiring(),
+                      std::max(keyspace.mean_expiry_ms(), now_ms) - now_ms,
+                      keyspace.hashes_expiring());
+  }
+  return text.take();
 }
 
 Reply clock_reply(std::uint64_t ms) {
@@ -177,7 +232,8 @@ std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
   }
   if (rights_.user != nullptr) {
     if (auto refusal = take_work(work_of_check(args))) return refusal;
-    if (const auto denial = rights_.user->check(spec, args)) return refusal_of(*denial);
+    if (const auto denial = rights_.user->check(spec, args))
+      return refusal_of(*denial, *rights_.user, reading_);
   }
   if (spec.is_write() && !rights_.may_write) {
     return Reply::error("ERR Write commands are not allowed from read-only scripts.");
@@ -189,9 +245,17 @@ std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
 Reply ScriptCalls::answer(std::string_view own_command, Args args) {
   if (own_command == "select") return select(args[1]);
   if (own_command.starts_with("pubsub|")) return pubsub(args);
-  if (own_command == "time") {
-    return clock_reply(
-        std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms()));
+  if (own_command == "cluster|keyslot") return Reply::integer(key_slot(args[2]));
+  const std::uint64_t now_ms =
+      std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms());
+  if (own_command == "time") return clock_reply(now_ms);
+  if (own_command == "lastsave") return size_reply(now_ms / 1000);
+  if (own_command == "info") {
+    constexpr std::uint64_t kPartWork = 2000;  // for an argument, or for a database
+    const auto in_use =
+        static_cast<std::size_t>(std::ranges::count_if(reading_.databases, &Keyspace::size));
+    auto refusal = take_work(kPartWork * (args.size() + in_use));
+    return refusal ? std::move(*refusal) : replicated_info(reading_, now_ms, args);
   }
   return args.size() == 2 ? Reply::bulk_of(args[1]) : Reply::status("PONG");
 }

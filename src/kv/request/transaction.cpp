@@ -63,10 +63,12 @@ Reply do_local_reply(const Keyspace&, Args args) {
   return std::move(*reply);
 }
 
-Reply do_versions(const Keyspace& keyspace, Args args) {
+Reply do_versions(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   Reply::Array versions;
   for (const auto key : args.subspan(1)) {
-    versions.push_back(Reply::integer(static_cast<std::int64_t>(keyspace.version_of(key))));
+    const bool is_exact = has(rules, feature::kWatchOfMissingKeys);
+    versions.push_back(
+        size_reply(is_exact ? keyspace.exact_version_of(key) : keyspace.version_of(key)));
   }
   return Reply::array(std::move(versions));
 }
@@ -121,7 +123,12 @@ std::optional<Transaction> parse_transaction(Args args) {
 
 bool has_changed_watch(const Transaction& transaction, const Execution& execution) {
   return std::ranges::any_of(transaction.watches, [&](const Transaction::Watch& watch) {
-    return execution.databases[watch.database].version_of(watch.key) != watch.version;
+    const Keyspace& keyspace = execution.databases[watch.database];
+    if (!has(execution.rules, feature::kWatchOfMissingKeys))
+      return keyspace.version_of(watch.key) != watch.version;
+    std::uint64_t work = 0;
+    if (keyspace.may_have_changed(watch.key, watch.version, work)) return true;
+    return execution.budget != nullptr && !execution.budget->spend(work);
   });
 }
 

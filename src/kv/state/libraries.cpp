@@ -84,6 +84,10 @@ std::uint64_t Libraries::digest() const {
 
 bool Libraries::restore(std::string_view source) {
   auto code = script::Library::load_again(source, rules_);
+  // A library that insists on the version of Redis under which it was loaded must not get lost.
+  if (!code && rules_ == script::Rules::kRedis74) {
+    code = script::Library::load_again(source, script::Rules::kRealCost);
+  }
   return code && add({std::make_shared<const Library>(std::string(source), std::move(*code))},
                      Policy::kAppend);
 }

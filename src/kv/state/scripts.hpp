@@ -15,6 +15,7 @@
 namespace holdfast::kv {
 
 constexpr script::Rules script_rules(std::uint32_t rules) {
+  if (has(rules, feature::kRedis74Identity)) return script::Rules::kRedis74;
   if (has(rules, feature::kRealScriptCost)) return script::Rules::kRealCost;
   return has(rules, feature::kScripts) ? script::Rules::kInnerWork : script::Rules::kInstructions;
 }

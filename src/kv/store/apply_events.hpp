@@ -21,6 +21,8 @@ struct Message {
 class ApplyEvents {
  public:
   virtual ~ApplyEvents() = default;
+  // The requests of a batch from this node follow, or the rest of them after a pause.
+  virtual void batch_begins(NodeId /*source*/) {}
   // A request is about to be executed. Its result is reported next.
   virtual void executing() {}
   virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;

@@ -129,6 +129,14 @@ const CacheIndex::Members* CacheIndex::members_of(const Cache& cache) const {
   return part == parts_.end() ? nullptr : &part->members;
 }
 
+std::optional<std::uint32_t> CacheIndex::frequency_of(const Entry& entry) const {
+  const Part* part = part_of(entry.key());
+  if (part == nullptr) return std::nullopt;
+  const auto [begin, end] = part->members.equal_range({member_hash(entry.key())});
+  const auto at = std::find_if(begin, end, [&](const Member& one) { return one.entry == &entry; });
+  return at == end ? std::nullopt : std::optional(part->cache->clock.frequency(at->usage));
+}
+
 void CacheIndex::add_used(const Entry& entry, Usage usage) {
   Part* part = part_of(entry);
   if (part == nullptr) return;

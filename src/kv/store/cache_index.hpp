@@ -3,6 +3,7 @@
 #include <absl/container/btree_set.h>
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -92,6 +93,8 @@ class CacheIndex {
   bool has_same_caches(const CacheIndex& other) const;
   const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
   const Members* members_of(const Cache& cache) const;
+  // See UsageClock::frequency(). Returns nullopt if the index does not have the key.
+  std::optional<std::uint32_t> frequency_of(const Entry& entry) const;
 
   // Adds a new key, or a changed one with what remove() has returned. This counts as a use.
   void add(const Entry& entry, Usage usage = {}) {

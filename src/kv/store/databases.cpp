@@ -138,4 +138,13 @@ std::uint64_t Databases::digest() {
   return sum;
 }
 
+std::uint64_t Databases::digest_of_removed_keys() const {
+  std::uint64_t sum = 0;
+  for (std::uint32_t number = 0; number < count(); ++number) {
+    const Revisions& revisions = keyspaces_[number].revisions();
+    if (revisions.last != 0) sum += checksum({}, revisions.removed_keys.digest() + number);
+  }
+  return sum;
+}
+
 }  // namespace holdfast::kv

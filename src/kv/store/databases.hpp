@@ -61,6 +61,7 @@ class Databases {
   std::uint64_t revision() const { return sum_of(&Keyspace::revision); }  // grows with each change
   std::optional<std::uint64_t> next_expiry_ms() const;
   std::uint64_t digest();
+  std::uint64_t digest_of_removed_keys() const;  // see RemovedKeys
   std::size_t bytes() const { return sum_of(&Keyspace::bytes); }
   // See Keyspace::weight(). Older rules used bytes() instead. The growth is never negative.
   std::uint64_t weight(std::uint32_t rules) const;

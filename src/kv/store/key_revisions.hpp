@@ -6,6 +6,7 @@
 
 #include "base/checksum.hpp"
 #include "kv/core/command.hpp"
+#include "kv/store/removed_keys.hpp"
 
 namespace holdfast::kv {
 
@@ -15,6 +16,7 @@ struct Revisions {
   std::uint64_t all_changed = 0;  // of the last change of all keys; zero if there was none
   // This has the revision of each slot's last removal. It is empty if no key was ever removed.
   std::vector<std::uint64_t> removals = {};
+  RemovedKeys removed_keys = {};  // is replicated only with feature::kWatchOfMissingKeys
 };
 
 // Numbers the changes of one keyspace, and remembers those that leave no entry behind.
@@ -32,6 +34,7 @@ class KeyRevisions {
     revisions_.last = last;
     revisions_.all_changed = all_changed;
   }
+  RemovedKeys& removed_keys() { return revisions_.removed_keys; }
   // Zero if no key of the slot was ever removed.
   std::uint64_t last_removal(std::uint16_t slot) const {
     return revisions_.removals.empty() ? 0 : revisions_.removals[slot];

@@ -226,6 +226,7 @@ void Keyspace::erase_at(const Location& location) {
   note_removal(location.slot,
                is_due ? std::max(revisions_.last_removal(location.slot), entry.revision())
                       : revisions_.next());
+  revisions_.removed_keys().add(RemovedKeys::key_of(entry.key(), entry.revision()));
   report_change(entry.key(), KeyChange::kRemoved);
   if (is_due) {
     ++expired_;
@@ -246,12 +247,27 @@ void Keyspace::detach(const Location& location) {
   if (ends_part && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
 }
 
+// Many keys are not named one by one, so that the time does not depend on their number.
+void Keyspace::note_removal_of_all() {
+  const bool names_keys = size() <= RemovedKeys::kKept;
+  if (!names_keys) revisions_.removed_keys().add_unnamed(revision());
+  std::vector<RemovedKeys::Key> named;
+  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+    if (keys_.slot(slot).empty()) continue;
+    note_removal(slot, revisions_.next());
+    if (!names_keys) continue;
+    keys_.slot(slot).for_each([&](const Entry& entry) {
+      named.push_back(RemovedKeys::key_of(entry.key(), entry.revision()));
+    });
+  }
+  std::ranges::sort(named, {}, &RemovedKeys::Key::revision);  // the order of tables may differ
+  for (const RemovedKeys::Key& key : named) revisions_.removed_keys().add(key);
+}
+
 void Keyspace::clear() {
   if (size() == 0) return;
   report_change(std::nullopt);
-  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-    if (!keys_.slot(slot).empty()) note_removal(slot, revisions_.next());
-  }
+  note_removal_of_all();
   empty_cache_index();
   auto cleared = std::make_unique<KeyTables>(std::exchange(keys_, {}));
   if (!journal_.is_open()) return drop_keys(std::move(cleared));
@@ -272,6 +288,7 @@ void Keyspace::drop_keys(std::unique_ptr<KeyTables> cleared) {
 
 void Keyspace::commit_step() {
   journal_.commit(garbage_);
+  revisions_.removed_keys().commit_step();
   if (cleared_ != nullptr) drop_keys(std::move(cleared_));
 }
 
@@ -300,6 +317,7 @@ void Keyspace::undo_step() {
       revisions_.set_last_removal(slot, revision);
     }
   }
+  revisions_.removed_keys().undo_step();
   revisions_.set(saved.counters.revision, saved.counters.all_changed);
   expired_ = saved.counters.expired;
 }
@@ -443,7 +461,31 @@ std::uint64_t Keyspace::version_of(std::string_view key) const {
                                                  : revision_of(*entry) * 2;
 }
 
+std::uint64_t Keyspace::exact_version_of(std::string_view key) const {
+  return find(key) == nullptr ? revision() * 2 + 1 : version_of(key);
+}
+
+// If a missing key was created since, it got a revision above `watched_at`.
+bool Keyspace::may_have_changed(std::string_view key, std::uint64_t version,
+                                std::uint64_t& work) const {
+  const std::uint64_t present = version_of(key);
+  if (version % 2 == 0 || present % 2 == 0) return present != version;
+  const std::uint64_t watched_at = version / 2;
+  if (watched_at > revision()) return true;  // the version is from before a restore
+  if (present <= version) return false;      // nothing was removed from the slot
+  const Entry* expired = keys_.find(key_slot(key), key);
+  if (expired != nullptr && expired->revision() > watched_at) return true;
+  work += revisions().removed_keys.size();
+  return revisions().all_changed > watched_at || revisions().removed_keys.may_have(key, watched_at);
+}
+
+void Keyspace::forget_removed_keys() {
+  revisions_.removed_keys() = {};
+  revisions_.removed_keys().add_unnamed(revision());
+}
+
 void Keyspace::restore_revisions(const Revisions& revisions) {
+  revisions_.removed_keys() = revisions.removed_keys;
   revisions_.set(revisions.last, revisions.all_changed);
   for (std::size_t slot = 0; slot < revisions.removals.size(); ++slot) {
     revisions_.set_last_removal(static_cast<std::uint16_t>(slot), revisions.removals[slot]);

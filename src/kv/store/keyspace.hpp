@@ -94,7 +94,10 @@ class Keyspace {
 
   // undo_step() takes back all changes since begin_step(), and reports nothing; see Journal.
   // REQUIRES: during a step, advance(), digest() and the functions for snapshots are not called.
-  void begin_step() { journal_.open({revision(), revisions().all_changed, expired_}); }
+  void begin_step() {
+    journal_.open({revision(), revisions().all_changed, expired_});
+    revisions_.removed_keys().begin_step();
+  }
   void commit_step();
   // An undo has two phases. The first one must be done for all keyspaces before the second one,
   // which changes long strings that entries of other keyspaces may share.
@@ -177,6 +180,7 @@ class Keyspace {
   // unspecified.
   const Entry* nth_of_slot(std::uint16_t slot, std::size_t nth) const;
   std::size_t expiring() const { return keys_.deadlines().size(); }  // keys that have an expiry
+  std::size_t hashes_expiring() const { return keys_.field_deadlines().size(); }
   std::uint64_t mean_expiry_ms() const { return keys_.deadlines().mean_ms(); }
   std::uint64_t expired() const { return expired_; }  // keys removed because they had expired
 
@@ -196,6 +200,15 @@ class Keyspace {
   // never takes an earlier value again. The version of a missing key may also change when another
   // key of its slot is deleted.
   std::uint64_t version_of(std::string_view key) const;
+  // With feature::kWatchOfMissingKeys, WATCH takes this version instead. For a missing key, it
+  // tells the present revision.
+  std::uint64_t exact_version_of(std::string_view key) const;
+  // Whether a key may have changed since it had a version of either kind. If it has been missing
+  // all the time, this is true only after change_all() or beyond the limits of RemovedKeys. Adds to
+  // `work`.
+  bool may_have_changed(std::string_view key, std::uint64_t version, std::uint64_t& work) const;
+  // Gives all replicas the same RemovedKeys, whichever snapshots they have started from.
+  void forget_removed_keys();
 
   // A digest of everything that influences replies, whatever the layout of the tables. Reads only
   // the slots that have changed since the last call.
@@ -245,6 +258,7 @@ class Keyspace {
     if (notifier_ != nullptr) notifier_->changed(database_, key, change);
   }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
+  void note_removal_of_all();
   void note_cached_use(const Command& command, Args args, bool is_own) const;
   void empty_cache_index();
 

@@ -47,9 +47,10 @@ class LiveHash {
   std::uint64_t scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const {
     if (hash_ == nullptr) return 0;
     return hash_->scan(position, count, [&](const Field& field) {
-      if (is_live(field)) visit(field);
+      return !is_live(field) || collection::continues(visit, field);
     });
   }
+  bool has_few() const { return hash_ == nullptr || hash_->has_few(); }
 
   // Finds fields by numbers from 0 to count() - 1, in the order of visit().
   class Numbered {

@@ -133,6 +133,8 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put(header.renumbered_cluster);
   out.put(header.revision_floor);
   out.put_bytes(header.declarations);
+  if (!has(header.rules, feature::kWatchOfMissingKeys)) return;
+  for (const Revisions& revisions : header.databases) revisions.removed_keys.encode(out);
 }
 
 StateHeader get_header(Reader& in) {
@@ -179,6 +181,10 @@ StateHeader get_header(Reader& in) {
   header.renumbered_cluster = in.u64();
   header.revision_floor = in.u64();
   header.declarations = in.bytes();
+  if (!has(header.rules, feature::kWatchOfMissingKeys)) return header;
+  for (Revisions& revisions : header.databases) {
+    revisions.removed_keys = RemovedKeys::decode(revisions.last, in);
+  }
   return header;
 }
 

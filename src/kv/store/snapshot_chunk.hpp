@@ -61,6 +61,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 u32 number of members, u64 for each, and for each node that has declared:
 //                 u64 node, u32 number of lines, and for each: bytes name, bytes value,
 //                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)
+//               for each database (see RemovedKeys): u64 highest revision of the removed keys that
+//               are not named, u32 number of the others, and for each: u64 hash, u64 revision
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:

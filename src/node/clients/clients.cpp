@@ -258,6 +258,7 @@ void Clients::limit_memory() {
                                      : ". It kept sending requests behind one that waits";
     }
     services_.audit.report_closed_client(largest->connection_.address(), reason);
+    ++services_.shared.statistics.counts.evicted_clients;
     largest->abort();
   }
 }
@@ -358,11 +359,13 @@ void Clients::close_all() {
   }
 }
 
-void Clients::publish(Instant now, const replica::Notice::Published& message) {
+void Clients::publish(Instant now, const replica::Notice::Published& message,
+                      const std::string* local_host) {
   using Kind = frontend::Subscriptions::Kind;
   const std::string& channel = message.channel;
   const Kind kind = message.is_sharded ? Kind::kShardChannel : Kind::kChannel;
   const auto deliver = [&](Client& client, const std::string* pattern) {
+    if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
     if (pattern == nullptr) {
       const std::string_view name = message.is_sharded ? "smessage" : "message";
       client.connection_.push(now, std::array<std::string_view, 3>{name, channel, message.text});
@@ -496,6 +499,12 @@ std::size_t Clients::close_subscribers() {
 void Clients::notify_monitors(const std::string& line) {
   for (const auto& client : clients_ | std::views::values) {
     if (client->is_open_ && client->connection_.send_monitor_line(line)) client->touch();
+  }
+}
+
+void Clients::for_each(const Visit& visit) const {
+  for (const auto& client : clients_ | std::views::values) {
+    if (client->is_open_) visit(client->connection_.state(), client->connection_.load());
   }
 }
 

@@ -110,7 +110,9 @@ class Clients final : public frontend::ConnectedClients {
   void close_all();
 
   // Sends a message of a channel to those that have subscribed to it.
-  void publish(Instant now, const replica::Notice::Published& message);
+  // With `local_host`, only clients that have connected to that host get it.
+  void publish(Instant now, const replica::Notice::Published& message,
+               const std::string* local_host = nullptr);
   // Tells the clients that may have these keys in their caches that they have changed.
   using Changes = std::span<const replica::Notice::Changed>;
   void invalidate(Instant now, Changes changes);
@@ -128,6 +130,7 @@ class Clients final : public frontend::ConnectedClients {
   }
 
   bool has_client(std::uint64_t id) const override { return find_open(id) != nullptr; }
+  void for_each(const Visit& visit) const override;
   void notify_monitors(const std::string& line) override;
   std::string list(Instant now, const frontend::ClientFilter& filter,
                    std::uint64_t id_offset) const override;

@@ -17,10 +17,12 @@ std::size_t transaction_bytes_max(const Options& options) {
                   std::min(options.replica.pending_bytes_max, kEntryBytesMax));
 }
 
-replica::Config make_config(const Options& options, std::uint64_t seed) {
+replica::Config make_config(const Options& options, std::uint64_t seed,
+                            const Environment& machine) {
   replica::Config config = options.replica;
   config.raft.id = options.id;
   config.raft.seed = seed;
+  config.stopwatch = [&machine] { return machine.now(); };
   // A nearby majority commits several entries in this time, and clients hardly notice such a delay.
   config.raft.spare_interval = std::chrono::milliseconds(3);
   // The operator expects other members; see Peers::has_forgotten_sender().
@@ -75,8 +77,8 @@ Context::Context(const Options& settings, Start& start, Environment& machine)
       environment(machine),
       started(environment.now()),
       peers(make_self(options, start)),
-      replica(make_config(options, Prng(start.seed).next()), std::move(start.restored), start.seed,
-              started, std::move(start.initial)) {}
+      replica(make_config(options, Prng(start.seed).next(), machine), std::move(start.restored),
+              start.seed, started, std::move(start.initial)) {}
 
 bool Context::is_up(NodeId node) const {
   if (node == options.id) return true;
@@ -116,14 +118,30 @@ void Context::send_later(std::vector<replica::Outgoing> messages) {
   has_work = true;
 }
 
+std::optional<Address> Context::reachable(NodeId node, std::optional<Address> address) const {
+  if (!address || !address->is_wildcard()) return address;
+  const std::vector<raft::Member>& members = raft().membership().members;
+  const auto host_of = [](const std::string& text) {
+    return Address::parse(text).value_or(Address()).host;
+  };
+  std::set<std::string> hosts;
+  for (const raft::Member& member : members) hosts.insert(host_of(member.address));
+  const auto member = std::ranges::find(members, node, &raft::Member::id);
+  if (member != members.end() && hosts.size() == 1) return address;
+  if (member != members.end()) address->host = host_of(member->address);
+  const wire::Hello* hello = peers.hello_of(node);
+  if (address->is_wildcard() && hello != nullptr) address->host = host_of(hello->peer_address);
+  return address->is_wildcard() && node != options.id ? std::nullopt : address;
+}
+
 std::optional<Address> Context::address_to_move_to() const {
   const NodeId leader = raft().leader();
   if (leader != options.id) {
-    if (auto address = peers.client_address(leader)) return address;
+    if (auto address = client_address(leader)) return address;
   }
   for (const raft::Member& member : raft().membership().members) {
     if (member.id == options.id || !is_up(member.id)) continue;
-    if (auto address = peers.client_address(member.id)) return address;
+    if (auto address = client_address(member.id)) return address;
   }
   return std::nullopt;
 }

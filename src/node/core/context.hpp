@@ -40,6 +40,13 @@ struct Context {
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
   const raft::Core& raft() const { return replica.core(); }
   std::uint32_t rules() const { return replica.machine().rules(); }
+  // A node that listens on all interfaces and advertises no address tells a host to which nobody
+  // can connect. This replaces it by the host at which peers reach that node, unless all members
+  // are on one machine. Returns nullopt if no host is known.
+  std::optional<Address> reachable(NodeId node, std::optional<Address> address) const;
+  std::optional<Address> client_address(NodeId node) const {
+    return reachable(node, peers.client_address(node));
+  }
   // The client address of the leader if that is another node, otherwise of any connected member.
   std::optional<Address> address_to_move_to() const;
   // Whether the node is connected, and has not been silent for long. True for this node itself.

@@ -86,6 +86,7 @@ std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries) {
     object["id"] = entry.id;
     object["unix_seconds"] = entry.unix_seconds;
     object["total_us"] = entry.spent.total.count();
+    object["execution_us"] = entry.spent.execution.count();
     object["waiting_us"] = entry.spent.waiting.count();
     object["disk_us"] = entry.spent.disk.count();
     object["quorum_us"] = entry.spent.quorum.count();

@@ -15,13 +15,11 @@ using testing::HasSubstr;
 using testing::StartsWith;
 using Words = std::vector<std::string>;
 
-constexpr const char* kNoKey =
-    "-NOPERM this user has no permissions to access one of the keys used as arguments\r\n";
-constexpr const char* kNoChannel =
-    "-NOPERM this user has no permissions to access one of the channels used as arguments\r\n";
+constexpr const char* kNoKey = "-NOPERM No permissions to access a key\r\n";
+constexpr const char* kNoChannel = "-NOPERM No permissions to access a channel\r\n";
 
-std::string no_command(const std::string& name) {
-  return "-NOPERM this user has no permissions to run the '" + name + "' command\r\n";
+std::string no_command(const std::string& name, const std::string& user = "ann") {
+  return "-NOPERM User " + user + " has no permissions to run the '" + name + "' command\r\n";
 }
 
 // What the replica reports with the reply to this command.
@@ -358,7 +356,7 @@ TEST_F(Acl, Log_CountsWhatWasRefused) {
   EXPECT_EQ(entries[2].user, "ann");
   EXPECT_EQ(entries[2].count, 2u);
   send("RESET");
-  EXPECT_THAT(send("ACL LOG 1"), StartsWith("*1\r\n*14\r\n$5\r\ncount\r\n:1\r\n$6\r\nreason\r\n"));
+  EXPECT_THAT(send("ACL LOG 1"), StartsWith("*1\r\n*20\r\n$5\r\ncount\r\n:1\r\n$6\r\nreason\r\n"));
   EXPECT_EQ(send("ACL LOG RESET"), "+OK\r\n");
   EXPECT_EQ(send("ACL LOG"), "*0\r\n");
 }
@@ -367,11 +365,11 @@ TEST_F(Acl, DryRun_TellsWhatTheUserLacks) {
   set_user("ann", {"+@all", "-set", "~a", "&c"});
   EXPECT_EQ(send("ACL DRYRUN ann GET a"), "+OK\r\n");
   EXPECT_THAT(send("ACL DRYRUN ann SET a 1"),
-              HasSubstr("This user has no permissions to run the 'set' command"));
+              HasSubstr("User ann has no permissions to run the 'set' command"));
   EXPECT_THAT(send("ACL DRYRUN ann GET b"),
-              HasSubstr("This user has no permissions to access the 'b' key"));
+              HasSubstr("User ann has no permissions to access the 'b' key"));
   EXPECT_THAT(send("ACL DRYRUN ann SUBSCRIBE d"),
-              HasSubstr("This user has no permissions to access the 'd' channel"));
+              HasSubstr("User ann has no permissions to access the 'd' channel"));
   EXPECT_EQ(send("ACL DRYRUN bob GET a"), "-ERR User 'bob' not found\r\n");
   EXPECT_EQ(send("ACL DRYRUN ann NOSUCH a"), "-ERR Command 'NOSUCH' not found\r\n");
   EXPECT_THAT(send("ACL DRYRUN ann GET"), StartsWith("-ERR wrong number of arguments"));
@@ -410,9 +408,9 @@ TEST_F(Acl, ConsumerThatIsNamedLikeTheKeyword_HidesNoKey) {
 TEST_F(Acl, OnceWithExec_NeedsTheRightsToBoth) {
   set_user("default", {"-once"});
   send("MULTI");
-  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("once"));
+  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("once", "default"));
   set_user("default", {"+once", "-exec"});
-  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("exec"));
+  EXPECT_EQ(send("ONCE 1 1 EXEC"), no_command("exec", "default"));
   set_user("default", {"+exec", "-flushall"});
   EXPECT_THAT(send("ONCE 1 1 EXEC"), StartsWith("-EXECABORT"));
 }

@@ -220,7 +220,7 @@ TEST(Info, HasTheFieldsThatClientsNeed) {
   Client client;
   const std::string info = client.call({"INFO"});
   for (const char* line :
-       {"redis_version:7.2", "redis_mode:cluster", "loading:0", "role:master", "cluster_enabled:1",
+       {"redis_version:7.4", "redis_mode:cluster", "loading:0", "role:master", "cluster_enabled:1",
         "used_memory:1", "tcp_port:7001", "raft_term:4", "blocked_clients:0",
         "total_blocking_keys:0", "rdb_last_bgsave_status:ok"}) {
     EXPECT_THAT(info, HasSubstr("\n" + std::string(line))) << line;

@@ -251,23 +251,39 @@ TEST_F(ScriptsWithoutUndo, MemoryIsFull_ScriptsCanStillDelete) {
   EXPECT_EQ(when_full("#!lua flags=allow-oom\n" + set), kOk);
 }
 
+TEST(ScriptsOfOlderRules, VersionAndInfo_ChangeWithTheRulesAndLibrariesStay) {
+  Machine machine;
+  machine.raise_rules(feature::kRedis74Identity.since - 1);
+  const Words version{"EVAL", "return redis.REDIS_VERSION", "0"};
+  const Words info{"EVAL", "return #redis.call('info') > 0", "0"};
+  EXPECT_EQ(machine.run(version), b("7.2.4"));
+  EXPECT_THAT(error_of(machine.run(info)), StartsWith("ERR Unknown Redis command"));
+  machine.run({"FUNCTION", "LOAD",
+               "#!lua name=strict\nif redis.REDIS_VERSION ~= '7.2.4' then fail() end "
+               "redis.register_function('one', function() return 1 end)"});
+  machine.raise_rules();
+  EXPECT_EQ(machine.run(version), b("7.4.0"));
+  EXPECT_EQ(machine.run(info), n(1));
+  EXPECT_EQ(machine.run({"FCALL", "one", "0"}), n(1));
+}
+
 // A node writes scripts to the log in this form if their user does not have all rights.
 TEST_F(ScriptsTest, UserWithoutAllRights_EachCommandIsChecked) {
   const auto as_ann = [&](const std::string& source) {
     return machine.run({"|user", "ann", "EVAL", source, "0"});
   };
-  const std::string refused = "ERR The user executing the script can't ";
-  const std::string no_command = refused + "run this command or subcommand";
+  const std::string refused = "ERR ACL failure in script: ";
+  const std::string no_command = refused + "User ann has no permissions to run the ";
   machine.run({"|set-user", "ann", "nopass", "+get", "+set", "+eval", "+publish", "~a*", "&news"});
   EXPECT_EQ(as_ann("return redis.call('set', 'a1', 'v')"), kOk);
   EXPECT_EQ(machine.read({"|user", "ann", "EVAL_RO", "return redis.call('get', 'a1')", "0"}),
             b("v"));
-  EXPECT_EQ(error_of(as_ann("return redis.pcall('del', 'a1')")), no_command);
-  EXPECT_EQ(error_of(as_ann("return redis.pcall('ping')")), no_command);
+  EXPECT_EQ(error_of(as_ann("return redis.pcall('del', 'a1')")), no_command + "'del' command");
+  EXPECT_EQ(error_of(as_ann("return redis.pcall('ping')")), no_command + "'ping' command");
   EXPECT_EQ(error_of(as_ann("return redis.pcall('get', 'b')")),
-            refused + "access at least one of the keys mentioned in the command arguments");
+            refused + "No permissions to access a key");
   EXPECT_EQ(error_of(as_ann("return redis.pcall('publish', 'other', 'x')")),
-            refused + "publish to the channel mentioned in the command");
+            refused + "No permissions to access a channel");
   const auto may = [&](const std::string& command) {
     return as_ann("return redis.acl_check_cmd(" + command + ")") == n(1);
   };

@@ -31,6 +31,9 @@ struct Source {
   const Set* plain = nullptr;
   double weight = 1;
   bool ignores_scores = false;  // with AGGREGATE COUNT, all scores count as 1
+  // score() returns NaN for infinity times zero. As in Redis, that makes the sum of an intersection
+  // zero, and its minimum and maximum ignore it.
+  bool keeps_nan = false;
 
   std::uint64_t count() const {
     return scored != nullptr ? scored->count() : plain != nullptr ? plain->count() : 0;
@@ -39,7 +42,7 @@ struct Source {
     const auto found = scored != nullptr                             ? scored->score(member)
                        : plain != nullptr && plain->contains(member) ? std::optional(1.0)
                                                                      : std::nullopt;
-    return found ? std::optional(weighted(*found)) : std::nullopt;
+    return found ? std::optional(weighted(*found, keeps_nan)) : std::nullopt;
   }
   // Calls visit(member, score) until it returns false.
   template <class Visit>
@@ -54,9 +57,9 @@ struct Source {
   }
 
  private:
-  double weighted(double score) const {
+  double weighted(double score, bool may_be_nan = false) const {
     const double product = ignores_scores ? weight : weight * score;
-    return std::isnan(product) ? 0 : product;  // infinity times zero
+    return std::isnan(product) && !may_be_nan ? 0 : product;  // infinity times zero
   }
 };
 
@@ -95,7 +98,8 @@ struct Accepted {
   bool weights = false;  // and AGGREGATE
   bool with_scores = false;
   bool limit = false;
-  bool counts = false;  // AGGREGATE COUNT, of Redis 8.8
+  bool counts = false;     // AGGREGATE COUNT, of Redis 8.8
+  bool keeps_nan = false;  // see Source
 };
 
 std::optional<Reply> parse_combine_options(Args words, const Accepted& accepted, Combination& out) {
@@ -139,6 +143,7 @@ std::expected<Combination, Reply> parse_combination(const Keyspace& keyspace, Ar
     const auto source = find_source(keyspace, key);
     if (!source) return std::unexpected(source.error());
     combination.sources.push_back(*source);
+    combination.sources.back().keeps_nan = accepted.keeps_nan;
   }
   if (auto error = parse_combine_options(words.subspan(1 + keys), accepted, combination)) {
     return std::unexpected(std::move(*error));
@@ -220,9 +225,11 @@ std::vector<Scored> combine(Combination combination, Combine how) {
 }
 
 Reply combine(const Keyspace& keyspace, std::uint32_t rules, Args args, Combine how) {
-  const Accepted accepted{.weights = how != Combine::kDifference,
-                          .with_scores = true,
-                          .counts = has(rules, feature::kRedis8Options)};
+  const Accepted accepted{
+      .weights = how != Combine::kDifference,
+      .with_scores = true,
+      .counts = has(rules, feature::kRedis8Options),
+      .keeps_nan = how == Combine::kIntersection && has(rules, feature::kCommonReplies)};
   auto combination = parse_combination(keyspace, args.subspan(1), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   const bool with_scores = combination->with_scores;
@@ -257,8 +264,10 @@ SortedSet combined(Combination combination, Combine how) {
 
 Reply combine_and_store(Execution& execution, Args args, Combine how, std::string_view event) {
   Keyspace& keyspace = execution.keyspace();
-  const Accepted accepted{.weights = how != Combine::kDifference,
-                          .counts = has(execution.rules, feature::kRedis8Options)};
+  const Accepted accepted{
+      .weights = how != Combine::kDifference,
+      .counts = has(execution.rules, feature::kRedis8Options),
+      .keeps_nan = how == Combine::kIntersection && has(execution.rules, feature::kCommonReplies)};
   auto combination = parse_combination(keyspace, args.subspan(2), accepted, args[0]);
   if (!combination) return std::move(combination.error());
   SortedSet result = combined(std::move(*combination), how);

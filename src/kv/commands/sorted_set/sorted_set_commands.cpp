@@ -8,7 +8,7 @@
 #include "kv/commands/pop_options.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/commands/scan_options.hpp"
+#include "kv/commands/scan_page.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -109,14 +109,12 @@ Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (*set == nullptr) return scan_reply(0, Reply::array({}));
   const auto options = parse_scan_options(args.subspan(3), ScanOf::kScoredMembers);
   if (!options) return options.error();
-  ReplyItems items;
-  const std::uint64_t next =
-      (*set)->scan(*cursor, options->count, [&](const SortedSet::Member& member) {
-        if (!options->match(member.name)) return;
-        items.add(member.name);
-        if (!options->no_values) items.add(score_text(member.score, rules).view());
-      });
-  return scan_reply(next, items.take(Reply::array));
+  const auto scan = [&](std::uint64_t at, std::uint64_t count, ScannedCollection::Visit visit) {
+    return (*set)->scan(at, count, [&](const SortedSet::Member& member) {
+      return visit(member.name, score_text(member.score, rules).view());
+    });
+  };
+  return scan_page({(*set)->count() <= SortedSet::kFewMax, scan}, *cursor, *options, rules);
 }
 
 struct AddOptions {

@@ -4,15 +4,13 @@
 
 const kRowsMax = 10;
 const kWordsMax = 12;
-const kPhases = {waiting_us: "queued", disk_us: "disk", quorum_us: "majority", applying_us: "executing"};
 
 function slowRow(entry) {
-  const phase = Object.keys(kPhases).reduce((a, b) => entry[a] >= entry[b] ? a : b);
   const words = entry.command.slice(0, kWordsMax).flatMap((word) => [element("code", "", word || "\"\""), " "]);
   return element("tr", "",
       element("td", "muted", new Date(entry.unix_seconds * 1000).toLocaleTimeString()),
-      element("td", "number", time(entry.total_us)),
-      element("td", "muted", kPhases[phase]),
+      element("td", "number", time(entry.execution_us)),
+      element("td", "number muted", time(Math.max(entry.total_us - entry.execution_us, 0))),
       element("td", "command", ...words, entry.command.length > kWordsMax ? "…" : ""),
       element("td", "client", entry.client_name, " ", element("span", "muted", entry.client_address)));
 }

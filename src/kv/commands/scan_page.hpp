@@ -1,0 +1,33 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "kv/commands/scan_options.hpp"
+
+namespace holdfast::kv {
+
+// A page of a scan ends when it has this many bytes, whatever COUNT says.
+inline constexpr std::size_t kScanPageBytes = 4 << 20;
+
+// A hash, set or sorted set as a scan sees it.
+struct ScannedCollection {
+  // Gets a field and its value, or a member and its score. Returns false if the page is full.
+  using Visit =
+      absl::FunctionRef<bool(std::string_view name, std::optional<std::string_view> value)>;
+
+  // The elements are not in the order of their hash positions, so `scan` visits all of them.
+  bool has_few;
+  // See collection::Dictionary::scan().
+  absl::FunctionRef<std::uint64_t(std::uint64_t position, std::uint64_t count, Visit visit)> scan;
+};
+
+// Returns the reply to HSCAN, SSCAN or ZSCAN.
+Reply scan_page(const ScannedCollection& collection, std::uint64_t cursor,
+                const ScanOptions& options, std::uint32_t rules);
+
+}  // namespace holdfast::kv

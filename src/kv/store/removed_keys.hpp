@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "base/codec.hpp"
+
+namespace holdfast::kv {
+
+// The keys that were removed last from one keyspace. With it, a transaction learns that a missing
+// key which it watches was not created and removed again in the meantime.
+//
+// It has at least the last kKept keys, and fewer than twice as many outside a step. About older
+// ones it knows only the highest revision that one of them had.
+class RemovedKeys {
+ public:
+  static constexpr std::size_t kKept = 4096;
+
+  struct Key {
+    std::uint64_t hash;
+    std::uint64_t revision;  // of the key's last change before its removal
+  };
+  static Key key_of(std::string_view name, std::uint64_t revision);
+
+  void add(Key key);
+  // Stands for any keys up to this revision, without naming them.
+  void add_unnamed(std::uint64_t revision) { unnamed_revision_ = revision; }
+  // Returns false if it is certain that the key was not removed with a revision above `revision`.
+  bool may_have(std::string_view name, std::uint64_t revision) const;
+  std::size_t size() const { return keys_.size(); }
+
+  // See Keyspace::begin_step().
+  void begin_step() {
+    size_before_step_ = keys_.size();
+    unnamed_before_step_ = unnamed_revision_;
+  }
+  void commit_step() {
+    size_before_step_ = 0;
+    maybe_forget();
+  }
+  void undo_step();
+
+  std::uint64_t digest() const;
+  // The format is in snapshot_chunk.hpp. No revision may be above `last_revision`.
+  void encode(Writer& out) const;
+  static RemovedKeys decode(std::uint64_t last_revision, Reader& in);
+
+ private:
+  void maybe_forget();
+
+  std::vector<Key> keys_;  // the oldest first
+  std::uint64_t unnamed_revision_ = 0;
+  std::size_t size_before_step_ = 0;  // an undo needs these keys; zero outside a step
+  std::uint64_t unnamed_before_step_ = 0;
+};
+
+}  // namespace holdfast::kv
