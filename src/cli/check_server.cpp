@@ -41,6 +41,13 @@ int check_server(ServerSettings& settings) {
     if (is_warning) remarks.push_back({text});
   }
   const std::vector<std::string> files = settings.sources().files();
+  for (const std::string& file : files) {
+    struct stat status {};
+    if (file != options.config_file && ::stat(file.c_str(), &status) == 0 &&
+        (status.st_mode & S_IROTH) != 0) {
+      remarks.push_back({"the permissions of " + file + " let every user read this secret"});
+    }
+  }
   if (become_owner_of(options.data)) {
     for (const std::string& file : files) {
       if (::access(file.c_str(), R_OK) == 0) continue;

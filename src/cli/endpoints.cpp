@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <filesystem>
 #include <iostream>
 
@@ -12,6 +13,7 @@
 #include "cli/settings/settings.hpp"
 #include "node/core/options.hpp"
 #include "server/examination.hpp"
+#include "tls/examination.hpp"
 
 namespace holdfast::cli {
 
@@ -53,6 +55,14 @@ Address address_of_node(const config::Options& node, bool uses_tls) {
   return address;
 }
 
+// A certificate from a public authority may be made for servers only.
+bool is_fit_for_a_client(const tls::Files& files) {
+  const auto context = tls::Context::from_files(files, tls::Demand::kRequired);
+  const tls::Use use{.accepts = false, .connects = true, .shares_authorities = true};
+  return context && std::ranges::none_of(tls::examine(*context, use, tls::wall_time_now()),
+                                         &tls::Finding::is_fault);
+}
+
 // Fills in what flags and variables have left open. `was_found` tells that nobody has named the
 // file. It must then not change a command that works without it.
 void take_node_file(const std::string& path, bool was_found, ClientSettings& client,
@@ -82,11 +92,13 @@ void take_node_file(const std::string& path, bool was_found, ClientSettings& cli
     if (client.files.authorities.empty()) client.files.authorities = node.tls.authorities;
   }
   if (!has_login) access.password = file.read({"password"}).password;
+  // A node that was started before the file got its password accepts AUTH only with a user's name.
+  if (!has_login && !access.password.empty()) access.user = "default";
+  if (!takes_tls || !client.files.certificate.empty()) return;
   // The node's own certificate logs in as the user `default`.
-  const bool needs_certificate =
-      node.client_certificates == tls::Demand::kRequired ||
-      (node.client_certificates == tls::Demand::kOptional && access.password.empty());
-  if (takes_tls && needs_certificate && client.files.certificate.empty()) {
+  if (node.client_certificates == tls::Demand::kRequired ||
+      (node.client_certificates == tls::Demand::kOptional && access.password.empty() &&
+       is_fit_for_a_client(node.tls))) {
     client.files.certificate = node.tls.certificate;
     client.files.key = node.tls.key;
   }

@@ -56,6 +56,7 @@ class Check(NodeTest):
         self.expect(self.server("--check"), 2, f"can't read {self.folder}/password")
         (self.folder / "password").chmod(0o644)
         self.expect(self.server("--check"), 0, "as the user nobody")
+        self.expect(self.server("--check"), 0, "let every user read")
         self.start()
         self.stop()
         self.expect(self.server("--check"), 1, "which belongs to root")

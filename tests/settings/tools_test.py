@@ -43,6 +43,20 @@ class Tools(NodeTest):
         self.expect(holdfast("get", "k", "--config", self.file, "--password", "wrong"), 1, "password")
         self.expect(holdfast("status", "--config", self.folder / "none"), 2, "can't read the configuration file")
 
+    def test_OptionalCertificate_IsLeftOutIfItCannotBeUsed(self):
+        self.assertEqual(holdfast("certs", self.folder).returncode, 0)
+        self.configure({"tls-auth-clients": "optional", "tls-cert-file": self.folder / "node-1.crt",
+                        "tls-key-file": self.folder / "node-1.key", "tls-ca-cert-file": self.folder / "ca.crt"})
+        self.start()
+        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
+        (self.folder / "node-1.key").unlink()
+        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
+
+    def test_PasswordThatTheNodeDoesNotHaveYet_DoesNoHarm(self):
+        self.start()
+        self.configure({"password": "for the next start"})
+        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
+
     def test_Restore_TakesTheFolderAndTheIdFromTheFile(self):
         self.start()
         self.connect().set("k", "v")
