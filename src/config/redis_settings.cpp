@@ -1,5 +1,5 @@
 // The settings of Redis and Valkey that are not Holdfast's own, but that CONFIG GET shows.
-// docs/configuration.md lists those that are left out.
+// docs/internals/protocol.md lists those that are left out.
 
 #include <sys/socket.h>
 

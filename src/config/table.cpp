@@ -248,7 +248,7 @@ constexpr Setting kMemoryRows[] = {
      .max = kNoLimit, .changes = kAnyTime,
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
-             "so set the same value on all. 0: no limit", .see = "configuration.md#memory"},
+             "so set the same value on all. 0: no limit", .see = "sizing.md#the-memory-limit"},
     {.name = kv::kPolicySetting, .type = kChoice, .field = at<&Options::maxmemory_policy>,
      .choices = kv::kMemoryPolicies, .owner = Owner::kCluster,
      .feature = kv::feature::kCaches, .changes = kAnyTime,

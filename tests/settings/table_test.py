@@ -119,7 +119,7 @@ class Table(NodeTest):
             theirs = set(client.config_get("*"))
         self.start()
         ours = set(self.connect().config_get("*"))
-        section = (ROOT / "docs/configuration.md").read_text().split("### Settings of Redis that are left out")[1]
+        section = (ROOT / "docs/internals/protocol.md").read_text().split("### Settings of Redis that are left out")[1]
         cells = re.findall(r"^\| (`.*?) \|", section.split("\n#")[0], re.MULTILINE)
         listed = {name for pattern in re.findall("`(.*?)`", "".join(cells))
                   for name in fnmatch.filter(theirs | ours, pattern)}
