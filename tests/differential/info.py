@@ -4,7 +4,7 @@ from fnmatch import fnmatch
 
 from wire import parse
 
-# The fields of INFO that Holdfast does not have, by the reason. docs/monitoring.md lists them for users.
+# The fields of INFO that Holdfast does not have, by the reason. docs/internals/protocol.md lists them.
 ABSENT = {
     "they describe the build or the timers of Redis and Valkey": """
         redis_git_dirty redis_build_id atomicvar_api hz configured_hz clients_hz lru_clock valkey_version
