@@ -79,6 +79,12 @@ target_compile_options(holdfast_collection PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fve
 foreach(module collection kv resp replica frontend)
   target_compile_options(holdfast_${module} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
 endforeach()
+# The tests of these modules compute little, and optimizing code with sanitizers takes long.
+if(HOLDFAST_SANITIZE MATCHES address AND NOT HOLDFAST_FUZZ)
+  foreach(module health tls server tools cli)
+    target_compile_options(holdfast_${module} PRIVATE -O0)
+  endforeach()
+endif()
 # Asio's own code is compiled once, in server/net/asio.cpp.
 target_compile_definitions(holdfast_server PUBLIC BOOST_ASIO_SEPARATE_COMPILATION
                                                   BOOST_ASIO_NO_DEPRECATED)

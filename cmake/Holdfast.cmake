@@ -13,6 +13,9 @@ option(HOLDFAST_WERROR "Treat the compiler's warnings as errors" OFF)
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
 option(HOLDFAST_FUZZ "Build the programs of fuzz/; needs clang" OFF)
+# Compiling a module as one unit takes much less processor time, because its files share most of their
+# headers and templates. But fewer cores can work at once, and each change compiles the whole module.
+option(HOLDFAST_LARGE_UNITS "Compile each module and each test program as one unit" $ENV{HOLDFAST_LARGE_UNITS})
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, e.g. address,undefined or thread")
 
 # A project that includes Holdfast makes these choices itself.
@@ -65,8 +68,8 @@ endif()
 # Defines the library holdfast::NAME with the files in and below src/NAME, or lab/NAME with LAB. A
 # folder with headers only becomes an interface library.
 #
-# Most of the compiler's time goes into headers, so the files of a folder are compiled together, in
-# every preset. No two of them may define the same private name.
+# Most of the compiler's time goes into headers, so the files of a room are compiled together, or
+# with HOLDFAST_LARGE_UNITS those of the module. No two of them may define the same private name.
 function(holdfast_module name)
   cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
@@ -81,6 +84,9 @@ function(holdfast_module name)
     foreach(source IN LISTS sources)
       cmake_path(GET source PARENT_PATH folder)
       cmake_path(GET folder FILENAME group)
+      if(HOLDFAST_LARGE_UNITS)
+        set(group ${name})
+      endif()
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
     endforeach()
     set(scope PUBLIC)
@@ -158,13 +164,13 @@ function(holdfast_page module page name)
   target_sources(holdfast_${module} PRIVATE ${output})
 endfunction()
 
-# holdfast_test(FOLDER [ALONE] [OPTIMIZED] modules…)
+# holdfast_test(FOLDER [ALONE] [OPTIMIZED] modules… [APART files…])
 #
 # Defines the program test_FOLDER with the files in and below tests/FOLDER, and registers its tests
-# with CTest. ALONE compiles each file by itself. OPTIMIZED is for tests that compute much in their
-# own code.
+# with CTest. ALONE compiles each file by itself, and APART these files, which define a private name
+# that another file has too. OPTIMIZED is for tests that compute much in their own code.
 function(holdfast_test name)
-  cmake_parse_arguments(ARG "ALONE;OPTIMIZED" "" "" ${ARGN})
+  cmake_parse_arguments(ARG "ALONE;OPTIMIZED" "" "APART" ${ARGN})
   set(modules ${ARG_UNPARSED_ARGUMENTS})
   list(TRANSFORM modules PREPEND holdfast::)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp)
@@ -203,6 +209,11 @@ function(holdfast_test name)
   endif()
   if(NOT ARG_ALONE)
     set_target_properties(test_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+    if(HOLDFAST_LARGE_UNITS)
+      set_target_properties(test_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+    endif()
+    list(TRANSFORM ARG_APART PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/)
+    set_source_files_properties(${ARG_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endif()
   set(seconds 300)
   if(HOLDFAST_SANITIZE)

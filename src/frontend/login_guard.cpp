@@ -92,10 +92,10 @@ bool LoginGuard::users_changed() {
 // Whether the client gets messages to which its user has lost the right.
 bool LoginGuard::hears_forbidden(const kv::User& user) const {
   if (c_.client.is_monitor && user.check(find_local("monitor")->spec, {})) return true;
-  using Kind = Subscriptions::Kind;
-  for (const Kind kind : {Kind::kChannel, Kind::kPattern, Kind::kShardChannel}) {
+  using enum Subscriptions::Kind;
+  for (const Subscriptions::Kind kind : {kChannel, kPattern, kShardChannel}) {
     for (const std::string& name : c_.services.shared.subscriptions.names_of(c_.client.id, kind)) {
-      if (!user.may_use_channel(name, kind == Kind::kPattern)) return true;
+      if (!user.may_use_channel(name, kind == kPattern)) return true;
     }
   }
   return false;

@@ -26,7 +26,7 @@ std::optional<std::string_view> checked_fields(std::uint64_t version, std::strin
 
 // A newer version may have another kind of checksum. So its number is believed, unless the checksum
 // shows that the file had a known version.
-bool has_changed_version(std::string_view rest) {
+bool had_known_version(std::string_view rest) {
   for (auto known = legacy::kOldFolderVersion; known <= kConvertedFolderVersion; ++known) {
     if (checked_fields(known, rest)) return true;
   }
@@ -75,7 +75,7 @@ std::expected<IdentityFile, IdentityFlaw> decode_identity(std::string_view text)
   const auto version = take_number(rest, "version");
   if (!version) return damaged;
   if (*version < legacy::kOldFolderVersion || *version > kConvertedFolderVersion) {
-    return has_changed_version(rest) ? damaged : std::unexpected(IdentityFlaw{*version});
+    return had_known_version(rest) ? damaged : std::unexpected(IdentityFlaw{*version});
   }
   const auto fields = checked_fields(*version, rest);
   auto file = fields ? decode_fields(*version, *fields) : std::nullopt;
