@@ -134,6 +134,9 @@ void Run::make_clients() {
     PipelineOptions options;
     options.exactly_once = rng.chance(0.4);
     options.cluster_aware = rng.chance(0.3);
+    options.meets_older_rules =
+        plan_.begins_old ||
+        std::ranges::count(plan_.faults, FaultKind::kOtherVersion, &Fault::kind) > 0;
     clients_.push_back(std::make_unique<PipelineClient>(cluster_, recorder_, std::move(workload),
                                                         number, options, plan_.pace, rng.fork()));
   }

@@ -59,6 +59,7 @@ inline constexpr Feature kPeerReports{5};         // nodes tell each other their
 
 inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
+inline constexpr Feature kRepeatableOom{6};       // a session never records that a script got OOM
 inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
 inline constexpr Feature kTaggedReport{6};        // a node sends all its facts in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting

@@ -97,6 +97,15 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
+// A node whose memory is full may mark a script itself. The commands of that script then reply with
+// OOM, and no limit is reached.
+bool is_refused_by_full_node(const Reply& reply, const Execution& execution) {
+  const auto* error = std::get_if<Reply::Error>(&reply.value);
+  return error != nullptr && execution.limits.memory_is_full &&
+         has(execution.rules, feature::kRepeatableOom) &&
+         resp::classify_error(error->text).code == resp::ErrorCode::kOutOfMemory;
+}
+
 // Executes a transaction or a script.
 Reply execute_with_budget(const Command& command, Execution& execution, Args args) {
   RequestBudget budget(execution.request_limits, growth_from_now(execution));
@@ -111,7 +120,8 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
     execution.is_refused_for_memory = limit == Limit::kMemory;
     return budget.refusal(*limit, !is_script(command));
   }
-  if (execution.aborts_at_error && reply.is_error()) {
+  execution.is_refused_for_memory = is_refused_by_full_node(reply, execution);
+  if (execution.is_refused_for_memory || (execution.aborts_at_error && reply.is_error())) {
     execution.journal.undo();
     return reply;
   }

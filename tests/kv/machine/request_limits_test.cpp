@@ -182,6 +182,17 @@ TEST_F(Maxmemory, RefusalInOnce_IsNotRecorded) {
   EXPECT_EQ(machine.run(once), n(1));
 }
 
+// The session had recorded the error, so that the client got it for ever.
+TEST_F(Maxmemory, ScriptThatItsNodeMarked_MayBeRepeatedInItsSession) {
+  const Words once{"ONCE", std::to_string(machine.open_session()), "1",
+                   "EVAL", "return redis.call('incr', 'n')",       "0"};
+  Words marked = once;
+  marked.insert(marked.begin(), "|full");
+  expect_refused(marked);
+  EXPECT_EQ(machine.run(once), n(1));
+  EXPECT_EQ(machine.run(marked), n(1));
+}
+
 class RightsInTheLog : public testing::Test {
  protected:
   RightsInTheLog() {
