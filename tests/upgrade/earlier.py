@@ -33,5 +33,9 @@ def binary(commit):
     os.makedirs(folder, exist_ok=True)
     source = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True)
     subprocess.run(["tar", "-x", "-C", folder], input=source.stdout, check=True)
+    if commit.startswith("8544489"):
+        subprocess.run([os.path.join(folder, "scripts", "setup")], check=True)
+        subprocess.run(["cmake", "--preset", preset, "-Wno-dev", f"-DCMAKE_PROJECT_INCLUDE={HERE}/large_units.cmake"],
+                       cwd=folder, stdout=subprocess.DEVNULL, check=True)
     subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], check=True)
     return program
