@@ -24,8 +24,9 @@ class World {
   // Gets the addresses that the user names on the command line.
   using Command = std::function<int(tools::Environment&, const client::Endpoints&)>;
 
-  // Without faults, or while a minority hangs, a tool must be done within this time.
-  static constexpr Duration kToolTime = std::chrono::seconds(60);
+  // Without faults, or while a minority hangs, a tool must be done within this time. A switch-over
+  // whose follower was killed takes longest: it waits a minute, and perhaps for a dead connection.
+  static constexpr Duration kToolTime = std::chrono::seconds(90);
 
   World(const Plan& plan, Observer* observer, Counters& counters);
 
