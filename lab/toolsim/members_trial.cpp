@@ -59,8 +59,11 @@ class MembersTrial {
   // Starts an unused node with --join as a learner, and returns a change that makes it a voter.
   MemberChange admit_spare(ChangeKind kind) {
     const NodeId node(next_spare_++);
-    operator_.join(node, std::nullopt);
-    world_.await([&] { return operator_.is_idle(); }, "a new node did not join");
+    // A fault of its disk may end the first start. The operator then starts the node again.
+    while (!cluster_.has_data(node)) {
+      operator_.join(node, std::nullopt);
+      world_.await([&] { return operator_.is_idle(); }, "a new node did not join");
+    }
     return {.kind = kind, .node = node.value(), .address = address_of(node).to_string()};
   }
 
