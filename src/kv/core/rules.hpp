@@ -63,9 +63,9 @@ inline constexpr Feature kRepeatableOom{6};       // a session never records tha
 inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
 inline constexpr Feature kTaggedReport{6};        // a node sends all its facts in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
-inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO
+inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO and LASTSAVE
 inline constexpr Feature kCommonReplies{6};       // further replies on which Redis 8 and Valkey 9 agree
-inline constexpr Feature kTruthfulObject{6};      // OBJECT IDLETIME and FREQ refuse in logged requests
+inline constexpr Feature kTruthfulObject{6};      // OBJECT IDLETIME refuses instead of answering 0
 inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limit in bytes
 inline constexpr Feature kWatchOfMissingKeys{6};  // a change of another key does not fail it
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
