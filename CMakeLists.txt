@@ -126,6 +126,7 @@ set_target_properties(holdfast holdfast-lab PROPERTIES
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 include(cmake/Tuning.cmake)
+include(cmake/Coverage.cmake)
 include(cmake/Install.cmake)
 
 add_subdirectory(bench)
