@@ -60,6 +60,9 @@ class Cluster final : private Process::Surroundings,
   // Like lose_data(), but the node gets a disk that it must not use: one of another cluster, or one
   // that was taken out earlier.
   void insert_wrong_disk(NodeId id, Rng& rng);
+  // Like lose_data(), but the node is started with --repair on its damaged disk, if it can find its
+  // cluster by itself. It must set its data aside.
+  void repair(NodeId id);
   bool has_wrong_disk(NodeId id) const { return wrong_disks_.contains(id); }
   // Copies the node's disk. Later, put_disk_back() stops the node and gives it this copy, as if a
   // snapshot of its volume was restored. The node then lacks the log entries that it has stored

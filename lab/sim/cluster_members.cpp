@@ -86,6 +86,25 @@ void Cluster::insert_wrong_disk(NodeId id, Rng& rng) {
   wrong_disks_.insert(id);
 }
 
+void Cluster::repair(NodeId id) {
+  lose_data(id);
+  if (!monitor_.has_cluster() || must_be_added(id)) return;
+  Process& node = process(id);
+  const VirtualDisk& damaged = old_disks_.at(id);
+  node.replace_disk(std::move(*damaged.clone()));
+  node.disk().set_space(UINT64_MAX);
+  node.repair_at_next_start();
+  start(id);
+  if (!node.is_running()) throw Monitor::Violation("a node does not start with --repair");
+  std::set<std::string> kept;
+  for (const std::string& path : node.disk().paths()) kept.insert(node.disk().contents(path));
+  for (const std::string& path : damaged.paths()) {
+    const bool is_data = path.starts_with(storage::log_dir(kFolder)) || path.ends_with(".snap");
+    if (is_data && !kept.contains(damaged.contents(path)))
+      throw Monitor::Violation("--repair has not kept " + path);
+  }
+}
+
 void Cluster::copy_disk(NodeId id) {
   const Program* program = process(id).program();
   const bool has_log = program != nullptr && program->core().durable_index();

@@ -75,7 +75,14 @@ class VirtualDisk::OpenFile final : public File {
 
   IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
     if (auto ok = disk_.step("read", path_); !ok) return std::unexpected(ok.error());
-    return offset >= inode_->bytes.size() ? std::string() : inode_->bytes.substr(offset, size);
+    if (offset >= inode_->bytes.size()) return std::string();
+    std::string bytes = inode_->bytes.substr(offset, size);
+    if (!disk_.are_snapshots_unreadable_ || !path_.contains("/snap") || bytes.empty()) return bytes;
+    Prng prng(disk_.operations_);
+    const std::uint64_t outcome = prng.below(10);
+    if (outcome == 0) return disk_.error(IoError::Kind::kIo, "read", path_);
+    if (outcome == 1) bytes[prng.below(bytes.size())] ^= 1;
+    return bytes;
   }
   IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) override {
     if (auto ok = disk_.step("write", path_); !ok) {
@@ -172,6 +179,7 @@ void VirtualDisk::clear_faults() {
   off_at_ = UINT64_MAX;
   fail_at_.reset();
   fail_next_.clear();
+  are_snapshots_unreadable_ = false;
 }
 
 std::string VirtualDisk::contents(const std::string& path) const {

@@ -36,6 +36,8 @@ class VirtualDisk final : public storage::Disk {
   void fail_next(const std::string& operation, ErrorKind kind);
   // The power fails: the n-th operation from now and all later ones fail, until power_on().
   void power_off_at(std::uint64_t n);
+  // From now on, some reads of snapshot files fail, and others return a wrong bit.
+  void set_snapshots_unreadable(bool are_unreadable) { are_snapshots_unreadable_ = are_unreadable; }
   // Cancels all faults that are still to happen.
   void clear_faults();
   // The size of the disk in bytes. allocate() fails if all files together would need more.
@@ -107,6 +109,7 @@ class VirtualDisk final : public storage::Disk {
   std::optional<std::pair<std::uint64_t, ErrorKind>> fail_at_;
   std::uint64_t off_at_ = UINT64_MAX;
   std::uint64_t space_ = UINT64_MAX;
+  bool are_snapshots_unreadable_ = false;
 };
 
 }  // namespace holdfast::sim

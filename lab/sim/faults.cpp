@@ -32,7 +32,7 @@ bool ends_for_all(FaultKind kind) {
          kind == FaultKind::kLeaderStop || kind == FaultKind::kLeaderPause ||
          kind == FaultKind::kIsolation || kind == FaultKind::kWallClock ||
          kind == FaultKind::kWrongDisk || kind == FaultKind::kBitRot ||
-         kind == FaultKind::kDataLost;
+         kind == FaultKind::kDataLost || kind == FaultKind::kUnreadableSnapshots;
 }
 
 DiskSpeed slow(DiskSpeed speed) {
@@ -169,6 +169,8 @@ void Faults::begin(const Fault& fault) {
       return upgrades_.change_version(node, rng);
     case FaultKind::kOldNodeLosesData:
       return upgrades_.upgrade_all_but(node);
+    case FaultKind::kUnreadableSnapshots:
+      return spoil_snapshot_reads(node, rng);
     case FaultKind::kStateDiffers:
       return dispute_state(node, fault.draw);
     case FaultKind::kLeadershipTransfer:
@@ -212,6 +214,12 @@ void Faults::end(const Fault& fault) {
       members_.lose_data(node);
       cluster_.start(node);
       if (fault.draw % 2 == 0) crash_leader_when_vote_is_lost(node);
+      break;
+    case FaultKind::kUnreadableSnapshots:
+      for (const NodeId each : cluster_.nodes()) {
+        cluster_.process(each).disk().set_snapshots_unreadable(false);
+        cluster_.start(each);
+      }
       break;
     case FaultKind::kWrongDisk:
       if (cluster_.has_wrong_disk(node)) cluster_.lose_data(node);
@@ -415,7 +423,25 @@ void Faults::rot(NodeId node, Rng& rng) {
   counters_.add(is_refused ? "rot: found, the node refuses to start"
                            : "rot: looks like a torn tail");
   if (is_refused) cluster_.start(node);
+  const bool is_damaged = cluster_.process(node).health() == Health::kRefused;
+  if (is_refused && is_damaged && rng.chance(0.7)) return cluster_.repair(node);
   cluster_.lose_data(node);
+}
+
+// The node loses its data, and then needs a snapshot. Sometimes a third node restarts
+// meanwhile, which must refuse a snapshot that it can't read.
+void Faults::spoil_snapshot_reads(NodeId node, Rng& rng) {
+  const NodeId leader = cluster_.leader();
+  if (!leader || leader == node) return;
+  members_.lose_data(node);
+  cluster_.start(node);
+  const NodeId third = rng.pick(cluster_.others(node));
+  for (const NodeId each : {rng.chance(0.5) ? leader : node, third}) {
+    cluster_.process(each).disk().set_snapshots_unreadable(true);
+  }
+  if (third == leader || rng.chance(0.5)) return;
+  cluster_.crash(third, false);
+  cluster_.start(third);
 }
 
 // The next leader must finish the joining of a node that has lost its data.

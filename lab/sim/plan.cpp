@@ -184,6 +184,7 @@ void draw_special_faults(Plan& plan, Rng rng) {
   if (plan.faults.empty()) return;
   if (plan.begins_old && plan.nodes >= 3 && rng.chance(0.5))
     add_fault(plan, FaultKind::kOldNodeLosesData, rng);
+  if (plan.nodes >= 3 && rng.chance(0.15)) add_fault(plan, FaultKind::kUnreadableSnapshots, rng);
 }
 
 }  // namespace
@@ -276,6 +277,8 @@ std::string_view to_string(FaultKind kind) {
       return "volume snapshot";
     case FaultKind::kOldNodeLosesData:
       return "last old node loses its data";
+    case FaultKind::kUnreadableSnapshots:
+      return "unreadable snapshots";
     case FaultKind::kToolKilled:
       return "tool killed";
     case FaultKind::kAddressReused:

@@ -61,6 +61,8 @@ enum class FaultKind : std::uint8_t {
   // All nodes but one are upgraded. At the end of the fault, that one loses its data and joins
   // again.
   kOldNodeLosesData,
+  // A node needs a snapshot, while its disk or the leader's reads snapshot files wrongly.
+  kUnreadableSnapshots,
   // Only plans with a tool have these (see lab/toolsim):
   kToolKilled,
   kAddressReused,  // for the tools, the address of a node leads to another cluster

@@ -59,6 +59,7 @@ void Process::start(const StartProgram& start_program, std::uint64_t seed, bool 
                                 .environment = environment,
                                 .seed = seed,
                                 .known_rules = known_rules_,
+                                .repairs = std::exchange(repairs_, false),
                                 .joins = joins,
                                 .added = added,
                                 .restored = [this](const raft::Restored& restored) {

@@ -78,6 +78,7 @@ class Process final : private node::Environment,
   // start on.
   void set_known_rules(std::uint32_t version) { known_rules_ = version; }
   std::uint32_t known_rules() const { return known_rules_; }
+  void repair_at_next_start() { repairs_ = true; }
   // The longest time between an event and the end of its turn. Events within that time share the
   // turn.
   void set_turn_time(Duration time) { turn_time_ = time; }
@@ -159,6 +160,7 @@ class Process final : private node::Environment,
   Duration turn_time_{50};
   std::size_t allocated_bytes_ = 1;
   std::uint32_t known_rules_ = kv::kRules;
+  bool repairs_ = false;
   Health health_ = Health::kDown;
 
   std::uint64_t incarnation_ = 0;

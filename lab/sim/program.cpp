@@ -72,6 +72,7 @@ std::expected<StartedProgram, node::StartError> start(node::Options options, con
   options.replica.rules = boot.known_rules;
   options.segment_bytes = kSegmentBytes;
   options.disk_reserve_bytes = kReserveBytes;
+  options.repair |= boot.repairs;
   options.protected_mode = false;
   options.listen = options.peer_listen = address_of(boot.id);
   if (boot.joins) options.join = {address_of(boot.id)};

@@ -53,6 +53,7 @@ struct Boot {
   node::Environment& environment;
   std::uint64_t seed = 0;  // new at each start
   std::uint32_t known_rules = kv::kRules;
+  bool repairs = false;  // as with --repair
   // Whether the node joins the cluster, as with --join, and the state that it gets from the leader.
   // If there is none, nobody adds the node, and the start fails.
   bool joins = false;
