@@ -9,7 +9,7 @@
 
 namespace holdfast::lincheck {
 
-// The kind of an operation. The names are the same as in the JSON lines (docs/checking.md).
+// The kind of an operation. The JSON lines have the same names (docs/internals/checking.md).
 enum class Kind : std::uint8_t {
   kPut,     // sets a key to a value
   kAppend,  // appends to the value of a key; a missing key counts as empty

@@ -12,8 +12,8 @@
 
 namespace holdfast::lincheck {
 
-// A history as text, with one operation per line as a JSON object. docs/checking.md describes the
-// format. Strings that are not valid UTF-8 are written as {"hex":"…"}.
+// A history as text, with one operation per line as a JSON object. docs/internals/checking.md
+// describes the format. Strings that are not valid UTF-8 are written as {"hex":"…"}.
 std::string to_json_line(const Operation& operation);  // without a newline
 void write_history(const History& history, std::ostream& out);
 

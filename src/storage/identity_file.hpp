@@ -17,7 +17,7 @@ inline constexpr std::uint64_t kConvertedFolderVersion = 4;
 inline constexpr std::size_t kIdentityBytesMax = 64 << 10;
 
 // DIR/identity names the node that the data folder belongs to, and the folder's own id. The file is
-// text, so that people can read it; docs/log-format.md has an example.
+// text, so that people can read it; docs/internals/log-format.md has an example.
 struct IdentityFile {
   Identity identity;
   std::uint64_t version = kFolderVersion;

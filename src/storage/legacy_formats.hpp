@@ -8,9 +8,9 @@
 #include "storage/identity_file.hpp"
 #include "storage/snapshot/legacy_header.hpp"
 
-// The formats of the first release, commit 4d25288. docs/log-format.md and docs/snapshot-format.md
-// say how they differ from today's. Each decoder returns today's types, or nothing if its input is
-// malformed.
+// The formats of the first release, commit 4d25288. docs/internals/log-format.md and
+// docs/internals/snapshot-format.md say how they differ from today's. Each decoder returns today's
+// types, or nothing if its input is malformed.
 namespace holdfast::storage::legacy {
 
 inline constexpr std::uint64_t kOldFolderVersion = 2;

@@ -57,9 +57,9 @@ struct LogEnd {
   std::string describe() const;
 };
 
-// Reads and checks DIR/log, without changing it. docs/log-format.md has the table of all checks. A
-// server may write to the log at the same time; the result is then its end at some moment during
-// the call. If `identity` is given, the log of another cluster or node is an error. Missing
+// Reads and checks DIR/log, without changing it. docs/internals/log-format.md has the table of all
+// checks. A server may write to the log at the same time; the result is then its end at some moment
+// during the call. If `identity` is given, the log of another cluster or node is an error. Missing
 // segments at the front look like dropped ones: use check_no_gap() to find them. All segments
 // must have the format `version`.
 [[nodiscard]] std::expected<LogEnd, StorageError> read_log(

@@ -13,7 +13,7 @@
 #include "storage/disk/storage_error.hpp"
 #include "storage/log/log_state.hpp"
 
-// The format of a log segment. docs/log-format.md describes it in detail and has an example.
+// The format of a log segment. docs/internals/log-format.md describes it and has an example.
 //
 //   file:    header (112 bytes), records, zeros up to the end of the file, whose size never changes
 //   record:  head (32 bytes), body, zeros up to a multiple of 8

@@ -25,7 +25,7 @@ struct WalOptions {
 
 // The write-ahead log of a node. It writes the term, the vote and the entries as one stream of
 // records, so that one fdatasync makes them durable together and in order. The records that are
-// written together are a group. docs/log-format.md describes the files and the recovery.
+// written together are a group. docs/internals/log-format.md describes the files and the recovery.
 //
 // Invariants
 //   1. The queued batches keep the rules of LogState.

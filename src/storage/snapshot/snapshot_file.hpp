@@ -10,7 +10,7 @@
 #include "storage/disk/storage_error.hpp"
 #include "storage/snapshot/compression.hpp"
 
-// The format of a snapshot file. docs/snapshot-format.md describes it in detail and has an example.
+// The format of a snapshot file. docs/internals/snapshot-format.md describes it and has an example.
 //
 //   file:    header, blocks, footer
 //   block:   head (32 bytes), a compressed chunk of the state

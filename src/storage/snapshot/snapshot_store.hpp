@@ -35,7 +35,7 @@ struct Snapshot {
 // Makes, sends, receives and keeps the snapshots in DIR/snapshot. It keeps the last two, or the
 // newest one and all that are pinned. On a nearly full disk, it keeps the last one and all that are
 // pinned. At most one snapshot is made and one is received at a time.
-// docs/snapshot-format.md describes the files.
+// docs/internals/snapshot-format.md describes the files.
 //
 // If making or receiving a snapshot fails, its file is removed. The node still has its log and its
 // older snapshots, and may try again.

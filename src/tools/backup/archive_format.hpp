@@ -9,7 +9,7 @@
 #include "storage/disk/disk.hpp"
 #include "storage/snapshot/compression.hpp"
 
-// The files of an archive; docs/snapshot-format.md describes them. Errors are thrown as
+// The files of an archive; docs/internals/snapshot-format.md describes them. Errors are thrown as
 // Failure.
 namespace holdfast::tools {
 

@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+"""Checks that the manual keeps its form. scripts/check-docs runs it.
+
+The users' pages are README.md and those directly in docs/. Every page must be in the index of its folder, every page
+that the code names must exist, and the README may only repeat figures of the benchmarks.
+"""
+
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+WORDS_MAX = 22_000  # as `wc -w` counts them
+GENERATED = {"benchmarks.md", "commands.md", "settings.md"}  # not counted
+# Each pattern, and what a users' page says instead.
+UNWANTED = {
+    r"rules\]?(\([^)]*\))?\s+\d": "name the release, or the feature",
+    r"goals?|\*\*met\*\*|\| (met|missed) \|": "give only the measured figure",
+    r"rights": "say permissions",
+    r"processors?": "say CPU or core",
+}
+
+
+def users_pages() -> list[Path]:
+    return [Path("README.md"), *sorted(Path("docs").glob("*.md"))]
+
+
+def excess_words() -> Iterator[str]:
+    words = sum(len(page.read_text().split()) for page in users_pages() if page.name not in GENERATED)
+    if words > WORDS_MAX:
+        yield f"the users' pages have {words:,} words, and may have {WORDS_MAX:,}; move details to docs/internals"
+
+
+def unwanted_words() -> Iterator[str]:
+    # The two references repeat the program's own help texts.
+    for page in (page for page in users_pages() if page.name not in ("commands.md", "settings.md")):
+        for pattern, advice in UNWANTED.items():
+            if found := re.search(rf"(?i)(?<!\w)(?:{pattern})(?!\w)", page.read_text()):
+                yield f"{page}: \"{found[0]}\": {advice}"
+
+
+def pages_outside_the_index() -> Iterator[str]:
+    for page in sorted(Path("docs").rglob("*.md")):
+        index = page.with_name("README.md")
+        if page != index and not re.search(rf"\]\({re.escape(page.name)}[#)]", index.read_text()):
+            yield f"{index}: there is no link to {page.name}"
+
+
+def missing_pages() -> Iterator[str]:
+    """Looks at comments and messages. A message may name a heading: `docs/operating.md, \\"Snapshots\\"`."""
+    found = subprocess.run(["git", "grep", "-IoP", r'(?<![\w-])docs/[\w/-]+\.md(, \\"[^\\"]+\\")?', "--", ":!*.md"],
+                           stdout=subprocess.PIPE, text=True, check=True)
+    for source, page, heading in re.findall(r'(?m)^(.*?):(\S+\.md)(?:, \\"(.*)\\")?$', found.stdout):
+        if not os.path.exists(page):
+            yield f"{source}: there is no {page}"
+        elif heading and f"# {heading}\n" not in Path(page).read_text():
+            yield f"{source}: {page} has no heading \"{heading}\""
+
+
+def stale_figures() -> Iterator[str]:
+    readme = Path("README.md").read_text()
+    figures = re.findall(r"\[([\d,]+)\]\(docs/benchmarks\.md", readme)
+    figures += re.findall(r"\b\d\.\d\d\b", readme.partition("\n## Speed\n")[2].partition("\n## ")[0])
+    for figure in figures:
+        if not re.search(rf"(\| |\*\*){re.escape(figure)}\b", Path("docs/benchmarks.md").read_text()):
+            yield f"README.md: {figure} is not a figure of docs/benchmarks.md"
+
+
+def main() -> int:
+    os.chdir(Path(__file__).resolve().parents[2])
+    problems = [*excess_words(), *unwanted_words(), *pages_outside_the_index(), *missing_pages(), *stale_figures()]
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
