@@ -110,6 +110,8 @@ class Cluster final : private Process::Surroundings,
   bool is_up(NodeId id) const { return processes_.at(id)->health() == Health::kUp; }
   // The leader's membership. Empty if there is no leader.
   raft::Membership membership() const;
+  // Whether any node has ever known a membership without this one.
+  bool was_ever_no_member(NodeId id) const { return non_members_.contains(id); }
   std::size_t quorum() const { return nodes_.size() / 2 + 1; }
   // The node that believes it is the leader; if there are several, the one with the newest term.
   // Zero if there is none.
@@ -190,6 +192,7 @@ class Cluster final : private Process::Surroundings,
   std::map<NodeId, raft::Membership> memberships_;  // of each node at its last turn
   std::set<NodeId> without_data_;
   std::set<NodeId> wrong_disks_;
+  std::set<NodeId> non_members_;             // see was_ever_no_member()
   std::map<NodeId, std::uint64_t> damaged_;  // the incarnations in expect_damage()
   std::map<NodeId, VirtualDisk> old_disks_;  // the last disk that was taken out of each node
   struct DiskCopy {

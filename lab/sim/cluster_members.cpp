@@ -278,6 +278,9 @@ void Cluster::note_membership(const Process& process) {
   raft::Membership& known = memberships_[process.id()];
   if (known != membership) {
     known = membership;
+    for (const NodeId id : nodes_) {
+      if (!membership.members.empty() && !membership.contains(id)) non_members_.insert(id);
+    }
     disk_copies_.erase(process.id());  // survives() knows only the newest membership of each node
   }
   if ((leaving_.empty() && recovering_.empty()) || process.id() != leader()) return;

@@ -105,6 +105,7 @@ struct Plan {
   bool has_low_limits = false;      // see RefusedClient
   bool has_feed = false;            // see FeedClient
   bool has_caches = false;          // see CacheClient
+  bool has_drift = false;           // see SettingsDrift
   Mix mix;
   Pace pace;
 

@@ -15,6 +15,7 @@
 #include "sim/pipeline_client.hpp"
 #include "sim/queue_client.hpp"
 #include "sim/refused_client.hpp"
+#include "sim/settings_drift.hpp"
 #include "sim/stale_reader.hpp"
 
 namespace holdfast::sim {
@@ -30,7 +31,7 @@ constexpr std::size_t kPendingSlack = 1 << 20;
 
 }  // namespace
 
-ClusterOptions cluster_options(const Plan& plan, Observer* observer) {
+ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDrift* drift) {
   ClusterOptions options;
   options.nodes = plan.nodes + plan.spares;
   options.spares = plan.spares;
@@ -43,11 +44,12 @@ ClusterOptions cluster_options(const Plan& plan, Observer* observer) {
   options.skew_ppm_max = plan.skew_ppm_max;
   options.pending_bytes_max = plan.replica.pending_bytes_max + kPendingSlack;
   options.observer = observer;
-  options.start = start_node([&plan](NodeId id) {
+  options.start = start_node([&plan, drift](NodeId id) {
     node::Options command_line;
     command_line.replica = plan.replica;
     command_line.id_is_given = true;
     if (plan.has_low_limits) command_line.maxmemory = RefusedClient::kMaxmemory;
+    if (drift != nullptr) drift->choose(id, command_line);
     if (id.value() > plan.nodes) return command_line;
     for (std::uint64_t n = 1; n <= plan.nodes; ++n) {
       command_line.cluster.emplace(NodeId(n), address_of(NodeId(n)));
@@ -67,11 +69,18 @@ client::ClerkOptions clerk_options(std::uint64_t seed) {
   return options;
 }
 
+// With `maxmemory`, a policy would evict the keys of the clients. CacheClient changes `caches`.
+std::unique_ptr<SettingsDrift> make_drift(const Plan& plan) {
+  if (!plan.has_drift || (plan.has_low_limits && plan.has_caches)) return nullptr;
+  return std::make_unique<SettingsDrift>(plan.has_low_limits, Rng(plan.seed + 80));
+}
+
 class Run {
  public:
   Run(const Plan& plan, Observer* observer)
       : plan_(plan),
-        cluster_(cluster_options(plan, observer)),
+        drift_(make_drift(plan)),
+        cluster_(cluster_options(plan, observer, drift_.get())),
         recorder_(cluster_),
         faults_(cluster_, plan, plan.clerks + plan.pipeliners, result_.counters) {}
 
@@ -105,6 +114,7 @@ class Run {
 
   const Plan& plan_;
   RunResult result_;
+  std::unique_ptr<SettingsDrift> drift_;  // null if the nodes keep their settings
   Cluster cluster_;
   Recorder recorder_;
   Faults faults_;
@@ -173,6 +183,7 @@ void Run::run_with_faults() {
   for (const auto& client : clients_) client->start();
   stale_reader_->start();
   faults_.schedule();
+  if (drift_) drift_->watch(cluster_);
   cluster_.run_for(plan_.duration);
 }
 
@@ -210,6 +221,7 @@ void Run::heal_and_check() {
   AnyNodeCheck any_node(cluster_, result_.counters);
   if (plan_.queue_clients > 0) any_node.check_waiters();
   if (plan_.message_clients > 0) any_node.check_subscribers(MessageClient::kChannel);
+  if (drift_) drift_->check_restarts(cluster_, result_.counters);
 }
 
 void Run::check_queues() {

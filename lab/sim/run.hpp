@@ -9,6 +9,8 @@
 
 namespace holdfast::sim {
 
+class SettingsDrift;
+
 struct RunResult {
   std::optional<std::string> violation;
   std::uint64_t events = 0;
@@ -36,7 +38,8 @@ struct RunResult {
 RunResult run(const Plan& plan, Observer* observer = nullptr);
 
 // REQUIRES: `plan` lives as long as the cluster.
-ClusterOptions cluster_options(const Plan& plan, Observer* observer);
+ClusterOptions cluster_options(const Plan& plan, Observer* observer,
+                               SettingsDrift* drift = nullptr);
 
 // Longer than the 15 s after which a Clerk gives up.
 inline constexpr Duration kAnswerTime = std::chrono::seconds(40);

@@ -25,6 +25,7 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "operations of unknown outcome",
     "operations refused",
     "rot: found, the node refuses to start",
+    "settings changed by restarts",
     "start: restored log",
     "stop: fdatasync /data/log/",
     "stop: /data/log/",

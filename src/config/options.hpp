@@ -103,6 +103,7 @@ struct Options {
   std::optional<std::string> work_ms_max;
   std::optional<std::string> reply_bytes_max;
   std::optional<std::string> script_bytes_max;
+  bool allows_client_eviction{};
 
   // Timeouts and limits for consensus, requests and snapshots. The node fills in the ids, the seeds
   // and the values that follow from other settings.

@@ -122,6 +122,10 @@ constexpr Setting kSecurityRows[] = {
      .secret = Secret::kWithoutFlag,
      .help = "File with a secret by which the nodes prove to each other that they belong together. "
              "The same on all nodes; it is never sent. The default is the password"},
+    {.name = "other-cluster-secret", .type = kKey, .field = at<&Options::other_cluster_secret>,
+     .secret = Secret::kWithoutFlag,
+     .help = "File with a second secret that this node accepts from the others, while the secret "
+             "is being changed", .see = "security.md#changes-without-downtime"},
     {.name = "join-user", .field = at<&Options::join_user>,
      .help = "User as whom this node asks a member to add it, also after its disk was replaced. "
              "The default is `default`"},
@@ -262,6 +266,10 @@ constexpr Setting kMemoryRows[] = {
      .in_force = [](const Situation& now) { return now.status.cache_settings.caches(); },
      .help = "Keys that may be evicted, such as 'db=1 budget=1gb' or 'prefix=page: budget=256mb "
              "policy=lfu'", .see = "caches.md"},
+    {.name = "client-eviction", .type = kChoice, .field = at<&Options::allows_client_eviction>,
+     .initial = "yes", .changes = Changes::kByReload,
+     .help = "no: clients of this node can't turn eviction on with CONFIG SET, except as its own "
+             "settings have it. Set the same value on all nodes", .see = "caches.md"},
     {.name = "maxmemory-clients", .type = kSizeOrShare, .field = at<&Options::maxmemory_clients>,
      .initial = "1gb", .changes = kAnyTime,
      .help = "Memory for what clients send, and for replies that they have not read; also a share "

@@ -19,8 +19,8 @@ std::string password_hash(std::string_view password) {
   return fmt::format("{:02x}", fmt::join(std::span(digest).first(size), ""));
 }
 
-std::string default_password_rule(const Settings& settings) {
-  return settings.password.empty() ? "nopass" : "#" + password_hash(settings.password);
+std::string password_rule(std::string_view password) {
+  return password.empty() ? "nopass" : "#" + password_hash(password);
 }
 
 std::optional<kv::User> find_user(std::string_view name, const Settings& settings,
@@ -28,7 +28,7 @@ std::optional<kv::User> find_user(std::string_view name, const Settings& setting
   if (const kv::User* user = services.machine.users().find(name)) return *user;
   if (name != kv::kDefaultUser) return std::nullopt;
   kv::User user = kv::User::first_default();
-  CHECK(!user.apply(default_password_rule(settings)));
+  CHECK(!user.apply(password_rule(settings.password)));
   return user;
 }
 

@@ -18,7 +18,7 @@ std::string password_hash(std::string_view password);
 
 // The rule that gives `default` its password until ACL SETUSER has changed this user: "nopass", or
 // "#hash" if the node has a setting for it.
-std::string default_password_rule(const Settings& settings);
+std::string password_rule(std::string_view password);
 
 // Returns the user as this node knows it, or nullopt if there is none. The user `default` always
 // exists; see kv::Users.

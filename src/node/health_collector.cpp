@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "frontend/login.hpp"
+#include "node/exchange/drift.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -34,7 +35,8 @@ std::uint64_t whole_ms(Duration time) {
 health::Settings shared_settings(const Options& options) {
   const raft::Config& raft = options.replica.raft;
   const auto ms = [](Duration time) { return std::to_string(whole_ms(time)) + "ms"; };
-  return {{"databases", std::to_string(options.databases)},
+  return {{"client-eviction", options.allows_client_eviction ? "yes" : "no"},
+          {"databases", std::to_string(options.databases)},
           {"election-timeout-max", ms(raft.election_timeout_max)},
           {"election-timeout-min", ms(raft.election_timeout_min)},
           {"heartbeat-interval", ms(raft.heartbeat_interval)},
@@ -131,7 +133,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                                  .resident_bytes = host.resident_bytes,
                                  .machine_bytes = host.memory_bytes},
                       .load = load_,
-                      .security = security_facts(host)};
+                      .security = security_facts(host),
+                      .drift = find_drift(node_)};
   facts.disk.is_full = status.storage_stalled;
   facts.caches.evicted_keys = status.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {

@@ -30,7 +30,8 @@ Node::Node(Options& options, Start start, Environment& environment)
       node_(options, start, environment),
       services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, start),
       identity_(node_, shutdown_, start),
-      founder_(node_, identity_, start) {
+      founder_(node_, identity_, start),
+      declared_settings_(node_, start.initial.log_changes_users) {
   services_.change_options = std::bind_front(&Node::change_options, this);
   if (options.sentinel_listen) {
     sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);
@@ -72,8 +73,12 @@ void Node::change_options(const config::Change& change) {
   change(options_);
   settings_ = make_settings(options_);
   if (sentinel_) sentinel_->options_changed();
-  cache_options_.options_changed(before);
   node_.environment.options_changed(before);
+}
+
+void Node::reload_options(const config::Change& change) {
+  change_options(change);
+  declared_settings_.options_reloaded();
 }
 
 void Node::close_clients() {
@@ -134,6 +139,7 @@ void Node::process() {
   report(output);
   distribute(std::move(output));
   health_.end_turn(now);
+  declared_settings_.end_turn(now);
   follow_presence(now);
   cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();

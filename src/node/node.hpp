@@ -1,7 +1,7 @@
 #pragma once
 
 #include "node/clients/slowlog_view.hpp"
-#include "node/exchange/cache_options.hpp"
+#include "node/exchange/declared_settings.hpp"
 #include "node/exchange/peer_monitor.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
 #include "node/lifecycle/recovery.hpp"
@@ -85,6 +85,8 @@ class Node final : public PeerEvents {
   SlowlogView slow_commands(HttpUser visitor);
   // Changes settings that can change while the node runs.
   void change_options(const config::Change& change);
+  // The same for a reload of the file, which may also change settings for the whole cluster.
+  void reload_options(const config::Change& change);
 
   // For tests and for the simulator's checks.
   replica::Replica& replica() { return node_.replica; }
@@ -127,7 +129,7 @@ class Node final : public PeerEvents {
   Identity identity_;
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};
-  CacheOptions cache_options_{node_};
+  DeclaredSettings declared_settings_;
   std::optional<Sentinel> sentinel_;
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn

@@ -123,7 +123,7 @@ std::optional<Exit> open_http_port(const node::Options& options, HttpPort& port)
 ChangeOptions changer_of(Mailbox& mailbox) {
   return [&mailbox](config::Change change) {
     mailbox.post([change = std::move(change)](node::Node& node) {
-      node.change_options([&](node::Options& changed) {
+      node.reload_options([&](node::Options& changed) {
         const std::size_t clients_before = changed.max_clients;
         change(changed);
         if (changed.max_clients != clients_before) fit_clients_to_open_files(changed);

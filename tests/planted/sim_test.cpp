@@ -84,7 +84,8 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kRightsOnlyAtArrival, 200},   {Bug::kDeadSubscribersCounted, 50},
     {Bug::kRivalsIgnored, 50},          {Bug::kUndoneChangesFed, 100},
     {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
-    {Bug::kLateEvictionApplied, 300},
+    {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
+    {Bug::kRemovedLineIgnored, 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),

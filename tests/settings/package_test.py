@@ -61,7 +61,8 @@ class Package(NodeTest):
         self.install_present()
         self.install_present("9.1")
         self.assertEqual(self.installed.read_bytes(), RELEASED.read_bytes())
-        self.assertEqual(self.settings_in_force(), {"redis-mode": "cluster", "cluster-enabled": "yes"})
+        self.assertEqual(self.settings_in_force(), {"redis-mode": "cluster", "cluster-enabled": "yes",
+                                                    "client-eviction": "yes"})
         self.dpkg("--purge", "holdfast")
         self.assertFalse(self.installed.parent.exists())
 
@@ -72,7 +73,8 @@ class Package(NodeTest):
         self.dpkg("--remove", "holdfast")
         self.install_present("9.2")
         self.assertEqual(self.installed.read_bytes(), first)
-        self.assertEqual(self.settings_in_force(), {"redis-mode": "standalone", "cluster-enabled": "no"})
+        self.assertEqual(self.settings_in_force(), {"redis-mode": "standalone", "cluster-enabled": "no",
+                                                    "client-eviction": "no"})
         self.dpkg("--purge", "holdfast")
         self.assertFalse(self.installed.parent.exists())
 

@@ -7,6 +7,7 @@
 #include "frontend/text.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/state/cluster_settings.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -68,6 +69,13 @@ std::optional<std::string> add_replicated(const config::Setting& row, const repl
   return std::nullopt;
 }
 
+bool is_forbidden_eviction(const config::Setting& row, const config::Options& own,
+                           const config::Options& wanted) {
+  return !own.allows_client_eviction && kv::ClusterSettings::is_about_eviction(row.name) &&
+         !row.is_equal(own, wanted) &&
+         row.text(wanted) != kv::ClusterSettings::default_of(row.name);
+}
+
 // Returns the reason why the value is refused.
 std::optional<std::string> add_setting(const config::Setting& row, std::string_view value,
                                        const config::Situation& situation, ConfigChange& change) {
@@ -81,6 +89,10 @@ std::optional<std::string> add_setting(const config::Setting& row, std::string_v
                : "only a reload of the configuration file changes this setting";
   }
   if (auto parsed = row.parse(value, change.wanted); !parsed) return std::move(parsed.error());
+  if (is_forbidden_eviction(row, situation.options, change.wanted)) {
+    if (row.shown(situation) == row.text(change.wanted)) return std::nullopt;
+    return "clients may not turn eviction on, because this node has client-eviction no";
+  }
   if (row.owner == config::Owner::kCluster) return add_replicated(row, situation.status, change);
   change.local.push_back(&row);
   return std::nullopt;

@@ -121,6 +121,9 @@ std::optional<std::string> check_security(const Options& options) {
     return "--tls-auth-clients needs --tls-ca-cert-file, by which the clients' certificates are "
            "checked";
   }
+  if (!options.other_cluster_secret.empty() && peer_proof(options) != PeerProof::kSecret) {
+    return "--other-cluster-secret-file needs a first secret: --cluster-secret-file";
+  }
   const bool is_open = peer_proof(options) == PeerProof::kNone && options.protected_mode &&
                        !options.peer_listen.is_loopback();
   if (is_open) {

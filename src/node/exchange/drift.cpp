@@ -1,0 +1,182 @@
+#include "node/exchange/drift.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <utility>
+
+#include "config/setting.hpp"
+#include "frontend/login.hpp"
+#include "health/text.hpp"
+#include "kv/state/eviction.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+using health::Drift;
+using health::nodes_text;
+
+std::string shown_value(std::string_view value) {
+  constexpr std::size_t kShownMax = 200;
+  return fmt::format("'{}{}'", value.substr(0, kShownMax), value.size() > kShownMax ? "..." : "");
+}
+
+// Returns why a line is not in force, or nullopt if it will be in a moment.
+std::optional<std::string> obstacle(const Context& node, std::string_view setting,
+                                    std::string_view value) {
+  if (!kv::has(node.rules(), kv::feature::kDeclaredSettings)) {
+    return "Until all nodes are upgraded, no start turns eviction on. Finish the upgrade, or use "
+           "CONFIG SET.";
+  }
+  const kv::Declarations& declared = node.replica.machine().declarations();
+  std::vector<NodeId> objecting;
+  for (const auto& [id, other] : declared.values_of(setting)) {
+    if (other != value) objecting.push_back(id);
+  }
+  if (!objecting.empty()) {
+    return fmt::format("It differs on {}. Give all nodes the same value.", nodes_text(objecting));
+  }
+  std::vector<NodeId> awaited;
+  for (const NodeId id : declared.members()) {
+    if (!declared.has_declared(id)) awaited.push_back(id);
+  }
+  if (awaited.empty()) {
+    return "CONFIG SET or another node's settings have overruled it. Repeat it with CONFIG SET, or "
+           "correct the settings.";
+  }
+  std::erase_if(awaited, [&](NodeId id) { return node.is_up(id); });
+  if (awaited.empty()) return std::nullopt;
+  return fmt::format("It waits for the settings of {}. Start all members, or use CONFIG SET.",
+                     nodes_text(awaited));
+}
+
+std::optional<Drift> setting_drift(const Context& node, std::string_view setting) {
+  const kv::StateMachine& machine = node.replica.machine();
+  const std::string in_force = kv::ClusterSettings{machine.request_limits(), machine.key_events(),
+                                                   machine.eviction().settings()}
+                                   .get(setting);
+  const std::string initial = kv::ClusterSettings::default_of(setting);
+  const auto lines = own_lines(node.options, false);
+  const auto line = lines.find(setting);
+  const bool is_given = line != lines.end();
+  if (in_force == (is_given ? line->second : initial)) return std::nullopt;
+  std::string text =
+      fmt::format("{} is {} in the settings, but {} in the cluster", setting,
+                  is_given ? shown_value(line->second) : "missing", shown_value(in_force));
+  if (is_given) {
+    auto advice = obstacle(node, setting, line->second);
+    return advice ? std::optional(Drift{std::move(text), std::move(*advice)}) : std::nullopt;
+  }
+  std::vector<NodeId> sources;
+  for (const auto& [id, value] : machine.declarations().values_of(setting)) {
+    if (value == in_force) sources.push_back(id);
+  }
+  if (!sources.empty()) {
+    return Drift{
+        std::move(text),
+        fmt::format("It comes from the settings of {}. Remove it there, or give it to all nodes.",
+                    nodes_text(sources))};
+  }
+  if (!kv::ClusterSettings::is_about_eviction(setting)) return std::nullopt;
+  return Drift{std::move(text),
+               fmt::format("Keys may be evicted. To end that: CONFIG SET {} {}", setting,
+                           shown_value(initial)),
+               false};
+}
+
+std::optional<Drift> password_drift(const Context& node) {
+  const kv::User* user = node.replica.machine().users().find(kv::kDefaultUser);
+  if (user == nullptr || !user->is_on() || node.options.password.empty()) return std::nullopt;
+  if (kv::has_password(*user, frontend::password_rule(node.options.password))) {
+    if (user->password_hashes().size() == 1) return std::nullopt;
+    return Drift{"password is not the only one that lets clients in as the user default",
+                 "To revoke another one: ACL SETUSER default <OLD-PASSWORD", false};
+  }
+  return Drift{user->needs_no_password()
+                   ? "password does not count: the cluster's user default needs none"
+                   : "password does not count: the cluster's user default has another one, which "
+                     "still lets clients in",
+               "Give all nodes the same password. If they have it, put it in force with: "
+               "ACL SETUSER default resetpass >PASSWORD"};
+}
+
+// Members come and go while the settings stay. So it is only a problem if the cluster is smaller
+// than the settings say, because then it survives fewer failures than the operator believes.
+std::optional<Drift> member_drift(const Options& options, const raft::Membership& membership) {
+  if (!membership.contains(options.id)) return std::nullopt;
+  const char* advice =
+      "The members are stored in the data folder. Change them with `holdfast member`, or start new "
+      "nodes with --join and an empty folder; or correct the setting.";
+  if (!options.join.empty() && membership.members.size() == 1) {
+    return Drift{"join is set, but the node is the only member of its cluster", advice};
+  }
+  if (options.cluster.empty()) return std::nullopt;
+  std::vector<NodeId> members;
+  std::vector<NodeId> moved;
+  for (const raft::Member& member : membership.members) {
+    members.push_back(member.id);
+    const auto given = options.cluster.find(member.id);
+    if (given == options.cluster.end() || given->second.port == 0) continue;
+    if (given->second.to_string() != member.address) moved.push_back(member.id);
+  }
+  const auto ids = options.cluster | std::views::keys;
+  if (const std::vector<NodeId> listed(ids.begin(), ids.end()); listed != members) {
+    return Drift{fmt::format("cluster lists {} in the settings, but the cluster consists of {}",
+                             nodes_text(listed), nodes_text(members)),
+                 advice, listed.size() > members.size()};
+  }
+  if (moved.empty()) return std::nullopt;
+  return Drift{fmt::format("cluster has another address for {} than the cluster has stored",
+                           nodes_text(moved)),
+               "Store it with `holdfast member move`, or correct the setting.", false};
+}
+
+}  // namespace
+
+kv::Declarations::Lines own_lines(const Options& options, bool with_password) {
+  static const Options kNone;
+  kv::Declarations::Lines lines;
+  for (const config::Setting& row : config::settings()) {
+    if (row.owner == config::Owner::kCluster && !row.is_equal(options, kNone)) {
+      lines.emplace(row.name, row.text(options));
+    }
+  }
+  if (with_password) lines.emplace(kv::kPasswordSetting, frontend::password_rule(options.password));
+  return lines;
+}
+
+bool must_declare(const Context& node) {
+  const NodeId self = node.options.id;
+  if (!kv::has(node.rules(), kv::feature::kDeclaredSettings) ||
+      !node.raft().membership().contains(self))
+    return false;
+  const kv::StateMachine& machine = node.replica.machine();
+  const kv::Declarations& declared = machine.declarations();
+  if (!declared.members().empty() && !declared.has_declared(self)) return true;
+  return declared.lines_of(self) !=
+         own_lines(node.options, machine.users().find(kv::kDefaultUser) != nullptr);
+}
+
+std::vector<Drift> find_drift(const Context& node) {
+  std::vector<Drift> found;
+  const auto add = [&](std::optional<Drift> drift) {
+    if (drift) found.push_back(std::move(*drift));
+  };
+  if (!node.options.other_cluster_secret.empty()) {
+    add(Drift{"other-cluster-secret-file admits nodes with a second secret",
+              "Remove it when all nodes use the new secret."});
+  }
+  const bool is_current = node.replica.is_current();
+  if (is_current || node.now() >= node.started + kTimeToFindLeader) {
+    add(member_drift(node.options, node.raft().membership()));
+  }
+  if (!is_current || must_declare(node)) return found;
+  for (const std::string_view setting : kv::ClusterSettings::kNames)
+    add(setting_drift(node, setting));
+  add(password_drift(node));
+  return found;
+}
+
+}  // namespace holdfast::node
