@@ -43,6 +43,8 @@ class ArchiveTrial {
     start_archiver(std::make_unique<VirtualDisk>());
     while (world_.has_faults()) follow();
     world_.settle();
+    // A power loss may still be waiting for the archiver's next writes.
+    if (archiver_->was_struck()) archiver_->strike(ToolProcess::Blow::kPowerLoss);
     follow();
     world_.hang_a_node();
     follow();
