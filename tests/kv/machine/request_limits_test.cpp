@@ -228,7 +228,7 @@ TEST_F(RightsInTheLog, UserThatLostARight_CannotUseItInAnyWay) {
   EXPECT_THAT(error_of(as_ann(once)), StartsWith("EXECABORT "));
   EXPECT_EQ(machine.read({"EXISTS", "open"}), n(0));
   EXPECT_THAT(error_of(as_ann({"EVAL", "return redis.call('get', 'secret')", "0"})),
-              HasSubstr("can't access"));
+              HasSubstr("No permissions to access a key"));
   EXPECT_THAT(error_of(as_ann({"|configure", "max-work-ms", "9"})), StartsWith("NOPERM "));
   EXPECT_EQ(as_ann({"SET", "open", "1"}), kOk);
 }
