@@ -250,6 +250,8 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
   // promoted since, the cluster would silently have one voter less.
   if (member != nullptr && (member->votes || member->joins)) waiting.request.stays_learner = false;
   if (!is_settled || !may_change || waiting.proof.index) return std::nullopt;
+  // A leader that is handing over can't propose the proof. Its successor will answer.
+  if (is_fulfilled(waiting.request, membership)) return std::nullopt;
   if (waiting.is_begun && is_addition(waiting.request) &&
       !membership.contains(waiting.request.node)) {
     return error(name_of(waiting.request.node) + " was removed again before it became a voter");
