@@ -172,7 +172,7 @@ class Repeating(OneNode):
     def test_SourceRestartsFromAnOlderFile_TheCopyStays(self):
         with Tool(cluster, *self.command) as follower:
             follower.await_output("following at offset")
-            wait_until(lambda: self.source.client.info("rdb_bgsave_in_progress") == "0", "the end of the fork")
+            wait_until("the fork has ended", lambda: self.source.client.info("rdb_bgsave_in_progress") == "0")
             self.source.client.must(["SAVE", "DECR stock"])
             self.await_value("stock", b"4")
             self.restart_source()
