@@ -298,7 +298,8 @@ class Secret(unittest.TestCase):
                 for node in cluster.ports:
                     cluster.restart(node, cluster.settings("old", secret, other))
                     load.await_more()
-                    self.assertEqual([line for one in cluster.ports for line in cluster.warnings(one, "same secret")], [])
+                    warnings = [line for one in cluster.ports for line in cluster.warnings(one, "same secret")]
+                    self.assertEqual(warnings, [])
                 if not secret:
                     cluster.await_doctor(3, "admits nodes with a second secret")
             load.check(self)
