@@ -21,9 +21,10 @@ bool is_script(const Command& command) {
   return command.has(flag::kRunsScript);
 }
 
-ReadContext next_context(Execution& execution) {
+// Which commands use up a seed is part of the rules, because it decides what a later SPOP takes.
+ReadContext next_context(const Command& command, Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
-          .seed = execution.next_seed(),
+          .seed = command.has(flag::kOfThisNode) ? 0 : execution.next_seed(),
           .is_replicated = true,
           .keys_read = execution.keys_read};
 }
@@ -238,15 +239,16 @@ Reply execute(const Command& command, Execution& execution, Args args) {
   return std::visit(Overload{
                         [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
                         [&](ContextReadHandler handler) {
-                          return handler(execution.keyspace(), next_context(execution), args);
+                          return handler(execution.keyspace(), next_context(command, execution),
+                                         args);
                         },
                         [&](RulesReadHandler handler) {
                           return handler(execution.keyspace(), execution.rules, args);
                         },
                         [&](WriteHandler handler) { return handler(execution, args); },
                         [&](ScriptHandler handler) {
-                          return handler(reading_of(execution, next_context(execution)), &execution,
-                                         args);
+                          return handler(reading_of(execution, next_context(command, execution)),
+                                         &execution, args);
                         },
                         [](std::monostate) -> Reply { std::unreachable(); },
                     },
