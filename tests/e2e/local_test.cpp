@@ -112,7 +112,7 @@ TEST(ConfigRewrite, ServerWithAFile_DoesNotDenyIt) {
 TEST(CommandLine, UnexpectedWords_AreExplainedWithoutAPassword) {
   for (const auto& [args, cause] :
        {std::pair{"server --pasword hunter2", "did you mean --password"},
-        {"server --requirepass=hunter2", "did you mean --password"},
+        {"status --requirepass=hunter2", "did you mean --password"},
         {"status --password correct hunter2", "needs quotes"},
         {"status redis://:hunter2@localhost", "not expected"}}) {
     const RunResult result = run(args);
