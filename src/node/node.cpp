@@ -63,9 +63,9 @@ Client* Node::accept(std::string address, ClientStream& stream,
   return client;
 }
 
-SlowlogView Node::slow_commands(HttpUser visitor) {
+HttpLogin Node::log_in(HttpUser visitor) {
   visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
-  return show_slow_commands(node_.now(), visitor, settings_, for_clients_);
+  return log_in_by_http(node_.now(), visitor, settings_, for_clients_);
 }
 
 void Node::change_options(const config::Change& change) {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "node/clients/slowlog_view.hpp"
+#include "node/clients/http_login.hpp"
 #include "node/exchange/declared_settings.hpp"
 #include "node/exchange/peer_monitor.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
@@ -82,13 +82,14 @@ class Node final : public PeerEvents {
 
   // For the HTTP port.
   health::Sample sample() { return health_.sample(clients_); }
-  SlowlogView slow_commands(HttpUser visitor);
+  HttpLogin log_in(HttpUser visitor);
+  const frontend::SlowLog& slowlog() const { return shared_.statistics.slowlog; }
   // Changes settings that can change while the node runs.
   void change_options(const config::Change& change);
   // The same for a reload of the file, which may also change settings for the whole cluster.
   void reload_options(const config::Change& change);
 
-  // For tests and for the simulator's checks.
+  // For the HTTP port, for tests and for the simulator's checks.
   replica::Replica& replica() { return node_.replica; }
   const replica::Replica& replica() const { return node_.replica; }
 

@@ -74,7 +74,7 @@ class Failures(unittest.TestCase):
         self.assertEqual((done.returncode, status["state"], len(status["problems"])), (1, "down", 2))
         self.assertIn("refused", status["problems"][0]["text"])
 
-    def test_NodeKilled_PageShowsItAndKeepsKeysAsText(self):
+    def test_NodeKilled_PageShowsAndRemembersItAndKeepsKeysAsText(self):
         with Watched() as cluster, Browser() as page:
             page.open(cluster.url(1), {"width": 360, "height": 3000})
             page.wait_for("#summary", "All 3 voters are up: the cluster survives the loss of one node.")
@@ -83,26 +83,49 @@ class Failures(unittest.TestCase):
             client = ["redis-cli", "-p", str(cluster.ports[1])]
             subprocess.run(client, check=True, text=True, stdout=subprocess.DEVNULL, input=(
                 f'CONFIG SET slowlog-log-slower-than 0\nCLIENT SETNAME "{MARKUP}"\nGET "{MARKUP}{"k" * 80}"\n'
-                "CONFIG SET slowlog-log-slower-than -1\n"))
+                "CONFIG SET slowlog-log-slower-than -1\n"
+                f'XGROUP CREATE "{MARKUP}:{"s" * 80}\\xff" "{MARKUP}\u202e" 0 MKSTREAM\n'
+                "ACL SETUSER reader on >r ~* +@read\n"))
             page.wait_for("td.command", MARKUP)
             page.wait_for("td.client", MARKUP)
+            for cell in ("#prefixes td", "#largest td", "#streams td", "#streams .part"):
+                page.wait_for(cell, MARKUP)
+            page.wait_for("#streams .part", "\\u{202e}")
             self.assertEqual(page.value("document.images.length"), 0)
             self.assertEqual(page.value("document.documentElement.scrollWidth"), 360)
 
             wait_until("a password", lambda: ask(cluster.ports[1], "ACL", "SETUSER", "default", ">sécret")[:1] != b"-"
                        or ask(cluster.ports[1], "PING").startswith(b"-NOAUTH"))
             page.wait_for("#slow-note", "log in")
-            self.assertEqual(page.text("td.command"), "")
-            page.value("document.querySelector('[name=password]').focus()")
-            page.type("sécret")
-            page.value("document.querySelector('#login button').click()")
+            self.assertEqual(page.text("td"), "")
+            self.log_in(page, "reader", "r")
+            page.wait_for("#slow-note", "Refused: this user may not run SLOWLOG GET.")
+            page.wait_for("#streams td", "s\\xff")
+            self.log_in(page, "default", "sécret")
             page.wait_for("td.command", MARKUP)
 
             cluster.kill(3)
             page.wait_for("#summary", "2 of 3 voters are up: the cluster works, but can't survive the loss of another")
             page.wait_for("#node-3 .tag", "down")
             page.wait_for("#problems", f"Node 3 ({HOST}:{cluster.ports[3]}) is down.")
+            cluster.kill(2)
+            page.wait_for("#events", "This node lost the majority")
+
+            reloaded_at = page.value("Date.now()")
+            self.assertEqual(page.errors(), [])
+            page.open(cluster.url(1), {"width": 360, "height": 3000})
+            page.wait_for("#more-events", "Show")
+            page.value("document.querySelector('#more-events').click()")
+            for text in ("is the leader of term", "Node 3 is down.", "This node lost the majority"):
+                page.wait_for("#events", text)
+            wait_until("the earlier points", lambda: page.value(f"throughput.points[0]?.at < {reloaded_at}"))
             cluster.kill(1)
             page.wait_for("#summary", "Node 1 does not answer.")
             self.assertEqual(page.errors(), [])
             self.assertEqual([url for url in page.requests() if not url.startswith((cluster.url(1), "data:"))], [])
+
+    def log_in(self, page, user, password):
+        page.value(f"document.querySelector('[name=user]').value = '{user}'")
+        page.value("document.querySelector('[name=password]').focus()")
+        page.type(password)
+        page.value("document.querySelector('#login button').click()")

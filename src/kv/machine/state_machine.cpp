@@ -418,6 +418,9 @@ std::optional<std::uint64_t> StateMachine::digest_to_compare() const {
   return state_->history;
 }
 
+const Keyspace& StateMachine::keyspace(std::uint32_t database) const {
+  return std::as_const(state_->databases)[database];
+}
 std::size_t StateMachine::key_count() const {
   return state_->databases.size();
 }

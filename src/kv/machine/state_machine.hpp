@@ -21,6 +21,7 @@ namespace holdfast::kv {
 
 class Declarations;
 class Eviction;
+class Keyspace;
 struct State;
 
 // The numbers that INFO shows for a database.
@@ -115,7 +116,8 @@ class StateMachine {
   const ImportState& import_state() const;
   Eviction& eviction();  // valid until another state is assigned to this object
   const Eviction& eviction() const;
-  std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
+  std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
+  const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   const Users& users() const;
   const Subscribers& subscribers() const;
   const Declarations& declarations() const;

@@ -7,6 +7,8 @@
 
 #include "base/overload.hpp"
 #include "health/text.hpp"
+#include "server/monitoring/history.hpp"
+#include "server/monitoring/key_survey.hpp"
 
 namespace holdfast::server {
 
@@ -63,6 +65,42 @@ json::object problem_json(const health::Problem& problem) {
   return object;
 }
 
+json::array prefixes_json(const std::vector<KeyReport::Prefix>& prefixes) {
+  json::array list;
+  for (const KeyReport::Prefix& prefix : prefixes) {
+    json::object& object = list.emplace_back(nullptr).emplace_object();
+    object["database"] = prefix.database;
+    object["prefix"] = as_text(prefix.text);
+    object["keys"] = prefix.amount.keys;
+    object["bytes"] = prefix.amount.bytes;
+    if (!prefix.parts.empty()) object["parts"] = prefixes_json(prefix.parts);
+  }
+  return list;
+}
+
+json::array ranking_json(const std::vector<KeyReport::Key>& keys) {
+  json::array list;
+  for (const KeyReport::Key& key : keys) {
+    json::object& object = list.emplace_back(nullptr).emplace_object();
+    object["database"] = key.database;
+    object["key"] = as_text(key.name);
+    object["type"] = key.type;
+    object["bytes"] = key.bytes;
+    if (key.length) object["length"] = *key.length;
+    if (!key.group_count) continue;
+    object["group_count"] = *key.group_count;
+    json::array& groups = object["groups"].emplace_array();
+    for (const KeyReport::Group& group : key.groups) {
+      json::object& shown = groups.emplace_back(nullptr).emplace_object();
+      shown["name"] = as_text(group.name);
+      shown["lag"] = group.lag;
+      shown["pending"] = group.pending;
+      shown["consumers"] = group.consumers;
+    }
+  }
+  return list;
+}
+
 }  // namespace
 
 std::string status_json(const health::View& view, const std::vector<health::Problem>& problems) {
@@ -98,6 +136,46 @@ std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries) {
     list.emplace_back(std::move(object));
   }
   return json::serialize(list) + "\n";
+}
+
+// There are thousands of points, so each is an array, and the names are given once.
+std::string history_json(const History& history, Instant now) {
+  std::string points;
+  for (const History::Point& point : history.points()) {
+    points += fmt::format("{}[{},{},{},{},{}]", points.empty() ? "" : ",",
+                          (now - point.at) / std::chrono::milliseconds(1), point.reads_per_second,
+                          point.writes_per_second, point.read_p99_us, point.write_p99_us);
+  }
+  return R"({"columns":["age_ms","reads_per_second","writes_per_second","read_p99_us",)"
+         R"("write_p99_us"],"points":[)" +
+         points + "]}\n";
+}
+
+std::string events_json(const History& history, Instant now) {
+  json::array list;
+  for (auto event = history.events().rbegin(); event != history.events().rend(); ++event) {
+    json::object& object = list.emplace_back(nullptr).emplace_object();
+    object["unix_ms"] = event->unix_ms;
+    object["age_ms"] = (now - event->at) / std::chrono::milliseconds(1);
+    object["kind"] = event->kind;
+    object["fault"] = event->is_fault;
+    object["text"] = as_text(event->text);
+  }
+  return json::serialize(list) + "\n";
+}
+
+std::string keys_json(const KeyReport& report) {
+  json::object object;
+  object["share"] = report.share;
+  object["age_ms"] = report.age / std::chrono::milliseconds(1);
+  object["restricted"] = report.is_restricted;
+  object["prefixes"] = prefixes_json(report.prefixes);
+  object["other_keys"] = report.others.keys;
+  object["other_bytes"] = report.others.bytes;
+  object["largest"] = ranking_json(report.largest);
+  object["lists"] = ranking_json(report.lists);
+  object["streams"] = ranking_json(report.streams);
+  return json::serialize(object) + "\n";
 }
 
 std::string log_line_json(std::string_view time, std::string_view level, NodeId node,

@@ -4,14 +4,21 @@
 #include <string_view>
 #include <vector>
 
+#include "base/time.hpp"
 #include "frontend/shared/slowlog.hpp"
 #include "health/checks.hpp"
 
 // The JSON texts of the HTTP port, of `holdfast doctor` and of the log. Each is one line.
 namespace holdfast::server {
 
+class History;
+struct KeyReport;
+
 std::string status_json(const health::View& view, const std::vector<health::Problem>& problems);
 std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries);
+std::string history_json(const History& history, Instant now);
+std::string events_json(const History& history, Instant now);
+std::string keys_json(const KeyReport& report);
 std::string log_line_json(std::string_view time, std::string_view level, NodeId node,
                           std::string_view message);
 

@@ -18,7 +18,8 @@ constexpr std::string_view kJsonType = "application/json";
 constexpr std::string_view kPagePolicy =
     "Content-Security-Policy: default-src 'none'; script-src 'unsafe-inline'; style-src "
     "'unsafe-inline'; connect-src 'self'; img-src data:; form-action 'none'; base-uri 'none'\r\n";
-constexpr int kSlowlogRequestsMax = 16;
+constexpr int kGuardedRequestsMax = 16;
+constexpr std::ptrdiff_t kSlowCommandsMax = 32;
 // All nodes execute a long command at the same time, so a shorter one must not make them unready.
 constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
 
@@ -38,19 +39,11 @@ bool is_direct(const std::string& host_header) {
   return !error || host == "localhost";
 }
 
-HttpResponse slowlog_response(const node::SlowlogView& commands) {
-  using enum node::SlowlogView::Verdict;
-  switch (commands.verdict) {
-    case kAllowed:
-      return {200, slowlog_json(commands.entries), kJsonType};
-    case kNeedsLogin:
-      return {.status = 401,
-              .body = "log in as a user who may run SLOWLOG GET\n",
-              .headers = "WWW-Authenticate: Basic realm=\"Holdfast\", charset=\"UTF-8\"\r\n"};
-    case kForbidden:
-      break;
-  }
-  return {403, "this user may not run SLOWLOG GET\n"};
+HttpResponse refusal(bool is_logged_in, const char* commands) {
+  if (is_logged_in) return {403, fmt::format("this user may not run {}\n", commands)};
+  return {.status = 401,
+          .body = fmt::format("log in as a user who may run {}\n", commands),
+          .headers = "WWW-Authenticate: Basic realm=\"Holdfast\", charset=\"UTF-8\"\r\n"};
 }
 
 }  // namespace
@@ -94,11 +87,20 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
   if (request.path == "/readyz") return with_new_sample(&HttpPort::readyz);
   if (request.path == "/metrics") return with_new_sample(&HttpPort::metrics);
   if (request.path == "/status") return with_new_sample(&HttpPort::status);
-  if (request.path == "/slowlog") return slowlog(request, std::move(respond));
+  if (request.path == "/history") return respond(history());
+  if (request.path == "/events") return with_new_sample(&HttpPort::events);
+  if (request.path == "/slowlog") {
+    return after_login(request, std::move(respond), &HttpPort::slowlog, "SLOWLOG GET");
+  }
+  if (request.path == "/keys") {
+    return after_login(request, std::move(respond), &HttpPort::keys, "SCAN and MEMORY USAGE");
+  }
   if (request.path == "/") {
     return respond({200, std::string(kStatusPage), "text/html; charset=utf-8", kPagePolicy});
   }
-  respond({404, "this port has /, /livez, /readyz, /metrics, /status and /slowlog\n"});
+  respond({404,
+           "this port has /, /livez, /readyz, /metrics, /status, /history, /events, /keys and "
+           "/slowlog\n"});
 }
 
 // A restart helps only a node that hangs. One that reads its data, applies its log or has no
@@ -144,23 +146,47 @@ HttpResponse HttpPort::status() const {
   return {200, status_json(sample->view, health::examine(sample->view)), kJsonType};
 }
 
-void HttpPort::slowlog(const HttpRequest& request, HttpServer::Respond respond) {
+HttpResponse HttpPort::history() const {
+  return {200, history_json(sampler_.history(), now()), kJsonType};
+}
+
+HttpResponse HttpPort::events() const {
+  return {200, events_json(sampler_.history(), now()), kJsonType};
+}
+
+HttpPort::Document HttpPort::slowlog(const node::Node& node, const kv::User& user) {
+  if (!may_run(user, {"slowlog", "get"})) return nullptr;
+  const auto& all = node.slowlog().entries();
+  std::vector newest(all.begin(), all.begin() + std::min(std::ssize(all), kSlowCommandsMax));
+  return [entries = std::move(newest)] { return slowlog_json(entries); };
+}
+
+HttpPort::Document HttpPort::keys(const node::Node& node, const kv::User& user) {
+  if (!may_run(user, {"scan"}) || !may_run(user, {"memory", "usage"})) return nullptr;
+  return [report = surveyor_.report(node.replica().machine(), user)] { return keys_json(report); };
+}
+
+void HttpPort::after_login(const HttpRequest& request, HttpServer::Respond respond,
+                           GuardedRoute show, const char* commands) {
   if (needs_certificate_ && !request.certificate_name) {
     return respond({403, "this node demands a client certificate (--tls-auth-clients)\n"});
   }
   if (sampler_.newest() == nullptr) return respond({503, std::string(kStarting) + "\n"});
-  if (slowlog_requests_ >= kSlowlogRequestsMax) return respond({503, "too many requests wait\n"});
-  ++slowlog_requests_;
+  if (guarded_requests_ >= kGuardedRequestsMax) return respond({503, "too many requests wait\n"});
+  ++guarded_requests_;
   const node::HttpUser visitor{.address = request.address,
                                .credentials = basic_credentials(request.authorization),
                                .certificate_name = request.certificate_name,
                                .needs_password = !request.is_encrypted && !is_direct(request.host)};
-  mailbox_.post([this, visitor, respond = std::move(respond)](node::Node& node) {
-    node::SlowlogView commands = node.slow_commands(visitor);
-    const auto timer = std::make_shared<asio::steady_timer>(io_, commands.delay);
-    timer->async_wait([this, timer, respond, commands = std::move(commands)](const ErrorCode&) {
-      --slowlog_requests_;
-      respond(slowlog_response(commands));
+  mailbox_.post([this, visitor, show, commands, respond = std::move(respond)](node::Node& node) {
+    const node::HttpLogin login = node.log_in(visitor);
+    const Document document = login.user ? (this->*show)(node, *login.user) : nullptr;
+    const auto timer = std::make_shared<asio::steady_timer>(io_, login.delay);
+    timer->async_wait([this, timer, respond, document, commands,
+                       is_logged_in = login.user.has_value()](const ErrorCode&) {
+      --guarded_requests_;
+      respond(document ? HttpResponse{200, document(), kJsonType}
+                       : refusal(is_logged_in, commands));
     });
   });
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <optional>
 #include <string>
 #include <thread>
@@ -9,6 +10,7 @@
 #include "health/checks.hpp"
 #include "server/monitoring/http_server.hpp"
 #include "server/monitoring/sampler.hpp"
+#include "server/monitoring/surveyor.hpp"
 
 namespace holdfast::server {
 
@@ -18,7 +20,8 @@ namespace holdfast::server {
 class HttpPort {
  public:
   // REQUIRES: the mailbox outlives this object, and no node runs when this object is destroyed.
-  explicit HttpPort(Mailbox& mailbox) : mailbox_(mailbox), sampler_(io_, mailbox) {}
+  explicit HttpPort(Mailbox& mailbox)
+      : mailbox_(mailbox), sampler_(io_, mailbox), surveyor_(io_, mailbox) {}
   ~HttpPort();
 
   // Begins to serve, and returns the URL of the page. `security` is that of the port for clients.
@@ -27,20 +30,32 @@ class HttpPort {
                                                              std::optional<Security> security);
 
  private:
+  // A route that needs a login. It runs on the node's thread, and only copies what it shows. Its
+  // result makes the JSON on the port's thread, and is null if the user lacks the rights.
+  using Document = std::function<std::string()>;
+  using GuardedRoute = Document (HttpPort::*)(const node::Node&, const kv::User&);
+
   void route(const HttpRequest& request, HttpServer::Respond respond);
   std::vector<health::Condition> readiness() const;
   HttpResponse livez() const;
   HttpResponse readyz() const;
   HttpResponse metrics() const;
   HttpResponse status() const;
-  void slowlog(const HttpRequest& request, HttpServer::Respond respond);
+  HttpResponse history() const;
+  HttpResponse events() const;
+  Document slowlog(const node::Node& node, const kv::User& user);
+  Document keys(const node::Node& node, const kv::User& user);
+  // `commands` names the rights in a refusal.
+  void after_login(const HttpRequest& request, HttpServer::Respond respond, GuardedRoute show,
+                   const char* commands);
 
   Mailbox& mailbox_;
   asio::io_context io_{1};
   Sampler sampler_;
+  Surveyor surveyor_;
   bool needs_tls_ = false;
   bool needs_certificate_ = false;  // to see keys and clients
-  int slowlog_requests_ = 0;        // that have no response yet
+  int guarded_requests_ = 0;        // that have no response yet
   std::optional<HttpServer> server_;
   std::thread thread_;
 };

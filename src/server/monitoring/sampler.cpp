@@ -10,8 +10,9 @@ namespace holdfast::server {
 namespace {
 
 constexpr Duration kSamplePause = std::chrono::milliseconds(25);
-// Without requests, a sample is still taken this often, so that a node that hangs is noticed.
-constexpr Duration kIdleSamplePause = std::chrono::seconds(5);
+// Without requests, a sample is still taken this often, for the history and so that a node that
+// hangs is noticed.
+constexpr Duration kIdleSamplePause = std::chrono::seconds(1);
 // Kubernetes gives a probe one second by default.
 constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);
 
@@ -62,6 +63,9 @@ void Sampler::ask() {
       is_asking_ = false;
       sample_ = std::move(sample);
       sampled_at_ = time;
+      const auto unix_time = std::chrono::system_clock::now().time_since_epoch();
+      history_.add(time, static_cast<std::uint64_t>(unix_time / std::chrono::milliseconds(1)),
+                   *sample_);
       step();
     });
   });

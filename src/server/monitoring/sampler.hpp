@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "health/metrics.hpp"
+#include "server/monitoring/history.hpp"
 #include "server/monitoring/mailbox.hpp"
 
 namespace holdfast::server {
@@ -25,6 +26,7 @@ class Sampler {
   const health::Sample* newest() const;
   // How long the node's thread has not answered. Zero while the node starts, however long that is.
   Duration busy_for() const;
+  const History& history() const { return history_; }
 
  private:
   struct Waiter {
@@ -43,6 +45,7 @@ class Sampler {
   Instant asked_at_;
   std::optional<health::Sample> sample_;
   Instant sampled_at_;
+  History history_;
 };
 
 }  // namespace holdfast::server

@@ -1,16 +1,20 @@
-/* global element, fill, withCode, count, size, time, Chart, memberCard, SlowCommands */
+/* global element, fill, withCode, count, size, time, Chart, memberCard, Login, slowPart, keysPart,
+   Events, backupParts, kRateScale, kTimeScale */
 /* exported ask */
 "use strict";
 
 const kPauseMs = 1000;
 const kTimeoutMs = 4000;
+const kMarkedEvents = ["election", "majority", "member"];
 const kMarks = {ok: "✓", degraded: "!", down: "✕", lost: "?", unknown: "…"};
 
 const byId = (id) => document.getElementById(id);
 const compact = new Intl.NumberFormat("en-US", {notation: "compact", maximumSignificantDigits: 3});
-const throughput = new Chart(byId("throughput"), (number) => compact.format(number), 10);
-const latency = new Chart(byId("latency"), time, 1000);
-const slow = new SlowCommands();
+const throughput = new Chart(byId("throughput"), (number) => compact.format(number), kRateScale);
+const latency = new Chart(byId("latency"), time, kTimeScale);
+const login = new Login([slowPart, keysPart]);
+const events = new Events();
+let hasHistory = false;
 let last = null;  // the last status, and when it came
 
 // The code is zero if there is no answer. Without credentials of its own, the browser shows no
@@ -51,13 +55,35 @@ function show(status) {
       problems ? `${problems} ${problems === 1 ? "problem needs" : "problems need"} attention.` : "No problem was found.");
   fill(byId("observer"), `as node ${status.seen_by} sees it · ${own.build} · term ${own.term} · ` +
       `${count(own.keys)} ${own.keys === 1 ? "key" : "keys"}, ${size(own.data_bytes)}`);
-  fill(byId("slow-node"), `of node ${status.seen_by}`);
+  for (const label of document.querySelectorAll(".of-node")) fill(label, `of node ${status.seen_by}`);
+  fill(byId("backups"), ...backupParts(status));
   fill(byId("problems"), ...status.problems.map(problemItem));
   fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));
   const all = (name) => status.members.map((member) => member.facts?.[name] ?? 0);
   const sum = (name) => all(name).reduce((a, b) => a + b);
   throughput.add(sum("reads_per_second"), sum("writes_per_second"));
   latency.add(Math.max(...all("read_p99_us")) || null, Math.max(...all("write_p99_us")) || null);
+}
+
+// The node tells ages, so the charts do not depend on its clock.
+async function loadHistory() {
+  const {code, text} = await ask("history");
+  if (code !== 200) return;
+  const now = Date.now();
+  const {points} = JSON.parse(text);
+  throughput.restore(points.map(([age, reads, writes]) => ({at: now - age, reads, writes})));
+  latency.restore(points.map(([age, , , reads, writes]) => ({at: now - age, reads: reads || null, writes: writes || null})));
+  hasHistory = true;
+}
+
+async function loadEvents() {
+  const {code, text} = await ask("events");
+  if (code !== 200) return;
+  const all = JSON.parse(text);
+  events.show(all);
+  const marks = all.filter((event) => kMarkedEvents.includes(event.kind))
+      .map((event) => ({...event, at: Date.now() - event.age_ms}));
+  for (const chart of [throughput, latency]) chart.change({marks});
 }
 
 // Old values must not look as if all were well.
@@ -73,9 +99,12 @@ async function update() {
   try {
     const {code, text} = await ask("status");
     if (code !== 200) return showSilence(code === 503 ? text.slice(0, 200) : "");
+    // A browser runs a hidden page rarely, so the node knows more of that time than the page.
+    if (last && Date.now() - last.at > kTimeoutMs) hasHistory = false;
     last = {status: JSON.parse(text), at: Date.now()};
     show(last.status);
-    slow.update();
+    login.update();
+    await Promise.all([loadEvents(), hasHistory || loadHistory()]);
   } catch (error) {
     showSilence("its answer can't be read");
     throw error;
@@ -84,4 +113,7 @@ async function update() {
   }
 }
 
+byId("span").addEventListener("change", (event) => {
+  for (const chart of [throughput, latency]) chart.change({spanMax: Number(event.target.value)});
+});
 update();

@@ -1,5 +1,5 @@
 /* global element, count, size, time */
-/* exported memberCard */
+/* exported memberCard, bar */
 "use strict";
 
 function bar(share) {

@@ -1,4 +1,4 @@
-/* exported element, fill, withCode, count, size, time */
+/* exported element, fill, withCode, literal, count, size, time */
 "use strict";
 
 // Makes an element. Strings among the children become text, never markup.
@@ -25,6 +25,13 @@ function fill(parent, ...children) {
 // Returns the parts of the text, with those between backticks as code.
 function withCode(text) {
   return text.split("`").map((part, i) => i % 2 ? element("code", "", part) : part);
+}
+
+// Shows a name or a word from a user. Characters that are invisible, or that reverse the text after
+// them, are spelled out.
+function literal(text) {
+  const spelled = text.replace(/[\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
+  return element("code", "", spelled || "\"\"");
 }
 
 function count(number) { return number.toLocaleString("en-US"); }

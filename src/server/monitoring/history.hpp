@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "health/metrics.hpp"
+
+namespace holdfast::server {
+
+// Keeps an hour of the page's charts and the last events, in memory. It finds the events by
+// comparing samples, so it may miss a state that is shorter than the pause between two of them.
+class History {
+ public:
+  // The rates are sums over the members, and the times are those of the slowest member.
+  struct Point {
+    Instant at;
+    std::uint64_t reads_per_second = 0;
+    std::uint64_t writes_per_second = 0;
+    std::uint64_t read_p99_us = 0;
+    std::uint64_t write_p99_us = 0;
+  };
+  struct Event {
+    Instant at;
+    std::uint64_t unix_ms = 0;
+    std::string_view kind;  // "node", "election", "majority", "member", "snapshot" or "disk"
+    bool is_fault = false;
+    std::string text;
+  };
+
+  // REQUIRES: `at` does not go back.
+  void add(Instant at, std::uint64_t unix_ms, const health::Sample& sample);
+  // Both begin with the oldest.
+  const std::deque<Point>& points() const { return points_; }
+  const std::deque<Event>& events() const { return events_; }
+
+ private:
+  void add_point(const health::View& view);
+  void compare_leader(const health::Sample& sample);
+  void compare_majority(const health::View& before, const health::View& after);
+  void compare_membership(const health::View& before, const health::View& after);
+  void compare_member(const health::Member& before, const health::Member& after);
+  void note(std::string_view kind, std::string text, bool is_fault = false);
+
+  std::deque<Point> points_;
+  std::deque<Event> events_;
+  Instant at_;  // of the newest sample
+  std::uint64_t unix_ms_ = 0;
+  std::optional<health::View> view_;  // of the sample before the one that is being added
+  std::uint64_t snapshots_ = 0;
+  std::uint64_t led_term_ = 0;  // the last term whose leader was noted
+  std::optional<Instant> majority_lost_at_;
+  bool has_caught_up_ = false;
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,59 @@
+/* global fill, ask */
+/* exported Login */
+"use strict";
+
+// Fills the parts of the page that show keys and clients. If they need a user, it asks for one, and
+// keeps the password only in this object.
+class Login {
+  // Each part has a `path`, a `note` and `show(answer)`, which clears the part if the answer is null.
+  constructor(parts) {
+    Object.assign(this, {parts, headers: {}, refused: new Set(), isAsking: false});
+    this.form = document.getElementById("login");
+    this.note = document.getElementById("login-note");
+    this.form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      const {user, password} = this.form.elements;
+      const bytes = new TextEncoder().encode(`${user.value}:${password.value}`);
+      this.headers = {Authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`};
+      password.value = "";
+      this.form.hidden = true;
+      this.refused.clear();
+      this.update();
+    });
+  }
+
+  // The node looks at its keys only while it is asked, so a page that nobody sees does not ask.
+  async update() {
+    if (this.isAsking || document.hidden) return;
+    this.isAsking = true;
+    try {
+      for (const part of this.parts) if (!this.refused.has(part)) await this.updatePart(part);
+    } finally {
+      this.isAsking = false;
+    }
+  }
+
+  async updatePart(part) {
+    const headers = this.headers;
+    const {code, text} = await ask(part.path, headers);
+    if (headers !== this.headers) return;
+    if (code === 200) return part.show(JSON.parse(text));
+    if (code === 403) {
+      this.refuse([part], `Refused: ${text}.`, "Log in as another user to see more.");
+    } else if (code === 401) {
+      // A refused password is not sent again, because each attempt delays the logins of this machine.
+      this.refuse(this.parts, "To see this, log in.",
+          headers.Authorization ? "The user or the password is wrong." : "Keys and slow commands need a login.");
+    }
+  }
+
+  refuse(parts, reason, advice) {
+    for (const part of parts) {
+      this.refused.add(part);
+      part.show(null);
+      fill(part.note, reason);
+    }
+    fill(this.note, advice);
+    this.form.hidden = false;
+  }
+}

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <list>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/monitoring/key_survey.hpp"
+#include "server/monitoring/mailbox.hpp"
+
+namespace holdfast::server {
+
+// Runs surveys of the keys for as long as somebody asks for their reports, and then forgets them.
+// The steps run on the node's thread. They are short, and take at most about a tenth of its time,
+// however many users ask.
+class Surveyor {
+ public:
+  // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
+  Surveyor(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox) {}
+
+  // Reports the last whole survey for this user's rights, or else the first one so far.
+  // REQUIRES: this is called in a task of the mailbox, and the user may run SCAN.
+  KeyReport report(const kv::StateMachine& machine, const kv::User& user);
+
+ private:
+  struct Viewer {
+    std::vector<std::string> rules;  // of the user
+    Instant asked_at = {};
+    Instant rests_until = {};
+    std::optional<KeySurvey> running = {};
+    std::optional<KeySurvey> finished = {};
+  };
+
+  void step(const kv::StateMachine& machine);
+  void step_after(Duration pause);
+
+  asio::io_context& io_;
+  Mailbox& mailbox_;
+  std::list<Viewer> viewers_;  // the first one with a running survey gets the next step
+  bool is_stepping_ = false;
+};
+
+}  // namespace holdfast::server

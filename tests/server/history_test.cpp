@@ -1,0 +1,98 @@
+#include "server/monitoring/history.hpp"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace holdfast::server {
+namespace {
+
+// Node 1 of a healthy cluster of two, whose sample the tests change.
+class PageHistory : public ::testing::Test {
+ protected:
+  using Texts = std::vector<std::string>;
+
+  PageHistory() {
+    const health::Facts facts{.uptime_seconds = 100,
+                              .raft = {.term = 1, .has_majority = true, .is_caught_up = true}};
+    sample_.view.observer = sample_.log.leader = NodeId(1);
+    for (const NodeId id : {NodeId(1), NodeId(2)}) {
+      members().push_back({.id = id, .is_connected = true, .is_up = true, .facts = facts});
+    }
+  }
+
+  std::vector<health::Member>& members() { return sample_.view.members; }
+  health::Facts& facts(std::size_t node) { return *members()[node - 1].facts; }
+
+  // Adds the sample after this pause, and returns the new events.
+  Texts after(Duration pause = std::chrono::seconds(1)) {
+    history_.add(now_ += pause, 0, sample_);
+    Texts texts;
+    for (const History::Event& event : history_.events()) {
+      if (event.at == now_) texts.push_back(event.text);
+    }
+    return texts;
+  }
+
+  History history_;
+  health::Sample sample_;
+  Instant now_;
+};
+
+TEST_F(PageHistory, SamplesOfTwoHours_KeepsOnePointASecondOfTheLastHour) {
+  facts(1).load = {.reads_per_second = 5, .write_p99_us = 70};
+  facts(2).load = {.reads_per_second = 6, .write_p99_us = 30};
+  for (int i = 0; i < 4 * 3600 + 1; ++i) after(std::chrono::milliseconds(500));
+  EXPECT_EQ(history_.points().size(), 3601U);
+  EXPECT_EQ(history_.points().front().at, now_ - std::chrono::hours(1));
+  EXPECT_EQ(history_.points().back().reads_per_second, 11U);
+  EXPECT_EQ(history_.points().back().write_p99_us, 70U);
+  members()[1].is_up = false;
+  after();
+  EXPECT_EQ(history_.points().back().reads_per_second, 5U);
+}
+
+TEST_F(PageHistory, MajorityLostAndRegained_NotesEachChangeOnce) {
+  after();
+  members()[1].is_up = facts(1).raft.has_majority = false;
+  sample_.log.leader = NodeId();
+  facts(1).raft.term = 2;
+  EXPECT_EQ(after(), (Texts{"Node 2 is frozen.",
+                            "This node lost the majority, and refuses reads and writes."}));
+  EXPECT_EQ(after(), Texts());
+  members()[1].is_up = facts(1).raft.has_majority = true;
+  facts(2).uptime_seconds = 0;
+  sample_.log.leader = NodeId(2);
+  EXPECT_EQ(after(), (Texts{"Node 2 is up, after a restart.", "Node 2 is the leader of term 2.",
+                            "This node has a majority again, after 2 s."}));
+  EXPECT_EQ(after(std::chrono::seconds(9)), Texts{"This node stood still for 9 s."});
+}
+
+TEST_F(PageHistory, MembersChange_AreNotedOnlyOnceTheNodeHasCaughtUp) {
+  facts(1).raft.is_caught_up = false;
+  after();
+  members().push_back({.id = NodeId(3)});
+  facts(1).raft.is_caught_up = true;
+  EXPECT_EQ(after(), Texts());
+  members().back() = {.id = NodeId(4), .votes = false, .voted = false};
+  EXPECT_EQ(after(), (Texts{"Node 4 was added as a learner.", "Node 3 was removed."}));
+  members().back().votes = true;
+  facts(2).disk.is_full = true;
+  EXPECT_EQ(after(), (Texts{"Node 2 has a full disk.", "Node 4 became a voter."}));
+}
+
+TEST_F(PageHistory, ManySnapshots_DoNotPushOutAnElection) {
+  after();
+  for (int i = 0; i < 100; ++i) {
+    sample_.log.snapshot_index = ++sample_.events.snapshots;
+    after();
+  }
+  ASSERT_EQ(history_.events().size(), 22U);
+  EXPECT_EQ(history_.events()[1].text, "Node 1 is the leader of term 1.");
+  EXPECT_EQ(history_.events().back().text, "This node has a new snapshot, up to entry 100.");
+}
+
+}  // namespace
+}  // namespace holdfast::server
