@@ -1,11 +1,19 @@
 // The flags and the help of the commands that show or change the nodes, and of `watch`.
 
-#include <CLI/CLI.hpp>
-#include <memory>
+#include <fmt/format.h>
 
+#include <CLI/CLI.hpp>
+#include <cerrno>
+#include <fstream>
+#include <memory>
+#include <system_error>
+
+#include "base/version.hpp"
+#include "cli/cli.hpp"
 #include "cli/commands.hpp"
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/settings.hpp"
 #include "frontend/settings.hpp"
 #include "server/monitoring/documents.hpp"
 #include "tools/admin/admin.hpp"
@@ -56,6 +64,29 @@ void add_watch_command(CLI::App& app, int& exit_code) {
       tools::Signals::kInterrupt);
 }
 
+// Drift quotes the values of settings, among which are the prefixes of caches.
+void hide_cache_prefixes(std::string& text) {
+  constexpr std::string_view kBefore = "prefix=";
+  for (auto at = text.find(kBefore); at != std::string::npos; at = text.find(kBefore, at)) {
+    at += kBefore.size();
+    text.replace(at, text.find_first_of(" \n", at) - at, "...");
+  }
+}
+
+void save_report(Environment& environment, const Endpoints& endpoints,
+                 const tools::Diagnosis& diagnosis, const std::string& path) {
+  std::string text =
+      fmt::format("# Report of holdfast {} ({}) at Unix time {}\n\n{}\n## As JSON\n\n{}{}",
+                  version_number(), commit(), environment.unix_ms() / 1000, diagnosis.text(),
+                  server::status_json(diagnosis.view, diagnosis.problems),
+                  tools::describe_members(environment, endpoints, diagnosis.view));
+  hide_cache_prefixes(text);
+  if (path == "-") return environment.print(text);
+  if (!(std::ofstream(path) << text << std::flush))
+    throw tools::Failure("can't write " + path + ": " + std::generic_category().message(errno));
+  environment.notice("the report is in " + path + ". It has addresses and paths, but no logs");
+}
+
 void add_doctor_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("doctor",
                                          "Ask every member, and say what is wrong and what to\n"
@@ -65,10 +96,26 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
                                          "Exit code 3: there are only warnings");
   const auto endpoints = add_endpoints(*command);
   const auto is_json = add_switch(*command, "--json", "One JSON object, for programs");
-  set_tool(*command, exit_code, [endpoints, is_json](Environment& environment) {
-    const tools::Diagnosis diagnosis = tools::diagnose(environment, *endpoints);
+  struct Options {
+    Settings settings;
+    std::string sentinel_password = {};
+    std::string report = {};
+  };
+  const auto options = std::make_shared<Options>(Options{Settings(*command)});
+  options->settings.add_secret("sentinel-password", SecretKind::kPassword, "",
+                               "File with the password of the sentinel ports",
+                               options->sentinel_password);
+  as_path(command->add_option("--report", options->report,
+                              "Also save the members' settings and statistics for\n"
+                              "a bug report, without keys, values or secrets"))
+      ->type_name("FILE");
+  set_tool(*command, exit_code, [endpoints, is_json, options](Environment& environment) {
+    read_and_warn(options->settings);
+    const tools::Diagnosis diagnosis =
+        tools::diagnose(environment, *endpoints, options->sentinel_password);
     environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.problems)
                                : diagnosis.text());
+    if (!options->report.empty()) save_report(environment, *endpoints, diagnosis, options->report);
     return diagnosis.exit_code();
   });
 }

@@ -11,7 +11,9 @@
 #include "cli/settings/node_file.hpp"
 #include "cli/settings/values.hpp"
 #include "config/setting.hpp"
+#include "kv/core/call.hpp"
 #include "server/entry_monitor.hpp"
+#include "server/service_manager.hpp"
 #include "tools/backup/backup.hpp"
 
 namespace holdfast::cli {
@@ -64,6 +66,18 @@ void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
             set_limit)
       ->type_name("SIZE")
       ->needs("--follow");
+  const auto set_stall = [&archive](const std::string& text, Remarks& remarks) {
+    archive.stall_max = read_time(text, BareTime::kRefused, remarks);
+    if (archive.stall_max < std::chrono::seconds(2)) throw BadValue("it must be at least 2s");
+  };
+  add_value(command, "--max-stall",
+            "With --follow: exit with code 1 if no node has\n"
+            "continued the archive, or its disk was full, for\n"
+            "this long. The default is to keep trying",
+            set_stall)
+      ->type_name("TIME")
+      ->needs("--follow");
+  archive.when_working = [] { server::notify_service_manager("READY=1"); };
 }
 
 void add_target_options(CLI::App& command, tools::ReplayOptions& target,
@@ -122,6 +136,9 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
 void add_export_options(CLI::App& command, tools::ExportOptions& options) {
   add_repeated(command, "--prefix", "TEXT", options.prefixes,
                "Only the keys that begin with this text, and no\nfunctions. It may be repeated");
+  as_number(command.add_option("--database", options.database, "Only the keys of this database"), 0,
+            kv::kDatabasesMax - 1)
+      ->type_name("N");
   command
       .add_option_function<std::string>(
           "--format", [&options](const std::string& name) { options.is_rdb = name == "rdb"; },

@@ -26,11 +26,15 @@ struct CertsSettings {
 };
 
 // Replaces the file at once, so that a server that reads it meanwhile gets a whole one. `mode` are
-// its permissions.
+// its permissions. A file that is replaced passes on its own, and its owners, because the server
+// may run as another user.
 void write_file(const std::filesystem::path& path, const std::string& text, mode_t mode) {
   const std::string part = path.string() + ".part";
   ::unlink(part.c_str());
   const int file = ::open(part.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, mode);
+  if (struct stat old{}; file >= 0 && ::stat(path.c_str(), &old) == 0) {
+    if (::fchown(file, old.st_uid, old.st_gid) == 0) ::fchmod(file, old.st_mode & 0777);
+  }
   const bool is_written =
       file >= 0 && ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size());
   if (!is_written || ::close(file) != 0 || ::rename(part.c_str(), path.c_str()) != 0) {

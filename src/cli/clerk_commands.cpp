@@ -6,10 +6,12 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "client/clerk.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::cli {
 
@@ -30,11 +32,14 @@ Clerk::Report delay_notice() {
 struct Call {
   std::string key;
   std::string value;
+  std::vector<std::string> further_keys;
+  std::uint32_t database = 0;
   double timeout_seconds = 30;
   std::shared_ptr<Endpoints> endpoints;
 
   Clerk clerk() const {
-    client::ClerkOptions options{.access = endpoints->access, .follows_restore = false};
+    client::ClerkOptions options{
+        .access = endpoints->access, .follows_restore = false, .database = database};
     options.deadline = Duration(static_cast<std::int64_t>(timeout_seconds * 1e6));
     return Clerk(endpoints->addresses, options, delay_notice());
   }
@@ -65,6 +70,15 @@ int append(const Call& call) {
   return 0;
 }
 
+int del(const Call& call) {
+  client::Words words{"DEL", call.key};
+  words.insert(words.end(), call.further_keys.begin(), call.further_keys.end());
+  const auto count = call.clerk().write(std::move(words));
+  if (!count) return report_clerk_error(count.error());
+  std::cout << client::text_in(*count) << "\n";
+  return 0;
+}
+
 // Prints the value unchanged. A newline follows only on a terminal.
 int get(const Call& call) {
   const auto value = call.clerk().get(call.key);
@@ -77,12 +91,20 @@ int get(const Call& call) {
   return 0;
 }
 
+enum class AfterKey : std::uint8_t { kNothing, kValue, kKeys };
+
 void add(CLI::App& app, int& exit_code, const std::string& name, const std::string& help,
-         int (*run)(const Call&), bool takes_value) {
+         int (*run)(const Call&), AfterKey after_key) {
   CLI::App* command = app.add_subcommand(name, help);
   const auto call = std::make_shared<Call>();
   command->add_option("KEY", call->key, "The key, any text")->required();
-  if (takes_value) command->add_option("VALUE", call->value, "The value, any text")->required();
+  if (after_key == AfterKey::kValue)
+    command->add_option("VALUE", call->value, "The value, any text")->required();
+  if (after_key == AfterKey::kKeys) command->add_option("KEYS", call->further_keys, "Further keys");
+  as_number(command->add_option("--database", call->database, "Number of the database"), 0,
+            kv::kDatabasesMax - 1)
+      ->type_name("N")
+      ->capture_default_str();
   call->endpoints = add_endpoints(*command);
   add_timeout(*command, call->timeout_seconds, "Give up after this time: seconds, or with a unit");
   command->callback([call, run, &exit_code] { exit_code = run(*call); });
@@ -94,14 +116,18 @@ void add_clerk_commands(CLI::App& app, int& exit_code) {
   add(app, exit_code, "put",
       "Set a key to a value.\n"
       "Exit code 4: it may or may not have been set",
-      put, true);
+      put, AfterKey::kValue);
   add(app, exit_code, "append",
       "Append to the value of a key, exactly once, and\n"
       "print its new length in bytes.\n"
       "Exit code 4: it may or may not have been appended",
-      append, true);
+      append, AfterKey::kValue);
   add(app, exit_code, "get", "Print the value of a key.\nExit code 3: the key does not exist", get,
-      false);
+      AfterKey::kNothing);
+  add(app, exit_code, "del",
+      "Delete keys, and print how many of them existed.\n"
+      "Exit code 4: they may or may not have been deleted",
+      del, AfterKey::kKeys);
 }
 
 }  // namespace holdfast::cli

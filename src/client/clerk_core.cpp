@@ -47,6 +47,8 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   if (!is_authenticated_ && !options_.access.password.empty()) {
     return send(now, Stage::kAuth, options_.access.auth_command());
   }
+  if (!has_selected_ && options_.database != 0)
+    return send(now, Stage::kSelect, {"SELECT", std::to_string(options_.database)});
   if (!has_sent_slots_ && now >= avoid_redirects_until_)
     return send(now, Stage::kClusterSlots, {"CLUSTER", "SLOTS"});
   if (kind_ == Kind::kWrite && !session_)
@@ -75,7 +77,7 @@ ClerkCore::Action ClerkCore::send_request(Instant now) {
 
 ClerkCore::Action ClerkCore::connected(Instant now) {
   CHECK(stage_ == Stage::kConnecting);
-  is_authenticated_ = has_sent_slots_ = false;
+  is_authenticated_ = has_selected_ = has_sent_slots_ = false;
   return send(now, Stage::kRaftId, {"RAFT", "ID"});
 }
 
@@ -111,8 +113,12 @@ ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
     case Stage::kRaftId:
       return identified(now, reply);
     case Stage::kAuth:
-      if (error != nullptr) return fail_authentication(*error);
+      if (error != nullptr) return fail_before_request(*error);
       is_authenticated_ = true;
+      return next(now);
+    case Stage::kSelect:
+      if (error != nullptr) return fail_before_request(*error);
+      has_selected_ = true;
       return next(now);
     case Stage::kClusterSlots:
       // An error reply does not matter here: the node may still accept the command itself.
@@ -142,7 +148,7 @@ ClerkCore::Action ClerkCore::request_error(Instant now, const resp::ErrorRow& er
   if (error.code == ErrorCode::kMoved) return follow_redirect(now, text);
   if (error.is_passing()) return try_next_node(now, text);
   if (error.code == ErrorCode::kNoSession) return session_gone(now, text);
-  if (error.code == ErrorCode::kNoAuth) return fail_authentication(text);
+  if (error.code == ErrorCode::kNoAuth) return fail_before_request(text);
   if (error.code == ErrorCode::kStaleRequest || error.code == ErrorCode::kRequestReused) {
     return fail(ClerkError::Kind::kProtocol, text);
   }
@@ -160,8 +166,9 @@ ClerkCore::Action ClerkCore::session_gone(Instant now, const std::string& text) 
   return next(now);
 }
 
-// The node rejected our password. An earlier attempt may still have been executed by another node.
-ClerkCore::Action ClerkCore::fail_authentication(const std::string& text) {
+// The node rejected our password or database. An earlier attempt may still have been executed by
+// another node.
+ClerkCore::Action ClerkCore::fail_before_request(const std::string& text) {
   return fail(may_be_executed() ? ClerkError::Kind::kUnknown : ClerkError::Kind::kRefused, text);
 }
 

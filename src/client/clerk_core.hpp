@@ -29,6 +29,7 @@ struct ClerkOptions {
   // A clerk keeps to the cluster that answers first. If no node of it is left at the endpoints, it
   // accepts another one there, such as a cluster that was restored from a backup.
   bool follows_restore = true;
+  std::uint32_t database = 0;  // in which all commands are executed
 };
 
 struct ClerkError {
@@ -100,6 +101,7 @@ class ClerkCore {
     kConnecting,
     kRaftId,
     kAuth,
+    kSelect,
     kClusterSlots,
     kSessionOpen,
     kRequest
@@ -113,7 +115,7 @@ class ClerkCore {
   Action session_gone(Instant now, const std::string& text);
   // Handles the reply to SESSION OPEN.
   Action session_opened(Instant now, const resp::Value& reply);
-  Action fail_authentication(const std::string& text);
+  Action fail_before_request(const std::string& text);
   Action follow_redirect(Instant now, const std::string& moved);
   Action try_next_node(Instant now, const std::string& reason);
   Action give_up();
@@ -127,6 +129,7 @@ class ClerkCore {
   Stage stage_ = Stage::kIdle;
   bool is_connected_ = false;
   bool is_authenticated_ = false;
+  bool has_selected_ = false;
   // CLUSTER SLOTS was sent on this connection, so a node that does not lead replies -MOVED.
   bool has_sent_slots_ = false;
   Instant avoid_redirects_until_;  // until then, nodes forward commands instead of sending -MOVED

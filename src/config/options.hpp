@@ -94,6 +94,8 @@ struct Options {
   std::int64_t maxmemory_clients{};  // -5 is 5 % of `maxmemory`; see client_bytes_max()
   std::uint64_t segment_bytes{};
   std::uint64_t disk_reserve_bytes{};
+  Duration backup_age_max{};
+  Duration archive_lag_max{};
 
   // The values that this node wants its cluster to have, in the form that CONFIG GET shows. Those
   // in force are part of the replicated state.

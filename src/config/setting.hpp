@@ -98,6 +98,8 @@ struct Setting {
   kv::Feature feature = {};  // without which the cluster can't have this setting
   Changes changes = Changes::kNever;
   Secret secret = Secret::kNo;
+  // The doctor warns if the nodes differ in it; for a secret, in whether it is set.
+  bool is_shared = false;
   // The value for CONFIG GET, if it is not that of the field.
   std::string (*in_force)(const Situation&) = nullptr;
   // Translates a value for CONFIG GET of `redis_name`, if Redis has other words for it.

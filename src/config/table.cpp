@@ -141,7 +141,7 @@ constexpr Setting kSecurityRows[] = {
      .help = "Certificates of the authorities by which those of clients and other nodes are "
              "checked. A node that joins needs it to check the member that it asks"},
     {.name = "tls-auth-clients", .type = kChoice, .field = at<&Options::client_certificates>,
-     .initial = "no", .choices = kDemands,
+     .initial = "no", .choices = kDemands, .is_shared = true,
      .help = "Whether clients must have a certificate. Its common name is the user that they are "
              "logged in as"},
     {.name = "allow-plaintext", .type = kSwitch, .field = at<&Options::allow_plaintext>,
@@ -159,8 +159,10 @@ constexpr Setting kFailoverRows[] = {
              "node by themselves. Redis uses port 26379. Off unless it is given",
      .see = "clients.md#the-sentinel-port"},
     {.name = "sentinel-name", .field = at<&Options::sentinel_name>, .initial = "mymaster",
+     .is_shared = true,
      .help = "Name of the master for which clients ask at --sentinel-listen. The same on all nodes"},
     {.name = "sentinel-password", .field = at<&Options::sentinel_password>, .secret = Secret::kYes,
+     .is_shared = true,
      .help = "Password for --sentinel-listen. Without it, anybody who can connect learns the "
              "nodes' addresses"},
     {.name = "advertise-sentinel", .type = kAddress, .field = at<&Options::advertise_sentinel>,
@@ -174,7 +176,7 @@ constexpr Setting kFailoverRows[] = {
      .help = "Address at which clients reach --replica-listen. By default, it has the host of "
              "--advertise"},
     {.name = "redis-mode", .type = kChoice, .field = at<&Options::is_standalone>,
-     .initial = "cluster", .choices = kRedisModes,
+     .initial = "cluster", .choices = kRedisModes, .is_shared = true,
      .help = "The mode that INFO, HELLO and CLUSTER show. Choose standalone for libraries that "
              "take cluster mode from that, and then refuse commands on several keys"},
     {.name = "announce-moves", .type = kSwitch, .field = at<&Options::announces_moves>,
@@ -221,14 +223,16 @@ constexpr Setting kClientRows[] = {
 constexpr Setting kLimitRows[] = {
     {.name = "databases", .redis_name = "cluster-databases", .type = kNumber,
      .field = at<&Options::databases>, .initial = "16", .min = 1, .max = kv::kDatabasesMax,
+     .is_shared = true,
      .help = "How many databases clients can SELECT. Each that has keys takes 1 MiB of memory for "
              "itself. Set the same number on all nodes"},
     {.name = "max-key-bytes", .type = kSize, .field = at<&Options::key_bytes_max>,
-     .initial = "64kb", .min = 1, .max = 512 * kMiB,
+     .initial = "64kb", .min = 1, .max = 512 * kMiB, .is_shared = true,
      .help = "Maximum size of a key, at most --max-value-bytes. SIZE is a number of bytes, or has "
              "a unit: kb, mb or gb"},
     {.name = "max-value-bytes", .redis_name = "proto-max-bulk-len", .type = kSize,
      .field = at<&Options::value_bytes_max>, .initial = "64mb", .min = 1, .max = 512 * kMiB,
+     .is_shared = true,
      .help = "Maximum size of a value", .see = "guarantees.md#limits"},
     {.name = kv::kWorkSetting, .type = kNumber, .field = at<&Options::work_ms_max>,
      .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
@@ -249,7 +253,7 @@ constexpr Setting kLimitRows[] = {
 
 constexpr Setting kMemoryRows[] = {
     {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>, .initial = "0",
-     .max = kNoLimit, .changes = kAnyTime,
+     .max = kNoLimit, .changes = kAnyTime, .is_shared = true,
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
              "so set the same value on all. 0: no limit", .see = "sizing.md#the-memory-limit"},
@@ -267,7 +271,7 @@ constexpr Setting kMemoryRows[] = {
      .help = "Keys that may be evicted, such as 'db=1 budget=1gb' or 'prefix=page: budget=256mb "
              "policy=lfu'", .see = "caches.md"},
     {.name = "client-eviction", .type = kChoice, .field = at<&Options::allows_client_eviction>,
-     .initial = "yes", .changes = Changes::kByReload,
+     .initial = "yes", .changes = Changes::kByReload, .is_shared = true,
      .help = "no: clients of this node can't turn eviction on with CONFIG SET, except as its own "
              "settings have it. Set the same value on all nodes", .see = "caches.md"},
     {.name = "maxmemory-clients", .type = kSizeOrShare, .field = at<&Options::maxmemory_clients>,
@@ -299,27 +303,36 @@ constexpr Setting kDiskRows[] = {
     {.name = "snapshot-rate", .type = kSize,
      .field = in_replica<&replica::Config::snapshot_bytes_per_second>, .min = kMiB, .max = kNoLimit,
      .help = "Send at most this many bytes of snapshots per second, to all other nodes together"},
+    {.name = "backup-max-age", .type = kSeconds, .field = at<&Options::backup_age_max>,
+     .initial = "129600", .max = 3650 * 86'400 * kSecond, .changes = kAnyTime, .is_shared = true,
+     .help = "The doctor and an alert warn if the last backup is older than this. 0: never",
+     .see = "backup.md#watch-the-backups"},
+    {.name = "archive-max-lag", .type = kSeconds, .field = at<&Options::archive_lag_max>,
+     .initial = "60", .max = 3650 * 86'400 * kSecond, .changes = kAnyTime, .is_shared = true,
+     .help = "The doctor and an alert warn if an archive ends longer ago than this. 0: never",
+     .see = "backup.md#watch-the-backups"},
 };
 
 constexpr Setting kConsensusRows[] = {
     {.name = "heartbeat-interval", .type = kTime,
      .field = in_raft<&raft::Config::heartbeat_interval>, .min = 1000, .max = 60 * kSecond,
+     .is_shared = true,
      .help = "Time between two heartbeats of the leader. TIME needs a unit: us, ms, s, m or h",
      .see = "configuration.md#timeouts"},
     {.name = "election-timeout-min", .type = kTime,
-     .field = in_raft<&raft::Config::election_timeout_min>, .max = 60 * kSecond,
+     .field = in_raft<&raft::Config::election_timeout_min>, .max = 60 * kSecond, .is_shared = true,
      .help = "A follower starts an election when it has heard nothing from the leader for a random "
              "time between this and --election-timeout-max. At least 3 times --heartbeat-interval; "
              "set the same on all nodes"},
     {.name = "election-timeout-max", .type = kTime,
-     .field = in_raft<&raft::Config::election_timeout_max>, .max = 60 * kSecond,
+     .field = in_raft<&raft::Config::election_timeout_max>, .max = 60 * kSecond, .is_shared = true,
      .help = "The longest such time. At least 1.5 times --election-timeout-min"},
     {.name = "request-timeout", .type = kTime,
      .field = in_replica<&replica::Config::request_timeout>, .max = 3600 * kSecond,
      .help = "A request fails after waiting this long for a leader or a majority. At least "
              "--election-timeout-max"},
     {.name = "read-mode", .type = kChoice, .field = in_raft<&raft::Config::lease_reads>,
-     .choices = kReadModes,
+     .choices = kReadModes, .is_shared = true,
      .help = "How a node makes sure that a read returns the newest data. read-index: the leader "
              "asks a majority. lease: the leader need not ask, since a majority has promised not "
              "to elect another one for a while; this is safe only if the nodes' clocks never stop "

@@ -165,11 +165,15 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const ConnectionCon
   return kv::out_of_memory();
 }
 
-// CLIENT UNPAUSE always runs. In Redis, nobody can end a pause of all commands.
+// An operator can always log in, ask the doctor and send CLIENT UNPAUSE. In Redis, nobody can end a
+// pause of all commands.
 bool is_paused(const ConnectionContext& c, const ClientCall& call) {
   const auto& pause = c.services.shared.pause;
   if (!pause || pause->until <= c.now) return false;
-  if (!pause->only_writes) return call.args.size() != 2 || !call.is(LocalCommand::Kind::kUnpause);
+  if (!pause->only_writes) {
+    const bool is_for_login = call.local != nullptr && call.local->spec.has(kv::flag::kNoAuth);
+    return !is_for_login && !call.is(LocalCommand::Kind::kNeverPaused);
+  }
   if (!call.is(LocalCommand::Kind::kExec)) return is_paused_write(c, call);
   return std::ranges::any_of(c.client.transaction.commands(), [&](const auto& queued) {
     const auto words = views(queued.words);

@@ -39,8 +39,8 @@ struct LocalCommand {
     kAfterPrevious,  // runs when all earlier requests are answered, as its reply depends on them
     kWait,           // WAIT and WAITAOF
     kMonitor,
-    kCaching,  // CLIENT CACHING, which is about the next command
-    kUnpause,
+    kCaching,        // CLIENT CACHING, which is about the next command
+    kNeverPaused,    // an operator needs it to find or to end a CLIENT PAUSE
     kAfterElection,  // waits while a leader is being elected
     kAsksPeers,      // `run` is about this node; `submit` also asks the others
     kContainer,      // has subcommands; some of them may be data commands in `kv`

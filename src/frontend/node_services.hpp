@@ -101,6 +101,8 @@ class Cluster {
   virtual NodeState state_of(NodeId node) const = 0;
   virtual Link link() const = 0;
   virtual health::View health_view() = 0;
+  // A client has saved a whole backup of the cluster.
+  virtual void note_backup() {}
   // Returns the reply to RAFT TRANSFER. If `target` is zero, any follower may become the leader.
   virtual kv::Reply transfer_leadership(NodeId target) = 0;
   // Drops all messages to and from these peers (RAFT CUT), and returns the reply. An empty list

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <cstdlib>
 #include <functional>
 #include <iterator>
 #include <utility>
 
+#include "health/service_checks.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -23,16 +23,6 @@ constexpr std::int64_t kWrongClockMs = 5000;
 constexpr std::int64_t kCertificateWarningSeconds = 28 * 86'400;
 // The other members may not have told yet that they hear a node that has only just started.
 constexpr std::uint64_t kSettledSeconds = 5;
-
-std::string time_text(std::uint64_t ms) {
-  constexpr std::array<std::pair<double, const char*>, 4> kUnits{
-      {{86'400'000, "days"}, {3'600'000, "hours"}, {60'000, "minutes"}, {1000, "s"}}};
-  for (const auto& [unit_ms, name] : kUnits) {
-    const double count = static_cast<double>(ms) / unit_ms;
-    if (count >= 1.95) return fmt::format("{} {}", std::llround(count), name);
-  }
-  return fmt::format("{} ms", ms);
-}
 
 bool is_near(std::uint64_t amount, std::uint64_t limit) {
   return limit != 0 && amount >= limit - limit / 10;
@@ -95,7 +85,7 @@ class Examination {
       replication(member.id, facts->raft);
       links(member.id, facts->raft);
       disk(member.id, *facts);
-      memory(member.id, facts->memory);
+      memory(member.id, *facts);
       clients(member.id, facts->load);
       clock(member.id, facts->clock_ahead_ms);
       certificate(member.id, facts->security);
@@ -104,6 +94,7 @@ class Examination {
     settings();
     std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
     builds();
+    std::ranges::move(examine_service(view_), std::back_inserter(problems_));
     std::ranges::stable_sort(problems_, {}, &Problem::severity);
     return std::move(problems_);
   }
@@ -114,11 +105,40 @@ class Examination {
     problems_.push_back({check, severity, node, std::move(text), std::move(advice)});
   }
 
+  // Returns a sentence for each different reason for which nodes can't connect to others. An id of
+  // zero stands for any member. A refused connection is no news about a node that is down.
+  std::string link_failures(NodeId from, NodeId to) const {
+    std::map<std::pair<NodeId, std::string>, std::vector<NodeId>> nodes;
+    for (const Member& member : view_.members) {
+      if (member.current() == nullptr || (from && member.id != from)) continue;
+      const LinkFailures& failures = member.facts->link_failures;
+      for (const Member& other : view_.members) {
+        const auto failure = failures.find(std::to_string(other.id.value()));
+        if (failure == failures.end() || (to ? other.id != to : !other.is_up)) continue;
+        const bool has_ended = failure->second.ends_with("refused") ||
+                               failure->second.ends_with("closed the connection");
+        if (other.is_up || !has_ended) nodes[{other.id, failure->second}].push_back(member.id);
+      }
+    }
+    std::string text;
+    for (const auto& [failure, ids] : nodes) {
+      text += fmt::format(" The connection from {} to node {} fails {}.", nodes_text(ids),
+                          failure.first.value(), failure.second);
+    }
+    return text;
+  }
+
+  // No key can be deleted while an import runs, or without a majority.
+  std::string or_delete_keys(const Facts& facts) const {
+    return serves(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
+  }
+
   void majority() {
     const Voters voters(view_);
     if (view_.cluster == 0) {
-      const std::string missing =
+      std::string missing =
           voters.down.empty() ? "" : " It waits for " + nodes_text(voters.down) + ".";
+      for (const Member& member : view_.members) missing += link_failures({}, member.id);
       return add("no_cluster", kCritical, {}, "The cluster has not begun yet." + missing,
                  "Start all nodes of --cluster with the same list. If they run, their logs say why "
                  "they don't connect.");
@@ -127,7 +147,8 @@ class Examination {
     if (beyond_majority(view_, &Member::is_up) >= 0) {
       return add("no_majority", kCritical, {},
                  "Enough voters are up, but they form no majority with a leader. Reads and writes "
-                 "fail with CLUSTERDOWN.",
+                 "fail with CLUSTERDOWN." +
+                     link_failures({}, {}),
                  "Check the network between the nodes, and read their logs.");
     }
     add("no_majority", kCritical, {},
@@ -151,9 +172,10 @@ class Examination {
                  "Check whether its process is suspended, or its machine or network hangs. If it "
                  "stays so, kill it and start it again.");
     }
-    add("node_down", severity, member.id, name + " is down." + since,
-        "Start it; its log says why it stopped. If it runs, check the network. If its machine is "
-        "lost, replace it with `holdfast member replace`.");
+    add("node_down", severity, member.id, name + " is down." + since + link_failures({}, member.id),
+        std::string("Start it; its log says why it stopped. If it runs, check the network.") +
+            (serves(view_) ? " If its machine is lost, replace it with `holdfast member replace`."
+                           : ""));
   }
 
   void replication(NodeId id, const RaftFacts& raft) {
@@ -166,8 +188,9 @@ class Examination {
     if (!serves(view_)) return;
     if (!raft.has_majority) {
       add("cut_off", kCritical, id,
-          fmt::format("Node {} runs, but is cut off from the majority, so it serves no clients.",
-                      id.value()),
+          fmt::format(
+              "Node {} runs, but is cut off from the majority, so it serves no clients.{}{}",
+              id.value(), link_failures(id, {}), link_failures({}, id)),
           "Check the network between it and the others, and its log.");
     } else if (!raft.is_caught_up) {
       add("behind", kWarning, id,
@@ -187,8 +210,8 @@ class Examination {
       const Member* member = view_.find(other);
       if (member == nullptr || !is_in_majority(member->current())) continue;
       add("broken_link", kWarning, id,
-          fmt::format("Node {} does not hear node {}, although both run.", id.value(),
-                      other.value()),
+          fmt::format("Node {} does not hear node {}, although both run.{}", id.value(),
+                      other.value(), link_failures(id, other)),
           "Check the network and the firewall between the two. Without this link, the next "
           "election may fail.");
     }
@@ -204,7 +227,8 @@ class Examination {
       add("disk_full", kCritical, id,
           fmt::format("The disk of node {} is full. The node refuses writes with MISCONF.",
                       id.value()),
-          "Free space, enlarge the disk, or delete keys. The node continues without a restart.");
+          "Free space, enlarge the disk" + or_delete_keys(facts) +
+              ". The node continues without a restart.");
     } else if (space.size_bytes != 0 && is_low) {
       add("disk_low", kWarning, id,
           fmt::format("The disk of node {} is nearly full: {} of {} are free.", id.value(),
@@ -221,7 +245,8 @@ class Examination {
         "waits for the disks of a majority.");
   }
 
-  void memory(NodeId id, const MemoryFacts& used) {
+  void memory(NodeId id, const Facts& facts) {
+    const MemoryFacts& used = facts.memory;
     const std::uint64_t lasting = used.used_bytes - std::min(used.used_bytes, used.evictable_bytes);
     if (is_near(lasting, used.max_bytes)) {
       const bool is_full = lasting >= used.max_bytes;
@@ -229,7 +254,7 @@ class Examination {
           fmt::format("Node {} uses {} of memory, and its maxmemory is {}. {}", id.value(),
                       size_text(used.used_bytes), size_text(used.max_bytes),
                       is_full ? "It refuses writes with OOM." : "It will soon refuse writes."),
-          "Delete keys, or raise maxmemory on all nodes.");
+          "Raise maxmemory on all nodes" + or_delete_keys(facts) + ".");
     }
     if (is_near(used.resident_bytes, used.machine_bytes)) {
       add("memory", kWarning, id,
@@ -242,7 +267,7 @@ class Examination {
 
   void clients(NodeId id, const LoadFacts& load) {
     if (!is_near(load.clients, load.clients_max)) return;
-    add("clients", kWarning, id,
+    add("clients", load.clients >= load.clients_max ? kCritical : kWarning, id,
         fmt::format("Node {} has {} clients, and accepts at most {}.", id.value(), load.clients,
                     load.clients_max),
         "Look for leaked connections with CLIENT LIST, or raise max-clients.");

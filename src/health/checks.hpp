@@ -15,11 +15,15 @@ namespace holdfast::health {
 // A node is caught up unless an entry has waited this long to be applied.
 inline constexpr std::uint64_t kBehindMsMax = 5000;
 
+// An import writes every second while it hears its source.
+inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
+
 // Programs rely on these names. docs/monitoring.md explains each.
 inline constexpr auto kCheckNames = std::to_array<std::string_view>(
-    {"no_cluster", "no_majority", "cut_off", "node_down", "node_frozen", "broken_link", "behind",
-     "snapshot_failed", "disk_full", "disk_low", "disk_slow", "memory", "clients", "clock",
-     "certificate", "open_port", "settings", "builds"});
+    {"no_cluster", "no_majority",     "cut_off",     "node_down", "node_frozen", "broken_link",
+     "behind",     "snapshot_failed", "disk_full",   "disk_low",  "disk_slow",   "memory",
+     "clients",    "clock",           "certificate", "open_port", "settings",    "builds",
+     "import",     "import_stalled",  "paused",      "address",   "backup",      "archive"});
 
 struct Problem {
   // Critical: clients are affected, or a voter is missing.

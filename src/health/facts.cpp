@@ -55,7 +55,6 @@ struct FieldReader {
     }
   }
   void operator()(const char*, std::vector<Drift>& all) const {
-    if (in.at_end()) return;  // the facts of 0.3.0 end here
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u8() != 0});
     }
@@ -90,7 +89,11 @@ std::string encode(const Facts& facts) {
 std::optional<Facts> decode_facts(std::string_view bytes) {
   Reader in(bytes);
   Facts facts;
-  for_each_field(facts, FieldReader{in});
+  bool may_end = false;
+  for_each_field(facts, [&](const char* name, auto& field) {
+    may_end = may_end || std::string_view(name) == "drift";  // the facts of 0.3.0 end before it
+    if (!may_end || !in.at_end()) FieldReader{in}(name, field);
+  });
   return in.ok() ? std::optional(std::move(facts)) : std::nullopt;
 }
 

@@ -77,7 +77,35 @@ struct SecurityFacts {
   bool allows_plaintext = false;
 };
 
+// These keep clients waiting, or refuse their writes, although the node is well.
+struct ObstacleFacts {
+  std::string import_source = {};      // empty unless the cluster follows a server
+  std::uint64_t import_silent_ms = 0;  // since this node has applied the last step of the import
+  std::uint64_t paused_ms = 0;         // until CLIENT PAUSE ends
+  bool pauses_reads = false;
+};
+
+// The newest backup and archive that any member knows of. A time of zero means that there is none,
+// and a limit of zero that nobody watches it.
+struct BackupFacts {
+  std::uint64_t saved_unix_ms = 0;
+  std::uint64_t age_seconds = 0;
+  std::uint64_t age_max_seconds = 0;
+  std::uint64_t archived_unix_ms = 0;  // the archive has all entries that were committed by then
+  std::uint64_t archived_index = 0;
+  std::uint64_t lag_seconds = 0;
+  std::uint64_t lag_max_seconds = 0;
+};
+
+// The further ports to which clients are sent, as HOST:PORT. Empty if the node has no such port.
+struct PortFacts {
+  std::string sentinel = {};
+  std::string replica = {};
+};
+
 using Settings = std::map<std::string, std::string>;
+// For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
+using LinkFailures = std::map<std::string, std::string>;
 
 // A difference between a node's settings and the state of its cluster.
 struct Drift {
@@ -102,6 +130,10 @@ struct Facts {
   SecurityFacts security = {};
   CacheFacts caches = {};
   std::vector<Drift> drift = {};
+  ObstacleFacts obstacles = {};
+  BackupFacts backups = {};
+  PortFacts ports = {};
+  LinkFailures link_failures = {};
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -154,6 +186,20 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("cache_budget_bytes", facts.caches.budget_bytes);
   visit("evicted_keys", facts.caches.evicted_keys);
   visit("drift", facts.drift);
+  visit("import_source", facts.obstacles.import_source);
+  visit("import_silent_ms", facts.obstacles.import_silent_ms);
+  visit("paused_ms", facts.obstacles.paused_ms);
+  visit("paused_reads", facts.obstacles.pauses_reads);
+  visit("backup_unix_ms", facts.backups.saved_unix_ms);
+  visit("backup_age_seconds", facts.backups.age_seconds);
+  visit("backup_age_max_seconds", facts.backups.age_max_seconds);
+  visit("archive_unix_ms", facts.backups.archived_unix_ms);
+  visit("archive_index", facts.backups.archived_index);
+  visit("archive_lag_seconds", facts.backups.lag_seconds);
+  visit("archive_lag_max_seconds", facts.backups.lag_max_seconds);
+  visit("sentinel_address", facts.ports.sentinel);
+  visit("replica_address", facts.ports.replica);
+  visit("link_failures", facts.link_failures);
 }
 
 struct Member {

@@ -172,6 +172,16 @@ void write_storage(Exposition& out, const Sample& sample) {
           !own.raft.snapshot_trouble.empty());
 }
 
+void write_backups(Exposition& out, const BackupFacts& backups) {
+  out.one("backup_timestamp_seconds", "When the last whole backup was saved; 0 means never.",
+          seconds_of_ms(backups.saved_unix_ms));
+  out.one("backup_max_age_seconds", "The setting backup-max-age; 0 means no limit.",
+          backups.age_max_seconds);
+  out.one("archive_timestamp_seconds", "The time up to which an archive has the log; 0 means none.",
+          seconds_of_ms(backups.archived_unix_ms));
+  out.one("archive_index", "The last entry that an archive has.", backups.archived_index);
+}
+
 void write_memory(Exposition& out, const Sample& sample) {
   const Facts& own = sample.view.own();
   out.one("keys", "Keys in all databases.", own.load.keys);
@@ -236,6 +246,7 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
   write_raft(out, *sample);
   write_peers(out, sample->view);
   write_storage(out, *sample);
+  write_backups(out, sample->view.own().backups);
   write_memory(out, *sample);
   write_caches(out, *sample);
   write_traffic(out, sample->traffic, sample->view.own().load);

@@ -47,6 +47,7 @@ struct Host {
   std::uint64_t processor_us = 0;
   std::uint64_t started_unix_seconds = 0;
   std::vector<CertificateEnd> certificates = {};  // the node's own, then its authorities
+  LinkFailures link_failures = {};
 };
 
 // The events that a node has seen since its start.

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <cmath>
 #include <cstdint>
+#include <utility>
 
 #include "base/escape.hpp"
 
@@ -46,6 +48,16 @@ std::string size_text(std::uint64_t bytes) {
   std::size_t unit = 0;
   for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
   return fmt::format("{:.{}f} {}", amount, amount < 10 ? 1 : 0, kUnits[unit]);
+}
+
+std::string time_text(std::uint64_t ms) {
+  constexpr std::array<std::pair<double, const char*>, 4> kUnits{
+      {{86'400'000, "days"}, {3'600'000, "hours"}, {60'000, "minutes"}, {1000, "s"}}};
+  for (const auto& [unit_ms, name] : kUnits) {
+    const double count = static_cast<double>(ms) / unit_ms;
+    if (count >= 1.95) return fmt::format("{} {}", std::llround(count), name);
+  }
+  return fmt::format("{} ms", ms);
 }
 
 std::string nodes_text(const std::vector<NodeId>& nodes) {

@@ -13,6 +13,7 @@ namespace holdfast::health {
 // a label, a JSON text or a terminal. Other bytes are written as \xNN.
 std::string as_text(std::string_view bytes);
 std::string size_text(std::uint64_t bytes);  // for example "1.5 GiB"
+std::string time_text(std::uint64_t ms);     // for example "3 hours"
 // Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
 std::string nodes_text(const std::vector<NodeId>& nodes);
 

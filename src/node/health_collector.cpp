@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "config/setting.hpp"
 #include "frontend/login.hpp"
 #include "node/exchange/drift.hpp"
 #include "resp/errors.hpp"
@@ -17,9 +18,10 @@ constexpr Duration kFactsInterval = std::chrono::milliseconds(500);
 constexpr Duration kLoadInterval = std::chrono::seconds(1);
 
 // The errors that have a label of their own, and the causes that they stand for.
-constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 9> kRefusalCauses{
+constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 10> kRefusalCauses{
     {{resp::ErrorCode::kOutOfMemory, "memory"},
      {resp::ErrorCode::kDiskFull, "disk"},
+     {resp::ErrorCode::kReadOnly, "import"},
      {resp::ErrorCode::kClusterDown, "no_majority"},
      {resp::ErrorCode::kUnknownOutcome, "unknown_outcome"},
      {resp::ErrorCode::kTryAgain, "overload"},
@@ -30,20 +32,6 @@ constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 9> kRefusalCa
 
 std::uint64_t whole_ms(Duration time) {
   return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::milliseconds(1));
-}
-
-health::Settings shared_settings(const Options& options) {
-  const raft::Config& raft = options.replica.raft;
-  const auto ms = [](Duration time) { return std::to_string(whole_ms(time)) + "ms"; };
-  return {{"client-eviction", options.allows_client_eviction ? "yes" : "no"},
-          {"databases", std::to_string(options.databases)},
-          {"election-timeout-max", ms(raft.election_timeout_max)},
-          {"election-timeout-min", ms(raft.election_timeout_min)},
-          {"heartbeat-interval", ms(raft.heartbeat_interval)},
-          {"max-key-bytes", std::to_string(options.key_bytes_max)},
-          {"max-value-bytes", std::to_string(options.value_bytes_max)},
-          {"maxmemory", std::to_string(options.maxmemory)},
-          {"read-mode", raft.lease_reads ? "lease" : "read-index"}};
 }
 
 health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients& clients) {
@@ -85,6 +73,7 @@ void HealthCollector::end_turn(Instant now) {
   if (now < due_) return;
   // The others learn soon that a node which has just started is ready.
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
+  backups_.exchange();
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
   node_.facts =
       Payload(health::encode(own_facts(node_.replica.status(), node_.environment.host())));
@@ -95,6 +84,10 @@ void HealthCollector::add_info(std::vector<std::pair<std::string, std::string>>&
   lines.emplace_back("rdb_last_save_time", std::to_string(snapshot_unix_ms_ / 1000));
   lines.emplace_back("rdb_saves", std::to_string(events_.snapshots));
   lines.emplace_back("aof_rewrites", std::to_string(events_.snapshots));
+  const health::BackupFacts backups = backups_.facts();
+  lines.emplace_back("backup_last_save_time", std::to_string(backups.saved_unix_ms / 1000));
+  lines.emplace_back("archive_last_time", std::to_string(backups.archived_unix_ms / 1000));
+  lines.emplace_back("archive_last_index", std::to_string(backups.archived_index));
   const std::vector<health::CertificateEnd> certificates = node_.environment.host().certificates;
   const auto add_time_left = [&](const char* name, std::span<const health::CertificateEnd> some) {
     if (some.empty()) return;
@@ -122,7 +115,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   const Instant now = node_.now();
   const frontend::Statistics& statistics = services_.shared.statistics;
   health::Facts facts{.build = node_.options.build,
-                      .settings = shared_settings(node_.options),
+                      .settings = shared_settings(),
                       .uptime_seconds = whole_ms(now - node_.started) / 1000,
                       .is_stopping = shutdown_.has_begun(),
                       .clock_ahead_ms = clock_ahead_ms(now),
@@ -134,7 +127,11 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                                  .machine_bytes = host.memory_bytes},
                       .load = load_,
                       .security = security_facts(host),
-                      .drift = find_drift(node_)};
+                      .drift = find_drift(node_),
+                      .obstacles = obstacle_facts(now),
+                      .backups = backups_.facts(),
+                      .ports = port_facts(),
+                      .link_failures = host.link_failures};
   facts.disk.is_full = status.storage_stalled;
   facts.caches.evicted_keys = status.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {
@@ -199,6 +196,47 @@ health::SecurityFacts HealthCollector::security_facts(const health::Host& host) 
   security.certificate_left_seconds =
       first->unix_seconds - static_cast<std::int64_t>(node_.unix_ms() / 1000);
   return security;
+}
+
+health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
+  health::ObstacleFacts obstacles;
+  if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
+    // The import can't write while the cluster has no majority.
+    if (import_step_.first != import.stepped_ms || !catch_up_.is_caught_up())
+      import_step_ = {import.stepped_ms, now};
+    obstacles.import_source = import.source;
+    obstacles.import_silent_ms = whole_ms(now - import_step_.second);
+  }
+  if (const auto& pause = services_.shared.pause; pause && pause->until > now) {
+    obstacles.paused_ms = whole_ms(pause->until - now);
+    obstacles.pauses_reads = !pause->only_writes;
+  }
+  return obstacles;
+}
+
+health::Settings HealthCollector::shared_settings() const {
+  const auto is_set = [](bool condition) { return condition ? "set" : "not set"; };
+  const Options& options = node_.options;
+  health::Settings values{{"sentinel-listen", is_set(options.sentinel_listen.has_value())},
+                          {"tls-cert-file", is_set(!options.tls.certificate.empty())}};
+  // ACL SETUSER may have replaced the password of the settings.
+  if (node_.replica.is_current()) {
+    const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
+    values["password"] = is_set(user && !user->needs_no_password());
+  }
+  for (const config::Setting& row : config::settings()) {
+    if (!row.is_shared) continue;
+    const std::string text = row.text(options);
+    values[std::string(row.name)] =
+        row.secret == config::Secret::kNo ? text : is_set(!text.empty());
+  }
+  return values;
+}
+
+health::PortFacts HealthCollector::port_facts() const {
+  const frontend::NodeState own = services_.cluster.state_of(node_.options.id);
+  return {.sentinel = own.sentinel_address ? own.sentinel_address->to_string() : "",
+          .replica = own.replica_address ? own.replica_address->to_string() : ""};
 }
 
 // Between two middle clocks, the one that differs more counts. So if two nodes disagree and nobody

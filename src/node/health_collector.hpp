@@ -2,6 +2,7 @@
 
 #include "health/catch_up.hpp"
 #include "health/metrics.hpp"
+#include "node/exchange/backup_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
 
 namespace holdfast::node {
@@ -20,12 +21,16 @@ class HealthCollector {
   // Adds its lines to those of frontend::Process::process_info().
   void add_info(std::vector<std::pair<std::string, std::string>>& lines) const;
   health::Sample sample(const Clients& clients);
+  BackupWatch& backups() { return backups_; }
 
  private:
   void measure_load(Instant now);
   health::Facts own_facts(const replica::Status& status, const health::Host& host);
   health::RaftFacts raft_facts(Instant now, const replica::Status& status);
   health::SecurityFacts security_facts(const health::Host& host) const;
+  health::ObstacleFacts obstacle_facts(Instant now);
+  health::Settings shared_settings() const;
+  health::PortFacts port_facts() const;
   std::int64_t clock_ahead_ms(Instant now) const;
   health::View view_with(health::Facts own) const;
 
@@ -34,6 +39,9 @@ class HealthCollector {
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
   health::CatchUp catch_up_;
+  BackupWatch backups_{node_};
+  // The cluster time of the import's last step, and when this node has first seen it.
+  std::pair<std::uint64_t, Instant> import_step_;
   bool has_been_current_ = false;  // see replica::Replica::is_current()
   Instant due_;
   Instant measured_at_ = node_.started;

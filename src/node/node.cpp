@@ -318,6 +318,9 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
     cross_node_.questions.receive(from, *answer);
   } else {
+    const auto* of_raft = std::get_if<raft::Message>(&message);
+    if (of_raft != nullptr && std::holds_alternative<raft::VoteRequest>(*of_raft))
+      identity_.maybe_tell_removal(from);
     node_.replica.receive(now, from, std::move(message));
   }
 }

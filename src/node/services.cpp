@@ -34,7 +34,10 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           },
           [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
           [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
-          [&](replica::EntriesRequest wanted) { node_.replica.submit_entries(now(), key, wanted); },
+          [&](replica::EntriesRequest wanted) {
+            health_.backups().entries_asked(wanted.first);
+            node_.replica.submit_entries(now(), key, wanted);
+          },
           [&](const frontend::AskPeers& ask) { cross_node_.questions.ask(clients_, key, ask); },
       },
       request);

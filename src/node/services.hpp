@@ -41,6 +41,7 @@ class Services final : public frontend::LocalReplica,
   frontend::NodeState state_of(NodeId node) const override;
   frontend::Link link() const override { return node_.link; }
   health::View health_view() override { return health_.view(); }
+  void note_backup() override { health_.backups().backup_saved(); }
   kv::Reply transfer_leadership(NodeId target) override;
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
 

@@ -220,6 +220,12 @@ std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   return lines;
 }
 
+health::Host Machine::host() const {
+  health::Host host = sensors_ != nullptr ? sensors_->read() : health::Host();
+  host.link_failures = peers_.failures();
+  return host;
+}
+
 void Machine::sleep(Duration duration) {
   end_work();  // the node must look as if it hung
   std::this_thread::sleep_for(duration);

@@ -80,8 +80,12 @@ class Machine final : private node::Environment, private LogThread::Events {
   void options_changed(const node::Options& before) override;
   std::size_t allocated_bytes() const override;
   std::vector<std::pair<std::string, std::string>> process_info() const override;
-  health::Host host() const override {
-    return sensors_ != nullptr ? sensors_->read() : health::Host();
+  health::Host host() const override;
+  void keep_backup_record(const std::string& line) override {
+    if (sensors_ != nullptr) sensors_->keep_backup_record(line);
+  }
+  std::string backup_record() const override {
+    return sensors_ != nullptr ? sensors_->backup_record() : std::string();
   }
   void sleep(Duration duration) override;
   void cut(const std::set<NodeId>& peers) override {
@@ -101,7 +105,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   const node::Options& options_;
   const raft::Position added_at_;  // the log position at which this node was added; zero if unknown
   mutable MemoryMeter memory_;
-  const Sensors* sensors_;
+  Sensors* sensors_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
   std::optional<IoThreads> io_threads_;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <set>
 
@@ -24,7 +25,11 @@ View well_cluster(std::uint64_t nodes, std::uint64_t observer = 1) {
   facts.disk = {.size_bytes = 1000 * kGiB, .free_bytes = 50 * kGiB, .sync_us = 49'000};
   View view{.observer = NodeId(observer), .cluster = 7};
   for (std::uint64_t id = 1; id <= nodes; ++id) {
-    view.members.push_back({.id = NodeId(id), .is_connected = true, .is_up = true, .facts = facts});
+    view.members.push_back({.id = NodeId(id),
+                            .address = "node" + std::to_string(id) + ":1",
+                            .is_connected = true,
+                            .is_up = true,
+                            .facts = facts});
   }
   return view;
 }
@@ -100,6 +105,30 @@ std::vector<Fault> faults_of_one_node() {
        },
        "On node 3, caches differs."},
       {"builds", [](Member&, Facts& f) { f.build = "0.4.0"; }, "0.4.0 on node 3"},
+      {"import",
+       [](Member&, Facts& f) {
+         f.obstacles = {"redis://a:1", 9000};
+       },
+       "READONLY"},
+      {"import_stalled",
+       [](Member&, Facts& f) {
+         f.obstacles = {"redis://a:1", 11'000};
+       },
+       "11 s"},
+      {"paused", [](Member&, Facts& f) { f.obstacles.paused_ms = 5000; }, "all writes"},
+      {"address", [](Member& m, Facts&) { m.address = "localhost:1"; }, "loopback"},
+      {"address", [](Member& m, Facts&) { m.address = "node1:1"; }, "for nodes 1 and 3"},
+      {"backup",
+       [](Member&, Facts& f) {
+         f.backups = {.saved_unix_ms = 1, .age_seconds = 7200, .age_max_seconds = 60};
+       },
+       "2 hours ago"},
+      {"archive",
+       [](Member&, Facts& f) {
+         f.backups = {
+             .archived_unix_ms = 1, .archived_index = 7, .lag_seconds = 61, .lag_max_seconds = 60};
+       },
+       "entry 7"},
   };
 }
 
@@ -120,8 +149,11 @@ TEST(Checks, OneFault_IsTheOnlyProblemAlsoAfterEncoding) {
 
 TEST(Checks, FactsWithoutDrift_AreReadAsOfAnEarlierVersion) {
   const std::string bytes = encode(Facts{.build = "0.3.0"});
-  EXPECT_EQ(decode_facts(bytes.substr(0, bytes.size() - 4)).value().build, "0.3.0");
-  EXPECT_FALSE(decode_facts(bytes.substr(0, bytes.size() - 5)));
+  const std::string other = encode(Facts{.build = "0.3.0", .drift = {Drift()}});
+  const auto end =
+      static_cast<std::size_t>(std::ranges::mismatch(bytes, other).in1 - bytes.begin());
+  EXPECT_EQ(decode_facts(bytes.substr(0, end)).value().build, "0.3.0");
+  EXPECT_FALSE(decode_facts(bytes.substr(0, end - 1)));
 }
 
 TEST(Checks, MajorityLost_ComesFirstAndOldFactsAreIgnored) {

@@ -451,7 +451,8 @@ constexpr LocalCommand kClientTable[] = {
      .summary = "Ends the waiting of another client, as if by its timeout or with an error."},
      .run = do_client_unblock},
     {.spec = {.name = "client|unpause", .arity = 2, .flags = kAdmin, .since = "6.2.0",
-     .summary = "Ends CLIENT PAUSE early."}, .run = do_client_unpause, .kind = Kind::kUnpause},
+     .summary = "Ends CLIENT PAUSE early."}, .run = do_client_unpause,
+     .kind = Kind::kNeverPaused},
     {.spec = {.name = "client|kill", .arity = -3, .flags = kAdmin, .since = "2.4.0",
      .syntax = "address | [ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] "
          "[LADDR address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS "

@@ -34,7 +34,7 @@ Reply do_raft_health(LocalCall& call) {
 constexpr LocalCommand kHealthTable[] = {
     {.spec = {.name = "raft|health", .arity = -2, .flags = kAdmin, .since = "7.2.0",
      .syntax = "[RAW]", .summary = "Returns the problems that this node sees in the cluster."},
-     .run = do_raft_health},
+     .run = do_raft_health, .kind = Kind::kNeverPaused},
 };
 // clang-format on
 constexpr LocalRows kHealthRows{group::kRaft, kHealthTable};

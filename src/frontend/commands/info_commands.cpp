@@ -23,13 +23,22 @@ struct Facts {
 // Returns the title of the section for a line of Process::process_info().
 std::string_view section_of(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kByPrefix[] = {
-      {"used_memory", "Memory"}, {"mem_", "Memory"},
-      {"allocator_", "Memory"},  {"total_system", "Memory"},
-      {"rss_", "Memory"},        {"used_cpu", "CPU"},
-      {"total_", "Stats"},       {"rejected_", "Stats"},
-      {"maxclients", "Clients"}, {"cluster_", "Clients"},
-      {"rdb_", "Persistence"},   {"aof_", "Persistence"},
-      {"tls_", "TLS"},           {"master_", "Replication"}};
+      {"used_memory", "Memory"},
+      {"mem_", "Memory"},
+      {"allocator_", "Memory"},
+      {"total_system", "Memory"},
+      {"rss_", "Memory"},
+      {"used_cpu", "CPU"},
+      {"total_", "Stats"},
+      {"rejected_", "Stats"},
+      {"maxclients", "Clients"},
+      {"cluster_", "Clients"},
+      {"rdb_", "Persistence"},
+      {"aof_", "Persistence"},
+      {"tls_", "TLS"},
+      {"master_", "Replication"},
+      {"backup_", "Persistence"},
+      {"archive_", "Persistence"}};
   for (const auto& [prefix, title] : kByPrefix) {
     if (name.starts_with(prefix)) return title;
   }

@@ -174,7 +174,8 @@ std::optional<std::uint64_t> parse_snapshot_number(std::string_view text) {
   return number.value_or(0) != 0 ? number : std::nullopt;
 }
 
-// RAFT FETCH offset size [number]
+// RAFT FETCH offset size [number | SAVED]. With SAVED, the client only says that it has stored all
+// parts. That is no command of its own, so that the rights which backups have needed are enough.
 std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
   if (call.args.size() > 5) return syntax_error();
   const auto offset = parse_integer(call.args[2]);
@@ -182,6 +183,10 @@ std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
   if (!offset || !size || *offset < 0 || *size < 0 || *size > kFetchBytesMax) {
     return Reply::error("ERR offset and size must be numbers of 0 or more, and size at most " +
                         std::to_string(kFetchBytesMax));
+  }
+  if (call.args.size() == 5 && same_word(call.args[4], "SAVED")) {
+    call.services.cluster.note_backup();
+    return Reply::ok();
   }
   replica::FetchRequest wanted{.offset = static_cast<std::uint64_t>(*offset),
                                .size = static_cast<std::size_t>(*size)};
@@ -214,7 +219,7 @@ constexpr LocalCommand kMemberTable[] = {
      .syntax = "first", .summary = "Returns committed log entries, for `holdfast backup --follow`."},
      .kind = Kind::kAfterPrevious, .submit = submit_raft_entries},
     {.spec = {.name = "raft|fetch", .arity = -4, .flags = kAdmin, .since = "7.2.0",
-     .syntax = "offset size [snapshot]",
+     .syntax = "offset size [snapshot | SAVED]",
      .summary = "Returns a part of this replica's newest snapshot file."},
      .submit = submit_raft_fetch},
     {.spec = {.name = "raft|join", .arity = -5, .flags = kAdmin | kLogged, .since = "7.2.0",

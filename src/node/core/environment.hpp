@@ -98,6 +98,10 @@ class Environment {
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
   // Returns the last measurements of the machine, without waiting for it.
   virtual health::Host host() const { return {}; }
+  // Keeps a line about the last backups for the next start, without waiting for the disk. It may
+  // be lost.
+  virtual void keep_backup_record(const std::string& /*line*/) {}
+  virtual std::string backup_record() const { return {}; }
 
   // For tests: blocks the node for this long (DEBUG SLEEP).
   virtual void sleep(Duration duration) = 0;

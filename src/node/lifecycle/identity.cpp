@@ -22,6 +22,7 @@ void Identity::follow(const raft::Membership& membership) {
         "empty disk, it then asks the others for its data, and does not begin a new cluster",
         members);
   }
+  asking_since_.clear();
   const bool was_in_cluster = node_.peers.cluster() != 0;
   const Index index = node_.raft().membership_index();
   node_.peers.set_members(membership, index, node_.raft().log().term_at(index).value_or(Term()));
@@ -63,6 +64,27 @@ std::optional<std::string> Identity::objection_to(const wire::Hello& hello,
   }
   if (objection && node_.peers.is_outdated_for(hello)) is_outdated_ = true;
   return objection;
+}
+
+// Usually the leader answers a removed node. But one that was down for long may know only members
+// that don't lead. A follower's membership may be outdated, so it answers only if it has all that
+// the leader has applied, and if the peer has found no leader for a while.
+void Identity::maybe_tell_removal(NodeId peer) {
+  const raft::Core& core = node_.raft();
+  const wire::Hello* hello = node_.peers.hello_of(peer);
+  const wire::ServingState* leader = node_.serving_state_of(core.leader());
+  const bool is_current = node_.link == frontend::Link::kUp && leader != nullptr &&
+                          leader->is_current && leader->applied <= core.commit_index() &&
+                          core.membership_index() <= core.commit_index();
+  if (core.membership().contains(peer) || hello == nullptr ||
+      hello->added_at > core.membership_index()) {
+    asking_since_.erase(peer);
+    return;
+  }
+  const Instant since = asking_since_.try_emplace(peer, node_.now()).first->second;
+  if (!is_current || node_.now() - since < config::down_after(node_.options)) return;
+  asking_since_.erase(peer);
+  node_.send_later({{peer, raft::Message(raft::Removed{core.term()})}});
 }
 
 bool Identity::end_if_unfit() {

@@ -27,6 +27,9 @@ class Identity {
   void end_if_excluded();
   // Ends the node, and returns true, if its version is too old or its data is lost or damaged.
   bool end_if_unfit();
+  // The peer has asked for a vote. Tells it if it was removed, and can't learn that from the
+  // leader.
+  void maybe_tell_removal(NodeId peer);
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
 
  private:
@@ -48,7 +51,8 @@ class Identity {
   std::optional<wire::Hello> excluded_by_;
   bool is_outdated_ = false;  // a member works by rules that this node does not know
   std::optional<Rejoin> rejoin_;
-  bool is_told_to_join_ = false;  // the operator was told to use --join
+  std::map<NodeId, Instant> asking_since_;  // the non-members that ask for votes
+  bool is_told_to_join_ = false;            // the operator was told to use --join
 };
 
 }  // namespace holdfast::node

@@ -6,6 +6,7 @@
 #include <array>
 #include <ctime>
 
+#include "base/journal.hpp"
 #include "health/text.hpp"
 #include "server/monitoring/documents.hpp"
 
@@ -23,6 +24,11 @@ std::string utc_text(std::chrono::system_clock::time_point time) {
   return fmt::format("{}.{:03}Z", text.data(), ms % 1000);
 }
 
+std::string_view journal_priority(spdlog::level::level_enum level) {
+  constexpr std::array kPriorities{"<7>", "<7>", "<6>", "<4>", "<3>", "<2>", "<2>"};
+  return kPriorities.at(level);
+}
+
 class LineFormat final : public spdlog::formatter {
  public:
   LineFormat(NodeId node, bool is_json) : node_(node), is_json_(is_json) {}
@@ -35,8 +41,9 @@ class LineFormat final : public spdlog::formatter {
     const std::string line = is_json_ ? log_line_json(time, level, node_, message)
                                       : fmt::format("{} {} node={} {}\n", time, level,
                                                     node_.value(), health::as_text(message));
+    if (is_for_journal_) out.append(journal_priority(entry.level));
     out.append(line.data(), line.data() + line.size());
-    if (is_json_) return;
+    if (is_json_ || is_for_journal_) return;
     entry.color_range_start = time.size() + 1;
     entry.color_range_end = entry.color_range_start + level.size();
   }
@@ -47,6 +54,7 @@ class LineFormat final : public spdlog::formatter {
  private:
   NodeId node_;
   bool is_json_;
+  bool is_for_journal_ = is_stderr_journal();
 };
 
 void set_log_format(const node::Options& options) {

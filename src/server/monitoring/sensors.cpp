@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <ctime>
 #include <fstream>
 #include <utility>
@@ -16,6 +17,7 @@ namespace holdfast::server {
 
 namespace {
 
+constexpr const char* kBackupRecordFile = "/backups";
 constexpr std::size_t kRecentSyncsMax = 63;
 constexpr std::size_t kRecentSyncsMin = 3;
 constexpr Duration kRecentSyncsTime = std::chrono::minutes(1);
@@ -52,11 +54,15 @@ Sensors::Sensors(std::string data_folder, std::optional<std::uint64_t> memory_li
   host_.memory_bytes =
       std::min(bytes_of_pages(::sysconf(_SC_PHYS_PAGES)), memory_limit.value_or(UINT64_MAX));
   host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
+  std::getline(std::ifstream(data_folder_ + kBackupRecordFile), backup_record_);
   thread_ = std::jthread([this](const std::stop_token& stop) {
     while (!stop.stop_requested()) {
       measure();
       std::unique_lock lock(mutex_);
-      stopped_.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; });
+      stopped_.wait_for(lock, stop, std::chrono::seconds(1),
+                        [this] { return !is_record_written_; });
+      lock.unlock();
+      write_backup_record();
     }
   });
 }
@@ -84,6 +90,30 @@ void Sensors::measure() {
   host_.disk.free_bytes = is_known ? space.free : 0;
   host_.resident_bytes = bytes_of_pages(resident_pages);
   host_.processor_us = std::max(host_.processor_us, processor_us);
+}
+
+void Sensors::keep_backup_record(const std::string& line) {
+  const std::lock_guard lock(mutex_);
+  is_record_written_ = is_record_written_ && line == backup_record_;
+  backup_record_ = line;
+  stopped_.notify_one();
+}
+
+std::string Sensors::backup_record() const {
+  const std::lock_guard lock(mutex_);
+  return backup_record_;
+}
+
+// The file is not synced, and a failure is ignored, because the other members have the record too.
+void Sensors::write_backup_record() {
+  std::unique_lock lock(mutex_);
+  if (std::exchange(is_record_written_, true)) return;
+  const std::string line = backup_record_;
+  lock.unlock();
+  const std::string path = data_folder_ + kBackupRecordFile;
+  const std::string draft = path + std::string(storage::kTemporarySuffix);
+  if (std::ofstream(draft) << line << "\n" << std::flush)
+    static_cast<void>(std::rename(draft.c_str(), path.c_str()));
 }
 
 void Sensors::sync_begins() {

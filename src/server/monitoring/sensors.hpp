@@ -48,13 +48,20 @@ class Sensors {
   void sync_ends();
   // New connections use the certificate of this context.
   void set_certificate(const tls::Context& context);
+  // See node::Environment. The record is in the file `backups` of the data folder.
+  void keep_backup_record(const std::string& line);
+  std::string backup_record() const;
 
  private:
+  void write_backup_record();
+
   const std::string data_folder_;
   mutable std::mutex mutex_;
   std::condition_variable_any stopped_;
   health::Host host_;
   SyncTimes syncs_;
+  std::string backup_record_;
+  bool is_record_written_ = true;
   std::jthread thread_;
 };
 

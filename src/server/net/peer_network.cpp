@@ -120,6 +120,16 @@ bool PeerNetwork::is_connected(NodeId peer) const {
   return found != peers_.end() && found->second.control->is_up();
 }
 
+health::LinkFailures PeerNetwork::failures() const {
+  health::LinkFailures all;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.control->is_up() || peer.reported_failure.empty()) continue;
+    all[std::to_string(id.value())] =
+        "at " + peer.failed_at.to_string() + ": " + peer.reported_failure;
+  }
+  return all;
+}
+
 void PeerNetwork::accepted(Channel channel) {
   NodeId certified;
   if (channel.session && channel.session->has_peer_certificate()) {
@@ -178,6 +188,7 @@ void PeerNetwork::link_down(NodeId id, const PeerLink::Failure& failure) {
   }
   peer.is_reported_connected = false;
   peer.reported_failure = failure.reason;
+  peer.failed_at = failure.address;
   node_.peer_link_reset(id);
   if (failure.by_peer && inbox_of(id) == nullptr) lost(id);
 }

@@ -36,6 +36,7 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   void send_to_all(const wire::Alive& alive);
   void read_arrived();
   void cut(std::set<NodeId> peers);
+  health::LinkFailures failures() const;
 
  private:
   struct Peer {
@@ -45,6 +46,7 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
     // The state that was last written to the log, so that each change is logged once.
     bool is_reported_connected = false;
     std::string reported_failure;
+    Address failed_at = {};
   };
 
   void accepted(Channel channel);

@@ -37,13 +37,19 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
 struct Diagnosis {
   health::View view;  // has no members if no node has answered
   std::vector<health::Problem> problems;
-  std::vector<std::string> notes;  // about members that only the others hear, and about settings
+  std::vector<std::string> notes;  // about what may be intended, or could not be examined
 
   std::string text() const;
   int exit_code() const;
 };
 
-// Asks the nodes that the user has named, and then the other members.
-Diagnosis diagnose(Environment& environment, const Endpoints& endpoints);
+// Asks the nodes that the user has named, and then the other members. Then it tries each address
+// that the cluster hands out, as a client would. It changes nothing.
+Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
+                   const std::string& sentinel_password);
+// Returns the settings, statistics and states of the members that answer, for a bug report. The
+// text has no keys, values or secrets.
+std::string describe_members(Environment& environment, const Endpoints& endpoints,
+                             const health::View& view);
 
 }  // namespace holdfast::tools

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <sstream>
 
+#include "health/service_checks.hpp"
 #include "health/text.hpp"
-#include "tools/admin/admin.hpp"
+#include "tools/admin/visit.hpp"
 
 namespace holdfast::tools {
 
@@ -12,34 +13,13 @@ namespace {
 
 using health::Problem;
 
-struct NoView {
-  std::string cause;
-  bool refuses_login = false;
-};
-using Testimony = std::expected<health::View, NoView>;
-
 constexpr int kHasOnlyWarnings = 3;
 
-Testimony ask_for_view(Cluster& cluster, const Address& address) {
-  try {
-    Link link = cluster.open(address, false).link;
-    const resp::Value reply = link.demand({"RAFT", "HEALTH", "RAW"}, std::chrono::seconds(2));
-    auto view = health::decode_view(text_in(reply));
-    if (!view) return std::unexpected(NoView{"its reply to RAFT HEALTH is malformed"});
-    return std::move(*view);
-  } catch (const Failure& failure) {
-    if (failure.error().code == resp::ErrorCode::kUnknownSubcommand) {
-      return std::unexpected(
-          NoView{"it runs an earlier version, which only `holdfast status` can ask"});
-    }
-    return std::unexpected(NoView{failure.cause_at(address), failure.error().refuses_login()});
-  }
-}
-
-// One round of questions: to the endpoints, and then to the other members that those know.
+// One round of questions: to the endpoints, and then to the other members that those know. Then
+// all members are visited.
 class Round {
  public:
-  Round(Environment& environment, const Endpoints& endpoints)
+  Round(Environment& environment, const Endpoints& endpoints, const std::string& sentinel_password)
       : endpoints_(endpoints), group_(endpoints.addresses) {
     ask(environment, group_.addresses());
     if (views_.empty()) return;
@@ -47,13 +27,15 @@ class Round {
     group_.pin(first.cluster);
     std::vector<Address> others;
     for (const health::Member& member : first.members) {
-      group_.learn_member(member.id.value(), member.address);
-      const auto address = group_.address_of(member.id.value());
-      if (address && !has_answered(member.id) && !group_.is_given(*address))
-        others.push_back(*address);
+      const auto address = dialed_address(member.address, endpoints);
+      if (!address || has_answered(member.id) || group_.is_given(*address)) continue;
+      group_.learn_member(member.id.value(), address->to_string());
+      others.push_back(*address);
     }
     ask(environment, others);
     view_ = health::merge(views_);
+    if (view_.cluster != 0)
+      findings_ = visit_members(environment, group_, endpoints, view_, sentinel_password);
   }
 
   // Has no members if no node has answered.
@@ -62,42 +44,27 @@ class Round {
     return std::ranges::any_of(
         views_, [&](const health::View& view) { return view.observer == id && !is_foreign(view); });
   }
-  // The members that were not asked successfully, but that the others hear.
-  std::vector<health::Member> hearsay() const {
-    std::vector<health::Member> members = view_.members;
-    std::erase_if(members, [&](const auto& one) { return !one.is_up || has_answered(one.id); });
-    return members;
-  }
-  std::string failure_at(const std::string& address) const {
-    return failures_.contains(address) ? failures_.at(address).cause : "another node answers there";
-  }
+  const Findings& findings() const { return findings_; }
 
   std::vector<Problem> problems() const {
     std::vector<Problem> found;
     if (!views_.empty()) found = health::examine(view_);
     for (const Address& endpoint : endpoints_.addresses) {
       const std::string address = endpoint.to_string();
-      const bool is_explained = std::ranges::any_of(
-          view_.members, [&](const auto& one) { return one.address == address && !one.is_up; });
+      const bool is_explained = std::ranges::any_of(view_.members, [&](const auto& one) {
+        return one.address == address &&
+               (!one.is_up || std::ranges::count(findings_.problems, one.id, &Problem::node) > 0);
+      });
       if (!failures_.contains(address) || is_explained) continue;
       found.push_back(
           {.check = "no_answer",
            .severity = views_.empty() ? Problem::Severity::kCritical : Problem::Severity::kWarning,
            .node = {},
-           .text = fmt::format("{} can't be asked: {}.", address, failure_at(address)),
-           .advice = "Check that a node runs there, and the options --endpoints, "
-                     "--user, --password and --tls. The user needs RAFT HEALTH."});
+           .text = fmt::format("{} can't be asked: {}.", address, failures_.at(address).cause),
+           .advice = failures_.at(address).advice +
+                     " --endpoints needs the client port of a running node."});
     }
-    // Nodes tell each other nothing about their passwords, so only a login shows a difference.
-    for (const health::Member& member : hearsay()) {
-      const auto failure = failures_.find(member.address);
-      if (failure == failures_.end() || !failure->second.refuses_login) continue;
-      found.push_back({.check = "settings",
-                       .node = member.id,
-                       .text = fmt::format("Node {} refuses the login that other nodes accept.",
-                                           member.id.value()),
-                       .advice = "Give all nodes the same password."});
-    }
+    found.insert(found.end(), findings_.problems.begin(), findings_.problems.end());
     for (const health::View& view : views_) {
       if (!is_foreign(view)) continue;
       found.push_back({.check = "other_cluster",
@@ -107,6 +74,7 @@ class Round {
                        .advice = "Name the nodes of one cluster in --endpoints. If it should be a "
                                  "member, check its --cluster and its data folder."});
     }
+    std::ranges::stable_sort(found, {}, &Problem::severity);
     return found;
   }
 
@@ -140,11 +108,14 @@ class Round {
   std::vector<health::View> views_;
   std::map<std::string, NoView> failures_;  // by address
   health::View view_;
+  Findings findings_;
 };
 
 // Nodes that have only just started need a moment to elect a leader and to catch up. And while one
-// round waits for a frozen node, the others notice that it is silent.
-std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& endpoints) {
+// round waits for a frozen node, the others notice that it is silent. An election may also spoil a
+// visit.
+std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& endpoints,
+                                     const std::string& sentinel_password) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
     const health::Facts* facts = member.current();
@@ -154,12 +125,25 @@ std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& 
   };
   const auto end = environment.now() + kTimeToSettle;
   for (bool is_first = true;; is_first = false) {
-    auto round = std::make_unique<Round>(environment, endpoints);
-    const bool is_in_doubt = (is_first && !round->hearsay().empty()) ||
+    auto round = std::make_unique<Round>(environment, endpoints, sentinel_password);
+    const bool is_in_doubt = (is_first && !round->findings().problems.empty()) ||
                              std::ranges::any_of(round->view().members, is_starting);
-    if (!is_in_doubt || environment.now() >= end) return round;
+    if (!is_in_doubt || (!is_first && environment.now() >= end)) return round;
     environment.pause(std::chrono::milliseconds(300));
   }
+}
+
+std::string backup_note(const health::View& view) {
+  const health::BackupFacts backup = health::newest_backup(view);
+  const health::BackupFacts archive = health::newest_archive(view);
+  const auto ago = [](std::uint64_t seconds) {
+    return seconds < 2 ? "a moment ago" : health::time_text(1000 * seconds) + " ago";
+  };
+  return (backup.saved_unix_ms == 0
+              ? "The cluster knows of no backup."
+              : "The last backup was saved " + ago(backup.age_seconds) + ".") +
+         (archive.archived_unix_ms == 0 ? ""
+                                        : " The archive ends " + ago(archive.lag_seconds) + ".");
 }
 
 // Returns the text in lines of at most 100 columns, with a label before the first one.
@@ -186,7 +170,7 @@ std::string Diagnosis::text() const {
   }
   for (const std::string& note : notes) all += "\n" + labelled("note", note);
   if (!problems.empty()) return all;
-  return all +
+  return all + (notes.empty() ? "" : "\n") +
          "No problem was found in replication, disks, memory, clocks, certificates, ports, "
          "settings or builds.\n";
 }
@@ -196,18 +180,18 @@ int Diagnosis::exit_code() const {
   return problems.front().severity == Problem::Severity::kCritical ? 1 : kHasOnlyWarnings;
 }
 
-Diagnosis diagnose(Environment& environment, const Endpoints& endpoints) {
-  const auto round = settled_round(environment, endpoints);
-  Diagnosis diagnosis{round->view(), round->problems(), {}};
-  for (const health::Member& member : round->hearsay()) {
-    diagnosis.notes.push_back(
-        fmt::format("Node {} can't be asked from here at {} ({}). The others hear it, and have {}.",
-                    member.id.value(), member.address, round->failure_at(member.address),
-                    member.facts ? "told its state" : "no report of it"));
-  }
+Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
+                   const std::string& sentinel_password) {
+  const auto round = settled_round(environment, endpoints, sentinel_password);
+  Diagnosis diagnosis{round->view(), round->problems(), round->findings().notes};
   for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
     diagnosis.notes.push_back(remark.text + " " + remark.advice);
   }
+  const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
+    return problem.check == "backup" || problem.check == "archive";
+  });
+  if (!is_told && health::serves(diagnosis.view))
+    diagnosis.notes.push_back(backup_note(diagnosis.view));
   return diagnosis;
 }
 

@@ -116,9 +116,12 @@ void print_import(Environment& environment, const std::vector<Row>& rows) {
   const auto silence = std::chrono::milliseconds(environment.unix_ms()) - stepped;
   environment.print(fmt::format(
       "\nThe cluster follows {}, and refuses other writers. `holdfast import` last wrote {} s "
-      "ago.\n`holdfast import --end` ends this.\n",
+      "ago.\n{}`holdfast import --end` ends this.\n",
       row.status->text("import_source"),
-      std::max<std::int64_t>(silence / std::chrono::seconds(1), 0)));
+      std::max<std::int64_t>(silence / std::chrono::seconds(1), 0),
+      silence < std::chrono::milliseconds(health::kImportSilentMsMax)
+          ? ""
+          : "The import has stalled: its source is gone or busy, or the tool has ended.\n"));
 }
 
 void print_json(Environment& environment, const std::vector<Row>& rows) {

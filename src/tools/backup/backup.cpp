@@ -25,12 +25,9 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
       .save(draft, environment.random());
 }
 
-DraftedBackup draft_backup(Environment& environment, const Endpoints& endpoints,
-                           const BackupOptions& options, const DraftMaker& make_draft) {
-  if (options.data.empty()) {
-    Cluster cluster(environment, endpoints);
-    return fetch_backup(environment, cluster, make_draft);
-  }
+DraftedBackup draft_backup(Environment& environment, Cluster& cluster, const BackupOptions& options,
+                           const DraftMaker& make_draft) {
+  if (options.data.empty()) return fetch_backup(environment, cluster, make_draft);
   storage::SnapshotDraft draft = make_draft();
   if (is_archive(environment.disk(), options.data)) {
     save_moment(environment, options.data, options.replay, draft);
@@ -84,19 +81,21 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
       return make_spool(environment, options.data);
     }
   };
+  Cluster cluster(environment, endpoints);
   try {
     make_draft();  // no node needs to make a snapshot if this fails
-    DraftedBackup backup = draft_backup(environment, endpoints, options, make_draft);
+    DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
     output.deliver(backup.draft);
+    if (options.data.empty()) report_saved(environment, cluster);
     return describe_backup(output.name(), backup.source, backup.summary);
   } catch (const DiskFull&) {
     environment.notice(
         "no temporary folder takes the backup, so it is verified while it is written");
   }
-  Cluster cluster(environment, endpoints);
   const auto [source, summary] =
       stream_backup(environment, cluster, [&](std::string_view bytes) { output.write(bytes); });
   output.finish();
+  report_saved(environment, cluster);
   return describe_backup(output.name(), source, summary);
 }
 
@@ -117,8 +116,10 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
     return or_throw(storage::SnapshotDraft::create(disk, path + ".part"));
   };
   make_draft();  // a path that can't be written is found before a node makes a snapshot
-  DraftedBackup backup = draft_backup(environment, endpoints, options, make_draft);
+  Cluster cluster(environment, endpoints);
+  DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
   or_throw(backup.draft.publish(path));
+  if (options.data.empty()) report_saved(environment, cluster);
   environment.print(describe_backup(path, backup.source, backup.summary));
   return 0;
 }

@@ -3,6 +3,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,6 +35,8 @@ struct ArchiveOptions {
   // Without these, the last settings stay.
   std::optional<Duration> keep = {};
   std::optional<std::uint64_t> bytes_max = {};  // zero: no limit
+  std::optional<Duration> stall_max = {};       // it fails if the archive stands still for so long
+  std::function<void()> when_working = {};      // called when the archive has first advanced
 };
 
 struct RestoreOptions {
@@ -87,6 +90,7 @@ struct ExportOptions {
   std::string output = "-";
   bool has_endpoints = false;         // on the command line
   std::vector<std::string> prefixes;  // if there are none, everything is exported
+  std::optional<std::uint32_t> database;
   bool is_rdb = false;
   const ExportServer* server = nullptr;  // null: an RDB file must suit all of them
   bool drops_field_expiries = false;

@@ -272,6 +272,21 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
   return {std::move(source), std::move(summary), std::move(draft).value()};
 }
 
+// A node of an earlier version answers with an error, which means nothing here.
+void report_saved(Environment& environment, Cluster& cluster) {
+  constexpr auto kReportTime = std::chrono::seconds(5);
+  try {
+    cluster.run({Choice::kAny, Duration()}, [&](Cluster::Node& node) {
+      node.link.call({"RAFT", "FETCH", "0", "0", "SAVED"}, kReportTime);
+    });
+  } catch (const Interrupted&) {
+    throw;
+  } catch (const Failure& failure) {
+    environment.notice(std::string("the cluster has not learned of this backup: ") +
+                       failure.what());
+  }
+}
+
 std::pair<std::string, BackupSummary> stream_backup(
     Environment& environment, Cluster& cluster, const std::function<void(std::string_view)>& out) {
   BackupSummary summary;

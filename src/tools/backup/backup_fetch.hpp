@@ -29,4 +29,8 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
 std::pair<std::string, BackupSummary> stream_backup(
     Environment& environment, Cluster& cluster, const std::function<void(std::string_view)>& out);
 
+// Tells the cluster that a backup of it is stored for good. A failure is only mentioned, because
+// the backup is sound all the same.
+void report_saved(Environment& environment, Cluster& cluster);
+
 }  // namespace holdfast::tools

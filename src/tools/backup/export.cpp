@@ -37,7 +37,7 @@ class Export {
     const BackupSummary summary =
         or_throw(read_backup(backup, name, [&](std::uint32_t database, const kv::Pair& pair) {
           show_progress("reading", pair);
-          if (rdb_ && is_chosen(pair.key)) rdb_->survey(database, pair);
+          if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(database, pair);
         }));
     if (!feeds_.restore(summary.state.feeds)) throw Damage(name + " has malformed feeds");
     if (rdb_) rdb_->put_header(buffer_);
@@ -61,7 +61,8 @@ class Export {
   }
 
  private:
-  bool is_chosen(std::string_view key) const {
+  bool is_chosen(std::uint32_t database, std::string_view key) const {
+    if (options_.database.value_or(database) != database) return false;
     const auto begins_key = [&](const std::string& prefix) { return key.starts_with(prefix); };
     return options_.prefixes.empty() || std::ranges::any_of(options_.prefixes, begins_key);
   }
@@ -73,7 +74,7 @@ class Export {
 
   void add(std::uint32_t database, const kv::Pair& pair) {
     show_progress("exporting", pair);
-    if (!is_chosen(pair.key)) return;
+    if (!is_chosen(database, pair.key)) return;
     const kv::Feed* feed =
         pair.type == kv::Type::kStream ? feeds_.find(database, pair.key) : nullptr;
     const auto say_of_feed = [&](std::string_view text) {

@@ -84,6 +84,7 @@ class BaseFetcher {
                                     backup.state.keys, backup.file_bytes, last.value()));
     fetched_.reset();
     retry_pause_ = kBaseRetryMin;
+    report_saved(environment_, cluster_);
     return true;
   }
 
@@ -103,7 +104,9 @@ class Archiver {
         cluster_(environment, endpoints),
         archive_(environment.disk(), options.dir, options.keep, options.bytes_max),
         source_(environment, cluster_),
-        bases_(environment, cluster_, archive_) {}
+        bases_(environment, cluster_, archive_),
+        stall_max_(options.stall_max),
+        when_working_(options.when_working) {}
 
   // It ends only by an exception.
   void follow() {
@@ -118,6 +121,10 @@ class Archiver {
           environment_.pause(kPollPause);
       } catch (const DiskFull& full) {
         await_room(full);
+      }
+      if (stall_max_ && environment_.now() - advanced_at_ > *stall_max_) {
+        throw Failure(fmt::format("the archive has not advanced for {} (--max-stall)",
+                                  time_as_text(*stall_max_)));
       }
     }
   }
@@ -211,6 +218,8 @@ class Archiver {
       check_clock(delivery.complete_ms);
     }
     const bool has_written = !delivery.entries.empty() || delivery.complete_ms != 0;
+    if (has_written) advanced_at_ = environment_.now();
+    if (has_written && when_working_) std::exchange(when_working_, nullptr)();
     if (has_written && std::exchange(is_disk_full_, false)) {
       environment_.notice("the disk has room again");
       warning_due_.erase(Warning::kDiskFull);
@@ -223,6 +232,9 @@ class Archiver {
   ArchiveWriter archive_;
   EntrySource source_;
   BaseFetcher bases_;
+  std::optional<Duration> stall_max_;
+  std::function<void()> when_working_;
+  Instant advanced_at_ = environment_.now();
   Instant confirm_due_;
   Instant prune_due_;
   bool is_disk_full_ = false;

@@ -14,6 +14,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/journal.hpp"
 #include "base/prng.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "tools/common/environment.hpp"
@@ -161,6 +162,7 @@ int run_in_process(const std::function<int(Environment&)>& tool, Signals signals
   try {
     return tool(environment);
   } catch (const Failure& failure) {
+    if (is_stderr_journal()) environment.print_error("<3>");
     environment.notice(failure.what());
     return std::to_underlying(failure.kind);
   }

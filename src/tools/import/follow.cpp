@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 
 constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
 constexpr Duration kCacheCheckInterval = 5s;
+// By default, an idle server sends PING to its replicas every ten seconds.
+constexpr Duration kSourceSilenceUsual = 12s;
 
 // Leaves out the commands with which a server only watches its replicas, and sentinels each other.
 class WithoutPings : public Destination {
@@ -283,10 +285,17 @@ void SourceFollower::apply_stream(ReplicaLink& replica, const Position& position
   StatusLine line(environment_);
   const Instant begin = environment_.now();
   Instant checked_at = begin;
+  Instant heard_at = begin;
   for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
-    // An empty step shows that this process is alive, and tells it if the import has been ended.
+    // An empty step shows that this process and its source are alive, and tells it if the import
+    // has been ended.
     if (environment_.now() - stepped_at >= 1s) {
-      end_write(offset);
+      if (switch_ || environment_.now() - heard_at < kSourceSilenceUsual) {
+        end_write(offset);
+      } else {
+        writer_->flush();
+        read_record();
+      }
       stepped_at = environment_.now();
       pace_.note_stream(stepped_at - begin);
     }
@@ -301,6 +310,7 @@ void SourceFollower::apply_stream(ReplicaLink& replica, const Position& position
     tend_switch();
     if (failover && failover->is_done()) throw LinkLost("the sentinels have replaced the master");
     if (bytes.empty()) bytes = replica.take(200ms);
+    if (!bytes.empty()) heard_at = environment_.now();
     commands.feed(bytes, end_write);
   }
 }

@@ -1,0 +1,149 @@
+#include "health/service_checks.hpp"
+
+#include <fmt/format.h>
+
+#include <map>
+
+#include "base/address.hpp"
+#include "health/text.hpp"
+
+namespace holdfast::health {
+
+namespace {
+
+using Problems = std::vector<Problem>;
+
+// A node that lags or is cut off has an old state, so only the others count.
+void check_import(const View& view, Problems& found) {
+  const ObstacleFacts* newest = nullptr;
+  for (const Member& member : view.members) {
+    const Facts* facts = member.current();
+    if (facts == nullptr || !facts->raft.is_caught_up) continue;
+    const ObstacleFacts& own = facts->obstacles;
+    if (own.import_source.empty()) continue;
+    if (newest == nullptr || own.import_silent_ms < newest->import_silent_ms) newest = &own;
+  }
+  if (newest == nullptr) return;
+  const std::string text = fmt::format(
+      "The cluster follows {}, and refuses all other writes with READONLY.", newest->import_source);
+  if (newest->import_silent_ms < kImportSilentMsMax) {
+    found.push_back({"import",
+                     Problem::Severity::kWarning,
+                     {},
+                     text,
+                     "When the clients are ready to move, run `holdfast import` with this source "
+                     "and --switch-over."});
+    return;
+  }
+  found.push_back(
+      {"import_stalled",
+       Problem::Severity::kCritical,
+       {},
+       fmt::format("{} The import has stalled for {}: its source is gone or is making a snapshot, "
+                   "or `holdfast import` has ended.",
+                   text, time_text(newest->import_silent_ms)),
+       "Read the output of `holdfast import --follow`, and start it again if it has ended. Or run "
+       "`holdfast import --end` to accept writes, without those that the source has had since."});
+}
+
+void check_pause(const Member& member, Problems& found) {
+  const ObstacleFacts& obstacles = member.facts->obstacles;
+  if (obstacles.paused_ms == 0) return;
+  found.push_back({"paused", Problem::Severity::kCritical, member.id,
+                   fmt::format("CLIENT PAUSE keeps {} at node {} waiting for another {}.",
+                               obstacles.pauses_reads ? "all commands" : "all writes",
+                               member.id.value(), time_text(obstacles.paused_ms)),
+                   fmt::format("Send CLIENT UNPAUSE to {}.", member.address)});
+}
+
+void check_addresses(const View& view, Problems& found) {
+  std::map<std::string, std::vector<NodeId>> nodes;
+  std::vector<NodeId> local;
+  bool has_remote = false;
+  for (const Member& member : view.members) {
+    const auto address = Address::parse(member.address);
+    if (!member.is_up || !address || address->is_wildcard()) continue;
+    nodes[member.address].push_back(member.id);
+    if (address->is_loopback()) local.push_back(member.id);
+    has_remote = has_remote || !address->is_loopback();
+  }
+  const char* advice =
+      "Set --advertise, or else --listen, to the address at which clients reach each node, and "
+      "restart it.";
+  for (const auto& [address, ids] : nodes) {
+    if (ids.size() == 1) continue;
+    found.push_back({"address",
+                     Problem::Severity::kWarning,
+                     {},
+                     fmt::format("Clients are told the same address, {}, for {}. So sentinels and "
+                                 "MOVED send them to the wrong node.",
+                                 address, nodes_text(ids)),
+                     advice});
+  }
+  if (!has_remote || local.empty()) return;
+  found.push_back({"address", Problem::Severity::kWarning, local.size() == 1 ? local[0] : NodeId(),
+                   fmt::format("Clients are told a loopback address for {}, which leads those on "
+                               "other machines nowhere.",
+                               nodes_text(local)),
+                   advice});
+}
+
+void check_backups(const View& view, Problems& found) {
+  const BackupFacts backup = newest_backup(view);
+  if (backup.age_max_seconds != 0 && backup.age_seconds > backup.age_max_seconds) {
+    found.push_back(
+        {"backup",
+         Problem::Severity::kWarning,
+         {},
+         fmt::format("The last backup was saved {} ago.", time_text(1000 * backup.age_seconds)),
+         "Run `holdfast backup`, and read the log of the job that should have. If this age is "
+         "intended, raise backup-max-age on all nodes."});
+  }
+  const BackupFacts archive = newest_archive(view);
+  if (archive.lag_max_seconds != 0 && archive.lag_seconds > archive.lag_max_seconds) {
+    found.push_back(
+        {"archive",
+         Problem::Severity::kWarning,
+         {},
+         fmt::format("The archive ends {} ago, with log entry {}. No later moment can be restored.",
+                     time_text(1000 * archive.lag_seconds), archive.archived_index),
+         "Read the output of `holdfast backup --follow`, and start it again if it has ended. If "
+         "the archive is given up, set archive-max-lag to 0 on all nodes."});
+  }
+}
+
+// Among members that know the same time, the one whose clock is the earliest counts.
+BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
+                      std::uint64_t BackupFacts::*age) {
+  BackupFacts newest;
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr) continue;
+    const BackupFacts& own = member.facts->backups;
+    if (own.*time > newest.*time || (own.*time == newest.*time && own.*age < newest.*age))
+      newest = own;
+  }
+  return newest;
+}
+
+}  // namespace
+
+std::vector<Problem> examine_service(const View& view) {
+  Problems found;
+  check_import(view, found);
+  for (const Member& member : view.members) {
+    if (member.current() != nullptr) check_pause(member, found);
+  }
+  check_addresses(view, found);
+  if (serves(view)) check_backups(view, found);  // otherwise no backup can be made
+  return found;
+}
+
+BackupFacts newest_backup(const View& view) {
+  return newest_by(view, &BackupFacts::saved_unix_ms, &BackupFacts::age_seconds);
+}
+
+BackupFacts newest_archive(const View& view) {
+  return newest_by(view, &BackupFacts::archived_unix_ms, &BackupFacts::lag_seconds);
+}
+
+}  // namespace holdfast::health

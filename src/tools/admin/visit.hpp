@@ -1,0 +1,37 @@
+#pragma once
+
+#include <expected>
+
+#include "tools/admin/admin.hpp"
+
+// The doctor's visits to single nodes, which it makes as a client would.
+namespace holdfast::tools {
+
+inline constexpr Duration kDoctorPatience = std::chrono::seconds(2);  // for each reply
+
+struct NoView {
+  std::string cause;
+  std::string advice;
+  bool refuses_login = false;
+  bool is_too_old = false;
+};
+using Testimony = std::expected<health::View, NoView>;
+
+Testimony ask_for_view(Cluster& cluster, const Address& address);
+
+// Returns where the doctor connects for an address that the cluster hands out. One on all
+// interfaces belongs to the machine of the first endpoint.
+std::optional<Address> dialed_address(const std::string& text, const Endpoints& endpoints);
+
+struct Findings {
+  std::vector<health::Problem> problems;
+  std::vector<std::string> notes;
+};
+
+// Connects to each address of each member that is up, verifies its certificate, logs in, reads, and
+// asks its sentinel for the master. `group` knows the cluster's id.
+Findings visit_members(Environment& environment, const client::Group& group,
+                       const Endpoints& endpoints, const health::View& view,
+                       const std::string& sentinel_password);
+
+}  // namespace holdfast::tools
