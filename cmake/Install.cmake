@@ -36,6 +36,7 @@ install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monito
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server OPTIONAL)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server
         PATTERN CMakeLists.txt EXCLUDE)
+holdfast_install_step(server "mend_links()")
 
 # The .deb depends on Debian's libraries, except for those whose names change with each release of
 # Debian. So it installs on later releases, too.

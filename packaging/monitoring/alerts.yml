@@ -1,6 +1,6 @@
 # Alerts for Prometheus. docs/monitoring.md says what each one means, and what to do.
 #
-# Scrape all nodes of a cluster in one job whose name contains "holdfast", at least every 15 seconds.
+# Scrape all nodes of a cluster in one job, at least every 15 seconds.
 groups:
   - name: holdfast
     rules:
@@ -40,11 +40,67 @@ groups:
         annotations:
           summary: "The thread of {{ $labels.instance }} has not answered for {{ $value | humanizeDuration }}."
       - alert: HoldfastScrapeFails
-        expr: up{job=~".*holdfast.*"} == 0
+        expr: >
+          up{job=~".*holdfast.*"} == 0
+          or up == 0 and on (job, instance) present_over_time(holdfast_starting[7d])
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus."
+      - alert: HoldfastTargetsGone
+        expr: >
+          count by (job, namespace) (present_over_time(holdfast_starting[1d]))
+          unless count by (job, namespace) (holdfast_starting)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} is scraped any more."
+      - alert: HoldfastNothingScraped
+        expr: absent(holdfast_starting)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has the alerts for Holdfast, but scrapes no node."
+      - alert: HoldfastNodeNotScraped
+        expr: >
+          count by (job, namespace) (holdfast_starting) < max by (job, namespace) (holdfast_raft_voters)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some voters of {{ $labels.job }} are not scraped."
+      - alert: HoldfastNodeOnlyStarts
+        expr: min_over_time(holdfast_starting[5m]) == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has been starting for ten minutes, and serves no clients."
+      - alert: HoldfastNodeRestarts
+        expr: >
+          changes(process_start_time_seconds[30m]) > 4
+          and on (job, instance) present_over_time(holdfast_starting[30m])
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes."
+      - alert: HoldfastWritesBlocked
+        expr: max by (job, namespace, check) (holdfast_problems{check=~"import_stalled|paused"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients of {{ $labels.job }} can't write: {{ $labels.check }}. Run `holdfast doctor`."
+      - alert: HoldfastBackupOverdue
+        expr: max by (job, namespace, check) (holdfast_problems{check=~"backup|archive"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.check }} of {{ $labels.job }} is out of date."
+      - alert: HoldfastNoBackup
+        expr: >
+          max by (job, namespace) (holdfast_backup_timestamp_seconds) == 0
+          and max by (job, namespace) (holdfast_backup_max_age_seconds) > 0
+        for: 36h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never served a backup."
       - alert: HoldfastNodeBehind
         expr: holdfast_raft_caught_up == 0 and holdfast_raft_has_majority == 1
         for: 2m
@@ -92,7 +148,7 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory."
       - alert: HoldfastRefusals
         expr: >
-          increase(holdfast_refusals_total{cause=~"memory|disk|no_majority|unknown_outcome|overload|max_clients"}[2m])
+          increase(holdfast_refusals_total{cause=~"memory|disk|import|no_majority|unknown_outcome|overload|max_clients"}[2m])
           > 0
         for: 5m
         labels: {severity: warning}
@@ -113,7 +169,7 @@ groups:
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, check)
-          (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|settings|builds"}) > 0
+          (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -194,3 +194,110 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, check: "builds"}
             exp_annotations: {summary: "The check builds fails for holdfast. Run `holdfast doctor`."}
+  - name: ScrapeFails_JobOfAnyName_FiresOnlyForNodes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="store", instance="a"}', values: 1x9 0x10}
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x9 stale}
+      - {series: 'up{job="store", instance="b"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: HoldfastScrapeFails, eval_time: 9m}
+      - alertname: HoldfastScrapeFails
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: store, instance: a}
+            exp_annotations: {summary: "a does not answer Prometheus."}
+  - name: TargetsGone_QuietWhileOneIsLeft_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x2 stale}
+      - {series: 'holdfast_starting{job="store", instance="b"}', values: 0x9 stale}
+    alert_rule_test:
+      - {alertname: HoldfastTargetsGone, eval_time: 9m}
+      - alertname: HoldfastTargetsGone
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: store}
+            exp_annotations: {summary: "No node of store is scraped any more."}
+  - name: NothingScraped_QuietWhileANodeIs_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x11 stale}
+    alert_rule_test:
+      - {alertname: HoldfastNothingScraped, eval_time: 11m}
+      - alertname: HoldfastNothingScraped
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Prometheus has the alerts for Holdfast, but scrapes no node."}
+  - name: NodeNotScraped_QuietWhileAllAre_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x70}
+      - {series: 'holdfast_raft_voters{job="store", instance="a"}', values: 1x34 3x35}
+    alert_rule_test:
+      - {alertname: HoldfastNodeNotScraped, eval_time: 34m}
+      - alertname: HoldfastNodeNotScraped
+        eval_time: 66m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store}
+            exp_annotations: {summary: "Some voters of store are not scraped."}
+  - name: NodeOnlyStarts_QuietAfterOneStart_FiresDespiteFailedScrapes
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 1x7 0x3 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1}
+    alert_rule_test:
+      - {alertname: HoldfastNodeOnlyStarts, eval_time: 11m}
+      - alertname: HoldfastNodeOnlyStarts
+        eval_time: 28m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: store, instance: a}
+            exp_annotations: {summary: "a has been starting for ten minutes, and serves no clients."}
+  - name: NodeRestarts_QuietForARollingRestart_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x20}
+      - {series: 'process_start_time_seconds{job="store", instance="a"}', values: 1x4 2x4 3+1x3 6x6}
+      - {series: 'process_start_time_seconds{job="store", instance="b"}', values: 1+1x20}
+    alert_rule_test:
+      - {alertname: HoldfastNodeRestarts, eval_time: 9m}
+      - alertname: HoldfastNodeRestarts
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store, instance: a}
+            exp_annotations: {summary: "a has restarted 5 times in 30 minutes."}
+  - name: WritesBlocked_QuietWhileTheImportRuns_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_problems{job="store", check="import"}', values: 1x9 0x10}
+      - {series: 'holdfast_problems{job="store", check="import_stalled"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastWritesBlocked, eval_time: 9m}
+      - alertname: HoldfastWritesBlocked
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: store, check: import_stalled}
+            exp_annotations: {summary: "Clients of store can't write: import_stalled. Run `holdfast doctor`."}
+  - name: BackupOverdue_QuietWhileTheArchiverRestarts_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_problems{job="store", check="archive"}', values: 0x6 1x2 0 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastBackupOverdue, eval_time: 9m}
+      - alertname: HoldfastBackupOverdue
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store, check: archive}
+            exp_annotations: {summary: "The archive of store is out of date."}
+  - name: NoBackup_QuietOnTheFirstDay_ThenFires
+    interval: 5m
+    input_series:
+      - {series: 'holdfast_backup_timestamp_seconds{job="store", instance="a"}', values: 0x450}
+      - {series: 'holdfast_backup_max_age_seconds{job="store", instance="a"}', values: 129600x450}
+    alert_rule_test:
+      - {alertname: HoldfastNoBackup, eval_time: 1h}
+      - alertname: HoldfastNoBackup
+        eval_time: 2170m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store}
+            exp_annotations: {summary: "store has never served a backup."}

@@ -57,6 +57,12 @@ class Installed(unittest.TestCase):
         self.assertIn("--cluster", named)
         self.assertLessEqual(named, options_in_help("server"))
 
+    def test_Manual_LinksOnlyToFilesThatAreInstalled(self):
+        links = [page.parent / target for page in (prefix / "share/doc/holdfast").rglob("*.md")
+                 for target in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text())]
+        self.assertIn((prefix / "share/holdfast/alerts.yml").resolve(), [link.resolve() for link in links])
+        self.assertEqual([link for link in links if not link.exists()], [])
+
     def test_NodeWithoutLeader_NotifiesTheServiceManager(self):
         for name in (f"{scratch}/notify", f"@{scratch}/notify"):
             with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
