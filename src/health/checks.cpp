@@ -191,7 +191,7 @@ class Examination {
           fmt::format(
               "Node {} runs, but is cut off from the majority, so it serves no clients.{}{}",
               id.value(), link_failures(id, {}), link_failures({}, id)),
-          "Check the network between it and the others, and its log.");
+          "Check the network between it and the others, its settings, and its log.");
     } else if (!raft.is_caught_up) {
       add("behind", kWarning, id,
           fmt::format("Node {} is behind: {}. Its clients wait.", id.value(), behind_text(raft)),

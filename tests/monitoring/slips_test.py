@@ -111,6 +111,13 @@ class Settings(unittest.TestCase):
             cluster.restart(2, "--cluster-secret-file=" + cluster.file("other", "another secret for nodes"))
             wait_until("the reason", lambda: "same secret" in " ".join(cluster.doctor(*cluster.login).stdout.split()))
 
+    def test_LearnerNeverPromoted_IsNamed(self):
+        port, peer = free_ports(2)
+        with Slipping() as cluster, running(
+                cluster.binary, "server", "--id=3", f"--data={cluster.folder}/node-3", "--join-as=learner",
+                f"--listen={HOST}:{port}", f"--peer-listen={HOST}:{peer}", f"--join={HOST}:{cluster.ports[1]}"):
+            wait_until("the note", lambda: "Node 3 is a learner, and has no vote" in cluster.doctor().stdout)
+
     def test_ClusterNamesDiffer_TheFirstStartSaysWhy(self):
         cluster = Slipping()
         self.addCleanup(cluster.__exit__)

@@ -146,6 +146,20 @@ std::string backup_note(const health::View& view) {
                                         : " The archive ends " + ago(archive.lag_seconds) + ".");
 }
 
+// A learner is often meant to be one, but hardly if its vote would let the cluster survive more.
+void note_learners(const health::View& view, std::vector<std::string>& notes) {
+  const auto voters = std::ranges::count_if(view.members, &health::Member::is_voter);
+  const auto learners = std::ssize(view.members) - voters;
+  if (view.cluster == 0 || (voters + learners - 1) / 2 == (voters - 1) / 2) return;
+  for (const health::Member& member : view.members) {
+    if (member.is_voter()) continue;
+    notes.push_back(
+        fmt::format("Node {0} is a learner, and has no vote. To give it one, run "
+                    "`holdfast member promote {0}`.",
+                    member.id.value()));
+  }
+}
+
 // Returns the text in lines of at most 100 columns, with a label before the first one.
 std::string labelled(std::string_view label, const std::string& text) {
   constexpr std::size_t kLabelColumns = 9;
@@ -187,6 +201,7 @@ Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
   for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
     diagnosis.notes.push_back(remark.text + " " + remark.advice);
   }
+  note_learners(diagnosis.view, diagnosis.notes);
   const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
     return problem.check == "backup" || problem.check == "archive";
   });
