@@ -80,6 +80,17 @@ class Failures(unittest.TestCase):
             page.wait_for("#summary", "All 3 voters are up: the cluster survives the loss of one node.")
             page.wait_for("#members .tag", "leader")
 
+            page.wait_for("#backups", "Last whole backup none known")
+            backup = [cluster.binary, "backup", f"--endpoints={HOST}:{cluster.ports[2]}"]
+            subprocess.run([*backup, f"{cluster.folder}/backup"], check=True, capture_output=True)
+            page.wait_for("#backups", " ago, at")
+            with subprocess.Popen([*backup, "--follow", f"{cluster.folder}/archive"],
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as archiver:
+                try:
+                    page.wait_for("#backups", "Archive up to")
+                finally:
+                    archiver.kill()
+
             client = ["redis-cli", "-p", str(cluster.ports[1])]
             subprocess.run(client, check=True, text=True, stdout=subprocess.DEVNULL, input=(
                 f'CONFIG SET slowlog-log-slower-than 0\nCLIENT SETNAME "{MARKUP}"\nGET "{MARKUP}{"k" * 80}"\n'
