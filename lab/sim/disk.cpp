@@ -89,6 +89,11 @@ class VirtualDisk::OpenFile final : public File {
       inode_->write(offset, bytes.substr(0, bytes.size() / 2));  // any part may have been written
       return ok;
     }
+    // Snapshots are the only large files that grow without allocate().
+    if (path_.contains("/snapshot/") && offset == inode_->bytes.size() &&
+        bytes.size() > disk_.space_left()) {
+      return disk_.error(IoError::Kind::kNoSpace, "write", path_);
+    }
     inode_->write(offset, bytes);
     return {};
   }
@@ -103,6 +108,12 @@ class VirtualDisk::OpenFile final : public File {
       return disk_.error(IoError::Kind::kNoSpace, "allocate", path_);
     }
     if (more > 0) inode_->write(inode_->bytes.size(), std::string(more, '\0'));
+    return {};
+  }
+  // After a power loss, the file may have an earlier size again.
+  IoResult<void> shrink(std::uint64_t size) override {
+    if (auto ok = disk_.step("truncate", path_); !ok) return ok;
+    inode_->bytes.resize(size);
     return {};
   }
   IoResult<void> sync() override {

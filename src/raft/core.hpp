@@ -92,8 +92,9 @@ class Core {
   // parts of them are kept: about Config::log_tail_bytes, and what is needed by peers to which a
   // snapshot is being sent, as long as the log takes no more than `bytes_for_peers`. If `needed` is
   // not zero, the entries from there on are kept as if such a peer needed them.
-  // REQUIRES: entry `last` has been handed out.
-  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {});
+  // `tail_bytes_max` lowers the first part. REQUIRES: entry `last` has been handed out.
+  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {},
+               std::size_t tail_bytes_max = SIZE_MAX);
   // A snapshot from another node is on disk. Returns true if the caller must replace its state with
   // the snapshot, and false if all entries in it were committed here before. The leader gets an
   // acknowledgement in both cases.

@@ -18,7 +18,8 @@ SnapshotMeta Core::meta_at(Index index) const {
   return {{index, term}, memberships_.at(index)};
 }
 
-void Core::compact(Index last, std::size_t bytes_for_peers, Index needed) {
+void Core::compact(Index last, std::size_t bytes_for_peers, Index needed,
+                   std::size_t tail_bytes_max) {
   if (fault_ || last < snapshot_.index) return;
   CHECK(last <= handed_out_);
   snapshot_ = {last, *log_.term_at(last)};
@@ -26,7 +27,8 @@ void Core::compact(Index last, std::size_t bytes_for_peers, Index needed) {
   needed = needed ? std::min(needed, first_needed_by_peers()) : first_needed_by_peers();
   const Index first_for_peers =
       std::max(needed, log_.first_within(bytes_for_peers, log_.last_index()));
-  Index first = std::min(log_.first_within(config_.log_tail_bytes, last), first_for_peers);
+  const std::size_t tail_bytes = std::min(config_.log_tail_bytes, tail_bytes_max);
+  Index first = std::min(log_.first_within(tail_bytes, last), first_for_peers);
   first = std::max(first, std::min(unreadable_, last).next());
   if (first <= log_.first_index()) return;
   auto dropped = log_.compact_to(first.prev());

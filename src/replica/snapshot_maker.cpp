@@ -35,7 +35,8 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;
   const bool has_worked = work_ > work_max(machine) && !is_disk_full_;
-  return now >= not_before_ && (log_bytes_ > log_bytes_max(machine) || has_worked);
+  return now >= not_before_ &&
+         (log_bytes_ + replaced_bytes_ > log_bytes_max(machine) || has_worked);
 }
 
 std::uint64_t SnapshotMaker::work_max(const kv::StateMachine& machine) const {

@@ -51,7 +51,11 @@ class SnapshotMaker {
 
   // On a full disk, a snapshot is due as soon as it takes half as much room as the log that it
   // replaces, or less.
-  void set_disk_full(bool is_full) { is_disk_full_ = is_full; }
+  // On a full disk, the newest snapshot counts like log, because a new one frees its space too.
+  void set_disk_full(bool is_full, std::uint64_t snapshot_bytes) {
+    is_disk_full_ = is_full;
+    replaced_bytes_ = is_full ? snapshot_bytes : 0;
+  }
   bool is_disk_full() const { return is_disk_full_; }
 
   // A snapshot is due when the log since the last one has more bytes than this.
@@ -78,6 +82,7 @@ class SnapshotMaker {
   const Config& config_;
   Prng prng_;
   bool is_disk_full_ = false;
+  std::uint64_t replaced_bytes_ = 0;
   std::size_t log_bytes_ = 0;  // applied since the last snapshot began
   std::uint64_t work_ = 0;     // of the same entries
   std::uint64_t work_since_step_ = 0;

@@ -20,7 +20,7 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
       newest_(newest) {}
 
 void Snapshots::step(Instant now, bool is_disk_full) {
-  maker_.set_disk_full(is_disk_full);
+  maker_.set_disk_full(is_disk_full, newest_.bytes);
   if (core_.has_unreadable_entries()) maker_.replace();
   if (has_keys() && !is_ahead_of_core_) maker_.step(now, core_, machine_, output_.snapshot_jobs);
   sender_.step(now, core_, newest_, leases_.step(now, is_disk_full), output_);
@@ -84,8 +84,11 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   if (broken_) output_.snapshot_jobs.emplace_back(job::DeleteFile{*broken_});
   broken_.reset();
   newest_ = made.id;
-  core_.compact(last, config_.snapshot_log_for_peers * maker_.log_bytes_max(machine_),
-                maker_.is_disk_full() ? Index() : entry_reads_.first_needed(now));
+  const std::size_t log_bytes = maker_.log_bytes_max(machine_);
+  const std::size_t bytes_for_peers = config_.snapshot_log_for_peers * log_bytes;
+  // On a full disk, the usual tail of the log may be all the space that deletes can free.
+  maker_.is_disk_full() ? core_.compact(last, bytes_for_peers, Index(), log_bytes / 2)
+                        : core_.compact(last, bytes_for_peers, entry_reads_.first_needed(now));
   output_.trace.push_back("made a snapshot of entry " + std::to_string(last.value()) + ", " +
                           std::to_string(made.id.bytes) + " bytes");
 }

@@ -45,6 +45,10 @@ class File {
   [[nodiscard]] virtual IoResult<std::uint64_t> size() = 0;
   // Reserves disk space for `size` bytes. If the file is shorter, extends it to `size` with zeros.
   [[nodiscard]] virtual IoResult<void> allocate(std::uint64_t size) = 0;
+  // Cuts the file off at `size`, and frees the space of the rest. Not every kind of file can.
+  [[nodiscard]] virtual IoResult<void> shrink(std::uint64_t /*size*/) {
+    return std::unexpected(IoError{IoError::Kind::kOther, "a file", "truncate", "not supported"});
+  }
   // Makes the contents and the size of the file durable. Its name becomes durable with
   // Disk::sync_dir(). An error is final: nobody knows what is on the disk then, and a second call
   // may succeed although the data was not written.

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "storage/disk/disk.hpp"
 
@@ -14,29 +15,64 @@ enum class DiskRoom : std::uint8_t {
   kNone,     // not enough for the next write
 };
 
-// Disk space that a node gives up when its disk is full. The log can then still store commands that
-// remove data, and the node can make a smaller snapshot. The space belongs to the file DIR/reserve.
+// Disk space that a node keeps for a full disk, so that the log can still store commands that
+// remove data, and a smaller snapshot can replace it. The space belongs to the file DIR/reserve.
+//
+// The program that has filled the disk would take any space that becomes free. So the file shrinks
+// only by what the next write needs, and grows back whenever there is room. The log's thread and
+// the snapshots' thread both change it. They need no lock, because only its size matters.
 class DiskReserve {
  public:
   // `bytes_max` is the size of the reserve. On a small disk it is a sixteenth of that disk. Zero:
   // there is no reserve, and make() does nothing.
   DiskReserve(Disk& disk, const std::string& dir, std::uint64_t bytes_max);
 
-  // Makes the reserve if it is missing. Fails with kNoSpace unless the disk has twice as much free
-  // space: with less, the next few writes would use the reserve up again. After any other error,
-  // the node works without a reserve.
+  // Makes the reserve, or as much of it as fits. On a disk that was full, fails with kNoSpace until
+  // as much again is free: with less, the next few writes would need the reserve. After any other
+  // error, the node works without a reserve.
   [[nodiscard]] IoResult<void> make();
-  // Gives the reserve up. Returns false if there is none.
-  bool release();
-  // Gives the reserve up if the disk has less other space than half of it.
-  void release_if_full();
+  // Counts the disk as full if it has less other space than half of the reserve, or if a snapshot
+  // has borrowed from the reserve.
+  void check();
+  // Frees `bytes` of the reserve, or all that is left. Returns false if nothing is left.
+  bool take(std::uint64_t bytes);
+  // How large a new segment of the log should be if it lives on the reserve; otherwise zero.
+  std::uint64_t segment_bytes() const;
 
  private:
+  enum class State : std::uint8_t { kUnknown, kWhole, kDiskFull };
+
   Disk* disk_;
   std::string dir_;
-  std::string path_;
   std::uint64_t bytes_;  // zero: there is no reserve
-  bool is_made_ = false;
+  State state_ = State::kUnknown;
+};
+
+// Lends the reserve of the data folder `dir` to a snapshot, except for an eighth, which the log
+// needs for further deletes.
+class ReserveLoan {
+ public:
+  ReserveLoan() = default;  // lends nothing
+  ReserveLoan(Disk& disk, std::string dir) : disk_(&disk), dir_(std::move(dir)) {}
+
+  // Calls `write`, which needs about `bytes` of space, and repeats it with space from the reserve
+  // while it fails with kNoSpace.
+  template <class Write>
+  auto run(std::uint64_t bytes, const Write& write) {
+    for (;;) {
+      auto done = write();
+      if (done || done.error().kind != IoError::Kind::kNoSpace || !borrow(bytes)) return done;
+    }
+  }
+  // Gives the reserve its earlier size. To be called when an unfinished snapshot was removed.
+  void repay();
+
+ private:
+  bool borrow(std::uint64_t bytes);
+
+  Disk* disk_ = nullptr;
+  std::string dir_;
+  std::uint64_t bytes_before_ = 0;  // of the reserve; zero until something is borrowed
 };
 
 }  // namespace holdfast::storage

@@ -105,6 +105,11 @@ class PosixFile final : public File {
     return {};
   }
 
+  IoResult<void> shrink(std::uint64_t size) override {
+    if (::ftruncate(fd_.get(), as_off(size)) != 0) return failed(errno, path_, "truncate");
+    return {};
+  }
+
   IoResult<void> sync() override {
     if (::fdatasync(fd_.get()) != 0) return failed(errno, path_, "fdatasync");
     return {};

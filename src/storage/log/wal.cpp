@@ -166,9 +166,12 @@ IoResult<void> Wal::append(raft::Persist batch) {
 IoResult<void> Wal::sync() {
   if (failure_) return std::unexpected(*failure_);
   if (auto done = drop_unneeded(); !done) return done;
-  if (queued_.empty()) reserve_.release_if_full();
+  if (queued_.empty()) reserve_.check();
   auto written = write_queued();
-  if (!written && !failure_ && reserve_.release()) written = write_queued();
+  while (!written && !failure_ &&
+         reserve_.take(std::max<std::uint64_t>(group_.size(), reserve_.segment_bytes()))) {
+    written = write_queued();
+  }
   if (failure_) return written;
   if (written) queued_.clear();
   const auto reserved = written ? reserve_.make() : written;
@@ -245,9 +248,10 @@ IoResult<void> Wal::roll(std::uint64_t group_bytes) {
   if (auto done = file_->sync(); !done) return fail(done.error());
   synced_ = end_;
 
-  reserve_.release_if_full();
+  reserve_.check();
   // On a nearly full disk, a large segment would take the space that a snapshot needs.
-  const auto bytes_max = std::min(options_.segment_bytes, disk_->space(dir_).free / 8);
+  const auto bytes_max = std::min(options_.segment_bytes,
+                                  std::max(disk_->space(dir_).free / 8, reserve_.segment_bytes()));
   const auto wanted = std::max(bytes_max, kHeaderBytes + group_bytes + kTrailerBytes);
   const SegmentHeader header{
       .identity = options_.identity,

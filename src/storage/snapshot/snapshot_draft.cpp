@@ -11,10 +11,10 @@ constexpr std::uint64_t kSyncBytes = 32 << 20;
 
 }  // namespace
 
-IoResult<SnapshotDraft> SnapshotDraft::create(Disk& disk, std::string path) {
-  auto file = disk.open(path, OpenMode::kCreate);
+IoResult<SnapshotDraft> SnapshotDraft::create(Disk& disk, std::string path, ReserveLoan loan) {
+  auto file = loan.run(0, [&] { return disk.open(path, OpenMode::kCreate); });
   if (!file) return std::unexpected(file.error());
-  return SnapshotDraft(disk, std::move(path), std::move(*file));
+  return SnapshotDraft(disk, std::move(path), std::move(*file), std::move(loan));
 }
 
 SnapshotDraft::~SnapshotDraft() {
@@ -22,10 +22,12 @@ SnapshotDraft::~SnapshotDraft() {
   file_.reset();
   // If the removal fails, the next start removes the file.
   (void)disk_->remove(path_);
+  loan_.repay();
 }
 
 IoResult<void> SnapshotDraft::append(std::string_view bytes) {
-  if (auto done = file_->write_at(size_, bytes); !done) return done;
+  const auto write = [&] { return file_->write_at(size_, bytes); };
+  if (auto done = loan_.run(bytes.size(), write); !done) return done;
   size_ += bytes.size();
   if (size_ - synced_ < kSyncBytes) return {};
   synced_ = size_;

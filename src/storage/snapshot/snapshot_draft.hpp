@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "storage/disk/disk.hpp"
+#include "storage/disk/disk_reserve.hpp"
 
 namespace holdfast::storage {
 
@@ -14,8 +15,9 @@ namespace holdfast::storage {
 // sync must not be repeated.
 class SnapshotDraft {
  public:
-  // `path` is the temporary name.
-  [[nodiscard]] static IoResult<SnapshotDraft> create(Disk& disk, std::string path);
+  // `path` is the temporary name. On a full disk, the file gets its space from `loan`.
+  [[nodiscard]] static IoResult<SnapshotDraft> create(Disk& disk, std::string path,
+                                                      ReserveLoan loan = {});
   SnapshotDraft(SnapshotDraft&&) = default;
   SnapshotDraft& operator=(SnapshotDraft&&) = delete;
   ~SnapshotDraft();
@@ -30,12 +32,13 @@ class SnapshotDraft {
   File& file() { return *file_; }
 
  private:
-  SnapshotDraft(Disk& disk, std::string path, std::unique_ptr<File> file)
-      : disk_(&disk), path_(std::move(path)), file_(std::move(file)) {}
+  SnapshotDraft(Disk& disk, std::string path, std::unique_ptr<File> file, ReserveLoan loan)
+      : disk_(&disk), path_(std::move(path)), file_(std::move(file)), loan_(std::move(loan)) {}
 
   Disk* disk_;
   std::string path_;
   std::unique_ptr<File> file_;  // null: moved from, or published
+  ReserveLoan loan_;
   std::uint64_t size_ = 0;
   std::uint64_t synced_ = 0;
 };

@@ -88,7 +88,8 @@ std::optional<Snapshot> SnapshotStore::newest() const {
 IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_t number) {
   making_.reset();
   prune();  // the disk may have become full
-  auto draft = SnapshotDraft::create(*disk_, dir_ + std::string(kMaking));
+  auto draft =
+      SnapshotDraft::create(*disk_, dir_ + std::string(kMaking), {*disk_, parent_dir(dir_)});
   if (!draft) return std::unexpected(draft.error());
   making_.emplace(SnapshotEncoder({number, meta}), std::move(*draft),
                   Snapshot{.id = {meta.last, number}, .meta = meta});
@@ -137,7 +138,8 @@ IoResult<std::uint64_t> SnapshotStore::begin_receive(const SnapshotId& id) {
   if (receiving_ && receiving_->id == id) return receiving_->draft.size();
   receiving_.reset();
   prune();
-  auto draft = SnapshotDraft::create(*disk_, dir_ + std::string(kReceiving));
+  auto draft =
+      SnapshotDraft::create(*disk_, dir_ + std::string(kReceiving), {*disk_, parent_dir(dir_)});
   if (!draft) return std::unexpected(draft.error());
   receiving_.emplace(id, std::move(*draft));
   return 0;

@@ -196,7 +196,7 @@ TEST_F(PosixDiskTest, WholeLog_SurvivesReopening) {
     const auto second = DataFolder::open(disk_, dir, identity);
     ASSERT_FALSE(second);
     EXPECT_NE(second.error().message.find("Another server"), std::string::npos);
-    auto opened = Wal::open(disk_, dir, {9, NodeId(1), 1 << 16});
+    auto opened = Wal::open(disk_, dir, {{9, NodeId(1)}, 1 << 16});
     ASSERT_TRUE(opened) << opened.error().message;
     EXPECT_EQ(opened->restored.entries.size(), life * 10);
     raft::Persist batch;
