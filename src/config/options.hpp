@@ -60,6 +60,8 @@ struct Options {
   std::vector<Address> join;
   bool join_as_learner{};
   bool repair{};
+  bool auto_join{};
+  bool stop_keeps_quorum{};
 
   std::string password;
   std::string cluster_secret;

@@ -72,7 +72,7 @@ constexpr Setting kNodeRows[] = {
     {.name = "peer-listen", .type = kAddress, .field = at<&Options::peer_listen>,
      .initial = "127.0.0.1:16379", .help = "Address to listen on for the other nodes"},
     {.name = "http-listen", .type = kAddress, .field = at<&Options::http_listen>,
-     .help = "Address to listen on for HTTP: a page about the cluster, /livez, /readyz and "
+     .help = "Address to listen on for HTTP: a page about the cluster, probes and "
              "/metrics. Off unless it is given", .see = "monitoring.md#the-http-port"},
     {.name = "unixsocket", .type = kPath, .field = at<&Options::unix_socket>,
      .help = "Unix socket to listen on for clients of this machine, in addition to --listen. It "
@@ -111,6 +111,13 @@ constexpr Setting kClusterRows[] = {
              "the data from the other nodes. Needs --join, or --cluster with several nodes. A "
              "majority of the voters must be up without this node",
      .see = "operating.md#repair-a-damaged-data-folder"},
+    {.name = "auto-join", .type = kSwitch, .field = at<&Options::auto_join>, .initial = "no",
+     .help = "If the cluster of --cluster exists already and this node is not a member at its "
+             "start, join it, also after a removal", .see = "operating.md#add-a-node"},
+    {.name = "stop-keeps-quorum", .type = kSwitch, .field = at<&Options::stop_keeps_quorum>,
+     .initial = "no", .changes = kAnyTime,
+     .help = "After SIGTERM, go on serving until the other voters are a quorum without this node",
+     .see = "operating.md#restart-nodes-one-by-one"},
 };
 
 constexpr Setting kSecurityRows[] = {

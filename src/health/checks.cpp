@@ -28,21 +28,6 @@ bool is_near(std::uint64_t amount, std::uint64_t limit) {
   return limit != 0 && amount >= limit - limit / 10;
 }
 
-// The number of voters that meet the condition, minus the majority. While the voters change, the
-// worse of the two sets counts.
-int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition) {
-  const auto beyond = [&](bool Member::*is_in_set) {
-    int voters = 0;
-    int meeting = 0;
-    for (const Member& member : view.members) {
-      voters += member.*is_in_set ? 1 : 0;
-      meeting += member.*is_in_set && condition(member) ? 1 : 0;
-    }
-    return meeting - (voters / 2 + 1);
-  };
-  return std::min(beyond(&Member::votes), beyond(&Member::voted));
-}
-
 bool has_room(const Member& member) {
   return member.is_up && !(member.facts && member.facts->disk.is_full);
 }
@@ -394,6 +379,19 @@ bool serves(const View& view) {
   return std::ranges::any_of(view.members, [](const Member& member) {
     return member.current() != nullptr && member.facts->raft.has_majority;
   });
+}
+
+int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition) {
+  const auto beyond = [&](bool Member::*is_in_set) {
+    int voters = 0;
+    int meeting = 0;
+    for (const Member& member : view.members) {
+      voters += member.*is_in_set ? 1 : 0;
+      meeting += member.*is_in_set && condition(member) ? 1 : 0;
+    }
+    return meeting - (voters / 2 + 1);
+  };
+  return std::min(beyond(&Member::votes), beyond(&Member::voted));
 }
 
 int spare_voters(const View& view) {

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,9 @@ std::vector<Problem> drift_in(const View& view, bool is_problem);
 
 // Whether any member that is up can answer clients.
 bool serves(const View& view);
+// The number of voters that meet the condition, minus the majority. While the voters change, the
+// worse of the two sets counts.
+int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition);
 // How many further voters may fail without an outage. One that is behind or has a full disk has
 // failed already.
 int spare_voters(const View& view);

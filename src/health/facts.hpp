@@ -134,6 +134,7 @@ struct Facts {
   BackupFacts backups = {};
   PortFacts ports = {};
   LinkFailures link_failures = {};
+  bool waits_to_stop = false;  // see awaited_before_stop()
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -200,6 +201,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("sentinel_address", facts.ports.sentinel);
   visit("replica_address", facts.ports.replica);
   visit("link_failures", facts.link_failures);
+  visit("waits_to_stop", facts.waits_to_stop);
 }
 
 struct Member {

@@ -132,6 +132,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .backups = backups_.facts(),
                       .ports = port_facts(),
                       .link_failures = host.link_failures};
+  facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.is_full = status.storage_stalled;
   facts.caches.evicted_keys = status.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {

@@ -100,6 +100,7 @@ void Node::end_turn() {
     process();
     if (!unwritten_.empty()) node_.environment.write_log(std::exchange(unwritten_, {}));
   }
+  if (shutdown_.needs_view()) shutdown_.stop_if_spare(health_.view());
   shutdown_.end_turn();
 }
 
@@ -272,7 +273,7 @@ void Node::report(const replica::Output& output) {
     const bool has_caught_up = core.is_leader() && core.matches()[healthy] >= core.commit_index();
     if (has_caught_up && node_.replica.transfer_leadership(node_.now(), healthy)) break;
   }
-  if (output.removed) shutdown_.stop_as_removed();
+  if (output.removed) identity_.end_as_removed();
   report_leader();
 }
 

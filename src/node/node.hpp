@@ -76,7 +76,7 @@ class Node final : public PeerEvents {
   // a cluster while the others began another one. The node must then be started again and join the
   // cluster.
   const std::optional<Rejoin>& rejoin() const { return identity_.rejoin(); }
-  bool is_stopping() const { return shutdown_.has_begun(); }
+  bool is_stopping() const { return shutdown_.is_asked(); }
   // Closes all connections to clients. To be called once exit() has a value.
   void close_clients();
 

@@ -285,6 +285,13 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
     if (!rejoin) return code;
     options.join = rejoin->members;
     options.join.insert(options.join.end(), given.begin(), given.end());
+    if (rejoin->removed_directory != 0) {
+      const Address address = node::advertised_peer_address(options, options.peer_listen);
+      if (const auto added = join_cluster(options, address, rejoin->removed_directory); !added) {
+        spdlog::critical("can't join the cluster: {}", added.error().text);
+        return code;
+      }
+    }
     if (!rejoin->sets_data_aside) continue;
     storage::PosixDisk disk;
     if (const auto moved = storage::DataFolder::set_aside(disk, options.data); !moved) {

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "health/metrics.hpp"
+#include "health/stopping.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -235,6 +236,29 @@ TEST(Metrics, TimesAndAnOddName_AreCumulativeAndEscaped) {
                            R"(sync_duration_seconds_bucket{le="+Inf"} 3)",
                            R"({depth="0",name="a\"\\x0a"} 1800000000)"}) {
     EXPECT_THAT(text, HasSubstr(line + std::string("\n")));
+  }
+}
+
+TEST(Stopping, NodeWaitsOnlyIfThatKeepsTheQuorum) {
+  // Each letter is a node: ready, down, behind, full, stopping, or waiting to stop. The capital
+  // letter is the observer, which waits too.
+  const std::vector<std::pair<std::string, std::string>> awaited_by_case{
+      {"rrW", ""},   {"drW", "1"}, {"brW", "1"},    {"frW", "1"},  {"srW", "1"},
+      {"rwW", ""},   {"rWw", "3"}, {"dWw", ""},     {"ffF", ""},   {"dfF", "1"},
+      {"drrrW", ""}, {"rW", ""},   {"ddrrW", "12"}, {"rrrWw", ""}, {"drrWw", "15"}};
+  for (const auto& [nodes, expected] : awaited_by_case) {
+    View view = well_cluster(nodes.size(), nodes.find_first_of("WF") + 1);
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      if (nodes[i] == 'd') take_down(view.members[i]);
+      Facts& facts = *view.members[i].facts;
+      facts.raft.is_caught_up = nodes[i] != 'b';
+      facts.disk.is_full = nodes[i] == 'f' || nodes[i] == 'F';
+      facts.is_stopping = nodes[i] == 's';
+      facts.waits_to_stop = nodes[i] == 'w' || view.members[i].id == view.observer;
+    }
+    std::string awaited;
+    for (const NodeId id : awaited_before_stop(view)) awaited += std::to_string(id.value());
+    EXPECT_EQ(awaited, expected) << nodes;
   }
 }
 

@@ -336,5 +336,73 @@ TEST(GrownCluster, FirstNodeWithAnEmptyDiskAndItsFirstOptions_BeginsNoSecondClus
       [&] { return cluster.has_data(NodeId(1)) && cluster.has_converged(); }, 20s));
 }
 
+// Three nodes with the settings that they have in Kubernetes.
+class Pods : public testing::Test {
+ protected:
+  static ClusterOptions pod_options() {
+    ClusterOptions options = kv_cluster(3, 1);
+    options.start = start_node([](NodeId) {
+      node::Options command_line;
+      command_line.auto_join = command_line.stop_keeps_quorum = true;
+      for (const NodeId id : {NodeId(1), NodeId(2), NodeId(3)}) {
+        command_line.cluster.emplace(id, address_of(id));
+      }
+      return command_line;
+    });
+    return options;
+  }
+  Pods() {
+    cluster.start_all();
+    const auto serves = [&](NodeId id) {
+      return cluster.is_up(id) && cluster.process(id).program()->node()->replica().is_current();
+    };
+    EXPECT_TRUE(
+        cluster.run_until([&] { return std::ranges::all_of(cluster.nodes(), serves); }, 5s));
+  }
+  void terminate(NodeId id) {
+    cluster.process(id).input([](Program& program) { program.node()->stop("SIGTERM"); });
+  }
+  bool ends(NodeId id) {
+    return cluster.run_until([&] { return !cluster.is_up(id); }, 15s);
+  }
+  void remove(NodeId id) {
+    operators.ask(request(MemberRequest::Kind::kRemove, id), Instant::max());
+    ASSERT_TRUE(cluster.run_until([&] { return operators.is_idle(); }, 10s));
+  }
+
+  Counters counters;
+  Cluster cluster{pod_options()};
+  Operator operators{cluster, Rng(1), counters};
+};
+
+TEST_F(Pods, AnotherVoterIsDown_StopWaitsUntilItIsBack) {
+  cluster.crash(NodeId(1), false);
+  terminate(NodeId(3));
+  EXPECT_FALSE(ends(NodeId(3)));
+  cluster.start(NodeId(1));
+  EXPECT_TRUE(ends(NodeId(3)));
+}
+
+TEST_F(Pods, TwoAreStoppedAtOnce_OneWaitsUntilAllStop) {
+  terminate(NodeId(2));
+  terminate(NodeId(3));
+  EXPECT_TRUE(ends(NodeId(3)));
+  EXPECT_FALSE(ends(NodeId(2)));
+  terminate(NodeId(1));
+  EXPECT_TRUE(ends(NodeId(1)) && ends(NodeId(2)));
+}
+
+TEST_F(Pods, RemovedNode_JoinsOnlyAtItsNextStart) {
+  const NodeId removed = cluster.leader();
+  std::vector<NodeId> joining;
+  cluster.on_must_join([&](NodeId id) { joining.push_back(id); });
+  remove(removed);
+  EXPECT_TRUE(ends(removed));
+  EXPECT_TRUE(joining.empty());
+  cluster.start(removed);
+  EXPECT_TRUE(ends(removed));
+  EXPECT_EQ(joining, std::vector{removed});
+}
+
 }  // namespace
 }  // namespace holdfast::sim

@@ -28,6 +28,9 @@ bool is_wildcard(const std::string& host) {
 }
 
 std::optional<std::string> check_cluster(const Options& options) {
+  if (options.cluster.empty() && options.auto_join) {
+    return "--auto-join needs --cluster, with this node and at least one member";
+  }
   if (options.cluster.empty()) return std::nullopt;
   if (!options.cluster.contains(options.id)) {
     return "--cluster has no address for this node: it lists " + describe_cluster(options.cluster) +

@@ -112,7 +112,8 @@ std::optional<Drift> member_drift(const Options& options, const raft::Membership
   if (!options.join.empty() && membership.members.size() == 1) {
     return Drift{"join is set, but the node is the only member of its cluster", advice};
   }
-  if (options.cluster.empty()) return std::nullopt;
+  // With --auto-join, members come and go while this node runs.
+  if (options.cluster.empty() || options.auto_join) return std::nullopt;
   std::vector<NodeId> members;
   std::vector<NodeId> moved;
   for (const raft::Member& member : membership.members) {

@@ -89,6 +89,7 @@ void Identity::maybe_tell_removal(NodeId peer) {
 
 bool Identity::end_if_unfit() {
   const raft::Core& core = node_.raft();
+  has_served_ = has_served_ || node_.replica.is_current();
   if (is_outdated_ || kv::are_newer(node_.rules(), node_.options.replica.rules))
     return end_as_outdated(), true;
   if (core.has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss(), true;
@@ -126,7 +127,11 @@ void Identity::end_if_excluded() {
   }
   const raft::Position votes_from = node_.raft().votes_from();
   const bool was_removed = hello.receiver_directory == 0 && votes_from != raft::HardState::kJoining;
-  if (was_removed && votes_from.index) return shutdown_.stop_as_removed();
+  if (was_removed && votes_from.index) return end_as_removed(&hello);
+  if (was_removed && node_.options.auto_join) {
+    node_.log(LogLevel::kInfo, "the cluster exists already, so this node joins it (--auto-join)");
+    return end_to_rejoin(false, &hello);
+  }
   if (was_removed) {
     node_.log(LogLevel::kCritical,
               "the cluster exists already, and this node is not a member. To add it, start it with "
@@ -139,6 +144,16 @@ void Identity::end_if_excluded() {
             "replaced, or the data was lost. This node joins the cluster again",
             node_.options.data);
   end_to_rejoin(false, &hello);
+}
+
+// A node that has served since its start was removed on purpose just now, so it does not return.
+void Identity::end_as_removed(const wire::Hello* hello) {
+  if (!node_.options.auto_join || has_served_ || shutdown_.is_asked())
+    return shutdown_.stop_as_removed();
+  node_.log(LogLevel::kWarning,
+            "this node was removed from the cluster earlier, and joins it again (--auto-join)");
+  end_to_rejoin(false, hello);
+  if (rejoin_ && node_.peers.cluster() != 0) rejoin_->removed_directory = directory_;
 }
 
 void Identity::end_as_superseded(const wire::Hello& hello) {

@@ -9,6 +9,9 @@ namespace holdfast::node {
 struct Rejoin {
   std::vector<Address> members;  // their client addresses, for --join
   bool sets_data_aside = false;  // the data folder must be set aside first
+  // Not zero: the node was removed, and must be added again with this data folder. The folder has
+  // all of the node's votes and entries, so it can stay as it is.
+  std::uint64_t removed_directory = 0;
 };
 
 // Knows to which cluster a node belongs and which peers it accepts. Ends the node if its data is
@@ -16,7 +19,10 @@ struct Rejoin {
 class Identity {
  public:
   Identity(Context& node, Shutdown& shutdown, const Start& start)
-      : node_(node), shutdown_(shutdown), has_data_set_aside_(start.has_data_set_aside) {}
+      : node_(node),
+        shutdown_(shutdown),
+        directory_(start.directory),
+        has_data_set_aside_(start.has_data_set_aside) {}
 
   // Connects to the members of the replica's newest membership.
   void follow(const raft::Membership& membership);
@@ -30,6 +36,9 @@ class Identity {
   // The peer has asked for a vote. Tells it if it was removed, and can't learn that from the
   // leader.
   void maybe_tell_removal(NodeId peer);
+  // The node is no member any more. It stops, unless --auto-join makes it join again. `hello` is
+  // that of a member whose connection was refused, if there is one.
+  void end_as_removed(const wire::Hello* hello = nullptr);
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
 
  private:
@@ -45,6 +54,7 @@ class Identity {
 
   Context& node_;
   Shutdown& shutdown_;
+  const std::uint64_t directory_;
   const bool has_data_set_aside_;
   // The hello of a member that does not expect this node's data folder, or of another cluster that
   // this node must join.
@@ -53,6 +63,7 @@ class Identity {
   std::optional<Rejoin> rejoin_;
   std::map<NodeId, Instant> asking_since_;  // the non-members that ask for votes
   bool is_told_to_join_ = false;            // the operator was told to use --join
+  bool has_served_ = false;                 // it has followed a leader since its start
 };
 
 }  // namespace holdfast::node

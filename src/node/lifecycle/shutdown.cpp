@@ -1,11 +1,16 @@
 #include "node/lifecycle/shutdown.hpp"
 
 #include "base/planted.hpp"
+#include "health/stopping.hpp"
+#include "health/text.hpp"
 
 namespace holdfast::node {
 
 namespace {
 
+// Nodes that are asked to stop at the same moment learn that of each other in this time.
+constexpr Duration kAnnounceTime = std::chrono::seconds(2);
+constexpr Duration kCheckPause = std::chrono::milliseconds(250);
 constexpr Duration kTransferTime = std::chrono::seconds(1);
 constexpr std::chrono::seconds kMoveTime(2);
 constexpr Duration kAnswerTime = std::chrono::seconds(3);
@@ -19,6 +24,23 @@ void Shutdown::stop(const std::string& reason) {
     node_.log(LogLevel::kWarning, "asked to stop a second time ({}): stopping at once", reason);
     return node_.end(Exit::kClean);
   }
+  if (wait_ || !node_.options.stop_keeps_quorum) return begin(reason);
+  wait_ = Wait{reason, node_.now() + kAnnounceTime};
+}
+
+void Shutdown::stop_if_spare(const health::View& view) {
+  std::vector<NodeId> awaited = health::awaited_before_stop(view);
+  if (awaited.empty()) return begin(wait_->reason);
+  wait_->check_at = node_.now() + kCheckPause;
+  if (awaited == wait_->awaited) return;
+  node_.log(LogLevel::kWarning,
+            "not stopping yet ({}): the quorum needs this node, which waits for {} to be up and "
+            "caught up (--stop-keeps-quorum). Another SIGTERM stops it now",
+            wait_->reason, health::nodes_text(awaited));
+  wait_->awaited = std::move(awaited);
+}
+
+void Shutdown::begin(const std::string& reason) {
   node_.log(LogLevel::kInfo, "stopping ({})", reason);
   node_.environment.stop_accepting_clients();
   const Instant now = node_.now();
@@ -41,7 +63,7 @@ void Shutdown::begin_answering(Duration time) {
 }
 
 void Shutdown::end_turn() {
-  if (std::exchange(is_requested_, false) && !stop_) stop("SHUTDOWN");
+  if (std::exchange(is_requested_, false) && !stop_) begin("SHUTDOWN");
   if (!stop_ || node_.exit) return;
   const Instant now = node_.now();
   if (stop_->step == Stop::Step::kTransfer && has_transferred()) {

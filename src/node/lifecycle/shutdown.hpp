@@ -1,5 +1,6 @@
 #pragma once
 
+#include "health/facts.hpp"
 #include "node/clients/clients.hpp"
 #include "node/core/context.hpp"
 
@@ -14,13 +15,18 @@ namespace holdfast::node {
 //  3. The node answers all requests that it has read, and closes each connection after its last
 //     reply.
 //
-// Each step has a time limit. Together they are six seconds.
+// Each step has a time limit. Together they are six seconds. With --stop-keeps-quorum, the node
+// waits before step 1 for as long as the cluster needs it, and serves its clients meanwhile.
 class Shutdown {
  public:
   Shutdown(Context& node, Clients& clients) : node_(node), clients_(clients) {}
 
-  // Begins with step 1. A second call ends the node at once. `reason` is for the log.
+  // Begins to wait, or with step 1. A further call ends the waiting, and during the steps it ends
+  // the node at once. `reason` is for the log.
   void stop(const std::string& reason);
+  // Whether the node waits, and stop_if_spare() must be called in this turn.
+  bool needs_view() const { return is_waiting() && node_.now() >= wait_->check_at; }
+  void stop_if_spare(const health::View& view);
   // Begins at the end of the turn, because a connection is still executing the command SHUTDOWN.
   void request() { is_requested_ = true; }
   // Begins with step 3.
@@ -28,7 +34,12 @@ class Shutdown {
   // Takes the steps that are due, and ends the node after the last one.
   void end_turn();
   bool has_begun() const { return stop_.has_value(); }
-  Instant next_deadline() const { return stop_ ? stop_->deadline : Instant::max(); }
+  bool is_waiting() const { return wait_ && !stop_; }
+  bool is_asked() const { return wait_ || stop_; }
+  Instant next_deadline() const {
+    if (stop_) return stop_->deadline;
+    return wait_ ? wait_->check_at : Instant::max();
+  }
 
  private:
   struct Stop {
@@ -37,12 +48,19 @@ class Shutdown {
     Instant deadline;  // of the step
     bool was_leader = false;
   };
+  struct Wait {
+    std::string reason;
+    Instant check_at;
+    std::vector<NodeId> awaited = {};  // as last logged
+  };
+  void begin(const std::string& reason);
   void begin_answering(Duration time);
   bool has_transferred();
   bool has_answered() const;
 
   Context& node_;
   Clients& clients_;
+  std::optional<Wait> wait_;
   std::optional<Stop> stop_;
   bool is_requested_ = false;
 };

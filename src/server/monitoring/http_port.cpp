@@ -39,6 +39,16 @@ bool is_direct(const std::string& host_header) {
   return !error || host == "localhost";
 }
 
+HttpResponse probe_response(const std::vector<health::Condition>& conditions) {
+  std::string body;
+  for (const auto& [name, failure] : conditions) {
+    body += failure.empty() ? fmt::format("[+]{} ok\n", name)
+                            : fmt::format("[-]{} failed: {}\n", name, failure);
+  }
+  if (health::is_ready(conditions)) return {200, body + "ready\n"};
+  return {503, body + "not ready\n"};
+}
+
 HttpResponse refusal(bool is_logged_in, const char* commands) {
   if (is_logged_in) return {403, fmt::format("this user may not run {}\n", commands)};
   return {.status = 401,
@@ -85,6 +95,7 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
   if (needs_tls_ && !request.is_encrypted) return respond({400, "this port speaks HTTPS only\n"});
   if (request.path == "/livez") return respond(livez());
   if (request.path == "/readyz") return with_new_sample(&HttpPort::readyz);
+  if (request.path == "/servez") return with_new_sample(&HttpPort::servez);
   if (request.path == "/metrics") return with_new_sample(&HttpPort::metrics);
   if (request.path == "/status") return with_new_sample(&HttpPort::status);
   if (request.path == "/history") return respond(history());
@@ -99,8 +110,8 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
     return respond({200, std::string(kStatusPage), "text/html; charset=utf-8", kPagePolicy});
   }
   respond({404,
-           "this port has /, /livez, /readyz, /metrics, /status, /history, /events, /keys and "
-           "/slowlog\n"});
+           "this port has /, /livez, /readyz, /servez, /metrics, /status, /history, /events, "
+           "/keys and /slowlog\n"});
 }
 
 // A restart helps only a node that hangs. One that reads its data, applies its log or has no
@@ -121,14 +132,14 @@ std::vector<health::Condition> HttpPort::readiness() const {
 }
 
 HttpResponse HttpPort::readyz() const {
-  const std::vector<health::Condition> conditions = readiness();
-  std::string body;
-  for (const auto& [name, failure] : conditions) {
-    body += failure.empty() ? fmt::format("[+]{} ok\n", name)
-                            : fmt::format("[-]{} failed: {}\n", name, failure);
-  }
-  if (health::is_ready(conditions)) return {200, body + "ready\n"};
-  return {503, body + "not ready\n"};
+  return probe_response(readiness());
+}
+
+// All disks of a cluster fill up together, and clients must still get through to delete keys.
+HttpResponse HttpPort::servez() const {
+  std::vector<health::Condition> conditions = readiness();
+  std::erase_if(conditions, [](const health::Condition& one) { return one.name == "disk"; });
+  return probe_response(conditions);
 }
 
 HttpResponse HttpPort::metrics() const {

@@ -39,6 +39,7 @@ class HttpPort {
   std::vector<health::Condition> readiness() const;
   HttpResponse livez() const;
   HttpResponse readyz() const;
+  HttpResponse servez() const;
   HttpResponse metrics() const;
   HttpResponse status() const;
   HttpResponse history() const;

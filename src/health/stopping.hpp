@@ -1,0 +1,17 @@
+#pragma once
+
+#include <vector>
+
+#include "health/facts.hpp"
+
+namespace holdfast::health {
+
+// Returns the voters for which the observer must wait before it stops, because they are down,
+// behind, full or about to stop, and the others are no quorum. Empty if it may stop now.
+//
+// It need not wait if that can't help: the cluster has no leader anyway, has fewer than three
+// voters, or is being stopped as a whole. Of several nodes that wait, the highest id stops first.
+// REQUIRES: the view has an observer.
+std::vector<NodeId> awaited_before_stop(const View& view);
+
+}  // namespace holdfast::health
