@@ -33,6 +33,11 @@ install(FILES packaging/holdfast.service packaging/holdfast-archive.service
 install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml
               packaging/monitoring/dashboard.json
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
+# In the source, the chart's alerts.yml is a symbolic link.
+install(DIRECTORY packaging/chart DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server
+        PATTERN alerts.yml EXCLUDE)
+install(FILES packaging/monitoring/alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast/chart
+        COMPONENT server)
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server OPTIONAL)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server
         PATTERN CMakeLists.txt EXCLUDE)

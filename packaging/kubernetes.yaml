@@ -1,8 +1,28 @@
-# Three nodes, which clients in the same namespace reach at holdfast:6379. See docs/install.md.
+# Three nodes, which clients in the same namespace reach at holdfast:6379. See docs/kubernetes.md.
+# scripts/render-manifest makes this file from the Helm chart. Name your registry in each line `image`.
 #
-#   kubectl create secret generic holdfast --from-literal=password=…
+#   kubectl create secret generic holdfast --from-literal=password=… --from-literal=cluster-secret=…
 #   kubectl apply -f kubernetes.yaml
-
+---
+# A node is ready only when it has applied its log. So no eviction takes a second node before the
+# first one is back.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: holdfast
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: holdfast}
+---
+# The number of nodes is not part of the pods' template, so that a change restarts none of them.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: holdfast-size
+data:
+  replicas: "3"
+---
 # For clients. It leads only to nodes that are ready.
 apiVersion: v1
 kind: Service
@@ -19,6 +39,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: holdfast-nodes
+  labels: {app.kubernetes.io/name: holdfast, app.kubernetes.io/component: nodes}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -28,24 +49,13 @@ spec:
     - {name: peers, port: 16379}
     - {name: http, port: 8379}
 ---
-# A node is ready only when it has applied its log. So neither an eviction nor an update takes a
-# second node before the first one is back.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: holdfast
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: holdfast}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: holdfast
 spec:
   serviceName: holdfast-nodes
-  replicas: 3  # must match --cluster below
+  replicas: 3  # change it through the chart, which also removes members
   podManagementPolicy: Parallel  # a new cluster begins only when all of its nodes run
   minReadySeconds: 10
   selector:
@@ -53,10 +63,14 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: holdfast}
-      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8379"}
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "8379"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Without this, the program would be process 1, which ignores SIGTERM until it has a handler.
+      shareProcessNamespace: true
       securityContext:
         runAsNonRoot: true
         runAsUser: 999
@@ -64,9 +78,18 @@ spec:
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # With fewer than three machines, pods share one, and its loss may be that of the majority.
+      # An update deletes a pod even if another one is down. The node then goes on voting until the
+      # others are a quorum without it (--stop-keeps-quorum), for at most this long.
+      terminationGracePeriodSeconds: 2592000
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: holdfast}
       affinity:
         podAntiAffinity:
+          # With too few machines, pods share one, and its loss may be that of the majority.
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -75,17 +98,26 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.4.0  # build it from the Dockerfile, and name your registry here
-          # The pod holdfast-0 is node 1.
+          image: holdfast:0.4.0
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          # The pod holdfast-0 is node 1. --cluster lists all pods, and a cluster begins only if all
+          # of them are empty. Otherwise a pod that is no member joins.
           command:
             - /bin/sh
             - -ec
             - |
-              domain=holdfast-nodes.$POD_NAMESPACE.svc
-              exec holdfast server --id $((${POD_NAME##*-} + 1)) --data /var/lib/holdfast/data \
+              id=$((${POD_NAME##*-} + 1)) domain=holdfast-nodes.$POD_NAMESPACE.svc nodes=
+              for n in $(seq $((id > REPLICAS ? id : REPLICAS))); do
+                nodes=$nodes,$n=holdfast-$((n - 1)).$domain:16379
+              done
+              export HOLDFAST_CLUSTER_SECRET="${HOLDFAST_CLUSTER_SECRET:-$HOLDFAST_PASSWORD}"
+              exec holdfast server --id $id --data /var/lib/holdfast/data \
                 --listen 0.0.0.0:6379 --advertise "$POD_NAME.$domain:6379" \
                 --peer-listen 0.0.0.0:16379 --http-listen 0.0.0.0:8379 \
-                --cluster "1=holdfast-0.$domain:16379,2=holdfast-1.$domain:16379,3=holdfast-2.$domain:16379"
+                --cluster "${nodes#,}" --auto-join --stop-keeps-quorum
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -93,8 +125,14 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: HOLDFAST_PASSWORD
               valueFrom: {secretKeyRef: {name: holdfast, key: password}}
-            - {name: HOLDFAST_MAXMEMORY, value: 1300mb}  # two thirds of the limit below
-            - {name: HOLDFAST_LOG_FORMAT, value: json}
+            - name: HOLDFAST_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: holdfast, key: cluster-secret, optional: true}}
+            - name: HOLDFAST_OTHER_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: holdfast, key: other-cluster-secret, optional: true}}
+            - name: REPLICAS
+              valueFrom: {configMapKeyRef: {name: holdfast-size, key: replicas}}
+            - {name: HOLDFAST_MAXMEMORY, value: 1300mb}
+            - {name: HOLDFAST_LOG_FORMAT, value: "json"}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: peers, containerPort: 16379}
@@ -105,18 +143,16 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
+          # Unlike /readyz, /servez succeeds with a full disk, so that clients can delete keys.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /servez, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
             requests: {cpu: 500m, memory: 2Gi}
             limits: {memory: 2Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
   volumeClaimTemplates:
@@ -126,3 +162,58 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
+---
+# Removes the members whose pods were scaled away, the highest id first. The template of a job can't
+# change, so its name has a hash of the values.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: holdfast-members-ddda6635
+spec:
+  ttlSecondsAfterFinished: 0
+  backoffLimit: 1000
+  template:
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # Without this, the program would be process 1, which ignores SIGTERM until it has a handler.
+      shareProcessNamespace: true
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      restartPolicy: OnFailure
+      containers:
+        - name: members
+          image: holdfast:0.4.0
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command:
+            - /bin/sh
+            - -ec
+            - |
+              members=$(holdfast member list)
+              of_pods=$(echo "$members" | sed -n 's/^ *\([0-9][0-9]*\) .* holdfast-[0-9]*\.holdfast-nodes\..*/\1/p')
+              for id in $(echo "$of_pods" | sort -rn); do
+                if [ "$id" -gt "$REPLICAS" ]; then holdfast member remove "$id"; fi
+              done
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: HOLDFAST_PASSWORD
+              valueFrom: {secretKeyRef: {name: holdfast, key: password}}
+            - name: HOLDFAST_ENDPOINTS
+              value: "\
+                holdfast-0.holdfast-nodes.$(POD_NAMESPACE).svc:6379,\
+                holdfast-1.holdfast-nodes.$(POD_NAMESPACE).svc:6379,\
+                holdfast-2.holdfast-nodes.$(POD_NAMESPACE).svc:6379"
+            - name: REPLICAS  # is read at each attempt, so that a late one undoes no later change
+              valueFrom: {configMapKeyRef: {name: holdfast-size, key: replicas}}
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+            limits: {memory: 256Mi}

@@ -92,6 +92,10 @@ set_tests_properties(settings/all PROPERTIES LABELS e2e TIMEOUT 600)
 add_test(NAME monitoring/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/run $<TARGET_FILE:holdfast>)
 set_tests_properties(monitoring/all PROPERTIES LABELS monitoring TIMEOUT 600)
 
+# The Helm chart in a real control plane. It is skipped unless Helm and Kubernetes are installed.
+add_test(NAME kubernetes/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/run $<TARGET_FILE:holdfast>)
+set_tests_properties(kubernetes/all PROPERTIES LABELS kubernetes TIMEOUT 1800 SKIP_RETURN_CODE 77)
+
 # Tests with an earlier version, which is built first.
 add_test(NAME upgrade/all
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/upgrade/run $<TARGET_FILE:holdfast>)
