@@ -131,6 +131,7 @@ spec:
               valueFrom: {secretKeyRef: {name: holdfast, key: other-cluster-secret, optional: true}}
             - name: REPLICAS
               valueFrom: {configMapKeyRef: {name: holdfast-size, key: replicas}}
+            - {name: HOLDFAST_MEMORY_LIMIT, value: auto}
             - {name: HOLDFAST_MAXMEMORY, value: 1300mb}
             - {name: HOLDFAST_LOG_FORMAT, value: "json"}
           ports:
@@ -152,7 +153,7 @@ spec:
             failureThreshold: 2
           resources:
             requests: {cpu: 500m, memory: 2Gi}
-            limits: {memory: 2Gi}
+            limits: {memory: 4Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
   volumeClaimTemplates:
@@ -168,7 +169,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-ddda6635
+  name: holdfast-members-3e776eca
 spec:
   ttlSecondsAfterFinished: 0
   backoffLimit: 1000

@@ -15,8 +15,8 @@ namespace {
 
 using Commands = Conversation::Commands;
 
-// Eviction begins at 90 % of the limit. As on a real server, the last tenth must hold the writes
-// that are under way, so the batches are small too.
+// As on a real server, the room above the limit must hold the writes that are under way, so the
+// batches are small too.
 constexpr std::uint64_t kSmallestMaxmemory = 4 << 20;
 constexpr std::size_t kBatchBytes = 64 << 10;
 constexpr std::size_t kLongValueBytes = 8000;

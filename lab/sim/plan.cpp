@@ -187,6 +187,15 @@ void draw_special_faults(Plan& plan, Rng rng) {
   if (plan.nodes >= 3 && rng.chance(0.15)) add_fault(plan, FaultKind::kUnreadableSnapshots, rng);
 }
 
+void draw_memory(Plan& plan, Rng rng) {
+  plan.has_fragments = rng.chance(0.25);
+  plan.has_small_memory = rng.chance(0.06);
+  if (!plan.has_small_memory) return;
+  plan.has_low_limits = plan.has_drift = plan.has_feed = plan.has_caches = false;
+  plan.queue_clients = plan.message_clients = 0;
+  plan.begins_old = false;  // older rules have no feeds with MAXBYTES
+}
+
 }  // namespace
 
 std::string_view to_string(FaultKind kind) {
@@ -320,14 +329,16 @@ Plan Plan::draw(std::uint64_t seed) {
   plan.has_drift = Rng(seed ^ 0x44726966).chance(0.15);
   plan.has_feed = Rng(seed ^ 0x46656564).chance(0.2);
   plan.has_caches = Rng(seed ^ 0x43616368).chance(0.15);
+  draw_memory(plan, Rng(seed ^ 0x4d656d6f));
   draw_special_faults(plan, Rng(seed ^ 0x53706563));
   return plan;
 }
 
 std::string Plan::text() const {
-  const std::string clients = tool.empty()
-                                  ? fmt::format("{} clerks, {} pipelines", clerks, pipeliners)
-                                  : fmt::format("the tool {}", tool);
+  const std::string clients = !tool.empty() ? fmt::format("the tool {}", tool)
+                              : has_small_memory
+                                  ? "a small maxmemory"
+                                  : fmt::format("{} clerks, {} pipelines", clerks, pipeliners);
   return fmt::format(
       "{} nodes{} and {} spare, {}, {} faults in {} ms, delays {} to {} us, loss {:.2f}", nodes,
       restored ? " with a backup" : "", spares, clients, faults.size(), duration.count() / 1000,

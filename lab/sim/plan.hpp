@@ -106,6 +106,8 @@ struct Plan {
   bool has_feed = false;            // see FeedClient
   bool has_caches = false;          // see CacheClient
   bool has_drift = false;           // see SettingsDrift
+  bool has_small_memory = false;    // see MemoryClient, which replaces all other clients
+  bool has_fragments = false;       // the nodes move their data in memory every second
   Mix mix;
   Pace pace;
 

@@ -74,6 +74,7 @@ class Process final : private node::Environment,
   void set_wall_clock_ahead(Duration ahead) { wall_ahead_ = ahead; }
   void set_disk_speed(const DiskSpeed& speed) { disk_speed_ = speed; }
   void set_allocated_bytes(std::size_t bytes) { allocated_bytes_ = bytes; }  // see --maxmemory
+  void fragment_heap() { is_fragmented_ = true; }                            // for good
   // Installs the version of Holdfast that knows these rules (kv::kRules). It runs from the next
   // start on.
   void set_known_rules(std::uint32_t version) { known_rules_ = version; }
@@ -139,6 +140,10 @@ class Process final : private node::Environment,
   void end_work() override {}  // long work is simulated by work_during_pause()
   void stop_accepting_clients() override { accepts_ = false; }
   std::size_t allocated_bytes() const override { return allocated_bytes_; }
+  std::size_t wasted_bytes() const override { return is_fragmented_ ? std::size_t{1} << 30 : 0; }
+  void move_memory(const MemoryMove& move) override {
+    move([this](const void* /*block*/) { return ++blocks_seen_ % 3 != 0; });
+  }
   std::vector<std::pair<std::string, std::string>> process_info() const override { return {}; }
   void sleep(Duration duration) override { spend(duration); }
   void cut(const std::set<NodeId>&) override {}
@@ -159,6 +164,8 @@ class Process final : private node::Environment,
   DiskSpeed disk_speed_;
   Duration turn_time_{50};
   std::size_t allocated_bytes_ = 1;
+  bool is_fragmented_ = false;
+  std::uint64_t blocks_seen_ = 0;
   std::uint32_t known_rules_ = kv::kRules;
   bool repairs_ = false;
   Health health_ = Health::kDown;

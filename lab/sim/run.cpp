@@ -11,6 +11,7 @@
 #include "sim/any_node_check.hpp"
 #include "sim/cache_client.hpp"
 #include "sim/feed_client.hpp"
+#include "sim/memory_client.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
 #include "sim/queue_client.hpp"
@@ -49,6 +50,7 @@ ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDri
     command_line.replica = plan.replica;
     command_line.id_is_given = true;
     if (plan.has_low_limits) command_line.maxmemory = RefusedClient::kMaxmemory;
+    if (plan.has_small_memory) command_line.maxmemory = MemoryClient::maxmemory_of(id);
     if (drift != nullptr) drift->choose(id, command_line);
     if (id.value() > plan.nodes) return command_line;
     for (std::uint64_t n = 1; n <= plan.nodes; ++n) {
@@ -121,12 +123,20 @@ class Run {
   std::map<bool, Jobs> jobs_;  // by whether the clients of the queue use ONCE
   std::vector<std::unique_ptr<Client>> clients_;
   std::unique_ptr<StaleReader> stale_reader_;
-  FeedClient* feed_client_ = nullptr;  // one of clients_
-  std::uint32_t swapped_ = 0;          // its contents are in database 0 now; see read()
+  FeedClient* feed_client_ = nullptr;      // one of clients_
+  MemoryClient* memory_client_ = nullptr;  // the same
+  std::uint32_t swapped_ = 0;              // its contents are in database 0 now; see read()
 };
 
 void Run::make_clients() {
   Rng rng(plan_.seed + 77);
+  if (plan_.has_small_memory) {
+    auto client = std::make_unique<MemoryClient>(cluster_, result_.counters, rng.fork());
+    memory_client_ = client.get();
+    clients_.push_back(std::move(client));
+    stale_reader_ = std::make_unique<StaleReader>(cluster_, 2, plan_.mix.keys, rng.fork());
+    return;
+  }
   // If a connection breaks, the outcomes of a whole pipeline may be unknown. With so many possible
   // pushes and pops, a list would take too long to check.
   Mix pipelined = plan_.mix;
@@ -179,6 +189,9 @@ void Run::make_clients() {
 }
 
 void Run::run_with_faults() {
+  for (const NodeId id : cluster_.nodes()) {
+    if (plan_.has_fragments) cluster_.process(id).fragment_heap();
+  }
   cluster_.start_all();
   for (const auto& client : clients_) client->start();
   stale_reader_->start();
@@ -191,6 +204,9 @@ void Run::heal_and_check() {
   for (const auto& client : clients_) client->stop();
   stale_reader_->stop();
   faults_.end_all();
+  if (memory_client_ != nullptr) {  // makes room for the next write
+    ask(client::ClerkCore::Kind::kWrite, {"DEL", MemoryClient::kEndlessFeed}, kProgressTime);
+  }
   const auto write =
       ask(client::ClerkCore::Kind::kWrite, {"SET", "progress", "made"}, kProgressTime);
   if (const std::string* error = error_text(write)) {
@@ -214,6 +230,8 @@ void Run::heal_and_check() {
       throw Violation("the states of the nodes did not become equal in time");
     }
   }
+  check_accounts(cluster_);
+  if (memory_client_ != nullptr) memory_client_->check_limit();
   if (feed_client_ != nullptr) feed_client_->check_copy();
   check_queues();
   check_appends();

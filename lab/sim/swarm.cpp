@@ -26,6 +26,8 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "operations refused",
     "rot: found, the node refuses to start",
     "settings changed by restarts",
+    "keys that fit stayed",
+    "writes refused by a small maxmemory",
     "start: restored log",
     "stop: fdatasync /data/log/",
     "stop: /data/log/",

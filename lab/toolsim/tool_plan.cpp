@@ -108,7 +108,7 @@ void add_tool(Plan& plan, std::string_view name) {
   if (name == "member") plan.spares = 3;
   plan.restored = false;
   plan.begins_old = false;  // under the oldest rules, there are no feeds and no imports
-  plan.has_low_limits = false;
+  plan.has_low_limits = plan.has_small_memory = false;
   // A real node has room for several steps of an import.
   if (name == "import") plan.replica.pending_bytes_max = replica::Config().pending_bytes_max;
   plan.skew_ppm_max = 0;

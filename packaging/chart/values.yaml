@@ -13,8 +13,9 @@ image:
 secretName: ""
 
 memory:
-  limit: 2Gi         # what a pod requests, and may use
-  maxmemory: 1300mb  # two thirds of the limit
+  request: 2Gi       # what a pod requests: about 1.5 times its data
+  limit: 4Gi         # what it may use; the node keeps below that
+  maxmemory: 1300mb  # "" gives the data all that the limit leaves
 cpu: 500m            # what a pod requests
 
 # Further settings of docs/settings.md, such as {max-clients: 20000, redis-mode: standalone}.

@@ -73,12 +73,14 @@ enum class Bug : std::uint8_t {
   kLastRestartDecides,
   kRemovedLineIgnored,
   kFeedCountsAsEvictable,
+  kFeedEntriesUncounted,
   // replica
   kReadBeforeApplied,
   kUnknownCalledFailed,
   kRefusedButKept,
   kOwnClockTrusted,
   kShrinkingHoldsWrites,
+  kBuffersEvictKeys,
   // frontend
   kReadOvertakesWrite,
   kRivalsIgnored,

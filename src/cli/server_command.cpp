@@ -17,6 +17,7 @@
 #include "cli/commands.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/rows.hpp"
+#include "config/memory_limit.hpp"
 #include "server/monitoring/hangup_thread.hpp"
 #include "server/monitoring/log_format.hpp"
 #include "storage/data_folder.hpp"
@@ -116,7 +117,7 @@ void guard_against_empty_store(Settings& settings, const Options& options) {
 // The log is written by a thread of its own. If nobody reads it, the oldest waiting lines are lost,
 // and the server goes on.
 void start_logging(const Options& options) {
-  constexpr std::size_t kWaitingLinesMax = 8192;
+  constexpr std::size_t kWaitingLinesMax = 1024;  // each place takes 400 bytes
   spdlog::init_thread_pool(kWaitingLinesMax, 1);
   auto logger = std::make_shared<spdlog::async_logger>(
       "holdfast", std::make_shared<spdlog::sinks::stderr_color_sink_mt>(), spdlog::thread_pool(),
@@ -163,6 +164,9 @@ void ServerSettings::read_values() {
   settings_.read();
   options_.build = version_number() + " (" + commit() + ")";
   options_.id_is_given = settings_.source_of("id") != Source::kDefault;
+  config::follow_memory_limit(options_, [this](const std::string& name) {
+    return settings_.source_of(name) != Source::kDefault;
+  });
   take_members(members_, settings_, options_);
   keep_openness_of_first_release(settings_, options_);
   const std::uint64_t client_bytes = options_.client_bytes_max();

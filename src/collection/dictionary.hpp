@@ -37,6 +37,7 @@ class Dictionary {
   Dictionary() = default;
   Dictionary clone() const { return Dictionary(cells_.clone()); }
   void discard(Garbage& garbage) { cells_.discard(garbage); }
+  void compact(Compaction& compaction) { cells_.compact(compaction); }
 
   bool is_sorted() const { return cells_.tag() == kSorted; }
   std::uint64_t count() const { return cells_.count(); }

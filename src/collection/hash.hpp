@@ -34,6 +34,10 @@ class Hash {
   Hash clone() const { return Hash(fields_.clone(), expiries_.clone()); }
   // Empties the hash. The garbage may be destroyed later.
   void discard(Garbage& garbage);
+  void compact(Compaction& compaction) {
+    fields_.compact(compaction);
+    expiries_.compact(compaction);
+  }
 
   // Whether the fields are still in the order in which they were inserted.
   bool has_few() const { return !fields_.is_sorted(); }

@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/checksum.hpp"
+#include "collection/compaction.hpp"
 #include "collection/tree.hpp"
 
 namespace holdfast::collection {
@@ -137,6 +138,26 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
   if (to == from) return;
   if (!is_shared) from->size = 0;  // its blobs belong to the copy now
   leaf = Ref<Node>(to);
+}
+
+// The copy has the same capacity, because the nodes above it have counted that.
+void Leaf::compact(Ref<Node>& leaf, Compaction& compaction) {
+  auto* self = static_cast<Leaf*>(leaf.get());
+  if (compaction.should_move(self)) {
+    auto* moved = new (::operator new(self->memory_bytes())) Leaf(self->tag, self->capacity_);
+    std::memcpy(moved->data(), self->data(), self->capacity_);
+    moved->size = std::exchange(self->size, 0);
+    moved->blobs_ = self->blobs_;
+    self = moved;
+    leaf = Ref<Node>(moved);
+  }
+  for (std::size_t i = 0; self->blobs_ > 0 && i < self->size; ++i) {
+    const Blob* blob = (*self)[i].blob;
+    if (blob == nullptr || blob->is_shared() || !compaction.should_move(blob)) continue;
+    const Blob* moved = Blob::make(blob->view()).release();
+    std::memcpy(self->data() + self->begin_of(i + 1) - sizeof(Blob*), &moved, sizeof(Blob*));
+    Blob::destroy(const_cast<Blob*>(blob));
+  }
 }
 
 Ref<Node> Leaf::copy(std::uint8_t tag, std::initializer_list<Run> runs) {

@@ -10,6 +10,8 @@
 
 namespace holdfast::collection {
 
+class Compaction;
+
 // Bytes that are too long for a leaf. They never change, so copies of a leaf share them.
 class Blob : public Shared {
  public:
@@ -163,6 +165,9 @@ class Leaf : public Node {
   // REQUIRES: the leaf's bytes stay within kBytesMax; removed <= 1 if something is added.
   static void replace(Ref<Node>& leaf, std::size_t index, std::size_t removed,
                       const NewCell* added);
+
+  // Moves the leaf and its blobs as `compaction` asks. REQUIRES: the leaf has no other owner.
+  static void compact(Ref<Node>& leaf, Compaction& compaction);
 
   // A part of a leaf's cells.
   struct Run {

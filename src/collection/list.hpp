@@ -22,6 +22,7 @@ class List {
   List clone() const { return List(elements_.clone()); }
   // Empties the list. The garbage may be destroyed later.
   void discard(Garbage& garbage) { elements_.discard(garbage); }
+  void compact(Compaction& compaction) { elements_.compact(compaction); }
 
   // REQUIRES: index < count().
   Text at(std::uint64_t index) const { return text_of(*elements_.at(index)); }

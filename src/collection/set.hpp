@@ -28,6 +28,10 @@ class Set {
   Set clone() const { return Set(members_.clone(), integers_.clone()); }
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);
+  void compact(Compaction& compaction) {
+    members_.compact(compaction);
+    integers_.compact(compaction);
+  }
 
   enum class Encoding : std::uint8_t { kIntegers, kFew, kMany };
   Encoding encoding() const;

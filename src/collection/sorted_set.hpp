@@ -38,6 +38,10 @@ class SortedSet {
   SortedSet clone() const { return SortedSet(members_.clone(), index_.clone(), swept_); }
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);
+  void compact(Compaction& compaction) {
+    members_.compact(compaction);
+    index_.compact(compaction);
+  }
 
   std::optional<double> score(std::string_view name) const;
   // The number of members before this one. Returns nullopt if there is no such member.

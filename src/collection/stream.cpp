@@ -107,16 +107,14 @@ std::string_view Stream::Fields::take_string(std::string_view& packed) {
 std::uint64_t Stream::bytes() const {
   std::uint64_t bytes = sizeof(Stream) + entries_.bytes();
   for (const std::string& names : name_lists_) bytes += sizeof(names) + names.size();
-  for (const auto& [name, group] : groups) bytes += name.size() + group.bytes();
-  return bytes;
+  return bytes + groups.bytes();
 }
 
 std::uint64_t Stream::weight() const {
   constexpr std::uint64_t kGroupWeight = 128;
   std::uint64_t weight = entries_.weight();
   for (const std::string& names : name_lists_) weight += names.size();
-  for (const auto& [name, group] : groups) weight += kGroupWeight + name.size() + group.weight();
-  return weight;
+  return weight + kGroupWeight * groups.size() + groups.weight();
 }
 
 std::uint64_t Stream::digest() const {
@@ -134,7 +132,7 @@ Stream Stream::clone() const {
   stream.last_id = last_id;
   stream.max_deleted_id = max_deleted_id;
   stream.entries_added = entries_added;
-  for (const auto& [name, group] : groups) stream.groups.emplace(name, group.clone());
+  stream.groups = groups;
   stream.name_lists_ = name_lists_;
   stream.entries_ = entries_.clone();
   return stream;
@@ -142,7 +140,7 @@ Stream Stream::clone() const {
 
 void Stream::discard(Garbage& garbage) {
   entries_.discard(garbage);
-  for (auto& [name, group] : groups) group.discard(garbage);
+  groups.discard(garbage);
   *this = Stream();
 }
 
@@ -337,8 +335,8 @@ bool Stream::add_part(Reader& in) {
     }
     case Part::kGroup: {
       const std::string_view name = in.bytes();
-      if (!groups.empty() && name <= groups.rbegin()->first) return false;
-      ConsumerGroup& group = groups[std::string(name)];
+      if (!groups.empty() && name <= groups.last().first) return false;
+      ConsumerGroup& group = groups[name];
       group.last_delivered = get_id(in);
       const bool is_known = in.u8() == 1;
       const std::uint64_t entries_read = in.u64();
@@ -346,9 +344,9 @@ bool Stream::add_part(Reader& in) {
       return true;
     }
     case Part::kConsumer:
-      return !groups.empty() && add_consumer(in, groups.rbegin()->second);
+      return !groups.empty() && add_consumer(in, groups[groups.last().first]);
     case Part::kPending:
-      return !groups.empty() && add_pending(in, groups.rbegin()->second);
+      return !groups.empty() && add_pending(in, groups[groups.last().first]);
   }
   return false;
 }

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -10,14 +9,14 @@
 #include <vector>
 
 #include "base/codec.hpp"
-#include "collection/consumer_group.hpp"
+#include "collection/consumer_groups.hpp"
 #include "collection/stream_id.hpp"
 #include "collection/tree.hpp"
 
 namespace holdfast::collection {
 
 // A log of entries, sorted by id, with consumer groups. Every function takes O(log n), besides its
-// output. clone() and the functions for the whole stream also take time for each group.
+// output. digest(), discard() and put_piece() also take time for each group.
 class Stream {
  public:
   // The fields of an entry. Valid until the stream changes.
@@ -53,15 +52,17 @@ class Stream {
   StreamId last_id;
   StreamId max_deleted_id;
   std::uint64_t entries_added = 0;
-  std::map<std::string, ConsumerGroup, std::less<>> groups;
+  ConsumerGroups groups;
 
   std::uint64_t count() const { return entries_.count(); }
   std::uint64_t weight() const;  // see Tree::weight()
-  std::uint64_t bytes() const;   // of memory
+  std::uint64_t weight_of_entries() const { return entries_.weight(); }
+  std::uint64_t bytes() const;  // of memory
   std::uint64_t digest() const;
   Stream clone() const;
   // Empties the stream. The garbage may be destroyed later.
   void discard(Garbage& garbage);
+  void compact(Compaction& compaction) { entries_.compact(compaction); }
 
   // Adds an entry, and updates last_id and entries_added.
   // REQUIRES: id > last_id; `fields` has a value after each name, and is not empty.

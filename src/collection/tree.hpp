@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "collection/compaction.hpp"
 #include "collection/leaf.hpp"
 
 namespace holdfast::collection {
@@ -155,6 +156,7 @@ class Tree {
   Tree clone() const { return Tree(root_); }
   // Empties the tree.
   void discard(Garbage& garbage) { garbage.add(std::move(root_)); }
+  void compact(Compaction& compaction) { compaction.compact_tree(root_, count()); }
 
   std::uint8_t tag() const { return root_ ? root_->tag : 0; }
   bool empty() const { return !root_ || root_->size == 0; }

@@ -92,7 +92,9 @@ struct Options {
   std::uint64_t key_bytes_max{};
   std::uint64_t value_bytes_max{};
 
+  std::uint64_t memory_limit{};  // see config/memory_limit.hpp
   std::uint64_t maxmemory{};
+  bool defragments{};
   std::int64_t maxmemory_clients{};  // -5 is 5 % of `maxmemory`; see client_bytes_max()
   std::uint64_t segment_bytes{};
   std::uint64_t disk_reserve_bytes{};

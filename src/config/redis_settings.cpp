@@ -125,7 +125,6 @@ constexpr Setting kRedisRows[] = {
     accepted("active-defrag-threshold-lower", "10"),
     accepted("active-defrag-threshold-upper", "100"),
     accepted("active-expire-effort", "1"),
-    accepted("activedefrag", "no"),
     accepted("activerehashing", "yes"),
     accepted("aof-rewrite-incremental-fsync", "yes"),
     accepted("aof-use-rdb-preamble", "yes"),

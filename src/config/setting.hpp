@@ -91,6 +91,7 @@ struct Setting {
   // The range of a number, in bytes for a size, and in microseconds for a time.
   std::int64_t min = 0;
   std::uint64_t max = INT64_MAX;
+  bool may_be_auto = false;  // the word `auto` stands for the memory that the process may use
   std::span<const std::string_view> choices = kNoOrYes;
   // Checks a text, and returns it in the form in which it is stored.
   Parsed<std::string> (*normalize)(std::string_view) = nullptr;

@@ -259,6 +259,12 @@ constexpr Setting kLimitRows[] = {
 };
 
 constexpr Setting kMemoryRows[] = {
+    {.name = "memory-limit", .type = kSize, .field = at<&Options::memory_limit>, .initial = "0",
+     .may_be_auto = true, .is_shared = true,
+     .help = "The process stays below this much memory. --maxmemory and the other limits follow "
+             "from it, unless they are set. auto: the limit of the cgroup, or else the machine's "
+             "memory. Set the same value on all nodes. 0: no limit",
+     .see = "sizing.md#one-limit-for-the-process"},
     {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>, .initial = "0",
      .max = kNoLimit, .changes = kAnyTime, .is_shared = true,
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
@@ -292,8 +298,12 @@ constexpr Setting kMemoryRows[] = {
              "--max-value-bytes. Beyond it, the node answers TRYAGAIN"},
     {.name = "log-memory", .type = kSize, .field = in_raft<&raft::Config::log_memory_bytes>,
      .max = kNoLimit,
-     .help = "Keep this much of the log in memory, too. Followers that lag get older entries from "
-             "disk"},
+     .help = "Keep this much of the log in memory, too, but at most 1/64 of --maxmemory. Followers "
+             "that lag get older entries from disk"},
+    {.name = "activedefrag", .type = kChoice, .field = at<&Options::defragments>, .initial = "yes",
+     .changes = kAnyTime,
+     .help = "Move data out of sparsely used pages in small steps, so that memory goes back to the "
+             "system", .see = "sizing.md#fragmentation"},
 };
 
 constexpr Setting kDiskRows[] = {

@@ -1,6 +1,7 @@
 #include "frontend/blocked_command.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -38,9 +39,9 @@ bool BlockedCommand::begin(std::uint64_t request, const kv::Call& call) {
                .words = {call.words.begin(), call.words.end()},
                .since = c_.now,
                .place = c_.services.shared.waiters.take_place()};
-  if (call.once || is_of_streams) return false;
+  if (call.once || is_of_streams) return look();
   auto how = waiting();
-  if (!how || !c_.services.shared.waiters.has_idle(how->awaited)) return false;
+  if (!how || !c_.services.shared.waiters.has_idle(how->awaited)) return look();
   wait_->is_trying = wait_->has_tried = false;
   join_waiters(std::move(*how));
   return true;
@@ -64,13 +65,52 @@ std::optional<kv::Waiting> BlockedCommand::waiting() {
   return c_.services.machine.waiting_of(wait_->call.with(views(wait_->words)), wait_->words);
 }
 
+// Returns one of the keys if this node's state shows that a try in the log would change nothing.
+std::optional<std::string> BlockedCommand::key_if_futile() {
+  const kv::StateMachine& machine = c_.services.machine;
+  const bool follows_write = c_.out.replies.waiting(ReplyQueue::Path::kLog) > 1;
+  if (!wait_->call.row->is_write() || wait_->call.once || follows_write ||
+      !kv::has(machine.rules(), wait_->call.row->feature) || machine.import_state().is_active()) {
+    return std::nullopt;
+  }
+  auto how = waiting();
+  if (!how || how->awaited.empty() ||
+      how->futile_until_ms <= c_.services.process.unix_time_us() / 1000) {
+    return std::nullopt;
+  }
+  return std::move(how->awaited.front().key);
+}
+
+// Returns false if the command must be tried in the log instead.
+bool BlockedCommand::look() {
+  const auto key = key_if_futile();
+  if (!key) return false;
+  const std::array<std::string_view, 2> words{"exists", *key};
+  kv::Call read = kv::parse_call(words);
+  read.database = wait_->call.database;
+  wait_->is_looking = true;
+  c_.services.replica.submit({c_.client.id, request()}, Read{read});
+  return true;
+}
+
 void BlockedCommand::join_waiters(kv::Waiting waiting) {
   c_.services.shared.waiters.add(c_.client.id, wait_->place, std::move(waiting.awaited),
                                  deadline_of(wait_->since, waiting.timeout_ms));
 }
 
-bool BlockedCommand::keeps_waiting(Reply& reply) {
+bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
   Waiters& waiters = c_.services.shared.waiters;
+  Reply& reply = completion.reply;
+  if (std::exchange(wait_->is_looking, false)) {
+    completion.timings = {};  // they are about another command
+    const bool may_write = !reply.is_error() && !c_.client.closing && !c_.services.shared.pause;
+    if (may_write && !key_if_futile()) {
+      const auto words = views(wait_->words);
+      c_.services.replica.submit({c_.client.id, request()}, Write{wait_->call.with(words)});
+      return true;
+    }
+    if (!reply.is_error()) reply = Reply::null_array();
+  }
   wait_->is_trying = false;
   if (reply.is_null() && c_.client.closing) return leave_unanswered(), true;
   if (reply.is_null() && wait_->end) {
@@ -96,6 +136,7 @@ std::optional<Reply> BlockedCommand::try_again() {
   // The user may have lost rights since the client began to wait.
   if (auto refusal = refuse_access(c_, call)) return refusal;
   wait_->is_trying = wait_->has_tried = true;
+  if (look()) return std::nullopt;
   const replica::RequestKey key{c_.client.id, request()};
   wait_->is_in_log ? c_.services.replica.submit(key, Write{call})
                    : c_.services.replica.submit(key, Read{call, {}, c_.long_read_encoder()});

@@ -12,6 +12,9 @@ namespace holdfast::frontend {
 // kv/commands/waiting.hpp), WAIT and WAITAOF. It is always the client's last one, because no
 // further command is parsed until then.
 //
+// A try goes through the log only if it may find something. Otherwise it is a look: a read that
+// makes sure that this node's state is current. So a wait that times out writes nothing.
+//
 // The functions that return an optional reply leave it to the caller to complete request() with it.
 class BlockedCommand {
  public:
@@ -26,7 +29,7 @@ class BlockedCommand {
   // Runs WAIT or WAITAOF.
   void begin(const LocalCommand& command, kv::Args args);
   // Called with the reply to a try. Returns false if the client gets this reply.
-  bool keeps_waiting(kv::Reply& reply);
+  bool keeps_waiting(replica::Completion& completion);
   std::optional<kv::Reply> try_again();
   // The client gets this reply, unless a try finds something. REQUIRES: exists().
   std::optional<kv::Reply> end(kv::Reply reply);
@@ -42,11 +45,14 @@ class BlockedCommand {
     Instant since;
     std::uint64_t place = 0;            // among those that wait; see Waiters
     bool is_trying = true;              // the command is on its way
+    bool is_looking = false;            // the try is a look
     bool has_tried = true;              // or was on its way before
     std::optional<kv::Reply> end = {};  // the reply if the next try finds nothing
   };
 
   std::optional<kv::Waiting> waiting();
+  std::optional<std::string> key_if_futile();
+  bool look();
   void join_waiters(kv::Waiting waiting);
   bool needs_more_nodes(const LocalCommand& command, kv::Args args);
   void finish();

@@ -64,7 +64,7 @@ Connection::Connection(std::uint64_t id, std::string address, const Settings& se
 
 Connection::~Connection() {
   --c_.services.shared.statistics.clients;
-  if (c_.client.is_monitor) --c_.services.shared.statistics.monitors;
+  c_.services.shared.statistics.monitors.erase(c_.client.id);
   c_.services.shared.waiters.remove(c_.client.id);
   c_.services.shared.subscriptions.remove_client(c_.client.id);
   c_.services.shared.tracking.stop(c_.client.id, c_.client.tracking);
@@ -119,7 +119,8 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
   ReplyQueue& replies = c_.out.replies;
   c_.now = now;
   if (c_.out.overflowed) return;
-  if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(reply)) return;
+  if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(completion))
+    return;
   const auto special = replies.take_purpose(request);
   ReplyQueue::Purpose plain;
   ReplyQueue::Purpose& purpose = special ? *special : plain;
@@ -202,9 +203,9 @@ bool Connection::announce_move(const Address& address, std::int64_t seconds, std
   return true;
 }
 
-void Connection::push(Instant now, kv::Args parts) {
+void Connection::push(Instant now, Push& message) {
   c_.now = now;
-  subscriber_.push(parts);
+  c_.send(message.encoded(c_.client.protocol));
   if (!c_.client.closing) close_if_slow();
 }
 
@@ -326,7 +327,7 @@ void Connection::process_input() {
     if (c_.parser.is_inline() && !c_.settings.replica_listen.has_value())
       c_.client.sees_true_role = false;
     ClientCall call = c_.parsed_call();
-    if (is_new && c_.services.shared.statistics.monitors > 0) tell_monitors(c_, call);
+    if (is_new && !c_.services.shared.statistics.monitors.empty()) tell_monitors(c_, call);
     c_.hold = run_command(call);
     if (c_.hold != Hold::kNone) return;
     // CLIENT CACHING is about the next command or transaction only.
@@ -512,6 +513,10 @@ void Connection::close_as_slow(std::size_t unread) {
       c_.client.address,
       "it did not read " + std::to_string(unread) + " bytes that were sent to it");
   ++c_.services.shared.statistics.counts.slow_readers;
+  drop_output();
+}
+
+void Connection::drop_output() {
   end_of_input();
   c_.out.overflowed = true;
   c_.out.replies = ReplyQueue();

@@ -6,6 +6,7 @@
 
 #include "frontend/blocked_command.hpp"
 #include "frontend/login_guard.hpp"
+#include "frontend/push.hpp"
 #include "frontend/subscriber.hpp"
 
 namespace holdfast::frontend {
@@ -64,9 +65,7 @@ class Connection {
   // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
   // it wants an address and Settings::announces_moves is off.
   bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
-  // Sends a message that no request has asked for, for example {"message", channel, text}. It is a
-  // push in RESP3, and an array in RESP2.
-  void push(Instant now, kv::Args parts);
+  void push(Instant now, Push& message);
   // How the transaction that was answered last has changed the client's subscriptions. Null if it
   // has not, or if the client has sent another command since.
   const SubscriptionChanges* subscription_changes() const { return subscriber_.changes(); }
@@ -128,6 +127,12 @@ class Connection {
   // The memory that the client takes, in bytes: for what it has sent and not read yet, and for the
   // names that it watches or has subscribed to.
   std::size_t memory() const;
+  std::size_t unread_bytes() const { return c_.out.unread(); }  // a part of memory()
+  // The memory that is kept for the client's next input, and is no part of memory().
+  std::size_t spare_bytes() const { return c_.parser.spare_bytes(); }
+  void release_spare() { c_.parser.release_spare(); }
+  // Frees the output, and makes overflowed() true.
+  void drop_output();
   // CLIENT NO-EVICT: the client is not disconnected because all clients take too much memory.
   bool is_kept() const { return c_.client.is_kept; }
   // Returns the client's line for CLIENT LIST, without a line break.

@@ -130,14 +130,6 @@ void Subscriber::confirm(const LocalCommand& command, std::optional<std::string_
   writer.integer(static_cast<std::int64_t>(is_sharded ? shard_channels : channels + patterns));
 }
 
-void Subscriber::push(kv::Args parts) {
-  std::string message;
-  resp::ReplyWriter writer(message, c_.client.protocol);
-  writer.push(parts.size());
-  for (const std::string_view part : parts) writer.bulk(part);
-  c_.send(message);
-}
-
 void Subscriber::invalidate(kv::Args keys, bool is_redirected) {
   const bool has_pushes = c_.client.protocol == resp::Protocol::kResp3;
   const bool gets_message =

@@ -26,7 +26,6 @@ class Subscriber {
   void forget_changes() { changes_.reset(); }
 
   // See Connection for these three.
-  void push(kv::Args parts);
   void invalidate(kv::Args keys, bool is_redirected);
   void redirect_broke();
   void remember_keys(const kv::KeyNames& keys);

@@ -232,7 +232,8 @@ class Examination {
 
   void memory(NodeId id, const Facts& facts) {
     const MemoryFacts& used = facts.memory;
-    const std::uint64_t lasting = used.used_bytes - std::min(used.used_bytes, used.evictable_bytes);
+    const std::uint64_t lasting =
+        used.used_bytes - std::min(used.used_bytes, used.evictable_bytes + used.buffer_bytes);
     if (is_near(lasting, used.max_bytes)) {
       const bool is_full = lasting >= used.max_bytes;
       add("memory", is_full ? kCritical : kWarning, id,
@@ -245,8 +246,8 @@ class Examination {
       add("memory", kWarning, id,
           fmt::format("Node {} takes {} of the {} of memory that its machine or container has.",
                       id.value(), size_text(used.resident_bytes), size_text(used.machine_bytes)),
-          "Delete keys or add memory, before the kernel kills the node. Set maxmemory to two "
-          "thirds of the memory.");
+          "Delete keys or add memory, before the kernel kills the node. Set memory-limit to "
+          "auto, or maxmemory to two thirds of the memory.");
     }
   }
 

@@ -47,6 +47,13 @@ struct MemoryFacts {
   std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
   std::uint64_t evictable_bytes =
       0;  // of keys that maxmemory-policy evicts before a write is refused
+  std::uint64_t buffer_bytes =
+      0;  // all but the data, if maxmemory-policy is set; no write is refused for it
+
+  double fragmentation() const {
+    return used_bytes == 0 ? 0
+                           : static_cast<double>(resident_bytes) / static_cast<double>(used_bytes);
+  }
 };
 
 // These are sums over all declared caches.
@@ -202,6 +209,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("replica_address", facts.ports.replica);
   visit("link_failures", facts.link_failures);
   visit("waits_to_stop", facts.waits_to_stop);
+  visit("memory_buffer_bytes", facts.memory.buffer_bytes);
 }
 
 struct Member {

@@ -194,6 +194,8 @@ void write_memory(Exposition& out, const Sample& sample) {
   out.one("memory_machine_bytes", "The memory of the machine, or the limit of the control group.",
           own.memory.machine_bytes);
   out.one("process_resident_memory_bytes", "Resident memory.", own.memory.resident_bytes);
+  out.one("memory_fragmentation_ratio", "Resident memory divided by allocated memory.",
+          own.memory.fragmentation());
   out.one("process_cpu_seconds_total", "Processor time of all threads.",
           seconds_of_us(sample.host.processor_us));
   out.one("process_start_time_seconds", "When the process started, in Unix time.",

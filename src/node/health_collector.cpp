@@ -141,6 +141,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
     if (!cache.rule.is_whole_store()) continue;
     facts.caches.budget_bytes = std::max(facts.caches.budget_bytes, cache.budget_bytes);
     facts.memory.evictable_bytes = cache.bytes;
+    facts.memory.buffer_bytes =
+        facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
   }
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/planted.hpp"
+#include "config/memory_limit.hpp"
 
 namespace holdfast::node {
 
@@ -104,10 +105,12 @@ void Node::end_turn() {
   shutdown_.end_turn();
 }
 
+// Anybody may be able to connect to the sentinel port, so its clients take nothing from the data.
 void Node::note_memory() {
-  if (!node_.replica.needs_memory()) return;
-  const std::uint64_t maxmemory = options_.maxmemory;
-  node_.replica.set_memory(maxmemory, maxmemory == 0 ? 0 : node_.environment.allocated_bytes());
+  node_.replica.set_memory(config::memory_limits(options_), [this] {
+    const std::size_t heap = node_.environment.allocated_bytes();
+    return heap - std::min(heap, sentinel_ ? sentinel_->clients().memory() : 0);
+  });
 }
 
 void Node::send_urgent() {
@@ -132,7 +135,8 @@ void Node::process() {
   const bool has_readers = !shared_.tracking.clients().empty() || shared_.waiters.size() > 0;
   node_.replica.set_interest({.messages = !shared_.subscriptions.empty(),
                               .changes = has_readers,
-                              .calls = shared_.statistics.monitors > 0});
+                              .calls = !shared_.statistics.monitors.empty(),
+                              .expiries = !shared_.tracking.clients().empty()});
   begin_work();
   replica::Output output = node_.replica.take_output(now);
   node_.environment.end_work();
@@ -152,6 +156,7 @@ void Node::process() {
   }
   for (const std::uint64_t client : clients_.flush(now)) node_.replica.forget_client(client);
   if (sentinel_) sentinel_->end_turn(now);
+  defragmenter_.end_turn(now);
 }
 
 void Node::follow_presence(Instant now) {
@@ -225,7 +230,7 @@ Instant Node::next_deadline() const {
   return std::min({node_.replica.next_deadline(), founder_.next_deadline(),
                    clients_.next_deadline(), delivery_.next_deadline(), shutdown_.next_deadline(),
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
-                   cross_node_.subscribers.next_deadline(),
+                   cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 

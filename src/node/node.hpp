@@ -1,6 +1,7 @@
 #pragma once
 
 #include "node/clients/http_login.hpp"
+#include "node/defragmenter.hpp"
 #include "node/exchange/declared_settings.hpp"
 #include "node/exchange/peer_monitor.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
@@ -131,6 +132,7 @@ class Node final : public PeerEvents {
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};
   DeclaredSettings declared_settings_;
+  Defragmenter defragmenter_{node_};
   std::optional<Sentinel> sentinel_;
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn

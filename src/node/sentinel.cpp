@@ -9,7 +9,7 @@ namespace {
 // Anybody may be able to connect, so a client gets little memory.
 constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
-constexpr std::int64_t kSentinelClientsBytesMax = 64 << 20;
+constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
 frontend::Settings sentinel_settings(const Options& options) {
   frontend::Settings settings = make_settings(options);

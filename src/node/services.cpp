@@ -2,6 +2,7 @@
 
 #include "base/checksum.hpp"
 #include "base/overload.hpp"
+#include "config/memory_limit.hpp"
 #include "frontend/text.hpp"
 #include "resp/errors.hpp"
 
@@ -125,6 +126,7 @@ Reply Services::transfer_leadership(NodeId target) {
 std::optional<std::string> Services::change_settings(const config::Change& change) {
   Options wanted = node_.options;
   change(wanted);
+  if (auto refusal = config::check_memory_limit(wanted)) return refusal;
   if (auto refusal = node_.environment.prepare_for(wanted)) return refusal;
   change_options(change);
   return std::nullopt;

@@ -125,6 +125,8 @@ class Core {
   bool transfer(Instant now, NodeId target = {});
   // These peers have not applied their logs. A transfer without a target prefers the others.
   void set_peers_behind(std::set<NodeId> peers) { peers_behind_ = std::move(peers); }
+  // Changes Config::log_memory_bytes.
+  void set_log_memory(std::size_t bytes) { config_.log_memory_bytes = bytes; }
 
   // Ends the turn and returns what the caller has to do.
   Effects take_effects(Instant now);

@@ -6,27 +6,31 @@
 #include "base/time.hpp"
 #include "kv/core/memory_budget.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "raft/core.hpp"
+#include "replica/types.hpp"
 
 namespace holdfast::replica {
 
-// Turns `maxmemory` into a limit for the data while maxmemory-policy is set.
+// Turns a node's limits of memory into budgets for its writes, and for eviction.
 //
-// The heap can't decide directly how much is evicted: a snapshot keeps the victims for a while, so
-// evicting would go on until nothing is left. So each node subtracts its overhead from `maxmemory`,
-// which is the least memory that it has recently needed besides the data, and at most a half. All
-// nodes hold the same data, so the smallest of their limits counts.
+// Without maxmemory-policy, `maxmemory` limits the heap. With a policy it limits the estimated
+// memory of the data instead, to a fixed share. So buffers, which have limits of their own, never
+// cost a key. All nodes hold the same data, so the smallest limit of a voter counts.
 class DataLimit {
  public:
-  // The argument must outlive this object.
-  explicit DataLimit(const kv::StateMachine& machine) : machine_(machine) {}
+  // The arguments must outlive this object.
+  DataLimit(const kv::StateMachine& machine, const raft::Core& core)
+      : machine_(machine), core_(core) {}
 
+  static std::uint64_t share_of(std::uint64_t maxmemory) { return maxmemory - maxmemory / 32; }
+
+  void set_limits(Instant now, const MemoryLimits& limits);
   // Returns the budget for writes of this node's clients. Keys that can be evicted count as free.
-  kv::MemoryBudget set_memory(Instant now, std::uint64_t maxmemory, std::uint64_t used_bytes);
+  kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
 
-  std::uint64_t data_bytes() const;  // REQUIRES: maxmemory-policy is set
-  // Zero means that there is no limit.
-  std::uint64_t own_bytes() const { return own_bytes_; }
+  // These two are for the data. Zero means that there is no limit.
+  std::uint64_t own_bytes() const;
   std::uint64_t smallest_bytes() const;
 
  private:
@@ -35,15 +39,11 @@ class DataLimit {
     Instant at;
   };
 
-  std::uint64_t note_overhead(Instant now, std::uint64_t bytes);
-
   const kv::StateMachine& machine_;
-  std::uint64_t own_bytes_ = 0;
+  const raft::Core& core_;
+  MemoryLimits limits_;
   std::map<NodeId, MemberLimit> peers_;
-  // The least overhead in the present period and in the one before it.
-  std::uint64_t overhead_ = UINT64_MAX;
-  std::uint64_t earlier_overhead_ = UINT64_MAX;
-  Instant period_end_;
+  std::uint64_t heap_bytes_ = 0;  // only for a planted bug
 };
 
 }  // namespace holdfast::replica

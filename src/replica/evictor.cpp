@@ -23,11 +23,13 @@ void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
   if (report.cache_reads) machine_.eviction().add_reads(report.cache_reads->view());
 }
 
-void Evictor::end_turn() {
+void Evictor::end_turn(std::uint64_t work) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
-  if (eviction.is_indexing()) bytes_before_.clear();  // older keys are no growth
-  eviction.index_more();
+  // Older keys are no growth. The size of the whole store does not wait for the index.
+  if (eviction.is_indexing() && !eviction.caches().front().rule.is_whole_store())
+    bytes_before_.clear();
+  eviction.index_more(work);
 }
 
 // A limit that is new or much lower is told at once. Until the leader evicts by it, the clients of
@@ -48,15 +50,18 @@ void Evictor::add_to(wire::Report& report, Instant now, bool is_complete) {
 std::vector<CacheStatus> Evictor::describe() const {
   std::vector<CacheStatus> all;
   for (const kv::Cache& cache : machine_.eviction().caches()) {
-    const std::uint64_t bytes = cache.bytes - machine_.eviction().feed_bytes(cache);
-    all.push_back({cache.rule, cache.keys, bytes, fill_of(cache).budget});
+    const bool is_all = cache.rule.is_whole_store();
+    all.push_back({cache.rule, cache.keys, cache.bytes,
+                   is_all ? limit_.smallest_bytes() : cache.rule.budget_bytes});
   }
   return all;
 }
 
 Evictor::Fill Evictor::fill_of(const kv::Cache& cache) const {
-  if (cache.rule.is_whole_store()) return {limit_.data_bytes(), limit_.smallest_bytes()};
-  return {cache.bytes - machine_.eviction().feed_bytes(cache), cache.rule.budget_bytes};
+  const std::uint64_t budget = cache.rule.budget_bytes;
+  if (!cache.rule.is_whole_store()) return {cache.bytes, budget - budget / 10, budget};
+  const std::uint64_t limit = limit_.smallest_bytes();
+  return {machine_.memory(), limit, limit + std::min(limit / 16, UINT64_MAX - limit)};
 }
 
 std::uint64_t Evictor::bytes_being_evicted(const kv::Cache& cache) const {
@@ -68,9 +73,10 @@ std::uint64_t Evictor::bytes_being_evicted(const kv::Cache& cache) const {
 
 // A little more than the excess is evicted, so that not every write needs an entry of victims.
 std::uint64_t Evictor::bytes_to_evict(const kv::Cache& cache) const {
-  const auto [bytes, budget] = fill_of(cache);
-  const std::uint64_t allowed = budget - budget / 10 + bytes_being_evicted(cache);
-  return budget == 0 || bytes <= allowed ? 0 : bytes - allowed + budget / 200;
+  const auto [bytes, target, ceiling] = fill_of(cache);
+  if (ceiling == 0 || bytes <= target) return 0;
+  const std::uint64_t allowed = target + bytes_being_evicted(cache);
+  return bytes <= allowed ? 0 : bytes - allowed + ceiling / 200;
 }
 
 void Evictor::forget_proposals() {
@@ -126,13 +132,13 @@ std::size_t Evictor::write_room() {
   if (machine_.eviction().caches().empty()) return room;
   forget_applied();
   for (const kv::Cache& cache : machine_.eviction().caches()) {
-    const auto [bytes, budget] = fill_of(cache);
-    if (budget == 0) continue;
-    const auto before = bytes_before_.find(cache.number);
-    const bool has_grown = before == bytes_before_.end() ? planted(Bug::kShrinkingHoldsWrites)
-                                                         : bytes >= before->second;
-    if (bytes >= budget && has_grown && bytes_being_evicted(cache) > 0) return 0;
-    const std::uint64_t free = budget - std::min(bytes, budget);
+    const auto [bytes, target, ceiling] = fill_of(cache);
+    if (ceiling == 0) continue;
+    const bool has_grown = cache.number >= bytes_before_.size()
+                               ? planted(Bug::kShrinkingHoldsWrites)
+                               : bytes >= bytes_before_[cache.number];
+    if (bytes >= ceiling && has_grown && bytes_being_evicted(cache) > 0) return 0;
+    const std::uint64_t free = ceiling - std::min(bytes, ceiling);
     room = std::min(room, std::max(free / kGrowthPerLogByte, kWriteRoomMin));
   }
   return room - std::min<std::uint64_t>(room, write_bytes_);
@@ -143,6 +149,7 @@ void Evictor::proposed_writes(Index index, std::size_t bytes) {
   if (caches.empty()) return;
   writes_.push_back({index, bytes});
   write_bytes_ += bytes;
+  bytes_before_.resize(caches.size());
   for (const kv::Cache& cache : caches) bytes_before_[cache.number] = fill_of(cache).bytes;
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -15,7 +14,8 @@ namespace holdfast::replica {
 
 // Keeps the declared caches within their budgets.
 //
-// On the leader it gives the Proposer batches of victims, from 90 % of a budget on. Victims can
+// On the leader it gives the Proposer batches of victims, from 90 % of a budget on, or for
+// maxmemory-policy when the data exceeds its DataLimit. Victims can
 // only be chosen among applied keys. So it also limits the writes that are proposed but not
 // applied, and holds writes back while a cache is above its budget and growing. No load can outrun
 // it.
@@ -23,12 +23,13 @@ namespace holdfast::replica {
 // All nodes tell each other their clients' reads, so a new leader knows which keys are in use.
 class Evictor {
  public:
-  // The argument must outlive this object.
-  explicit Evictor(kv::StateMachine& machine) : machine_(machine), limit_(machine) {}
+  // The arguments must outlive this object.
+  Evictor(kv::StateMachine& machine, const raft::Core& core)
+      : machine_(machine), limit_(machine, core) {}
 
   DataLimit& limit() { return limit_; }
   void receive(Instant now, NodeId from, const wire::Report& report);
-  void end_turn();                                                   // indexes further keys
+  void end_turn(std::uint64_t work);                                 // indexes further keys
   void add_to(wire::Report& report, Instant now, bool is_complete);  // see Replica::take_report()
   std::vector<CacheStatus> describe() const;
 
@@ -45,7 +46,8 @@ class Evictor {
  private:
   struct Fill {
     std::uint64_t bytes = 0;
-    std::uint64_t budget = 0;  // zero: there is no limit
+    std::uint64_t target = 0;   // keys are evicted above it
+    std::uint64_t ceiling = 0;  // writes wait above it; zero: there is no limit
   };
   struct ProposedWrites {
     Index index;
@@ -66,10 +68,10 @@ class Evictor {
   DataLimit limit_;
   std::deque<ProposedWrites> writes_;  // these two have the entries that are not applied yet
   std::deque<ProposedVictims> victims_;
-  std::size_t write_bytes_ = 0;                        // the sum over writes_
-  std::map<std::size_t, std::uint64_t> bytes_before_;  // of each cache, at the last write
-  std::size_t last_cache_ = 0;                         // the caches take turns
-  bool found_none_ = false;                            // in the last call of next_batch()
+  std::size_t write_bytes_ = 0;              // the sum over writes_
+  std::vector<std::uint64_t> bytes_before_;  // of each cache, at the last write
+  std::size_t last_cache_ = 0;               // the caches take turns
+  bool found_none_ = false;                  // in the last call of next_batch()
   Instant reported_at_;
   std::uint64_t reported_limit_ = 0;
 };

@@ -16,6 +16,7 @@ namespace {
 // A nearby majority acknowledges an entry in less time than this. The delay is short compared with
 // the round trip to a majority that is far away.
 constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
+constexpr Duration kExpiryPause = std::chrono::milliseconds(40);
 
 }  // namespace
 
@@ -101,9 +102,15 @@ bool Proposer::may_propose() const {
   return leads && !core_.is_transferring() && !core_.is_disk_behind() && disk_.can_write();
 }
 
+// A leader that still applies the entries of earlier ones may see data that is gone already.
+bool Proposer::may_evict() const {
+  return core_.log().term_at(machine_.applied_index()) == core_.term();
+}
+
 Instant Proposer::eviction_deadline(Instant now) {
   if (!may_propose()) return Instant::max();
-  const bool is_due = evictor_.is_due() || (holds_writes_ && evictor_.write_room() > 0);
+  const bool is_due =
+      (evictor_.is_due() && may_evict()) || (holds_writes_ && evictor_.write_room() > 0);
   return is_due && !is_gathering(now) ? now : Instant::max();
 }
 
@@ -119,9 +126,12 @@ Instant Proposer::expiry_deadline(Instant now) {
   const auto next = machine_.next_expiry_ms();
   if (!next || !may_propose() || last_proposed_ > machine_.applied_index()) return Instant::max();
   const std::uint64_t time = cluster_time_ms(now);
-  if (*next <= time) return now;
   constexpr std::uint64_t kLongest = 24ULL * 60 * 60 * 1000;
-  return now + std::chrono::milliseconds(std::min(*next - time, kLongest));
+  const Instant due =
+      now + std::chrono::milliseconds(std::min(std::max(*next, time) - time, kLongest));
+  const bool has_backlog = *next <= machine_.cluster_time_ms();
+  if (has_backlog || !kv::has(machine_.rules(), kv::feature::kPacedExpiry)) return due;
+  return std::max(due, proposed_at_ + kExpiryPause);
 }
 
 std::string Proposer::entry_header(Instant now) {
@@ -153,7 +163,7 @@ void Proposer::maybe_renumber(Instant now) {
 
 // The victims come before the writes of this step, which might change them.
 void Proposer::propose_victims(Instant now) {
-  if (!disk_.can_write()) return;
+  if (!disk_.can_write() || !may_evict()) return;
   const std::string batch = evictor_.next_batch(Index(core_.log().last_index().value() + 1));
   if (!batch.empty()) propose(now, entry_header(now) + batch);
 }
@@ -211,6 +221,7 @@ void Proposer::propose(Instant now, std::string payload) {
   const auto index = core_.propose(Payload(std::move(payload)), is_awaited_ || peers_listen_);
   CHECK(index.has_value());
   last_proposed_ = *index;
+  proposed_at_ = now;
   gather_until_ = now + kGatheringTime;
   entry_times_.proposed(*index);
 }

@@ -15,6 +15,8 @@ namespace holdfast::replica {
 // Makes log entries while this node is the leader. All writes of a turn share one entry: those of
 // this node's clients and those that followers forwarded. Each entry begins with the cluster time.
 // An entry without writes is proposed when keys must expire, and for the victims of the Evictor.
+// Such entries keep a distance, so that expiries share a sync. Reads don't wait for that; see
+// ReadQueue.
 //
 // While the previous entry is still on its way to a majority, a few more writes are gathered before
 // the next entry is proposed, because each entry costs every node a disk write and messages.
@@ -55,6 +57,7 @@ class Proposer {
   void propose_writes(Instant now);
   std::string entry_header(Instant now);
   bool may_propose() const;
+  bool may_evict() const;
   Instant eviction_deadline(Instant now);
   void propose(Instant now, std::string payload);
   bool must_raise_rules() const;
@@ -76,6 +79,7 @@ class Proposer {
 
   Term term_;            // as of the last notice_leader()
   Index last_proposed_;  // zero: none in this leadership
+  Instant proposed_at_;  // of that entry
   std::uint32_t known_rules_ = 0;
   Index rules_proposed_at_;  // the last entry that raises the rules; zero: none in this leadership
   Instant gather_until_;  // after the last entry, while a nearby majority may still acknowledge it

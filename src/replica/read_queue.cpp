@@ -99,6 +99,8 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
 
 void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
   if (completions_.empty()) completions_.reserve(group.reads.size());
+  const bool is_any_due = kv::has(state.rules(), kv::feature::kPacedExpiry) &&
+                          state.next_expiry_ms().value_or(UINT64_MAX) <= group.time_ms;
   std::vector<std::string_view> keys;
   std::uint32_t database = 0;  // that of the last read; most clients use the same one
   for (std::size_t i = 0; i < group.reads.size(); ++i) {
@@ -114,6 +116,7 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
       }
       state.prefetch(database, keys);
     }
+    if (is_any_due) group.reads[i].time_ms = group.time_ms;
     answer(group.reads[i], state, group.asked, group.granted);
   }
 }
@@ -130,11 +133,17 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
+  const kv::Call call = kv::parse_logged_call(args_);
+  if (read.time_ms != 0 && state.may_see_due_key(call, std::exchange(read.time_ms, 0))) {
+    BusyClient& waiting = busy_[read.key.client];
+    waiting.expiry_round = last_expiry_round_ + 1;
+    wants_expiry_ = true;
+    return waiting.next_reads.push_back(std::move(read));
+  }
   bytes_ -= cost(read);
   Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
   kv::DetachedRead detached;
-  const kv::Call call = kv::parse_logged_call(args_);
   // Fast commands are not measured, because the clock would take a tenth of their time.
   const bool is_measured = !call.has(kv::flag::kFast);
   const Instant began = is_measured ? config_.stopwatch() : Instant();
@@ -144,7 +153,8 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
                   .seed = prng_.next(),
                   .work_done = &work,
                   .keys_read = notes_keys_ ? &done.keys_read : nullptr,
-                  .is_no_touch = read.is_no_touch},
+                  .is_no_touch = read.is_no_touch,
+                  .memory = memory_},
                  read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
   if (is_measured) done.timings.execution = config_.stopwatch() - began;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
@@ -163,9 +173,26 @@ void ReadQueue::long_read_done(Completion completion) {
   bytes_ -= long_read_bytes(completion);
   const auto busy = busy_.extract(completion.key.client);
   if (!busy) return;  // the client is gone
-  std::vector<Read>& next = busy.mapped().next_reads;
-  ready_.insert(ready_.begin(), std::move_iterator(next.begin()), std::move_iterator(next.end()));
+  release(busy.mapped());
   completions_.push_back(std::move(completion));
+}
+
+void ReadQueue::release(BusyClient& client) {
+  std::vector<Read>& next = client.next_reads;
+  ready_.insert(ready_.begin(), std::move_iterator(next.begin()), std::move_iterator(next.end()));
+}
+
+std::uint64_t ReadQueue::begin_expiry_round() {
+  wants_expiry_ = false;
+  return ++last_expiry_round_;
+}
+
+void ReadQueue::end_expiry_round(std::uint64_t round) {
+  for (auto at = busy_.begin(); at != busy_.end();) {
+    const bool ends = at->second.expiry_round == round;
+    if (ends) release(at->second);
+    at = ends ? busy_.erase(at) : std::next(at);
+  }
 }
 
 void ReadQueue::refuse_above(Index index, const kv::Reply& refusal) {
@@ -232,7 +259,8 @@ void ReadQueue::drop_if(std::vector<Read>& reads, Condition condition) {
 std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
-  for (const auto& [client, busy] : busy_) size += 1 + busy.next_reads.size();
+  for (const auto& [client, busy] : busy_)
+    size += (busy.expiry_round == 0 ? 1 : 0) + busy.next_reads.size();
   return size;
 }
 

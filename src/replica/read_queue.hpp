@@ -21,6 +21,10 @@ namespace holdfast::replica {
 // valid for all earlier requests. So a request whose answer is lost is repeated only if no later
 // one follows, and then under a new read_id.
 //
+// No node hides a key by its own clock. If a read would see a key that was due when the leader
+// confirmed it, the read waits for an entry with a later time, which the leader would otherwise
+// delay (see Proposer). All reads that begin to wait in a turn share a round with one such entry.
+//
 // Invariant: in groups_, the groups that have an index come first.
 class ReadQueue {
  public:
@@ -51,6 +55,12 @@ class ReadQueue {
   bool has_ready() const { return !ready_.empty(); }  // answer() must be called again
   // The cluster time at which the leader confirmed the last read that was answered.
   std::uint64_t cluster_time_ms() const { return cluster_time_ms_; }
+  // If wants_expiry(), the caller must begin a round, have an entry proposed, and end the round
+  // when that is applied or has failed.
+  bool wants_expiry() const { return wants_expiry_; }
+  std::uint64_t begin_expiry_round();
+  void end_expiry_round(std::uint64_t round);
+  void set_memory(const kv::MemoryBudget& memory) { memory_ = memory; }  // see kv::ReadContext
   // A client has one long read at a time. Its further reads wait until that one is done.
   std::vector<LongRead> take_long_reads() { return std::exchange(long_reads_, {}); }
   void long_read_done(Completion completion);
@@ -75,12 +85,14 @@ class ReadQueue {
     std::string command;
     Instant deadline;
     ReplyEncoder encode;
-    bool is_no_touch;  // see kv::ReadContext
+    bool is_no_touch;           // see kv::ReadContext
+    std::uint64_t time_ms = 0;  // waits for the keys that are due by then; zero: for none
   };
-  // A client whose long read is being executed.
+  // A client whose long read is being executed, or whose next read waits for an expiry.
   struct BusyClient {
     std::stop_source abandon;
     std::vector<Read> next_reads;
+    std::uint64_t expiry_round = 0;  // zero for a long read
   };
   struct Group {
     std::uint64_t read_id = 0;
@@ -93,6 +105,7 @@ class ReadQueue {
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
+  void release(BusyClient& client);
   void drop_empty_groups();
   static std::size_t cost(const Read& read) { return read.command.size() + kRequestOverheadBytes; }
   template <class Condition>
@@ -116,6 +129,9 @@ class ReadQueue {
   std::size_t last_group_size_ = 0;
   std::size_t bytes_ = 0;
   std::map<std::uint64_t, BusyClient> busy_;
+  std::uint64_t last_expiry_round_ = 0;
+  bool wants_expiry_ = false;
+  kv::MemoryBudget memory_;
   std::vector<LongRead> long_reads_;
   std::vector<Completion> completions_;
   std::vector<std::string_view> args_;  // reused, so that parsing does not allocate

@@ -1,11 +1,13 @@
 #include "replica/replica.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/planted.hpp"
+#include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
 #include "replica/replica_state.hpp"
 #include "resp/errors.hpp"
@@ -19,6 +21,9 @@ constexpr std::size_t kFreedAtOnceMax = 10'000;  // log entries; this takes less
 // other.
 constexpr Duration kLongWork = std::chrono::milliseconds(500);
 constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(10);
+
+// The client in the key of a write that only moves the cluster time on. No connection has it.
+constexpr std::uint64_t kExpiryClient = UINT64_MAX - 1;
 
 kv::Limits limits_of(const Config& config, Index restored) {
   kv::Limits limits = config.limits;
@@ -152,11 +157,24 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
 }
 
 // The waiting writes are left out, because their memory is free when they have been applied.
-void Replica::set_memory(std::uint64_t maxmemory, std::uint64_t used_bytes) {
+void Replica::set_memory(const MemoryLimits& limits,
+                         const std::function<std::uint64_t()>& heap_bytes) {
+  constexpr std::uint64_t kLogMemoryDivisor = 64;
   State& s = *state_;
-  if (!s.snapshots.has_keys()) return;  // the footprint says nothing while a snapshot is loaded
-  used_bytes -= std::min<std::uint64_t>(used_bytes, s.writes.bytes());
-  s.writes.set_memory_budget(s.evictor.limit().set_memory(s.now, maxmemory, used_bytes));
+  const std::uint64_t for_log =
+      limits.maxmemory == 0 ? UINT64_MAX : limits.maxmemory / kLogMemoryDivisor;
+  s.core.set_log_memory(std::min(s.config.raft.log_memory_bytes, for_log));
+  s.evictor.limit().set_limits(s.now, limits);
+  s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
+  // The footprint says nothing while a snapshot is loaded.
+  if (!s.snapshots.has_keys() || s.writes.unsent_bytes() == 0) return;
+  const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();
+  s.writes.set_memory_budget(
+      s.evictor.limit().budget_for_writes(heap - std::min(heap, s.writes.bytes())));
+}
+
+bool Replica::compact(collection::Compaction& compaction) {
+  return state_->machine.compact(compaction);
 }
 
 void Replica::cancel_write(RequestKey key) {
@@ -318,7 +336,7 @@ Instant Replica::tick_due() const {
 Instant Replica::next_deadline() const {
   State& s = *state_;
   if ((!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready()) return s.now;
-  if (s.machine.eviction().is_indexing()) return s.now;
+  if (s.machine.eviction().is_indexing() || s.reads.wants_expiry()) return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline()});
 }
@@ -350,6 +368,7 @@ Output Replica::take_output(Instant now) {
   s.notice_leader();
   s.disk.step(now, s.core);
   s.change_members();
+  s.request_expiry();
   s.send_writes();
   s.request_read_index();
   s.run_core();
@@ -365,7 +384,7 @@ Output Replica::take_output(Instant now) {
     s.reads.refuse_ready(
         kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
-  s.evictor.end_turn();
+  s.evictor.end_turn(s.work_in_turn);
   s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
@@ -422,6 +441,19 @@ void Replica::State::send_writes() {
   }
 }
 
+// Any entry that is proposed from now on has a later time than the reads that wait. A write that
+// changes nothing brings one about, at the leader as at a follower.
+void Replica::State::request_expiry() {
+  if (!reads.wants_expiry()) return;
+  const std::uint64_t round = reads.begin_expiry_round();
+  const std::string null = null_reply();
+  const std::array<std::string_view, 2> words{kv::kLocalReply, null};
+  const kv::Call call = kv::parse_logged_call(words);
+  if (disk.refuse(call, core.membership()) || writes.add(now, {kExpiryClient, round}, call)) {
+    reads.end_expiry_round(round);
+  }
+}
+
 void Replica::State::request_read_index() {
   if (!core.leader()) return;
   if (const std::uint64_t read_id = reads.next_read_request(now)) core.read(read_id);
@@ -461,8 +493,16 @@ void Replica::State::gather_completions() {
     if (output.completions.empty()) return output.completions.swap(completions);
     std::ranges::move(completions, std::back_inserter(output.completions));
   };
+  std::vector<Completion> written = writes.take_completions();
+  for (std::size_t at = written.size(); at-- > 0;) {
+    if (written[at].key.client != kExpiryClient) continue;
+    reads.end_expiry_round(written[at].key.request);
+    written.erase(written.begin() + static_cast<std::ptrdiff_t>(at));
+    for (Notice& notice : output.notices)
+      notice.completions_before -= notice.completions_before > at ? 1 : 0;
+  }
   for (Notice& notice : output.notices) notice.completions_before += output.completions.size();
-  gather(writes.take_completions());
+  gather(std::move(written));
   gather(reads.take_completions());
   gather(members.take_completions());
   gather(snapshots.take_completions());
@@ -547,9 +587,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   if (const auto digest = machine.digest_to_compare())
     note_digest(core.id(), digests_to_tell.emplace_back(machine.applied_index(), *digest));
   if (!was_paused) note_time(next.entry.term);
-  if (auto dropped = machine.take_dropped()) {
-    output.snapshot_jobs.emplace_back(job::Free{std::move(*dropped)});
-  }
+  snapshots.free_dropped();
   if (machine.is_inside_entry()) return false;
   snapshots.applied(raft::Log::cost(next.entry));
   return true;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -53,9 +54,11 @@ class Replica {
   // name and arguments. Writes are applied in the order in which they are submitted.
   // REQUIRES: the command exists, writes, and has a valid number of arguments.
   void submit_write(Instant now, RequestKey key, const kv::Call& call);
-  // Tells the setting `maxmemory`, and the memory that the node uses now. Writes that are sent from
-  // now on may use the difference; see kv::MemoryBudget.
-  void set_memory(std::uint64_t maxmemory, std::uint64_t used_bytes);
+  // Tells the limits of memory; to be called in each turn. Writes that are sent from now on may use
+  // what is left of them; see kv::MemoryBudget. `heap_bytes` is called only if writes wait.
+  void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);
+  // See kv::StateMachine::compact().
+  bool compact(collection::Compaction& compaction);
   // The client no longer wants what this write takes for it, for example because it is gone. Unless
   // the write is in the log already, it will change nothing, and its reply is null. Does nothing if
   // there is no such write.
@@ -146,7 +149,6 @@ class Replica {
   // stopped.
   const kv::StateMachine& machine() const;
   const WallClocks& wall_clocks() const;
-  bool needs_memory() const;  // whether set_memory() must be called in this turn
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
   std::size_t pending_bytes() const;  // the same as in status(), but faster

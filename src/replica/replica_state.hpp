@@ -41,6 +41,7 @@ struct Replica::State {
     members.step(now, core);
     if (core.membership_index() != before) proposer.set_known_rules(0);
   }
+  void request_expiry();
   void request_read_index();
   void run_core();
   void take_effects();
@@ -79,7 +80,7 @@ struct Replica::State {
   MemberQueue members;
   Output output;
   kv::ApplyEvents::Interest interest;  // see Output::notices
-  Evictor evictor{machine};
+  Evictor evictor{machine, core};
   Proposer proposer;
   Snapshots snapshots;
   StateCheck state_check;

@@ -79,6 +79,7 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
 
 void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   const Index last = maker_.on(made);
+  free_dropped();  // the old versions of collections
   // A snapshot that was received in the meantime may be newer.
   if (last < core_.snapshot().index) return;
   if (broken_) output_.snapshot_jobs.emplace_back(job::DeleteFile{*broken_});
@@ -91,6 +92,12 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
                         : core_.compact(last, bytes_for_peers, entry_reads_.first_needed(now));
   output_.trace.push_back("made a snapshot of entry " + std::to_string(last.value()) + ", " +
                           std::to_string(made.id.bytes) + " bytes");
+}
+
+bool Snapshots::free_dropped() {
+  auto dropped = machine_.take_dropped();
+  if (dropped) output_.snapshot_jobs.emplace_back(job::Free{std::move(*dropped)});
+  return dropped.has_value();
 }
 
 void Snapshots::read(Instant now, result::ChunkRead& chunk) {
@@ -137,10 +144,7 @@ void Snapshots::make_room(Instant now, const storage::SnapshotId& id) {
   maker_.abandon(output_.snapshot_jobs);
   machine_.drop_keys();
   keys_ = Keys::kBeingBuilt;
-  if (auto dropped = machine_.take_dropped()) {
-    output_.snapshot_jobs.emplace_back(job::Free{std::move(*dropped)});
-    output_.snapshot_jobs.emplace_back(job::ReturnMemory{});
-  }
+  if (free_dropped()) output_.snapshot_jobs.emplace_back(job::ReturnMemory{});
   output_.snapshot_jobs.emplace_back(job::FinishReceive{});
 }
 

@@ -61,6 +61,7 @@ Status Replica::status() const {
                 .cache_settings = s.machine.eviction().settings(),
                 .caches = s.evictor.describe(),
                 .is_indexing_caches = s.machine.eviction().is_indexing(),
+                .data_memory = s.machine.memory(),
                 .state_bytes = s.machine.state_bytes(),
                 .scripts = s.machine.scripts(),
                 .sessions = s.machine.session_count(),
@@ -111,10 +112,6 @@ bool Replica::is_free() const {
 
 const WallClocks& Replica::wall_clocks() const {
   return state_->wall_clocks;
-}
-
-bool Replica::needs_memory() const {
-  return state_->writes.unsent_bytes() > 0 || state_->machine.eviction().settings().has_policy();
 }
 
 bool Replica::is_current() const {

@@ -75,6 +75,13 @@ struct Config {
   std::function<Instant()> stopwatch = [] { return Instant(); };
 };
 
+// A node's limits of memory, in bytes. Zero means that there is none.
+struct MemoryLimits {
+  std::uint64_t maxmemory = 0;
+  std::uint64_t heap_bytes_max = 0;     // writes are refused above it, whatever can be evicted
+  std::uint64_t request_bytes_max = 0;  // see kv::MemoryBudget
+};
+
 // Identifies a request by the number of the client's connection, which is never zero, and by that
 // of the request on this connection.
 struct RequestKey {
@@ -157,6 +164,7 @@ struct Status {
   kv::CacheSettings cache_settings = {};
   std::vector<CacheStatus> caches = {};
   bool is_indexing_caches = false;  // their older keys are not all counted yet
+  std::uint64_t data_memory = 0;    // see kv::StateMachine::memory()
   std::size_t state_bytes = 0;      // size of a snapshot of the state, before compression
   kv::StateMachine::ScriptCounts scripts = {};
   std::size_t sessions = 0;

@@ -17,7 +17,7 @@ namespace {
 // The time after which writes are sent again doubles up to this multiple of
 // Config::resend_interval, because repeated writes would make a slow disk even slower.
 constexpr int kResendGrowthMax = 16;
-constexpr std::size_t kBatchHeadBytesMax = 64;
+constexpr std::size_t kBatchHeadBytesMax = 72;
 
 kv::Reply not_executed() {
   return kv::Reply::error(resp::ErrorCode::kClusterDown,
@@ -33,15 +33,21 @@ kv::Reply unknown_outcome() {
 
 // A command that changes nothing and replies with null.
 std::string null_command() {
-  std::string null, command;
-  Writer reply(null);
-  kv::encode(kv::Reply::null(), reply);
+  const std::string null = null_reply();
+  std::string command;
   Writer out(command);
   kv::put_command(std::array<std::string_view, 2>{kv::kLocalReply, null}, out);
   return command;
 }
 
 }  // namespace
+
+std::string null_reply() {
+  std::string null;
+  Writer reply(null);
+  kv::encode(kv::Reply::null(), reply);
+  return null;
+}
 
 std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                          bool names_user) {
@@ -114,15 +120,17 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
   reserve(batch, room + kBatchHeadBytesMax + bytes);
   batch.resize(room);
   const Write& first = sent_ < numbered_.size() ? numbered_[sent_] : waiting_.front();
-  kv::put_batch_head(
-      {.source = self_,
-       .epoch = epoch_,
-       .first_seq = first_seq_ + sent_,
-       .value_bytes_max = config_.value_bytes_max,
-       .count = count,
-       .commands = {},
-       .memory = has_budgets_ && first.names_user ? std::optional(memory_) : std::nullopt},
-      bytes, writer);
+  kv::MemoryBudget memory = memory_;
+  if (!kv::has(rules_, kv::feature::kRequestMemory)) memory.request_bytes_max = 0;
+  const bool has_budget = kv::has(rules_, kv::feature::kMemoryBudget) && first.names_user;
+  kv::put_batch_head({.source = self_,
+                      .epoch = epoch_,
+                      .first_seq = first_seq_ + sent_,
+                      .value_bytes_max = config_.value_bytes_max,
+                      .count = count,
+                      .commands = {},
+                      .memory = has_budget ? std::optional(memory) : std::nullopt},
+                     bytes, writer);
   for (std::uint32_t i = 0; i < count; ++i) batch += send_next(now).command;
   return batch;
 }

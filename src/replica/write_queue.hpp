@@ -13,6 +13,9 @@
 
 namespace holdfast::replica {
 
+// The argument with which kv::kLocalReply changes nothing and replies with null.
+std::string null_reply();
+
 // The writes of this node's clients, from submission until this node has applied them.
 //
 // A write gets the next sequence number of this node's epoch when it is first sent to the leader.
@@ -42,7 +45,7 @@ class WriteQueue {
   std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
                                bool names_user = true);
   // These are for the next batches; see kv::CommandBatch::memory.
-  void set_rules(std::uint32_t rules) { has_budgets_ = kv::has(rules, kv::feature::kMemoryBudget); }
+  void set_rules(std::uint32_t rules) { rules_ = rules; }
   void set_memory_budget(const kv::MemoryBudget& budget) { memory_ = budget; }
   // Replaces a write by one that changes nothing and replies with null. If it was sent already, the
   // leader may have either of the two. Both have the same number, so replicas execute only one.
@@ -131,7 +134,7 @@ class WriteQueue {
   Extension extension_;
   Instant executing_since_;  // by Config::stopwatch
   Instant applied_at_;       // when the last write was applied
-  bool has_budgets_ = false;
+  std::uint32_t rules_ = kv::kFirstRules;
   kv::MemoryBudget memory_;
   Duration resend_after_;
   // Since when the leader has not answered. Nothing if no answer is awaited.

@@ -55,6 +55,12 @@ void RequestParser::feed(std::string_view bytes) {
   buffer_.append(bytes);
 }
 
+void RequestParser::release_spare() {
+  if (buffered_bytes() > 0) return;
+  std::string().swap(buffer_);
+  begin_ = pos_ = scanned_ = 0;
+}
+
 RequestParser::Event RequestParser::next() {
   if (complete_) forget_command();
   for (;;) {

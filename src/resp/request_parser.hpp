@@ -62,6 +62,9 @@ class RequestParser {
 
   // The size of the bytes in memory: those of the current command and all bytes after it.
   std::size_t buffered_bytes() const { return buffer_.size() - begin_; }
+  // The memory of the buffer while it has no input, which release_spare() gives back.
+  std::size_t spare_bytes() const { return buffered_bytes() == 0 ? buffer_.capacity() : 0; }
+  void release_spare();
   // The number of bytes that were fed but not read yet. After an event, they follow its command.
   std::size_t unread_bytes() const { return buffer_.size() - pos_; }
   // True if the bytes that were fed do not end with the end of a command.

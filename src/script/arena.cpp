@@ -114,6 +114,56 @@ void Arena::restore(const Image& image) {
   }
 }
 
+void Arena::restore(const Image& base, const Excerpt& excerpt) {
+  top_ = excerpt.top;
+  map_up_to(top_);
+  for (const auto& [offset, size] : excerpt.ranges) {
+    std::memcpy(address_of(offset), base.bytes.data() + offset, size);
+  }
+  for (const auto& [offset, word] : excerpt.words) {
+    std::memcpy(address_of(offset), &word, sizeof(word));
+  }
+  free_.fill(nullptr);
+  census_ = excerpt.census;
+  lua = base.lua;
+  steps_left_ -= cost::kRun(excerpt.bytes);
+}
+
+Arena::Excerpt Arena::save_excerpt(const Image& base) const {
+  constexpr std::size_t kGapCopiedMax = 128;  // to copy these bytes is faster than to skip them
+  std::vector<std::pair<std::size_t, std::size_t>> gaps{{top_, 0}};
+  for (std::size_t bytes = 1, index = 0; index < free_.size(); ++index) {
+    const std::size_t size = size_class(bytes).bytes;
+    for (const FreeBlock* block = free_[index]; block != nullptr; block = block->next) {
+      gaps.emplace_back(reinterpret_cast<std::uintptr_t>(block) - kAddress, size);
+    }
+    bytes = size + 1;
+  }
+  std::ranges::sort(gaps);
+  Excerpt excerpt{.ranges = {}, .words = {}, .top = top_, .census = census_};
+  const std::size_t base_end = base.bytes.size();
+  std::size_t begin = kFirstBlock, range_end = 0;
+  for (const auto& [end, gap_bytes] : gaps) {
+    excerpt.bytes += end - begin;
+    for (std::size_t at = begin; at < end; at += sizeof(std::uint64_t)) {
+      std::uint64_t word = 0;
+      std::memcpy(&word, address_of(at), sizeof(word));
+      if (at >= base_end || std::memcmp(&word, base.bytes.data() + at, sizeof(word)) != 0) {
+        excerpt.words.emplace_back(at, word);
+      }
+    }
+    if (begin < std::min(end, base_end)) {
+      if (begin > range_end + kGapCopiedMax) excerpt.ranges.emplace_back(begin, 0);
+      range_end = std::min(end, base_end);
+      auto& [offset, size] = excerpt.ranges.back();
+      size = static_cast<std::uint32_t>(range_end - offset);
+    }
+    begin = end + gap_bytes;
+  }
+  excerpt.words.shrink_to_fit();
+  return excerpt;
+}
+
 Arena::Image Arena::save() const {
   return {.bytes = std::string(address_of(0), top_), .free = free_, .census = census_, .lua = lua};
 }

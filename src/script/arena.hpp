@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "script/limits.hpp"
 
@@ -38,6 +40,15 @@ class Arena {
     ObjectCounts census;
     lua_State* lua = nullptr;
   };
+  // An image that is mostly made of parts of another one, in which most blocks were freed. Only the
+  // blocks in use are restored, and the others are not used again.
+  struct Excerpt {
+    std::vector<std::pair<std::uint32_t, std::uint32_t>> ranges;  // their offsets and sizes
+    std::vector<std::pair<std::uint32_t, std::uint64_t>> words;   // that differ, by their offsets
+    std::size_t bytes = 0;                                        // in use
+    std::size_t top = 0;
+    ObjectCounts census;
+  };
   static constexpr std::size_t kBytes = kMemoryBytesMax + (16 << 20);  // of address space at most
 
   // Returns the arena of this process.
@@ -46,7 +57,9 @@ class Arena {
   void clear();
   // Charges the copy, so set_limits() must be called first.
   void restore(const Image& image);
+  void restore(const Image& base, const Excerpt& excerpt);
   Image save() const;
+  Excerpt save_excerpt(const Image& base) const;  // REQUIRES: `base` was restored last
   // Returns the memory of a large run to the operating system.
   void return_memory();
 

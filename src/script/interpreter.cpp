@@ -165,11 +165,12 @@ const Arena::Image& empty_interpreter(Rules rules) {
   return image;
 }
 
-Interpreter::Interpreter(const Arena::Image& image, Rules rules, Run& run, const Limits& limits)
+Interpreter::Interpreter(const Arena::Image& image, Rules rules, Run& run, const Limits& limits,
+                         const Arena::Excerpt* excerpt)
     : lock_(arena_mutex()), arena_(Arena::get()) {
   arena_.rules = rules;
   arena_.set_limits(limits);
-  arena_.restore(image);
+  excerpt == nullptr ? arena_.restore(image) : arena_.restore(image, *excerpt);
   arena_.run = &run;
 }
 
@@ -182,6 +183,15 @@ Arena::Image Interpreter::save() {
   arena_.run->steps += arena_.steps_used();
   arena_.run = nullptr;
   return save_image(arena_);
+}
+
+// Each collection halves the table of strings at most once. An even number of them gives the
+// objects that stay their old marks.
+Arena::Excerpt Interpreter::save_excerpt(const Arena::Image& base) {
+  constexpr int kCollections = 8;
+  arena_.run = nullptr;
+  for (int i = 0; i < kCollections; ++i) lua_gc(lua(), LUA_GCCOLLECT, 0);
+  return arena_.save_excerpt(base);
 }
 
 bool Interpreter::call(int args, int results) {

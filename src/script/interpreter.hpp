@@ -12,7 +12,7 @@ namespace holdfast::script {
 // Where the stack of each image has its values.
 enum StackIndex : int {
   kGlobals = 1,  // the table behind the read-only view that scripts see as _G
-  kLoaded,       // the compiled script, or the table of a library's functions
+  kLoaded,       // the compiled script, the table of a library's functions, or one of them
 };
 
 // Returns the image of an interpreter with all libraries and no script. It is made once.
@@ -22,7 +22,8 @@ const Arena::Image& empty_interpreter(Rules rules);
 // class exists, other threads that construct one wait.
 class Interpreter {
  public:
-  Interpreter(const Arena::Image& image, Rules rules, Run& run, const Limits& limits);
+  Interpreter(const Arena::Image& image, Rules rules, Run& run, const Limits& limits,
+              const Arena::Excerpt* excerpt = nullptr);
   ~Interpreter();
   Interpreter(const Interpreter&) = delete;
   Interpreter& operator=(const Interpreter&) = delete;
@@ -30,6 +31,8 @@ class Interpreter {
   lua_State* lua() const { return arena_.lua; }
   // Collects garbage and returns the image of the present state.
   Arena::Image save();
+  // The same as an excerpt of the image with which this object has begun.
+  Arena::Excerpt save_excerpt(const Arena::Image& base);
   // Calls the function below `args` arguments on the stack. On an error, returns false and leaves
   // the error's text in run.text and its place in run.place.
   bool call(int args, int results);

@@ -14,7 +14,8 @@ enum class Rules : std::uint8_t {
   kInnerWork,
   // A step is about a nanosecond of an ordinary processor. All bytes of a string are hashed.
   kRealCost,
-  // redis.REDIS_VERSION is 7.4.0 instead of 7.2.4.
+  // redis.REDIS_VERSION is 7.4.0 instead of 7.2.4. A function of a large library runs without the
+  // memory that only other functions can reach.
   kRedis74,
 };
 inline constexpr Rules kNewestRules = Rules::kRedis74;

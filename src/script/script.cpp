@@ -20,6 +20,12 @@ Limits load_limits(Rules rules) {
   return {.steps_max = 1'000'000'000, .memory_bytes_max = 256 << 20};
 }
 
+// Whether the functions of a library with so much memory run in excerpts of its image. To make one
+// is not counted as work, so it must not take long.
+bool has_excerpts(Rules rules, std::size_t library_bytes) {
+  return rules == Rules::kRedis74 && library_bytes > (32 << 10) && library_bytes <= (8 << 20);
+}
+
 std::string describe(LimitReached limit, const Limits& limits) {
   switch (limit) {
     case LimitReached::kSteps:
@@ -145,7 +151,8 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
   Run run(commands);
   run.registered = &library.functions_;
   try {
-    Interpreter interpreter(empty_interpreter(rules), rules, run, limits);
+    const Arena::Image& empty = empty_interpreter(rules);
+    Interpreter interpreter(empty, rules, run, limits);
     lua_State* const lua = interpreter.lua();
     lua_newtable(lua);  // kLoaded: the functions by their names
     begin_loading(lua);
@@ -159,19 +166,39 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
     if (library.functions_.empty()) return std::unexpected("ERR No functions registered");
     library.image_ = interpreter.save();
     library.load_steps_ = run.steps;
+    if (has_excerpts(
+            rules, library.memory_bytes() - std::min(library.memory_bytes(), empty.bytes.size()))) {
+      library.excerpts_ = std::make_shared<std::vector<LazyExcerpt>>(library.functions_.size());
+    }
     return library;
   } catch (const LimitReached limit) {
     return std::unexpected("ERR Error registering functions: " + describe(limit, limits));
   }
 }
 
+const Arena::Excerpt* Library::excerpt_for(const Function& function) const {
+  if (excerpts_ == nullptr) return nullptr;
+  LazyExcerpt& lazy = (*excerpts_)[static_cast<std::size_t>(&function - functions_.data())];
+  std::call_once(lazy.is_made, [&] {
+    NoCommands commands;
+    Run run(commands);
+    Interpreter interpreter(image_, rules_, run, {.steps_max = INT64_MAX});
+    lua_getfield(interpreter.lua(), kLoaded, function.name.c_str());
+    lua_replace(interpreter.lua(), kLoaded);
+    lazy.excerpt = interpreter.save_excerpt(image_);
+  });
+  return &lazy.excerpt;
+}
+
 Outcome Library::run(const Function& function, const Call& call, const Limits& limits,
                      Commands& commands, ReplySink& result) const {
   Run run(commands, call.random_seed);
   try {
-    Interpreter interpreter(image_, rules_, run, limits);
+    const Arena::Excerpt* excerpt = excerpt_for(function);
+    Interpreter interpreter(image_, rules_, run, limits, excerpt);
     lua_State* const lua = interpreter.lua();
-    lua_getfield(lua, kLoaded, function.name.c_str());
+    excerpt == nullptr ? lua_getfield(lua, kLoaded, function.name.c_str())
+                       : lua_pushvalue(lua, kLoaded);
     CHECK(lua_isfunction(lua, -1));
     push_strings(lua, call.keys);
     push_strings(lua, call.args);

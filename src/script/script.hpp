@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -83,9 +85,17 @@ class Library {
   Library() = default;
   static std::expected<Library, std::string> load(std::string_view source, Commands& commands,
                                                   Rules rules, const Limits& limits);
+  const Arena::Excerpt* excerpt_for(const Function& function) const;
+
+  struct LazyExcerpt {
+    std::once_flag is_made;
+    Arena::Excerpt excerpt;
+  };
 
   std::string name_;
   std::vector<Function> functions_;
+  // For each function, the part of the image that it can reach. Null if each run copies all of it.
+  std::shared_ptr<std::vector<LazyExcerpt>> excerpts_;
   std::int64_t load_steps_ = 0;
   Rules rules_ = kNewestRules;
   Arena::Image image_;

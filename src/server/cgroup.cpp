@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sched.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
@@ -112,6 +113,12 @@ std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root) {
   return lowest_limit({"cpu", processor_limit_in}, root);
 }
 
+std::uint64_t usable_memory() {
+  const auto machine =
+      static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  return std::min(machine, cgroup_memory_limit().value_or(machine));
+}
+
 std::size_t usable_processors() {
   cpu_set_t allowed;
   const bool is_known = ::sched_getaffinity(0, sizeof(allowed), &allowed) == 0;
@@ -125,8 +132,9 @@ std::optional<std::string> memory_limit_warning(std::uint64_t maxmemory,
   if (!cgroup_limit || (maxmemory != 0 && maxmemory < *cgroup_limit)) return std::nullopt;
   return fmt::format(
       "the cgroup of this process limits its memory to {} MiB, but --maxmemory is {}. If the data "
-      "grows that far, the kernel ends this node before it refuses any write. Set --maxmemory well "
-      "below the limit, for example to {}mb",
+      "grows that far, the kernel ends this node before it refuses any write. Set --memory-limit "
+      "auto, "
+      "or --maxmemory well below the limit, for example to {}mb",
       *cgroup_limit >> 20, maxmemory == 0 ? "not set" : fmt::format("{} MiB", maxmemory >> 20),
       (*cgroup_limit >> 20) * 2 / 3);
 }

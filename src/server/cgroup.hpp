@@ -11,6 +11,9 @@ namespace holdfast::server {
 // all paths, so that tests can provide the files.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 
+// The memory of the machine, or the limit of the control group if that is lower.
+std::uint64_t usable_memory();
+
 // Returns how many processors' worth of time the control group allows, rounded up, or nullopt if
 // there is no limit.
 std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root = "");

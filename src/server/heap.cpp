@@ -1,6 +1,7 @@
 #include "server/heap.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <fstream>
 #include <new>
@@ -14,6 +15,9 @@ extern "C" {
 // These functions are null in a program that is linked without jemalloc, or without a sanitizer.
 [[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value,
                           std::size_t new_size);
+[[gnu::weak]] int mallctlnametomib(const char* name, std::size_t* mib, std::size_t* mib_size);
+[[gnu::weak]] int mallctlbymib(const std::size_t* mib, std::size_t mib_size, void* old_value,
+                               std::size_t* old_size, void* new_value, std::size_t new_size);
 // NOLINTNEXTLINE(bugprone-reserved-identifier): the sanitizers have chosen this name.
 [[gnu::weak]] std::size_t __sanitizer_get_current_allocated_bytes();
 
@@ -78,6 +82,37 @@ void return_free_memory() {
   if (mallctl == nullptr) return;
   mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);
   mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096 is MALLCTL_ARENAS_ALL
+}
+
+// jemalloc fills one slab of each size at a time, the oldest that has room. So if all blocks of the
+// other sparse slabs are moved, these become free.
+void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move) {
+  // The answer to experimental.utilization.query.
+  struct Slab {
+    std::uintptr_t being_filled;  // the address of that slab
+    std::size_t free_blocks, blocks, bytes;
+    std::size_t all_free_blocks, all_blocks;  // in all slabs for this size
+  };
+  std::array<std::size_t, 3> query{};
+  std::size_t query_size = query.size();
+  const bool can_ask =
+      mallctlnametomib != nullptr &&
+      mallctlnametomib("experimental.utilization.query", query.data(), &query_size) == 0;
+  const auto is_sparse = [&](const void* block) {
+    Slab slab{};
+    std::size_t size = sizeof(slab);
+    if (!can_ask || mallctlbymib(query.data(), query_size, &slab, &size, static_cast<void*>(&block),
+                                 sizeof(block)) != 0) {
+      return false;
+    }
+    const bool is_being_filled =
+        reinterpret_cast<std::uintptr_t>(block) - slab.being_filled < slab.bytes;
+    return !is_being_filled && slab.free_blocks > slab.blocks / 8 &&
+           slab.all_free_blocks > std::max(slab.all_blocks / 16, slab.blocks);
+  };
+  write_jemalloc("thread.tcache.enabled", false);
+  move(is_sparse);
+  write_jemalloc("thread.tcache.enabled", true);
 }
 
 std::size_t MemoryMeter::used_bytes(Instant now) {

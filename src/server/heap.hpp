@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 #include <thread>
 
@@ -21,6 +22,10 @@ std::string_view allocator_name(Allocator allocator);
 void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
+
+// Calls `move` while the thread allocates without its cache, which would hand out the blocks that
+// were just freed. The argument of `move` tells whether a block lies in a sparsely used slab.
+void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move);
 
 // The bytes that jemalloc has given out, those of the pages that contain them, and those of all its
 // resident pages. They are as old as the last sum of a MemoryMeter.

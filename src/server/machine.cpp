@@ -214,6 +214,13 @@ std::size_t Machine::allocated_bytes() const {
   return memory_.used_bytes(now());
 }
 
+std::size_t Machine::wasted_bytes() const {
+  if (memory_.allocator() != Allocator::kJemalloc) return 0;
+  memory_.used_bytes(now());  // makes the totals current
+  const JemallocBytes totals = jemalloc_totals();
+  return totals.active - std::min(totals.active, totals.allocated);
+}
+
 std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   auto lines = server::process_info(allocated_bytes(), memory_.allocator());
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");

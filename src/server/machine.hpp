@@ -79,6 +79,8 @@ class Machine final : private node::Environment, private LogThread::Events {
   std::optional<std::string> prepare_for(const node::Options& wanted) override;
   void options_changed(const node::Options& before) override;
   std::size_t allocated_bytes() const override;
+  std::size_t wasted_bytes() const override;
+  void move_memory(const MemoryMove& move) override { move_blocks(move); }
   std::vector<std::pair<std::string, std::string>> process_info() const override;
   health::Host host() const override;
   void keep_backup_record(const std::string& line) override {

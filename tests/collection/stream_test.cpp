@@ -185,7 +185,7 @@ TEST(Stream, Pieces_MakeAnEqualStream) {
     EXPECT_EQ(copy->digest(), stream.digest());
     EXPECT_EQ(entries(*copy), entries(stream));
     for (const auto& [name, group] : stream.groups) {
-      expect_equal(copy->groups.at(name), pending(group));
+      expect_equal(*copy->groups.find(name), pending(group));
     }
   }
 }

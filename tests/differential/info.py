@@ -11,7 +11,7 @@ ABSENT = {
         valkey_release_stage availability_zone""",
     "Holdfast never forks": """
         current_cow_* current_fork_perc *_cow_size *_fork_in_progress latest_fork_usec total_forks""",
-    "it has no modules, and does not defragment or move slots": """
+    "it has no modules, moves no slots, and does not count its defragmentation": """
         module engine* *active_defrag* *cluster_slot_*""",
     "it replicates a log, and a write is answered when it is on disk": """
         sync_partial_* master_replid2 second_repl_offset repl_backlog_size replicas_waiting_psync

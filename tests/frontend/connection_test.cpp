@@ -308,7 +308,9 @@ TEST(LongRead, Reply_IsSentInPartsAndMessagesFollowIt) {
   const std::string first = client.connection->take_output();
   EXPECT_EQ(first.size(), settings.output_bytes_pause);
   EXPECT_GT(client.connection->memory(), 1'000'000u);
-  client.connection->push(Instant(), std::vector<std::string_view>{"news"});
+  const std::vector<std::string_view> parts{"news"};
+  Push news(parts);
+  client.connection->push(Instant(), news);
   client.connection->resume(Instant());
   EXPECT_TRUE(first + client.receive() ==
               "~1000\r\n" + times(1000, "$1000\r\n" + member + "\r\n") + ">1\r\n$4\r\nnews\r\n");

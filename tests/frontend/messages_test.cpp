@@ -18,7 +18,9 @@ using testing::StartsWith;
 constexpr Instant kNow = Instant(std::chrono::seconds(100));
 
 void push(Client& client, std::string_view text, Instant now = kNow) {
-  client.connection->push(now, std::array<std::string_view, 3>{"message", "news", text});
+  const std::array<std::string_view, 3> parts{"message", "news", text};
+  Push message(parts);
+  client.connection->push(now, message);
 }
 
 std::string message(const std::string& text, char type = '*') {

@@ -24,13 +24,13 @@ TEST_F(ConnectionParts, BlockedCommandFindsNothing_WaitsAndEndsWithItsTimeout) {
   const std::vector<std::string_view> words{"BLPOP", "k", "1"};
   const ClientCall call = resolve(words);
   BlockedCommand blocked(c);
-  EXPECT_FALSE(blocked.begin(c.expect(ReplyQueue::Path::kLog, {}, *call.row, words), call));
-  kv::Reply reply = kv::Reply::null_array();
-  EXPECT_TRUE(blocked.keeps_waiting(reply));
+  EXPECT_TRUE(blocked.begin(c.expect(ReplyQueue::Path::kLog, {}, *call.row, words), call));
+  replica::Completion done{{}, kv::Reply::null_array()};
+  EXPECT_TRUE(blocked.keeps_waiting(done));
   EXPECT_TRUE(blocked.has_found_nothing());
-  reply = blocked.end(kv::Reply::error("UNBLOCKED")).value_or(kv::Reply::ok());
-  EXPECT_FALSE(blocked.keeps_waiting(reply));
-  EXPECT_EQ(reply, kv::Reply::error("UNBLOCKED"));
+  done.reply = blocked.end(kv::Reply::error("UNBLOCKED")).value_or(kv::Reply::ok());
+  EXPECT_FALSE(blocked.keeps_waiting(done));
+  EXPECT_EQ(done.reply, kv::Reply::error("UNBLOCKED"));
   EXPECT_FALSE(blocked.exists());
 }
 

@@ -251,7 +251,7 @@ TEST(Monitor, ReceivesEveryCommandExceptPasswords) {
   EXPECT_EQ(client.receive(), "+a line\r\n");
   client.call({"RESET"});
   EXPECT_FALSE(client.connection->send_monitor_line("a line"));
-  EXPECT_EQ(client.node.shared.statistics.monitors, 0u);
+  EXPECT_EQ(client.node.shared.statistics.monitors.size(), 0u);
 }
 
 TEST(Monitor, CommandThatWaitsForReads_IsShownOnce) {
@@ -277,9 +277,9 @@ TEST(Monitor, ClientThatDoesNotReadItsLines_IsClosed) {
 TEST(Monitor, ClosedConnection_IsNoLongerCounted) {
   Client client;
   client.call({"MONITOR"});
-  EXPECT_EQ(client.node.shared.statistics.monitors, 1u);
+  EXPECT_EQ(client.node.shared.statistics.monitors.size(), 1u);
   client.connection.reset();
-  EXPECT_EQ(client.node.shared.statistics.monitors, 0u);
+  EXPECT_EQ(client.node.shared.statistics.monitors.size(), 0u);
 }
 
 TEST(MaxMemory, Exceeded_WritesThatMayNeedMoreAreRefused) {

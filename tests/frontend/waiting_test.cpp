@@ -36,6 +36,7 @@ class WaitingClient : public testing::Test {
 
 TEST_F(WaitingClient, TriesAgainUntilItFindsSomething) {
   EXPECT_THAT(client_.connection->describe(kBegin), HasSubstr(" flags=b "));
+  client_.node.machine.run({"RPUSH", "q", "job"});
   for (int i = 0; i < 2; ++i) {
     client_.connection->try_again(kBegin);
     ASSERT_EQ(client_.node.submitted.size(), 1u);
@@ -46,6 +47,19 @@ TEST_F(WaitingClient, TriesAgainUntilItFindsSomething) {
   }
   EXPECT_EQ(client_.node.shared.waiters.size(), 0u);
   EXPECT_FALSE(client_.connection->end_wait(kBegin, Reply::null()));
+}
+
+TEST_F(WaitingClient, ListIsEmpty_ReadsAndWritesOnlyIfThatShowsAnElement) {
+  for (const bool is_pushed : {false, true}) {
+    client_.connection->try_again(kBegin);
+    ASSERT_EQ(client_.node.submitted.size(), 1u);
+    EXPECT_FALSE(client_.node.submitted.front().is_write);
+    if (is_pushed) client_.node.machine.run({"RPUSH", "q", "job"});
+    EXPECT_EQ(client_.complete(Reply::integer(is_pushed ? 1 : 0)), "");
+  }
+  ASSERT_EQ(client_.node.submitted.size(), 1u);
+  EXPECT_TRUE(client_.node.submitted.front().is_write);
+  EXPECT_EQ(client_.complete(kElement), kElementText);
 }
 
 TEST_F(WaitingClient, LaterCommands_RunAfterwards) {
@@ -59,6 +73,7 @@ TEST_F(WaitingClient, LaterCommands_RunAfterwards) {
 }
 
 TEST_F(WaitingClient, TimeoutDuringATry_ElementIsNotLost) {
+  client_.node.machine.run({"RPUSH", "q", "job"});
   client_.connection->try_again(kBegin);
   EXPECT_EQ(end_wait(Reply::null_array()), "");
   EXPECT_EQ(client_.complete(kElement), kElementText);

@@ -17,7 +17,7 @@ namespace holdfast::kv {
 
 // Records what is reported about keys and channels.
 struct Heard final : RecordedEvents {
-  Heard() { interest = {.messages = true, .changes = true}; }
+  Heard() { interest = {.messages = true, .changes = true, .expiries = true}; }
   void published(const Origin& origin, const Message& message) override {
     EXPECT_TRUE(origin.source == NodeId(1) || origin.source == NodeId());
     messages.push_back((message.is_sharded ? "shard " : "") + std::string(message.channel) + " " +

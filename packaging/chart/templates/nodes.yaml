@@ -104,9 +104,12 @@ spec:
             - name: HOLDFAST_ENDPOINTS  # for `kubectl exec`, because the certificate has no IP address
               value: $(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:6379
             {{- end }}
-            - {name: HOLDFAST_MAXMEMORY, value: {{ .Values.memory.maxmemory }}}
+            - {name: HOLDFAST_MEMORY_LIMIT, value: auto}
+            {{- with .Values.memory.maxmemory }}
+            - {name: HOLDFAST_MAXMEMORY, value: {{ . }}}
+            {{- end }}
             {{- range $key, $value := merge (deepCopy .Values.settings) (dict "log-format" "json") }}
-            {{- if regexMatch "^(maxmemory|password|.*cluster-secret|tls-.*-file)$" $key }}
+            {{- if regexMatch "^(maxmemory|memory-limit|password|.*cluster-secret|tls-.*-file)$" $key }}
             {{- fail (print "settings." $key " is set by the values memory, secretName or tls") }}
             {{- else if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}
             {{- else if kindIs "float64" $value }}{{ $value = int64 $value }}
@@ -131,7 +134,7 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
-            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.limit }}}
+            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.request }}}
             limits: {memory: {{ .Values.memory.limit }}}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}

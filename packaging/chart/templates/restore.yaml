@@ -38,7 +38,7 @@ spec:
             - --id=1
             - --data=/var/lib/holdfast/data
           resources:
-            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.limit }}}
+            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.request }}}
             limits: {memory: {{ .Values.memory.limit }}}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}

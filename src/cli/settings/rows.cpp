@@ -7,6 +7,8 @@
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
+#include "kv/core/text.hpp"
+#include "server/cgroup.hpp"
 
 namespace holdfast::cli {
 
@@ -66,6 +68,9 @@ std::uint64_t read_mode(std::string_view text, std::uint64_t max) {
 void read_row(const config::Setting& row, const Given& given, Remarks& remarks,
               config::Options& options, ServerList& members) {
   std::string text = given.text;
+  if (row.may_be_auto && kv::same_word(without_edge_blanks(text), "auto")) {
+    return row.store(server::usable_memory(), options);
+  }
   switch (row.type) {
     case Type::kSwitch:
       return row.store(read_switch(text) ? 1 : 0, options);
@@ -164,7 +169,7 @@ std::string form_of(const config::Setting& row) {
       return "MODE";
     case Type::kSize:
     case Type::kSizeOrShare:
-      return "SIZE";
+      return row.may_be_auto ? "SIZE|auto" : "SIZE";
     case Type::kTime:
     case Type::kSeconds:
       return "TIME";

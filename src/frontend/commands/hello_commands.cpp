@@ -183,7 +183,7 @@ Reply do_reset(LocalCall& call) {
   log_in_at_first(fresh, call.settings, call.services);
   fresh.wrong_passwords = call.client.wrong_passwords;
   fresh.has_unknown_write = call.client.has_unknown_write;
-  if (call.client.is_monitor) --call.services.shared.statistics.monitors;
+  call.services.shared.statistics.monitors.erase(call.client.id);
   call.services.shared.subscriptions.remove_client(call.client.id);
   call.services.shared.tracking.stop(call.client.id, call.client.tracking);
   call.client = std::move(fresh);

@@ -130,7 +130,7 @@ void clients(const Facts& facts, Section& section) {
   section.add("watching_clients", totals.watching);
   section.add("clients_in_timeout_table", shared.waiters.count_with_deadline());
   section.add("total_watched_keys", totals.watched_keys);
-  section.add("monitors", shared.statistics.monitors);
+  section.add("monitors", shared.statistics.monitors.size());
   const Waiters::KeyCounts awaited = shared.waiters.count_keys();
   section.add("total_blocking_keys", awaited.all);
   section.add("total_blocking_keys_on_nokey", awaited.of_groups);
@@ -150,6 +150,7 @@ void memory(const Facts& facts, Section& section) {
   section.add("used_memory_overhead", used - std::min<std::uint64_t>(used, status.state_bytes));
   section.add("used_memory_dataset", status.state_bytes);
   section.add("used_memory_dataset_perc", percent(status.state_bytes, used));
+  section.add("used_memory_data_estimate", status.data_memory);
   section.add("used_memory_log", status.log_memory_bytes);
   add_with_human("used_memory_scripts", status.scripts.bytes, section);
   section.add("used_memory_scripts_eval", status.scripts.bytes - status.scripts.library_bytes);

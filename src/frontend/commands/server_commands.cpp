@@ -109,7 +109,7 @@ Reply do_memory_purge(LocalCall&) {
 }
 
 Reply do_monitor(LocalCall& call) {
-  if (!call.client.is_monitor) ++call.services.shared.statistics.monitors;
+  call.services.shared.statistics.monitors.insert(call.client.id);
   call.client.is_monitor = true;
   return Reply::ok();
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -104,8 +105,8 @@ class Statistics {
   std::uint64_t bytes_out() const { return bytes_out_; }
   std::map<std::string, Event, std::less<>>& latency() { return latency_; }
 
-  std::size_t clients = 0;   // open connections
-  std::size_t monitors = 0;  // connections that sent MONITOR
+  std::size_t clients = 0;           // open connections
+  std::set<std::uint64_t> monitors;  // the connections that sent MONITOR
   RequestTimes times;
   Counts counts;
   SlowLog slowlog;     // the requests whose execution took long

@@ -20,9 +20,7 @@ void Subscriptions::add(std::uint64_t client, Kind kind, std::string_view name) 
   if (!subscriber.names[at].emplace(name).second) return;
   subscriber.bytes += bytes_for(name);
   const auto [topic, is_new] = topics_[at].try_emplace(std::string(name));
-  if (is_new && kind == Kind::kPattern) {
-    topic->second.pattern = kv::Glob::parse(name, kv::Case::kExact);
-  }
+  if (is_new && kind == Kind::kPattern) patterns_.add(name);
   topic->second.clients.insert(client);
   note_change(kind, name, topic->second.clients.size() - 1, topic->second.clients.size());
 }
@@ -44,7 +42,10 @@ void Subscriptions::remove(std::uint64_t client, Kind kind, std::string_view nam
   const auto topic = topics_[at].find(name);
   if (topic == topics_[at].end() || topic->second.clients.erase(client) == 0) return;
   note_change(kind, name, topic->second.clients.size() + 1, topic->second.clients.size());
-  if (topic->second.clients.empty()) topics_[at].erase(topic);
+  if (topic->second.clients.empty()) {
+    if (kind == Kind::kPattern) patterns_.remove(name);
+    topics_[at].erase(topic);
+  }
   const auto found = clients_.find(client);
   auto& [names, bytes] = found->second;
   bytes -= bytes_for(name);

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -52,7 +51,6 @@ class Subscriptions {
 
   // All names with at least one subscriber.
   struct Topic {
-    std::optional<kv::Glob> pattern;  // only for patterns
     std::set<std::uint64_t> clients;
   };
   using Topics = std::map<std::string, Topic, std::less<>>;
@@ -67,8 +65,8 @@ class Subscriptions {
       for (const std::uint64_t client : topic->second.clients) visit(client, nullptr);
     }
     if (is_sharded) return;
-    for (const auto& [name, topic] : topics(Kind::kPattern)) {
-      if (!topic.pattern->matches(channel)) continue;
+    for (const std::string_view pattern : patterns_.matching(channel)) {
+      const auto& [name, topic] = *topics(Kind::kPattern).find(pattern);
       for (const std::uint64_t client : topic.clients) visit(client, &name);
     }
   }
@@ -83,6 +81,7 @@ class Subscriptions {
   std::array<Topics, 3> topics_;                       // by kind
   std::unordered_map<std::uint64_t, Client> clients_;  // those with a subscription
   std::set<std::uint64_t> pending_;                    // see set_pending()
+  kv::PatternIndex patterns_;
   Changes changes_;
   std::uint64_t digest_ = 0;
 };

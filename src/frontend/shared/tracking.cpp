@@ -29,8 +29,16 @@ void Tracking::remember(std::uint64_t client, std::string_view key) {
 }
 
 void Tracking::forget_keys() {
-  readers_.clear();
+  if (!readers_.empty()) forgotten_.push_back(std::exchange(readers_, {}));
   items_ = 0;
+}
+
+void Tracking::free_forgotten() {
+  constexpr int kFreedAtOnce = 4000;
+  for (int freed = 0; freed < kFreedAtOnce && !forgotten_.empty(); ++freed) {
+    forgotten_.back().erase(forgotten_.back().begin());
+    if (forgotten_.back().empty()) forgotten_.pop_back();
+  }
 }
 
 Tracking::Clients Tracking::take_readers(std::string_view key) {

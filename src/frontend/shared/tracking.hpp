@@ -45,7 +45,10 @@ class Tracking {
   // Returns the clients that have read the key, and forgets them. Some of them may have
   // disconnected since then, or have changed their mode.
   Clients take_readers(std::string_view key);
+  // A large table takes long to destroy, so each call of free_forgotten() destroys a part.
   void forget_keys();
+  void free_forgotten();
+  bool has_forgotten() const { return !forgotten_.empty(); }
   // A remembered key, to be forgotten because there are too many. Not the same one each time.
   std::string next_victim();
 
@@ -56,8 +59,11 @@ class Tracking {
   const std::map<std::string, Clients, std::less<>>& prefixes() const { return prefixes_; }
 
  private:
+  using Readers = std::map<std::string, Clients, std::less<>>;  // by key
+
   Clients clients_;
-  std::map<std::string, Clients, std::less<>> readers_;  // by key
+  Readers readers_;
+  std::vector<Readers> forgotten_;  // none is empty
   std::map<std::string, Clients, std::less<>> prefixes_;
   std::size_t items_ = 0;
   std::string last_victim_;

@@ -62,7 +62,7 @@ Reply do_dump(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const Entry* entry = keyspace.find(args[1]);
   if (entry == nullptr) return Reply::null();
   std::string payload = dump(*entry, rules);
-  const bool is_too_long = entry->type() != Type::kString && payload.size() > kReplyBytesMax;
+  const bool is_too_long = entry->type() != Type::kString && payload.size() > ReplyLimit::bytes();
   return is_too_long ? reply_too_long() : Reply::bulk(std::move(payload));
 }
 

@@ -238,7 +238,7 @@ Reply do_import_xnack(Execution& execution, Args args) {
   if (find_group(*stream, args[3]) == nullptr) return Reply::error("NOGROUP no such key or group");
   std::size_t released = 0;
   edit_typed<Stream>(execution.keyspace(), args[2], [&](Stream& changed) {
-    ConsumerGroup& group = changed.groups.find(args[3])->second;
+    ConsumerGroup& group = changed.groups[args[3]];
     for (const StreamId id : nack->ids) {
       const auto pending = group.find_pending(id);
       if (!pending && !(nack->force && changed.find_entry(id))) continue;

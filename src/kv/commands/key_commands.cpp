@@ -67,7 +67,7 @@ Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
        keyspace.keys_from(static_cast<std::uint16_t>(*slot), 0, wanted)) {
     if (keys.size() == wanted) break;
     bytes += key.size();
-    if (bytes > kReplyBytesMax) return reply_too_long();
+    if (bytes > ReplyLimit::bytes()) return reply_too_long();
     keys.push_back(Reply::bulk_of(key));
   }
   return Reply::array(std::move(keys));

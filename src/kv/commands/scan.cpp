@@ -121,7 +121,7 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
     std::ranges::sort(found);
     for (const std::string_view key : found) {
       bytes += key.size();
-      if (bytes > kReplyBytesMax) return reply_too_long();
+      if (bytes > ReplyLimit::bytes()) return reply_too_long();
       matching.push_back(Reply::bulk_of(key));
     }
   }
@@ -165,7 +165,7 @@ Reply do_scan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
     const std::string_view key = found.key;
     if (!options->match(key) || !has_type(keyspace, key, options->type)) continue;
     bytes += key.size();
-    if (bytes > kReplyBytesMax) return reply_too_long();
+    if (bytes > ReplyLimit::bytes()) return reply_too_long();
     keys.push_back(Reply::bulk_of(key));
   }
   return scan_reply(page.next_cursor(), Reply::array(std::move(keys)));

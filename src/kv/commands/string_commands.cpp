@@ -122,7 +122,7 @@ Reply do_mget(const Keyspace& keyspace, Args args) {
   std::size_t bytes = 0;
   for (const auto key : keys) {
     bytes += view_or_empty(find(key)).size();
-    if (bytes > kReplyBytesMax) return reply_too_long();
+    if (bytes > ReplyLimit::bytes()) return reply_too_long();
   }
   Reply::Array values;
   values.reserve(keys.size());

@@ -28,9 +28,8 @@ std::uint64_t available_in_stream(const Keyspace& keyspace, const Awaited& await
   }
   // Without the group, XREADGROUP replies with an error, which all its clients must get.
   if (stream == nullptr) return UINT64_MAX;
-  const auto group = stream->groups.find(*awaited.group);
-  if (group == stream->groups.end()) return UINT64_MAX;
-  return entries_after(*stream, group->second.last_delivered);
+  const collection::ConsumerGroup* group = stream->groups.find(*awaited.group);
+  return group == nullptr ? UINT64_MAX : entries_after(*stream, group->last_delivered);
 }
 
 template <class T>
@@ -47,6 +46,10 @@ std::optional<Waiting> waiting_of(const Databases& databases, const Call& call,
   auto waiting = call.row->waits(databases[call.database], call.args, words);
   if (!waiting) return std::nullopt;
   for (Awaited& awaited : waiting->awaited) awaited.database = call.database;
+  const auto is_missing = [&](const Awaited& awaited) {
+    return awaited.type != Type::kStream && databases[call.database].find(awaited.key) == nullptr;
+  };
+  if (std::ranges::all_of(waiting->awaited, is_missing)) waiting->futile_until_ms = UINT64_MAX;
   std::ranges::sort(waiting->awaited);
   const auto repeated = std::ranges::unique(waiting->awaited);
   waiting->awaited.erase(repeated.begin(), repeated.end());

@@ -34,6 +34,9 @@ struct Awaited {
 struct Waiting {
   std::uint64_t timeout_ms = 0;  // zero: the client waits forever
   std::vector<Awaited> awaited;  // sorted, without duplicates
+  // Until this cluster time, the command would find nothing and need not be executed, as long as
+  // the keys stay as they are.
+  std::uint64_t futile_until_ms = 0;
 };
 
 // Returns how a command waits. nullopt if it does not wait, or if it is malformed: its reply is an

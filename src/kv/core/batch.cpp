@@ -14,18 +14,23 @@ enum class BatchKind : std::uint8_t {
   kRules = 3,
   kCommandsWithBudget = 4,
   kEvict = 5,
-  kRenumber = 6
+  kRenumber = 6,
+  kCommandsWithLimit = 7
 };
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
 
-std::optional<Batch> get_command_batch(Reader& in, bool has_budget) {
+std::optional<Batch> get_command_batch(Reader& in, BatchKind kind) {
   CommandBatch batch;
   batch.source = in.id<NodeId>();
   batch.epoch = in.id<Index>();
   batch.first_seq = in.u64();
   batch.value_bytes_max = in.u32();
-  if (has_budget) batch.memory = {.maxmemory = in.u64(), .footprint_max = in.u64()};
+  if (kind != BatchKind::kCommands) {
+    batch.memory = {.maxmemory = in.u64(),
+                    .footprint_max = in.u64(),
+                    .request_bytes_max = kind == BatchKind::kCommandsWithLimit ? in.u64() : 0};
+  }
   batch.count = in.u32();
   batch.commands = in.bytes();
   const bool numbered = batch.source && batch.epoch && batch.first_seq != 0 &&
@@ -117,8 +122,10 @@ void get_command(Reader& in, std::vector<std::string_view>& args) {
 
 void put_batch_head(const CommandBatch& batch, std::size_t commands_bytes, Writer& out) {
   CHECK(commands_bytes <= UINT32_MAX);
-  out.put(static_cast<std::uint8_t>(batch.memory ? BatchKind::kCommandsWithBudget
-                                                 : BatchKind::kCommands));
+  const bool has_limit = batch.memory && batch.memory->request_bytes_max != 0;
+  out.put(static_cast<std::uint8_t>(has_limit      ? BatchKind::kCommandsWithLimit
+                                    : batch.memory ? BatchKind::kCommandsWithBudget
+                                                   : BatchKind::kCommands));
   out.put(batch.source);
   out.put(batch.epoch);
   out.put(batch.first_seq);
@@ -126,6 +133,7 @@ void put_batch_head(const CommandBatch& batch, std::size_t commands_bytes, Write
   if (batch.memory) {
     out.put(batch.memory->maxmemory);
     out.put(batch.memory->footprint_max);
+    if (has_limit) out.put(batch.memory->request_bytes_max);
   }
   out.put(batch.count);
   out.put(static_cast<std::uint32_t>(commands_bytes));
@@ -160,11 +168,11 @@ void put_batch(const Batch& batch, Writer& out) {
 }
 
 std::optional<Batch> get_validated_batch(Reader& in) {
-  switch (static_cast<BatchKind>(in.u8())) {
+  switch (const auto kind = static_cast<BatchKind>(in.u8())) {
     case BatchKind::kCommands:
-      return get_command_batch(in, false);
     case BatchKind::kCommandsWithBudget:
-      return get_command_batch(in, true);
+    case BatchKind::kCommandsWithLimit:
+      return get_command_batch(in, kind);
     case BatchKind::kOpen:
       return get_open_epoch(in);
     case BatchKind::kRules:

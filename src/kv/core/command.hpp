@@ -102,6 +102,7 @@ struct ReadContext {
   // them.
   KeyNames* keys_read = nullptr;
   bool is_no_touch = false;  // the read does not count as a use of its keys in a cache
+  MemoryBudget memory = {};  // limits the scripts and the reply of a read outside the log
 
   bool counts_as_use(Flags flags) const {
     return !is_no_touch || (flags & flag::kAlwaysTouches) != 0;

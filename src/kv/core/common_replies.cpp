@@ -30,7 +30,7 @@ Reply discarded_because_of(const std::string& error, std::optional<std::size_t> 
 }
 
 Reply reply_too_long() {
-  return Reply::error(resp::ErrorCode::kReplyTooLong, {std::to_string(kReplyBytesMax)});
+  return Reply::error(resp::ErrorCode::kReplyTooLong, {std::to_string(ReplyLimit::bytes())});
 }
 
 }  // namespace holdfast::kv

@@ -7,14 +7,11 @@
 #include <string_view>
 
 #include "kv/core/reply.hpp"
+#include "kv/core/reply_limit.hpp"
 
 // Replies that several commands share, with the texts of Redis 7.
 
 namespace holdfast::kv {
-
-// The longest reply of commands such as MGET. Replies are built in memory, so a command that names
-// one large key a million times must not exhaust it.
-inline constexpr std::size_t kReplyBytesMax = 512 << 20;
 
 // The limit for all replies of a transaction before feature::kUndo; see RequestLimits.
 inline constexpr std::size_t kTransactionReplyBytesMax = 64 << 20;

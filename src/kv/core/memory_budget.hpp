@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 // How `maxmemory` holds for log entries. The heaps of the replicas differ, so they can't decide
@@ -18,6 +19,10 @@ inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
 struct MemoryBudget {
   std::uint64_t maxmemory = 0;  // the setting of the source node; zero: there is no limit
   std::uint64_t footprint_max = 0;
+  // Follows from the source node's memory-limit, and is zero without one. It limits each of these
+  // for one request: the memory of Lua, the replies, the messages, and how far the data together
+  // with the old values for an undo may exceed footprint_max.
+  std::uint64_t request_bytes_max = 0;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.
   static MemoryBudget of(std::uint64_t maxmemory, std::uint64_t used_bytes,
@@ -28,6 +33,10 @@ struct MemoryBudget {
     return {.maxmemory = maxmemory, .footprint_max = room > used_bytes ? room - used_bytes : 0};
   }
   bool is_set() const { return maxmemory != 0; }
+  // Returns `bytes`, or request_bytes_max if that is lower.
+  std::uint64_t limited(std::uint64_t bytes) const {
+    return request_bytes_max == 0 ? bytes : std::min(bytes, request_bytes_max);
+  }
 };
 
 }  // namespace holdfast::kv

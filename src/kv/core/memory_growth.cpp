@@ -7,6 +7,7 @@ namespace holdfast::kv {
 
 void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   now_ = write.footprint;
+  if (budget_.request_bytes_max != 0) held_ = write.held_bytes;
   has_added_lasting_key_ |= write.has_added_lasting_key;
   has_growing_command_ |= spec.has(flag::kDenyOom);
   if (write.has_changed_keys && !std::exchange(has_changed_keys_, true)) {
@@ -15,10 +16,12 @@ void MemoryGrowth::note_write(const Command& spec, const Write& write) {
 }
 
 // A request may copy data before it deletes the original, so it gets some room above the limit.
-bool MemoryGrowth::is_running_away() const {
+std::uint64_t MemoryGrowth::ceiling() const {
   constexpr std::uint64_t kRoomBytes = 16 << 20;
   const std::uint64_t limit = std::max(first_, budget_.footprint_max);
-  return has_growing_command_ && now_ > limit && now_ - limit > kRoomBytes + first_ / 2;
+  const std::uint64_t room =
+      budget_.request_bytes_max != 0 ? budget_.request_bytes_max : kRoomBytes + first_ / 2;
+  return limit + std::min(room, UINT64_MAX - limit);
 }
 
 bool MemoryGrowth::has_grown_beyond_limit() const {

@@ -21,7 +21,8 @@ class MemoryGrowth {
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
 
   struct Write {
-    std::uint64_t footprint = 0;  // after it
+    std::uint64_t footprint = 0;   // after it
+    std::uint64_t held_bytes = 0;  // of old values, for an undo
     bool has_changed_keys = false;
     bool has_added_lasting_key = false;  // one without an expiry
   };
@@ -31,7 +32,9 @@ class MemoryGrowth {
   void allow_excess() { may_exceed_ = true; }
 
   // Whether the request must be stopped before its end, although it may still delete something.
-  bool is_running_away() const;
+  bool is_running_away() const { return has_growing_command_ && now_ + held_ > ceiling(); }
+  std::uint64_t ceiling() const;  // the footprint above which it is
+  std::uint64_t room() const { return ceiling() - first_; }
   bool has_grown_beyond_limit() const;
   // Whether its first change has removed something from a key, such as a job from a queue.
   bool has_taken_first() const { return has_taken_first_; }
@@ -42,6 +45,7 @@ class MemoryGrowth {
   MemoryBudget budget_;
   std::uint64_t first_;
   std::uint64_t now_;
+  std::uint64_t held_ = 0;  // counts only with MemoryBudget::request_bytes_max
   bool has_growing_command_ = false;
   bool has_changed_keys_ = false;
   bool has_taken_first_ = false;

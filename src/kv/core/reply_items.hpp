@@ -18,7 +18,7 @@ class ReplyItems {
   ReplyItems() = default;
   // For write commands, which must build their reply before they change anything.
   explicit ReplyItems(const Execution& execution)
-      : bytes_max_(std::min(kReplyBytesMax, execution.replied_bytes_max)) {}
+      : bytes_max_(std::min(ReplyLimit::bytes(), execution.replied_bytes_max)) {}
 
   // Returns false if the reply is too long. Further items are ignored then.
   bool add(std::string_view text) {
@@ -34,7 +34,7 @@ class ReplyItems {
   bool is_empty() const { return items_.empty(); }
   bool is_too_long() const { return bytes_ > bytes_max_; }
   Reply error() const {
-    return bytes_max_ < kReplyBytesMax ? transaction_replies_too_long() : reply_too_long();
+    return bytes_max_ < ReplyLimit::bytes() ? transaction_replies_too_long() : reply_too_long();
   }
 
   // `make` is Reply::array, Reply::set, Reply::map or Reply::pairs.
@@ -58,7 +58,7 @@ class ReplyItems {
     return true;
   }
 
-  std::size_t bytes_max_ = kReplyBytesMax;
+  std::size_t bytes_max_ = ReplyLimit::bytes();
   std::size_t bytes_ = 0;
   std::vector<Reply> items_;
 };

@@ -13,7 +13,8 @@ namespace {
 std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
   constexpr std::uint64_t kLeastBytes = 256 << 20;
   if (!budget.is_set()) return limits.script_memory_bytes;
-  return std::min(limits.script_memory_bytes, std::max(budget.maxmemory, kLeastBytes));
+  return budget.limited(
+      std::min(limits.script_memory_bytes, std::max(budget.maxmemory, kLeastBytes)));
 }
 
 std::string how_to_raise(std::string_view setting) {
@@ -25,13 +26,17 @@ std::string how_to_raise(std::string_view setting) {
 RequestBudget::RequestBudget(const RequestLimits& limits, const MemoryGrowth& growth)
     : limits_(limits),
       work_left_(limits.work()),
+      reply_bytes_max_(growth.budget().limited(limits.reply_bytes)),
       script_memory_bytes_(memory_for_scripts(limits, growth.budget())),
       growth_(growth) {}
 
 Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
   const std::string it = is_transaction ? "the transaction" : "the script";
-  const std::string reply_bytes = std::to_string(limits_.reply_bytes) + " bytes.";
-  std::string cause, remedy = how_to_raise(kReplySetting);
+  const std::string reply_bytes = std::to_string(reply_bytes_max_) + " bytes.";
+  const std::string by_memory_limit = "A higher --memory-limit raises the limit";
+  std::string cause;
+  std::string remedy =
+      reply_bytes_max_ < limits_.reply_bytes ? by_memory_limit : how_to_raise(kReplySetting);
   switch (limit) {
     case Limit::kWork:
       cause = it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
@@ -41,8 +46,10 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
       cause = "the replies of " + it + " exceed " + reply_bytes;
       break;
     case Limit::kOneReply:
-      cause = "a reply of " + it + " exceeds " + std::to_string(kReplyBytesMax) + " bytes.";
-      remedy = "No setting raises this limit: read the data in parts";
+      cause = "a reply of " + it + " exceeds " + std::to_string(ReplyLimit::bytes()) + " bytes.";
+      remedy = ReplyLimit::bytes() < kReplyBytesMax
+                   ? by_memory_limit
+                   : "No setting raises this limit: read the data in parts";
       break;
     case Limit::kMessages:
       cause = "the messages of " + it + " exceed " + reply_bytes;
@@ -52,6 +59,7 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
               " bytes of memory in Lua.";
       remedy = how_to_raise(
           script_memory_bytes_ < limits_.script_memory_bytes ? "maxmemory" : kScriptMemorySetting);
+      if (script_memory_bytes_ == growth_.budget().request_bytes_max) remedy = by_memory_limit;
       break;
     case Limit::kValueSize:
       cause = "string exceeds maximum allowed size in " + it + ".";

@@ -15,7 +15,7 @@ namespace holdfast::kv {
 enum class Limit : std::uint8_t {
   kWork,
   kReplies,   // of all commands of a transaction together
-  kOneReply,  // see kReplyBytesMax
+  kOneReply,  // see ReplyLimit
   kMessages,
   kScriptMemory,
   kMemory,  // maxmemory
@@ -42,11 +42,11 @@ class RequestBudget {
 
   void add_reply(std::size_t bytes) {
     reply_bytes_ += bytes;
-    if (reply_bytes_ > limits_.reply_bytes) stop(Limit::kReplies);
+    if (reply_bytes_ > reply_bytes_max_) stop(Limit::kReplies);
   }
   // `bytes` is the size of all messages so far.
   void note_messages(std::size_t bytes) {
-    if (bytes > limits_.reply_bytes) stop(Limit::kMessages);
+    if (bytes > reply_bytes_max_) stop(Limit::kMessages);
   }
   std::uint64_t script_memory_bytes() const { return script_memory_bytes_; }
   MemoryGrowth& growth() { return growth_; }
@@ -68,6 +68,7 @@ class RequestBudget {
   const RequestLimits& limits_;
   std::uint64_t work_left_;
   std::uint64_t reply_bytes_ = 0;
+  std::uint64_t reply_bytes_max_;
   std::uint64_t script_memory_bytes_;
   MemoryGrowth growth_;
   std::optional<Limit> reached_;

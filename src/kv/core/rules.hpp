@@ -70,6 +70,9 @@ inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limi
 inline constexpr Feature kWatchOfMissingKeys{6};  // a change of another key does not fail it
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
 inline constexpr Feature kLongListpackEntries{6}; // DUMP writes their back pointers as Redis reads them
+inline constexpr Feature kRequestMemory{6};       // a batch can have MemoryBudget::request_bytes_max
+inline constexpr Feature kFeedMemory{6};          // entries of feeds count for maxmemory at once; MAXBYTES
+inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due ones
 
 }  // namespace feature
 // clang-format on

@@ -21,12 +21,14 @@ struct State {
   explicit State(const Limits& limits)
       : sessions(limits), checkpoint_interval(limits.checkpoint_interval) {
     databases.report_to(notifier);
+    databases.spare_streams_of(feeds);
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
   // Sets the clocks, and removes sessions and keys that have expired.
   void advance(const EntryHeader& header);
+  void keep_up_with_expiries(std::uint64_t before);
   // These two pause before a request, and set `pause`, if `work_done` has reached `work_end`.
   void apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end);
   void apply(std::string_view payload, ApplyEvents& events, std::uint64_t work_end);
@@ -90,6 +92,9 @@ struct State {
   std::uint64_t checkpoint_interval;
   // The chunks of the snapshot in progress that were made when it began, until they are taken.
   std::deque<std::string> first_chunks;
+  std::uint64_t reported_until_ms = 0;   // see Keyspace::report_expired()
+  std::uint32_t compacted_database = 0;  // these two are the place of StateMachine::compact()
+  CompactionCursor compacted;
   std::uint64_t work_done = 0;         // by the last entry; see kv/core/work.hpp
   std::uint64_t changes = 0;           // see StateMachine::change_count()
   std::vector<std::string_view> args;  // reused, so that parsing does not allocate

@@ -18,8 +18,8 @@
 namespace holdfast::kv {
 namespace {
 
-// How many expired keys one log entry removes. A million of them at once would delay the entries
-// that follow. If more are left, the leader proposes another entry.
+// How many expired keys a log entry removes at its beginning. A million of them at once would delay
+// the entries that follow. If more are left, the leader proposes another entry.
 constexpr std::size_t kExpiredMax = 1000;
 
 // Refuses the call if it, or a command inside it, needs newer rules than `rules`; see kRules.
@@ -58,8 +58,8 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
   execution.limits = call.limits;
   if (has(rules, feature::kMemoryBudget)) {
     // A request may have arrived just before the rules were raised.
-    constexpr MemoryBudget kFull{.maxmemory = 1, .footprint_max = 0};
-    execution.memory = batch.memory.value_or(call.limits.memory_is_full ? kFull : MemoryBudget());
+    constexpr MemoryBudget kNoRoom{.maxmemory = 1, .footprint_max = 0};
+    execution.memory = batch.memory.value_or(call.limits.memory_is_full ? kNoRoom : MemoryBudget());
     execution.user = nullptr;
     if (batch.memory && users.changed_at() && !planted(Bug::kRightsOnlyAtArrival)) {
       auto user = check_rights(users, call);
@@ -67,6 +67,7 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
       execution.user = *user;
     }
   }
+  const ReplyLimit reply_limit(execution.memory);
   Reply reply =
       call.once ? execute_once(call, execution) : execute_request(*call.row, execution, call.args);
   update_feeds();
@@ -130,8 +131,13 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     events.executing();
     const std::uint64_t seq = source.next_seq++;
     const std::uint64_t revision = databases.revision();
+    const std::uint64_t expiries = databases.expiries();
     events.applied(batch.source, batch.epoch, seq, execute(batch, execution));
-    if (databases.revision() != revision) ++changes;
+    if (databases.revision() != revision) {
+      ++changes;
+      keep_up_with_expiries(expiries);
+    }
+    databases.rest();
   }
   CHECK(in.finished());
 }
@@ -183,9 +189,22 @@ void State::advance(const EntryHeader& header) {
   databases.advance(cluster_time_ms, kExpiredMax);
   update_feeds();
   // Some expired keys are still there, but reads don't find them any more.
-  if (databases.next_expiry_ms().value_or(UINT64_MAX) <= cluster_time_ms) {
-    notifier.changed(std::nullopt);
-  }
+  const std::uint64_t after_ms = std::exchange(reported_until_ms, databases[0].expired_until_ms());
+  if (notifier.events->interest.expiries) databases.report_expired(after_ms);
+  databases.rest();
+}
+
+// A request removes two expired keys or fields for each expiry that it has added, so these can't
+// pile up.
+void State::keep_up_with_expiries(std::uint64_t before) {
+  constexpr std::uint64_t kRemovalWork = 500;
+  const std::uint64_t now = databases.expiries();
+  if (now <= before || !has(rules, feature::kPacedExpiry)) return;
+  const Origin origin = std::exchange(notifier.origin, {});
+  const std::size_t removed = databases.advance(cluster_time_ms, 2 * (now - before));
+  work_done += kRemovalWork * removed;
+  if (removed > 0) update_feeds();
+  notifier.origin = origin;
 }
 
 void State::apply(const OpenEpoch& batch, ApplyEvents& events) {
@@ -200,7 +219,7 @@ void State::apply(const OpenEpoch& batch, ApplyEvents& events) {
 void State::apply(const RaiseRules& batch, ApplyEvents&) {
   if (!has(rules, feature::kWatchOfMissingKeys) &&
       has(batch.version, feature::kWatchOfMissingKeys)) {
-    for (Keyspace& keyspace : databases) keyspace.forget_removed_keys();
+    for (Keyspace& keyspace : databases.activate_all()) keyspace.forget_removed_keys();
   }
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
@@ -267,6 +286,7 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
     const std::string read_only = std::string(command->name) + "_ro";
     command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
+  const ReplyLimit reply_limit(context.memory);
   const Reading reading{.executor = executor_for(state_->rules),
                         .databases = state_->databases,
                         .scripts = state_->scripts,
@@ -308,13 +328,10 @@ std::uint64_t StateMachine::available(const Awaited& awaited) const {
 }
 
 std::optional<StateMachine> StateMachine::take_dropped() {
-  std::optional<StateMachine> holder;
-  for (std::uint32_t number = 0; number < state_->databases.count(); ++number) {
-    auto dropped = state_->databases[number].take_dropped();
-    if (dropped.empty()) continue;
-    if (!holder) holder.emplace();
-    holder->state_->databases[number].keep_dropped(std::move(dropped));
-  }
+  auto dropped = state_->databases.take_dropped();
+  if (dropped.empty()) return std::nullopt;
+  StateMachine holder;
+  holder.state_->databases[0].keep_dropped(std::move(dropped));
   return holder;
 }
 
@@ -339,6 +356,22 @@ bool StateMachine::has_recorded_reply(std::uint64_t session, std::uint64_t reque
 
 std::optional<std::uint64_t> StateMachine::next_expiry_ms() const {
   return state_->databases.next_expiry_ms();
+}
+
+bool StateMachine::may_see_due_key(const Call& call, std::uint64_t time_ms) const {
+  const Keyspace& keyspace = std::as_const(state_->databases)[call.database];
+  const bool is_any_due = keyspace.next_expiry_ms().value_or(UINT64_MAX) <= time_ms;
+  if (!is_any_due || time_ms <= cluster_time_ms() || !call.is_valid()) return false;
+  bool has_keys = false, is_due = false;
+  for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+    has_keys = true;
+    const Entry* entry = keyspace.find(call.args[at]);
+    if (entry == nullptr) return;
+    const auto* hash = find_in<collection::Hash>(entry->content());
+    is_due =
+        is_due || has_expired(*entry, time_ms) || (hash != nullptr && hash->expired(time_ms) > 0);
+  });
+  return is_due || !has_keys || call.has(flag::kKeyPatterns);
 }
 
 Index StateMachine::applied_index() const {
@@ -368,10 +401,6 @@ Eviction& StateMachine::eviction() {
 }
 const Eviction& StateMachine::eviction() const {
   return state_->eviction;
-}
-
-std::uint64_t StateMachine::footprint() const {
-  return footprint_of(state_->databases, state_->libraries);
 }
 
 const Users& StateMachine::users() const {
@@ -436,9 +465,7 @@ std::vector<DatabaseCounts> StateMachine::databases() const {
   return counts;
 }
 std::uint64_t StateMachine::expired_count() const {
-  std::uint64_t sum = 0;
-  for (const Keyspace& keyspace : state_->databases) sum += keyspace.expired();
-  return sum;
+  return state_->databases.expired();
 }
 std::uint64_t StateMachine::change_count() const {
   return state_->changes;

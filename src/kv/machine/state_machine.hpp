@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "collection/compaction.hpp"
 #include "kv/acl/users.hpp"
 #include "kv/commands/waiting.hpp"
 #include "kv/core/import_state.hpp"
@@ -104,6 +105,8 @@ class StateMachine {
   // When the leader must propose an entry to remove expired keys: the earliest expiry of any key,
   // which may be in the past. nullopt if no key expires.
   std::optional<std::uint64_t> next_expiry_ms() const;
+  // Whether the read may see a key or field that would be gone at this cluster time.
+  bool may_see_due_key(const Call& call, std::uint64_t time_ms) const;
 
   Index applied_index() const;  // of the last entry that was applied completely
   // The rules in force; see kRules. If this version does not know them, it must apply no further
@@ -116,8 +119,16 @@ class StateMachine {
   const ImportState& import_state() const;
   Eviction& eviction();  // valid until another state is assigned to this object
   const Eviction& eviction() const;
-  std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
+  std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
+  // An estimate of the memory of the keys, scripts and recorded replies. It is closer than the
+  // footprint, but differs between replicas.
+  std::uint64_t memory() const;
+  // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
+  // nothing.
+  bool compact(collection::Compaction& compaction);
+  // Whether the sums of memory equal those of the single keys. For tests; it visits all keys.
+  bool has_right_account() const;
   const Users& users() const;
   const Subscribers& subscribers() const;
   const Declarations& declarations() const;

@@ -101,7 +101,7 @@ void StateMachine::begin_snapshot() {
 }
 
 bool StateMachine::is_taking_snapshot() const {
-  return std::ranges::any_of(state_->databases, &Keyspace::snapshot);
+  return state_->databases.has_snapshot();
 }
 
 std::string StateMachine::next_state_chunk(std::size_t bytes) {
@@ -119,11 +119,12 @@ std::string StateMachine::next_state_chunk(std::size_t bytes) {
   while (is_taking_snapshot()) {
     // Begins with the keyspace whose old versions take most memory. A collection must be finished
     // before the next one begins.
-    Keyspace& next = *std::ranges::max_element(state.databases, {}, [](const Keyspace& keyspace) {
-      const KeyspaceSnapshot* snapshot = keyspace.snapshot();
-      if (snapshot == nullptr) return std::tuple(false, false, std::size_t{0});
-      return std::tuple(snapshot->is_inside_collection(), true, snapshot->bytes_waiting());
-    });
+    Keyspace& next =
+        *std::ranges::max_element(state.databases.activate_all(), {}, [](const Keyspace& keyspace) {
+          const KeyspaceSnapshot* snapshot = keyspace.snapshot();
+          if (snapshot == nullptr) return std::tuple(false, false, std::size_t{0});
+          return std::tuple(snapshot->is_inside_collection(), true, snapshot->bytes_waiting());
+        });
     std::string chunk = new_chunk_of_keys(next.snapshot()->database(), bytes);
     if (next.put_snapshot(bytes, chunk)) return chunk;
     next.end_snapshot();
@@ -144,7 +145,7 @@ std::size_t StateMachine::snapshot_bytes_waiting() const {
 void StateMachine::abandon_snapshot() {
   state_->first_chunks.clear();
   state_->sessions.end_snapshot();
-  for (Keyspace& keyspace : state_->databases) keyspace.end_snapshot();
+  for (Keyspace& keyspace : state_->databases.activate_all()) keyspace.end_snapshot();
 }
 
 std::size_t StateMachine::state_bytes() const {

@@ -156,7 +156,9 @@ void read_group(unsigned type, Stream* stream, RdbReader& in) {
     if (stream != nullptr && !pending.emplace(id, delivery).second) in.fail();
   }
   read_consumers(type, std::move(pending), stream == nullptr ? nullptr : &group, in);
-  if (stream != nullptr && !stream->groups.emplace(name, std::move(group)).second) in.fail();
+  if (stream == nullptr) return;
+  if (stream->groups.find(name) != nullptr) in.fail();
+  stream->groups[name] = std::move(group);
 }
 
 void put_group(const std::string& name, const ConsumerGroup& group, std::string& out) {

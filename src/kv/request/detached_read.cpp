@@ -38,9 +38,11 @@ DetachedRead try_detach(const Command& command, const Reading& reading, Args arg
   if (entries.empty() || has_string || has_key_patterns(command, args)) return {};
 
   auto read = [&command, copy = keyspace.excerpt(entries), rules = reading.rules,
-               context =
-                   ReadContext{.now_ms = reading.context.now_ms, .seed = reading.context.seed},
+               context = ReadContext{.now_ms = reading.context.now_ms,
+                                     .seed = reading.context.seed,
+                                     .memory = reading.context.memory},
                words = std::vector<std::string>(args.begin(), args.end())] {
+    const ReplyLimit reply_limit(context.memory);
     return execute(command, copy, rules, context,
                    std::vector<std::string_view>(words.begin(), words.end()));
   };

@@ -14,9 +14,10 @@
 namespace holdfast::kv {
 namespace {
 
-std::expected<FeedSettings, Reply> parse_feed(std::uint32_t database, Args args) {
-  FeedSettings feed{
-      .database = database, .stream = std::string(args[2]), .prefix = std::string(args[3])};
+std::expected<FeedSettings, Reply> parse_feed(const Execution& execution, Args args) {
+  FeedSettings feed{.database = execution.database,
+                    .stream = std::string(args[2]),
+                    .prefix = std::string(args[3])};
   OptionReader in(args.subspan(4));
   const auto number = [&](const char* wrong, std::int64_t max) {
     return static_cast<std::uint32_t>(in.count(wrong, 1, max));
@@ -24,6 +25,9 @@ std::expected<FeedSettings, Reply> parse_feed(std::uint32_t database, Args args)
   while (in.has_more()) {
     if (in.take("maxlen", 1)) {
       feed.maxlen = number("ERR MAXLEN must be from 1 to 1000000000", 1'000'000'000);
+    } else if (has(execution.rules, feature::kFeedMemory) && in.take("maxbytes", 1)) {
+      feed.maxbytes = static_cast<std::uint64_t>(
+          in.count("ERR MAXBYTES must be at least 1024", 1024, INT64_MAX));
     } else if (in.take("values", 1)) {
       feed.value_bytes =
           number("ERR VALUES must be from 1 to 65536 bytes", FeedSettings::kValueBytesMax);
@@ -67,9 +71,9 @@ std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSetti
   return growth.was_full() ? std::optional(out_of_memory()) : std::nullopt;
 }
 
-// FEED CREATE key prefix [MAXLEN count] [VALUES bytes] [TTL seconds]
+// FEED CREATE key prefix [MAXLEN count] [MAXBYTES bytes] [VALUES bytes] [TTL seconds]
 Reply do_feed_create(Execution& execution, Args args) {
-  auto settings = parse_feed(execution.database, args);
+  auto settings = parse_feed(execution, args);
   if (!settings) return std::move(settings.error());
   Feed* feed = execution.feeds.find(execution.database, args[2]);
   if (feed == nullptr) {
@@ -101,13 +105,16 @@ Reply do_feed_list(Execution& execution, Args /*args*/) {
   Reply::Array feeds;
   for (const Feed& feed : execution.feeds) {
     if (!may_see(execution.user, feed)) continue;
-    feeds.push_back(Reply::map({Reply::bulk("key"), Reply::bulk(feed.stream),        //
-                                Reply::bulk("database"), size_reply(feed.database),  //
-                                Reply::bulk("prefix"), Reply::bulk(feed.prefix),     //
-                                Reply::bulk("maxlen"), size_reply(feed.maxlen),      //
-                                Reply::bulk("values"), size_reply(feed.value_bytes),
-                                Reply::bulk("ttl"), size_reply(feed.ttl_s),  //
-                                Reply::bulk("last"), size_reply(feed.last)}));
+    Reply::Array fields{Reply::bulk("key"),      Reply::bulk(feed.stream),      //
+                        Reply::bulk("database"), size_reply(feed.database),     //
+                        Reply::bulk("prefix"),   Reply::bulk(feed.prefix),      //
+                        Reply::bulk("maxlen"),   size_reply(feed.maxlen),       //
+                        Reply::bulk("values"),   size_reply(feed.value_bytes),  //
+                        Reply::bulk("ttl"),      size_reply(feed.ttl_s),        //
+                        Reply::bulk("last"),     size_reply(feed.last)};
+    if (feed.maxbytes != 0)
+      fields.insert(fields.end(), {Reply::bulk("maxbytes"), size_reply(feed.maxbytes)});
+    feeds.push_back(Reply::map(std::move(fields)));
   }
   return Reply::array(std::move(feeds));
 }
@@ -120,7 +127,7 @@ constexpr Flags kOfFeeds = flag::kAlone | kNoScript;
 constexpr Command kFeedCommands[] = {
     {.name = "feed|create", .arity = -4, .flags = kOfFeeds | flag::kReadsPrefix,
      .keys = second_key(Use::kCreate), .run = do_feed_create, .since = "0.3.0",
-     .syntax = "key prefix [MAXLEN count] [VALUES bytes] [TTL seconds]",
+     .syntax = "key prefix [MAXLEN count] [MAXBYTES bytes] [VALUES bytes] [TTL seconds]",
      .summary = "Appends each change of the keys with a prefix to a stream from now on."},
     {.name = "feed|drop", .arity = 3, .flags = kOfFeeds | kFrees, .keys = second_key(Use::kDelete),
      .run = do_feed_drop, .since = "0.3.0", .syntax = "key",

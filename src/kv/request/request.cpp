@@ -8,6 +8,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "base/planted.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
@@ -41,31 +42,41 @@ MemoryGrowth growth_from_now(const Execution& execution) {
   return {memory, memory.is_set() ? footprint_of(execution.databases, execution.libraries) : 0};
 }
 
-// Counts the keys without an expiry.
-std::size_t lasting_keys(const Databases& databases) {
-  std::size_t sum = 0;
-  for (const Keyspace& keyspace : databases) sum += keyspace.size() - keyspace.expiring();
-  return sum;
+// Returns the writer of feeds if their entries count for the memory of a request, and else null.
+FeedWriter* counted_feeds(const Execution& execution) {
+  const bool counts =
+      has(execution.rules, feature::kFeedMemory) && !planted(Bug::kFeedEntriesUncounted);
+  return counts ? execution.notifier.feed_writer : nullptr;
 }
 
 // Executes a write, and tells `growth` about it.
 Reply execute_write(const Command& command, Execution& execution, Args args, MemoryGrowth& growth) {
   if (!growth.is_limited()) return execute(command, execution, args);
-  const std::uint64_t revision = execution.databases.revision();
-  const std::size_t lasting = lasting_keys(execution.databases);
+  const Databases& databases = execution.databases;
+  const std::uint64_t revision = databases.revision();
+  const std::size_t lasting = databases.lasting();
   Reply reply = execute(command, execution, args);
-  growth.note_write(command,
-                    {.footprint = footprint_of(execution.databases, execution.libraries),
-                     .has_changed_keys = execution.databases.revision() != revision,
-                     .has_added_lasting_key = lasting_keys(execution.databases) > lasting});
+  std::uint64_t footprint = footprint_of(databases, execution.libraries);
+  if (FeedWriter* feeds = counted_feeds(execution)) {
+    const std::uint64_t room = std::max(growth.ceiling(), footprint) - footprint;
+    execution.note_work(feeds->end_command(command.has(flag::kDenyOom) ? room : UINT64_MAX));
+    footprint += feeds->waiting_bytes();
+  }
+  growth.note_write(command, {.footprint = footprint,
+                              .held_bytes = databases.held_bytes(),
+                              .has_changed_keys = databases.revision() != revision,
+                              .has_added_lasting_key = databases.lasting() > lasting});
   return reply;
 }
 
 // As in Redis, one command may take the memory from below the limit to above it. So it needs the
-// journal only if the memory is full already, or if it may spoil the stream of a feed.
+// journal only if the memory is full already, if it may spoil the stream of a feed, or if feeds may
+// multiply it beyond all bounds.
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
-  if (!growth.was_full() && !names_feed) return execute(command, execution, args);
+  const FeedWriter* feeds = growth.is_limited() ? counted_feeds(execution) : nullptr;
+  const bool may_run_away = feeds != nullptr && feeds->bytes_for(args) > growth.room();
+  if (!growth.was_full() && !names_feed && !may_run_away) return execute(command, execution, args);
   execution.journal.begin();
   Reply reply = execute_write(command, execution, args, growth);
   if (auto misuse = names_feed ? execution.notifier.feed_writer->find_misuse() : std::nullopt) {
@@ -73,7 +84,10 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
     return Reply::error(std::move(*misuse));
   }
   // Such a command, LMOVE for example, adds no more than a key for what it moves.
-  if (growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first()) {
+  const bool adds_to_full =
+      growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first();
+  if (adds_to_full ||
+      (feeds != nullptr && feeds->waiting_bytes() > 0 && growth.is_running_away())) {
     execution.journal.undo();
     execution.is_refused_for_memory = true;
     return out_of_memory();
@@ -178,7 +192,7 @@ Reply write_with_undo(const Command& command, Execution& execution, Args args) {
 Reply read_within_limits(const Command& command, const Reading& reading, Args args) {
   std::uint64_t* const done = reading.context.work_done;
   if (is_script(command)) {
-    RequestBudget budget(reading.request_limits, MemoryGrowth({}, 0));
+    RequestBudget budget(reading.request_limits, MemoryGrowth(reading.context.memory, 0));
     Reading within = reading;
     within.budget = &budget;
     Reply reply = execute(command, within, args);
@@ -213,7 +227,7 @@ Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptC
   if (rights.may_exceed_maxmemory) budget.growth().allow_excess();
   ScriptCalls calls(reading, execution, rights);
   const std::uint64_t work_before = budget.work_left();
-  ScriptReply result(kReplyBytesMax);
+  ScriptReply result(ReplyLimit::bytes());
   const script::Outcome outcome = run({.steps_max = static_cast<std::int64_t>(work_before),
                                        .memory_bytes_max = budget.script_memory_bytes()},
                                       calls, result);

@@ -16,9 +16,7 @@ inline constexpr std::string_view kWorkRemedy =
 // An estimate of the memory of the data that is equal on all replicas; see
 // kv/core/memory_budget.hpp.
 inline std::uint64_t footprint_of(const Databases& databases, const Libraries& libraries) {
-  std::uint64_t sum = libraries.bytes();
-  for (const Keyspace& keyspace : databases) sum += keyspace.footprint();
-  return sum;
+  return libraries.bytes() + databases.footprint();
 }
 
 // Executes a command that is part of a log entry.

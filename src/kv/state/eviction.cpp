@@ -64,21 +64,9 @@ std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, st
 }  // namespace
 
 bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
-  return !is_suspended() && databases_[database].cache_index().cache_of(entry) != nullptr &&
+  return !is_suspended() &&
+         std::as_const(databases_)[database].cache_index().cache_of(entry) != nullptr &&
          !feeds_.is_stream(database, entry.key());
-}
-
-std::uint64_t Eviction::feed_bytes(const Cache& cache) const {
-  if (planted(Bug::kFeedCountsAsEvictable)) return 0;
-  std::uint64_t bytes = 0;
-  for (const Feed& feed : feeds_) {
-    const Keyspace& keyspace = std::as_const(databases_)[feed.database];
-    const Entry* entry = keyspace.find(feed.stream);
-    if (entry != nullptr && keyspace.cache_index().cache_of(*entry) == &cache) {
-      bytes += cached_bytes_of(*entry);
-    }
-  }
-  return std::min(bytes, cache.bytes);  // the index may still lack some streams
 }
 
 // The declaration may have changed since the leader chose, so each replica checks it again.
@@ -99,14 +87,14 @@ std::uint64_t Eviction::apply(const Evict& batch) {
   return work;
 }
 
-bool Eviction::is_indexing() const {
-  return !caches().empty() && std::ranges::any_of(databases_, &Keyspace::is_indexing_caches);
-}
-
-void Eviction::index_more() {
+void Eviction::index_more(std::uint64_t work) {
+  constexpr std::uint64_t kWorkPerKey = 64, kIndexedMax = 8000;
+  if (!is_indexing()) return;
+  const std::size_t count = std::min(kIndexedAtOnce + work / kWorkPerKey, kIndexedMax);
   std::size_t done = 0;
-  for (Keyspace& keyspace : databases_) {
-    if (done < kIndexedAtOnce) done += keyspace.index_caches(kIndexedAtOnce - done);
+  for (std::uint32_t number = 0; number < databases_.count() && done < count; ++number) {
+    if (!std::as_const(databases_)[number].is_indexing_caches()) continue;
+    done += databases_[number].index_caches(count - done);
   }
 }
 
@@ -126,7 +114,7 @@ Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool 
     std::ranges::pop_heap(heap, {}, &Candidate::rank);
     const Candidate worst = heap.back();
     heap.pop_back();
-    const Keyspace& keyspace = databases_[worst.database];
+    const Keyspace& keyspace = std::as_const(databases_)[worst.database];
     const Entry& entry = *worst.member->entry;
     if (!may_evict(worst.database, entry)) continue;
     put_victim({worst.database, entry.key(), keyspace.revision_of(entry)}, out);
@@ -141,6 +129,7 @@ std::string Eviction::take_reads() {
   std::string reads;
   Writer out(reads);
   for (Cache& cache : databases_.caches()) {
+    if (cache.own_reads.empty()) continue;
     for (const CacheRead& read : std::exchange(cache.own_reads, {})) {
       out.put(read.database);
       out.put(read.cache);

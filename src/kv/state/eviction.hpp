@@ -22,8 +22,6 @@ class Eviction {
 
   const CacheSettings& settings() const { return databases_.cache_settings(); }
   std::span<const Cache> caches() const { return databases_.caches(); }
-  // The part of Cache::bytes that the streams of feeds take, which are never evicted.
-  std::uint64_t feed_bytes(const Cache& cache) const;
   // An import may still change any key, so nothing is evicted while it holds the expiries.
   bool is_suspended() const { return databases_[0].holds_expiry(); }
   // Keys that this object has evicted. The count is not part of the state.
@@ -33,9 +31,9 @@ class Eviction {
   std::uint64_t apply(const Evict& batch);
 
   // After a declaration or the load of a snapshot, the caches lack their older keys. Each call of
-  // index_more() adds some.
-  bool is_indexing() const;
-  void index_more();
+  // index_more() adds some, and more after much `work`, so that writes can't outrun it.
+  bool is_indexing() const { return databases_.is_indexing_caches(); }
+  void index_more(std::uint64_t work = 0);
 
   struct Victims {
     std::string encoded = {};  // see Evict

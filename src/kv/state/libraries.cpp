@@ -47,6 +47,8 @@ std::expected<void, std::string> Libraries::add(const std::vector<Loaded>& added
   }
   libraries_ = std::move(libraries);
   functions_ = std::move(functions);
+  bytes_ = 0;
+  for (const auto& [name, library] : libraries_) bytes_ += kScriptBytes + library->source.size();
   return {};
 }
 
@@ -56,6 +58,7 @@ bool Libraries::remove(std::string_view name) {
   for (const script::Function& function : found->second->code.functions()) {
     functions_.erase(lower_case(function.name));
   }
+  bytes_ -= kScriptBytes + found->second->source.size();
   libraries_.erase(found);
   return true;
 }
@@ -63,17 +66,12 @@ bool Libraries::remove(std::string_view name) {
 void Libraries::flush() {
   functions_.clear();
   libraries_.clear();
+  bytes_ = 0;
 }
 
 const Libraries::Function* Libraries::find_function(std::string_view name) const {
   const auto found = functions_.find(lower_case(name));
   return found == functions_.end() ? nullptr : &found->second;
-}
-
-std::size_t Libraries::bytes() const {
-  std::size_t sum = 0;
-  for (const auto& [name, library] : libraries_) sum += kScriptBytes + library->source.size();
-  return sum;
 }
 
 std::uint64_t Libraries::digest() const {

@@ -52,7 +52,7 @@ class Libraries {
   const Function* find_function(std::string_view name) const;
   std::size_t function_count() const { return functions_.size(); }
 
-  std::size_t bytes() const;  // about the size of all in a snapshot
+  std::size_t bytes() const { return bytes_; }  // about the size of all in a snapshot
   std::uint64_t digest() const;
   // Adds a library from a snapshot. Returns false if it is there already or is not a valid one.
   bool restore(std::string_view source);
@@ -60,6 +60,7 @@ class Libraries {
  private:
   script::Rules rules_ = script::Rules::kInstructions;
   ByName libraries_;
+  std::size_t bytes_ = 0;
   std::map<std::string, Function, std::less<>> functions_;  // by name in lower case
 };
 

@@ -25,23 +25,22 @@ bool Subscribers::set(NodeId node, Kind kind, std::string_view name, std::uint32
   Topics& all = topics_[static_cast<std::size_t>(kind)];
   const auto [at, is_new] = all.try_emplace(std::string(name));
   Topic& topic = at->second;
-  if (is_new && kind == Kind::kPattern) topic.pattern = Glob::parse(name, Case::kExact);
+  if (is_new && kind == Kind::kPattern) patterns_.add(name);
   const std::uint32_t before = std::exchange(topic.counts[node], count);
   digests_[node] += digest_of(kind, name, count) - digest_of(kind, name, before);
   if (digests_[node] == 0) digests_.erase(node);
   if (count == 0) topic.counts.erase(node);
-  if (topic.counts.empty()) all.erase(at);
+  if (!topic.counts.empty()) return true;
+  if (kind == Kind::kPattern) patterns_.remove(name);
+  all.erase(at);
   return true;
 }
 
 void Subscribers::remove(NodeId node) {
-  digests_.erase(node);
-  for (Topics& all : topics_) {
-    for (auto at = all.begin(); at != all.end();) {
-      at->second.counts.erase(node);
-      at = at->second.counts.empty() ? all.erase(at) : std::next(at);
-    }
+  for (const Kind kind : kKinds) {
+    for (const std::string_view name : names_at(node, kind)) set(node, kind, name, 0);
   }
+  digests_.erase(node);
 }
 
 std::uint64_t Subscribers::count(Kind kind, std::string_view name, NodeId except) const {
@@ -53,10 +52,8 @@ std::uint64_t Subscribers::receivers(std::string_view channel, bool is_sharded,
                                      NodeId except) const {
   if (is_sharded) return count(Kind::kShardChannel, channel, except);
   std::uint64_t all = count(Kind::kChannel, channel, except);
-  for (const auto& [name, topic] : topics(Kind::kPattern)) {
-    const std::uint64_t clients = topic.sum(except);
-    if (clients > 0 && topic.pattern->matches(channel)) all += clients;
-  }
+  for (const std::string_view pattern : patterns_.matching(channel))
+    all += count(Kind::kPattern, pattern, except);
   return all;
 }
 

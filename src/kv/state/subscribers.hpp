@@ -4,14 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
 #include "kv/core/batch.hpp"
-#include "kv/core/glob.hpp"
+#include "kv/core/pattern_index.hpp"
 #include "kv/core/reply.hpp"
 
 namespace holdfast::kv {
@@ -49,7 +48,6 @@ class Subscribers {
  private:
   struct Topic {
     std::map<NodeId, std::uint32_t> counts;  // none is zero
-    std::optional<Glob> pattern;
 
     std::uint64_t sum(NodeId except) const;
   };
@@ -57,6 +55,7 @@ class Subscribers {
   const Topics& topics(Kind kind) const { return topics_[static_cast<std::size_t>(kind)]; }
 
   std::array<Topics, kKinds.size()> topics_;
+  PatternIndex patterns_;
   std::map<NodeId, std::uint64_t> digests_;
 };
 

@@ -49,6 +49,8 @@ class ApplyEvents {
     bool messages = false;
     bool changes = false;
     bool calls = false;  // the arguments of commands that scripts call
+    bool expiries =
+        false;  // with `changes`: also of keys that have expired but are not removed yet
   };
   Interest interest;  // nothing else is reported
   // Gets the keys that the scripts of a command have read, before its result is reported. See

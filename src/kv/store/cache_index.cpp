@@ -1,12 +1,11 @@
 #include "kv/store/cache_index.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <tuple>
 #include <utility>
 
 #include "base/checksum.hpp"
 #include "base/planted.hpp"
+#include "base/prefixes.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -17,25 +16,7 @@ std::uint32_t member_hash(std::string_view key) {
   return static_cast<std::uint32_t>(checksum(key));
 }
 
-// The allocator has four sizes of blocks between two powers of two.
-std::uint64_t allocated_for(std::uint64_t bytes) {
-  const std::uint64_t step = std::max<std::uint64_t>(std::bit_floor(bytes) / 4, 16);
-  return (bytes + step - 1) / step * step;
-}
-
 }  // namespace
-
-std::uint64_t cached_bytes_of(const Entry& entry) {
-  constexpr std::uint64_t kInTables = 40, kInDeadlines = 32, kLongStringHead = 48;
-  const bool expires = entry.expires_ms() != 0;
-  const std::uint64_t places = kInTables + (expires ? kInDeadlines : 0);
-  const std::uint64_t head = sizeof(Entry) + entry.key().size() + (expires ? 8 : 0);
-  const std::uint64_t value = entry.value_bytes();
-  const bool is_string = entry.type() == Type::kString;
-  if (is_string && value < Value::kSharedFrom) return places + allocated_for(head + value);
-  return places + allocated_for(head + sizeof(Content)) +
-         (is_string ? kLongStringHead + allocated_for(value + 1) : value);
-}
 
 std::uint32_t UsageClock::frequency(Usage usage) const {
   constexpr std::uint32_t kHalfLife = 16 * kTicksPerRound;
@@ -54,15 +35,17 @@ bool UsageClock::use(Usage& usage, std::uint64_t keys) {
   return true;
 }
 
-void CacheIndex::Part::insert(const Member& member) {
-  members.insert(member);
+void CacheIndex::insert(Part& part, const Member& member) {
+  part.members.insert(member);
   const std::uint64_t more = cached_bytes_of(*member.entry);
-  bytes += more;
-  cache->bytes += more;
-  ++cache->keys;
+  part.bytes += more;
+  part.cache->bytes += more;
+  ++part.cache->keys;
+  ++size_;
 }
 
-CacheIndex::Members::iterator CacheIndex::Part::find(std::uint32_t hash, const Entry& entry) {
+CacheIndex::Members::const_iterator CacheIndex::Part::find(std::uint32_t hash,
+                                                           const Entry& entry) const {
   for (auto at = members.lower_bound({hash}); at != members.end() && at->hash == hash; ++at) {
     if (at->entry == &entry) return at;
   }
@@ -78,17 +61,16 @@ bool CacheIndex::Part::use(std::uint32_t hash) const {
   return is_news;
 }
 
+// Of two caches with the same prefix, that for one database wins, and otherwise the earlier one.
 CacheIndex::CacheIndex(std::span<Cache> caches, std::uint32_t database) {
-  std::vector<Cache*> own;
   for (Cache& cache : caches) {
-    const bool is_here = cache.rule.scope.database.value_or(database) == database;
-    if (is_here || planted(Bug::kCacheInAllDatabases)) own.push_back(&cache);
+    const CacheScope& scope = cache.rule.scope;
+    if (scope.database.value_or(database) != database && !planted(Bug::kCacheInAllDatabases))
+      continue;
+    std::size_t& winner = by_prefix_.try_emplace(scope.prefix, parts_.size()).first->second;
+    parts_.push_back({&cache});
+    if (scope.database && !parts_[winner].cache->rule.scope.database) winner = parts_.size() - 1;
   }
-  std::ranges::sort(own, std::greater(), [](const Cache* cache) {
-    const CacheScope& scope = cache->rule.scope;
-    return std::tuple(scope.prefix.size(), scope.database.has_value(), -cache->number);
-  });
-  for (Cache* cache : own) parts_.push_back({cache});
 }
 
 std::vector<CacheIndex::Members> CacheIndex::take_members() {
@@ -98,6 +80,7 @@ std::vector<CacheIndex::Members> CacheIndex::take_members() {
     part.cache->bytes -= std::exchange(part.bytes, 0);
     if (!part.members.empty()) all.push_back(std::exchange(part.members, {}));
   }
+  size_ = 0;
   cursor = {};
   return all;
 }
@@ -107,10 +90,18 @@ bool CacheIndex::has_same_caches(const CacheIndex& other) const {
 }
 
 const CacheIndex::Part* CacheIndex::part_of(std::string_view key) const {
-  for (const Part& part : parts_) {
-    if (key.starts_with(part.cache->rule.scope.prefix)) return &part;
-  }
-  return nullptr;
+  const Part* part = nullptr;
+  for_each_prefix_of(key, by_prefix_, [&](const auto& longest) {
+    part = &parts_[longest.second];
+    return false;
+  });
+  return part;
+}
+
+const CacheIndex::Part* CacheIndex::part_numbered(std::uint16_t cache) const {
+  const auto number = [](const Part& part) { return part.cache->number; };
+  const auto part = std::ranges::lower_bound(parts_, cache, {}, number);
+  return part != parts_.end() && number(*part) == cache ? &*part : nullptr;
 }
 
 const Cache* CacheIndex::cache_of(const Entry& entry) const {
@@ -119,42 +110,53 @@ const Cache* CacheIndex::cache_of(const Entry& entry) const {
   return part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0 ? nullptr : part->cache;
 }
 
-CacheIndex::Part* CacheIndex::part_of(const Entry& entry) {
-  const Cache* cache = cache_of(entry);
-  return cache == nullptr ? nullptr : &*std::ranges::find(parts_, cache, &Part::cache);
+CacheIndex::Part* CacheIndex::part_for(const Entry& entry) {
+  const Part* part = part_of(entry.key());
+  if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))
+    return nullptr;
+  const bool is_of_feed = entry.type() == Type::kStream && feeds_ != nullptr &&
+                          feeds_->is_stream(database_, entry.key());
+  return is_of_feed && !planted(Bug::kFeedCountsAsEvictable) ? nullptr : const_cast<Part*>(part);
 }
 
 const CacheIndex::Members* CacheIndex::members_of(const Cache& cache) const {
-  const auto part = std::ranges::find(parts_, &cache, &Part::cache);
-  return part == parts_.end() ? nullptr : &part->members;
+  const Part* part = part_numbered(cache.number);
+  return part == nullptr ? nullptr : &part->members;
+}
+
+const CacheIndex::Member* CacheIndex::member_of(const Entry& entry) const {
+  const Part* part = part_of(entry.key());
+  if (part == nullptr) return nullptr;
+  const auto at = part->find(member_hash(entry.key()), entry);
+  return at == part->members.end() ? nullptr : &*at;
 }
 
 std::optional<std::uint32_t> CacheIndex::frequency_of(const Entry& entry) const {
-  const Part* part = part_of(entry.key());
-  if (part == nullptr) return std::nullopt;
-  const auto [begin, end] = part->members.equal_range({member_hash(entry.key())});
-  const auto at = std::find_if(begin, end, [&](const Member& one) { return one.entry == &entry; });
-  return at == end ? std::nullopt : std::optional(part->cache->clock.frequency(at->usage));
+  const Member* member = member_of(entry);
+  if (member == nullptr) return std::nullopt;
+  return part_of(entry.key())->cache->clock.frequency(member->usage);
 }
 
 void CacheIndex::add_used(const Entry& entry, Usage usage) {
-  Part* part = part_of(entry);
+  Part* part = part_for(entry);
   if (part == nullptr) return;
   part->cache->clock.use(usage, part->cache->keys);
-  part->insert({member_hash(entry.key()), usage, &entry});
+  insert(*part, {member_hash(entry.key()), usage, &entry});
 }
 
 void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
-  Part* part = part_of(entry);
+  Part* part = part_for(entry);
   if (part == nullptr) return;
   const std::uint32_t hash = member_hash(entry.key());
   if (part->find(hash, entry) != part->members.end()) return;
-  part->insert({hash, part->cache->clock.used_before(age), &entry});
+  insert(*part, {hash, part->cache->clock.used_before(age), &entry});
 }
 
+// It does not ask the feeds, because SWAPDB can move a key to the name of a feed's stream.
 Usage CacheIndex::take(const Entry& entry) {
-  Part* part = part_of(entry);
-  if (part == nullptr) return {};
+  Part* part = const_cast<Part*>(part_of(entry.key()));
+  if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))
+    return {};
   const auto at = part->find(member_hash(entry.key()), entry);
   if (at == part->members.end()) return {};
   const Usage usage = at->usage;
@@ -163,7 +165,16 @@ Usage CacheIndex::take(const Entry& entry) {
   part->bytes -= less;
   part->cache->bytes -= less;
   --part->cache->keys;
+  --size_;
   return usage;
+}
+
+bool CacheIndex::compact(std::size_t& part, BtreeCursor<Member>& at,
+                         collection::Compaction& compaction) {
+  for (; part < parts_.size(); ++part, at = {}) {
+    if (!compact_btree(parts_[part].members, at, compaction)) return false;
+  }
+  return true;
 }
 
 void CacheIndex::note_read(std::string_view key, std::uint32_t database, bool is_own) const {
@@ -177,9 +188,7 @@ void CacheIndex::note_read(std::string_view key, std::uint32_t database, bool is
 }
 
 void CacheIndex::note_read(const CacheRead& read) const {
-  for (const Part& part : parts_) {
-    if (part.cache->number == read.cache) part.use(read.hash);
-  }
+  if (const Part* part = part_numbered(read.cache)) part->use(read.hash);
 }
 
 }  // namespace holdfast::kv

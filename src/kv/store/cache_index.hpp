@@ -3,13 +3,16 @@
 #include <absl/container/btree_set.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
 #include "kv/core/cache_settings.hpp"
+#include "kv/store/btree_compaction.hpp"
 #include "kv/store/entry.hpp"
+#include "kv/store/feeds.hpp"
 
 // Which keys are in a cache, how much memory they take, and how they were used. Reads leave no
 // trace in the log, so all of this differs between nodes, and no reply in the log may depend on it.
@@ -17,8 +20,10 @@
 
 namespace holdfast::kv {
 
-// An estimate of the memory of a key in a cache, with the allocator's rounding and the index.
-std::uint64_t cached_bytes_of(const Entry& entry);
+inline constexpr std::uint64_t kCacheIndexBytes = 24;  // for each key
+inline std::uint64_t cached_bytes_of(const Entry& entry) {
+  return memory_of(entry) + kCacheIndexBytes;
+}
 
 // When a key was last used, and how often.
 struct Usage {
@@ -65,13 +70,13 @@ struct Cache {
 
 // The keys of the caches in one keyspace. It points to the entries, so each must be removed before
 // it is changed, moved or destroyed. With it, the search for victims takes the same time however
-// many other keys there are.
+// many other keys there are. The streams of feeds are never evicted, so they are left out.
 class CacheIndex {
  public:
   struct Member {
     std::uint32_t hash = 0;
     mutable Usage usage = {};
-    const Entry* entry = nullptr;
+    mutable const Entry* entry = nullptr;
     bool operator<(const Member& other) const { return hash < other.hash; }
   };
   // The order of the hashes is random, so any range of them is a fair sample. Unlike a hash table,
@@ -86,6 +91,11 @@ class CacheIndex {
   CacheIndex() = default;
   // Makes an empty index for those of the caches that may have keys in this database.
   CacheIndex(std::span<Cache> caches, std::uint32_t database);
+  // The streams of these feeds are in this database. `feeds` may be null.
+  void spare_streams(const Feeds* feeds, std::uint32_t database) {
+    feeds_ = feeds;
+    database_ = database;
+  }
   // Takes all keys out of the sums of their caches, and returns them to be destroyed.
   std::vector<Members> take_members();
 
@@ -93,6 +103,8 @@ class CacheIndex {
   bool has_same_caches(const CacheIndex& other) const;
   const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
   const Members* members_of(const Cache& cache) const;
+  const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
+  std::uint64_t size() const { return size_; }        // keys
   // See UsageClock::frequency(). Returns nullopt if the index does not have the key.
   std::optional<std::uint32_t> frequency_of(const Entry& entry) const;
 
@@ -108,6 +120,9 @@ class CacheIndex {
   void note_read(std::string_view key, std::uint32_t database, bool is_own) const;
   void note_read(const CacheRead& read) const;
 
+  // Goes on in the part with this number. Returns true when all are done.
+  bool compact(std::size_t& part, BtreeCursor<Member>& at, collection::Compaction& compaction);
+
   Cursor cursor;
 
  private:
@@ -116,17 +131,22 @@ class CacheIndex {
     Members members = {};
     std::uint64_t bytes = 0;
 
-    void insert(const Member& member);
-    Members::iterator find(std::uint32_t hash, const Entry& entry);
+    Members::const_iterator find(std::uint32_t hash, const Entry& entry) const;
     bool use(std::uint32_t hash) const;
   };
 
   const Part* part_of(std::string_view key) const;
-  Part* part_of(const Entry& entry);
+  const Part* part_numbered(std::uint16_t cache) const;
+  Part* part_for(const Entry& entry);  // null if the key must not be in the index
+  void insert(Part& part, const Member& member);
   void add_used(const Entry& entry, Usage usage);
   Usage take(const Entry& entry);
 
-  std::vector<Part> parts_;  // a key belongs to the first one that matches it
+  std::vector<Part> parts_;                                    // by the numbers of their caches
+  std::map<std::string, std::size_t, std::less<>> by_prefix_;  // indexes of parts_
+  std::uint64_t size_ = 0;
+  const Feeds* feeds_ = nullptr;
+  std::uint32_t database_ = 0;
 };
 
 }  // namespace holdfast::kv

@@ -52,6 +52,27 @@ void discard(Content& content, collection::Garbage& garbage) {
   with_collection(content, [&](auto& value) { value.discard(garbage); });
 }
 
+void compact(Content& content, collection::Compaction& compaction) {
+  std::visit(
+      [&]<class T>(T& value) {
+        if constexpr (std::is_same_v<T, Value::Shared>) {
+          if (value.use_count() > 1) return;
+          if (compaction.should_move(value->data())) std::string(*value).swap(*value);
+          if (compaction.should_move(value.get())) {
+            value = std::make_shared<std::string>(std::move(*value));
+          }
+        } else if constexpr (requires { value->compact(compaction); }) {
+          if (compaction.should_move(value.get())) {
+            value = std::make_unique<typename T::element_type>(std::move(*value));
+          }
+          value->compact(compaction);
+        } else if constexpr (requires { value.compact(compaction); }) {
+          value.compact(compaction);
+        }
+      },
+      content);
+}
+
 std::uint64_t put_piece(const Content& content, std::uint64_t next, std::size_t bytes,
                         std::string& piece) {
   return with_collection(content,

@@ -101,7 +101,7 @@ auto with_collection(AnyContent& content, const Use& use) {
 }
 
 // These functions are for collections only. They all take constant time, besides their output, but
-// those for streams also take time for each consumer group.
+// digest_of() and discard() also take time for each consumer group of a stream.
 std::uint64_t count_in(const Content& content);   // elements, fields, members or entries
 std::uint64_t bytes_of(const Content& content);   // of memory; depends on the collection's history
 std::uint64_t weight_of(const Content& content);  // bytes of the contents; equal on all replicas
@@ -109,6 +109,9 @@ std::uint64_t digest_of(const Content& content);
 Content clone(const Content& content);  // shares all memory with the original
 // Empties the collection. Its memory can be freed later.
 void discard(Content& content, collection::Garbage& garbage);
+
+// Moves the memory of a value of any type.
+void compact(Content& content, collection::Compaction& compaction);
 
 // Writes a collection in pieces, and rebuilds it; see List::put_piece().
 std::uint64_t put_piece(const Content& content, std::uint64_t next, std::size_t bytes,

@@ -1,14 +1,67 @@
 #include "kv/store/databases.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <ranges>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
-#include "kv/core/call.hpp"
 
 namespace holdfast::kv {
+
+void Databases::Sums::add(const Keyspace& keyspace, int sign) {
+  const auto factor = static_cast<std::uint64_t>(sign);
+  size += factor * keyspace.size();
+  lasting += factor * keyspace.lasting();
+  expiries += factor * keyspace.expiries();
+  expired += factor * keyspace.expired();
+  revision += factor * keyspace.revision();
+  bytes += factor * keyspace.bytes();
+  weight += factor * keyspace.weight();
+  footprint += factor * keyspace.footprint();
+  memory += factor * keyspace.memory();
+  indexing += keyspace.is_indexing_caches() ? factor : 0;
+  snapshots += factor * snapshots_of(keyspace);
+}
+
+void Databases::activate(std::uint32_t number) {
+  if (is_active_[number]) return;
+  is_active_.set(number);
+  active_.insert(std::ranges::upper_bound(active_, number), number);
+  Keyspace& keyspace = keyspaces_[number];
+  resting_.add(keyspace, -1);
+  if (const auto next = keyspace.next_expiry_ms()) resting_expiries_.erase({*next, number});
+  if (is_in_step_) keyspace.begin_step();
+}
+
+std::deque<Keyspace>& Databases::activate_all() {
+  for (std::uint32_t number = 1; number < count(); ++number) activate(number);
+  return keyspaces_;
+}
+
+void Databases::put_to_rest() {
+  CHECK(!is_in_step_);
+  collect_dropped();
+  for (const std::uint32_t number : active_ | std::views::drop(1)) {
+    const Keyspace& keyspace = keyspaces_[number];
+    resting_.add(keyspace, 1);
+    if (const auto next = keyspace.next_expiry_ms()) resting_expiries_.emplace(*next, number);
+    is_active_.reset(number);
+  }
+  active_.resize(1);
+}
+
+void Databases::collect_dropped() {
+  for (const std::uint32_t number : active_) {
+    std::ranges::move(keyspaces_[number].take_dropped(), std::back_inserter(dropped_));
+  }
+}
+
+std::vector<Keyspace::Dropped> Databases::take_dropped() {
+  collect_dropped();
+  return std::exchange(dropped_, {});
+}
 
 Keyspace& Databases::find_or_add(std::uint32_t number) {
   CHECK(number < kDatabasesMax);
@@ -19,9 +72,10 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
     keyspace.set_revision_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
-    keyspace.follow_caches(caches_);
-    if (is_in_step_) keyspace.begin_step();
+    keyspace.follow_caches(caches_, feeds_);
+    resting_.add(keyspace, 1);
   }
+  activate(number);
   return keyspaces_[number];
 }
 
@@ -36,17 +90,30 @@ void Databases::report_to(const Notifier& notifier) {
   for (Keyspace& keyspace : keyspaces_) keyspace.report_to(notifier_, number++);
 }
 
-void Databases::advance(std::uint64_t now_ms, std::size_t count) {
-  for (Keyspace& keyspace : keyspaces_) count -= keyspace.advance(now_ms, count);
+std::size_t Databases::advance(std::uint64_t now_ms, std::size_t count) {
+  if (now_ms != keyspaces_.front().now_ms()) {
+    for (Keyspace& keyspace : keyspaces_) keyspace.advance(now_ms, 0);
+  }
+  while (!resting_expiries_.empty() && resting_expiries_.begin()->first <= now_ms) {
+    activate(resting_expiries_.begin()->second);
+  }
+  std::size_t removed = 0;
+  for (const std::uint32_t number : active_)
+    removed += keyspaces_[number].advance(now_ms, count - removed);
+  return removed;
+}
+
+void Databases::report_expired(std::uint64_t after_ms) const {
+  for (const std::uint32_t number : active_) keyspaces_[number].report_expired(after_ms);
 }
 
 void Databases::hold_expiry(bool holds) {
-  for (Keyspace& keyspace : keyspaces_) keyspace.hold_expiry(holds);
+  for (Keyspace& keyspace : activate_all()) keyspace.hold_expiry(holds);
 }
 
 void Databases::set_revision_floor(std::uint64_t floor) {
   revision_floor_ = floor;
-  for (Keyspace& keyspace : keyspaces_) keyspace.set_revision_floor(floor);
+  for (Keyspace& keyspace : activate_all()) keyspace.set_revision_floor(floor);
 }
 
 void Databases::declare(CacheSettings settings) {
@@ -56,14 +123,14 @@ void Databases::declare(CacheSettings settings) {
     return cache.rule.scope == rule.scope;
   };
   if (!std::ranges::equal(caches_, rules, has_scope)) {
-    for (Keyspace& keyspace : keyspaces_) keyspace.follow_caches({});
+    for (Keyspace& keyspace : activate_all()) keyspace.follow_caches({});
     caches_.assign(rules.size(), Cache());
   }
   for (std::size_t number = 0; number < rules.size(); ++number) {
     caches_[number].rule = rules[number];
     caches_[number].number = static_cast<std::uint16_t>(number);
   }
-  for (Keyspace& keyspace : keyspaces_) keyspace.follow_caches(caches_);
+  for (Keyspace& keyspace : activate_all()) keyspace.follow_caches(caches_, feeds_);
 }
 
 void Databases::exchange(std::uint32_t first, std::uint32_t second) {
@@ -72,8 +139,8 @@ void Databases::exchange(std::uint32_t first, std::uint32_t second) {
   std::swap(one, other);
   one.report_to(notifier_, first);
   other.report_to(notifier_, second);
-  one.follow_caches(caches_);
-  other.follow_caches(caches_);
+  one.follow_caches(caches_, feeds_);
+  other.follow_caches(caches_, feeds_);
 }
 
 void Databases::swap(std::uint32_t first, std::uint32_t second) {
@@ -88,18 +155,18 @@ void Databases::swap(std::uint32_t first, std::uint32_t second) {
 }
 
 void Databases::clear() {
-  for (Keyspace& keyspace : keyspaces_) keyspace.clear();
+  for (Keyspace& keyspace : activate_all()) keyspace.clear();
 }
 
 void Databases::begin_step() {
   is_in_step_ = true;
-  for (Keyspace& keyspace : keyspaces_) keyspace.begin_step();
+  for (const std::uint32_t number : active_) keyspaces_[number].begin_step();
 }
 
 void Databases::commit_step() {
   is_in_step_ = false;
   swaps_.clear();
-  for (Keyspace& keyspace : keyspaces_) keyspace.commit_step();
+  for (const std::uint32_t number : active_) keyspaces_[number].commit_step();
 }
 
 // The journal of a keyspace has moved with it.
@@ -107,21 +174,26 @@ void Databases::undo_step() {
   is_in_step_ = false;
   for (const auto& [first, second] : swaps_ | std::views::reverse) exchange(first, second);
   swaps_ = {};
-  for (Keyspace& keyspace : keyspaces_) keyspace.remove_keys_of_step();
-  for (Keyspace& keyspace : keyspaces_) keyspace.undo_step();
+  for (const std::uint32_t number : active_) keyspaces_[number].remove_keys_of_step();
+  for (const std::uint32_t number : active_) keyspaces_[number].undo_step();
 }
 
 std::uint64_t Databases::weight(std::uint32_t rules) const {
   if (!has(rules, feature::kWorkLimits)) return bytes();
+  return sum_of(&Sums::weight, &Keyspace::weight);
+}
+
+std::uint64_t Databases::held_bytes() const {
   std::uint64_t sum = 0;
-  for (const Keyspace& keyspace : keyspaces_) sum += keyspace.weight();
+  for (const std::uint32_t number : active_) sum += keyspaces_[number].held_bytes();
   return sum;
 }
 
 std::optional<std::uint64_t> Databases::next_expiry_ms() const {
   std::optional<std::uint64_t> earliest;
-  for (const Keyspace& keyspace : keyspaces_) {
-    const auto next = keyspace.next_expiry_ms();
+  if (!resting_expiries_.empty()) earliest = resting_expiries_.begin()->first;
+  for (const std::uint32_t number : active_) {
+    const auto next = keyspaces_[number].next_expiry_ms();
     if (next && (!earliest || *next < *earliest)) earliest = next;
   }
   return earliest;

@@ -1,27 +1,37 @@
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "kv/core/call.hpp"
 #include "kv/store/keyspace.hpp"
 
 namespace holdfast::kv {
 
 // The keyspaces of all databases, by the number of the database. Those that were never used take
 // little memory, and equal those that do not exist.
+//
+// Each request needs sums over all keyspaces, and may have to undo its changes in them. So a
+// keyspace is either active or at rest. It becomes active when it is handed out to be changed.
+// The sums of those at rest are kept, and a request pays only for the active ones.
 class Databases {
  public:
-  Databases() : keyspaces_(1) {}
+  Databases() : keyspaces_(1), active_{0}, is_active_(1) {}
 
   // Changes of keys in all databases are reported to `notifier` from now on. It must outlive them.
   void report_to(const Notifier& notifier);
+  // Caches leave out the streams of these feeds. REQUIRES: no cache is declared yet.
+  void spare_streams_of(const Feeds& feeds) { feeds_ = &feeds; }
 
-  // Creates the keyspace if it does not exist. The reference stays valid, but swap() exchanges what
-  // two references show. REQUIRES: number < kDatabasesMax.
+  // Creates the keyspace if it does not exist. The reference may be used until rest(), but swap()
+  // exchanges what two references show. REQUIRES: number < kDatabasesMax.
   Keyspace& operator[](std::uint32_t number) {
     return number == 0 ? keyspaces_.front() : find_or_add(number);
   }
@@ -29,16 +39,20 @@ class Databases {
   const Keyspace& operator[](std::uint32_t number) const {
     return number == 0 ? keyspaces_.front() : find(number);
   }
-  auto begin() { return keyspaces_.begin(); }
-  auto end() { return keyspaces_.end(); }
+  std::deque<Keyspace>& activate_all();
+  // Puts the keyspaces to rest if many are active. REQUIRES: no step is in progress.
+  void rest() {
+    if (active_.size() > kActiveMax) put_to_rest();
+  }
   auto begin() const { return keyspaces_.begin(); }
   auto end() const { return keyspaces_.end(); }
   std::uint32_t count() const { return static_cast<std::uint32_t>(keyspaces_.size()); }
 
-  // Sets the time and removes up to `count` expired keys, counted over all databases.
-  // REQUIRES: the time does not go back.
-  void advance(std::uint64_t now_ms, std::size_t count);
-  void hold_expiry(bool holds);  // see Keyspace::expired_until_ms()
+  // Sets the time and removes up to `count` expired keys, counted over all databases. Returns their
+  // number. REQUIRES: the time does not go back.
+  std::size_t advance(std::uint64_t now_ms, std::size_t count);
+  void report_expired(std::uint64_t after_ms) const;  // see Keyspace; must follow advance()
+  void hold_expiry(bool holds);                       // see Keyspace::expired_until_ms()
   // All further revisions are above `floor`, also in databases that are not in use yet.
   void set_revision_floor(std::uint64_t floor);
   std::uint64_t revision_floor() const { return revision_floor_; }
@@ -57,12 +71,25 @@ class Databases {
   void commit_step();
   void undo_step();
 
-  std::size_t size() const { return sum_of(&Keyspace::size); }            // including expired keys
-  std::uint64_t revision() const { return sum_of(&Keyspace::revision); }  // grows with each change
+  std::vector<Keyspace::Dropped> take_dropped();
+
+  // These are the sums of what the keyspaces tell. The revision grows with each change.
+  std::size_t size() const { return sum_of(&Sums::size, &Keyspace::size); }
+  std::size_t lasting() const { return sum_of(&Sums::lasting, &Keyspace::lasting); }
+  std::uint64_t expiries() const { return sum_of(&Sums::expiries, &Keyspace::expiries); }
+  std::uint64_t expired() const { return sum_of(&Sums::expired, &Keyspace::expired); }
+  std::uint64_t revision() const { return sum_of(&Sums::revision, &Keyspace::revision); }
+  std::size_t bytes() const { return sum_of(&Sums::bytes, &Keyspace::bytes); }
+  std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
+  std::uint64_t memory() const { return sum_of(&Sums::memory, &Keyspace::memory); }
+  bool is_indexing_caches() const {
+    return sum_of(&Sums::indexing, &Keyspace::is_indexing_caches) > 0;
+  }
+  bool has_snapshot() const { return sum_of(&Sums::snapshots, snapshots_of) > 0; }
+  std::uint64_t held_bytes() const;
   std::optional<std::uint64_t> next_expiry_ms() const;
   std::uint64_t digest();
   std::uint64_t digest_of_removed_keys() const;  // see RemovedKeys
-  std::size_t bytes() const { return sum_of(&Keyspace::bytes); }
   // See Keyspace::weight(). Older rules used bytes() instead. The growth is never negative.
   std::uint64_t weight(std::uint32_t rules) const;
   std::uint64_t growth_since(std::uint64_t earlier_weight, std::uint32_t rules) const {
@@ -70,18 +97,41 @@ class Databases {
   }
 
  private:
-  template <class Number>
-  Number sum_of(Number (Keyspace::*number)() const) const {
-    Number sum = 0;
-    for (const Keyspace& keyspace : keyspaces_) sum += (keyspace.*number)();
+  static constexpr std::size_t kActiveMax = 8;
+
+  struct Sums {
+    std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, revision = 0, bytes = 0;
+    std::uint64_t weight = 0, footprint = 0, memory = 0, indexing = 0, snapshots = 0;
+
+    // `sign` is 1, or -1 to take the keyspace out again.
+    void add(const Keyspace& keyspace, int sign);
+  };
+
+  static std::uint64_t snapshots_of(const Keyspace& keyspace) {
+    return keyspace.snapshot() == nullptr ? 0 : 1;
+  }
+  template <class Of>
+  std::uint64_t sum_of(std::uint64_t Sums::*field, const Of& of) const {
+    std::uint64_t sum = resting_.*field;
+    for (const std::uint32_t number : active_)
+      sum += std::uint64_t{std::invoke(of, keyspaces_[number])};
     return sum;
   }
+  void activate(std::uint32_t number);
+  void put_to_rest();
+  void collect_dropped();
   Keyspace& find_or_add(std::uint32_t number);
   void exchange(std::uint32_t first, std::uint32_t second);
   const Keyspace& find(std::uint32_t number) const;
 
-  std::deque<Keyspace> keyspaces_;  // never empty
+  std::deque<Keyspace> keyspaces_;     // never empty
+  std::vector<std::uint32_t> active_;  // sorted; always has database 0
+  std::bitset<kDatabasesMax> is_active_;
+  Sums resting_;
+  std::set<std::pair<std::uint64_t, std::uint32_t>> resting_expiries_;  // the next ones, and where
+  std::vector<Keyspace::Dropped> dropped_;
   const Notifier* notifier_ = nullptr;
+  const Feeds* feeds_ = nullptr;
   std::uint64_t revision_floor_ = 0;
   CacheSettings cache_settings_;
   std::vector<Cache> caches_;  // the keyspaces point to them

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "kv/store/btree_compaction.hpp"
 #include "kv/store/entry.hpp"
 
 namespace holdfast::kv {
@@ -17,6 +18,17 @@ namespace holdfast::kv {
 // binary tree.
 class Deadlines {
  public:
+  struct Deadline {
+    std::uint64_t ms;
+    std::uint64_t revision;
+    const Entry* entry;
+    bool operator<(const Deadline& other) const {
+      return ms != other.ms ? ms < other.ms : revision < other.revision;
+    }
+  };
+
+  using Cursor = BtreeCursor<Deadline>;
+
   // Does nothing if `ms` is zero, which means never.
   void add(std::uint64_t ms, const Entry& entry) {
     if (ms == 0) return;
@@ -44,17 +56,17 @@ class Deadlines {
   }
   // The key with the earliest expiry. REQUIRES: size() > 0.
   std::string_view next_key() const { return order_.begin()->entry->key(); }
+  // Calls visit(entry) for those whose time is above `after_ms`, and at most `until_ms`.
+  template <class Visit>
+  void for_each_between(std::uint64_t after_ms, std::uint64_t until_ms, const Visit& visit) const {
+    auto at = order_.upper_bound({after_ms, UINT64_MAX, nullptr});
+    for (; at != order_.end() && at->ms <= until_ms; ++at) visit(*at->entry);
+  }
+  bool compact(Cursor& cursor, collection::Compaction& compaction) {
+    return compact_btree(order_, cursor, compaction);
+  }
 
  private:
-  struct Deadline {
-    std::uint64_t ms;
-    std::uint64_t revision;
-    const Entry* entry;
-    bool operator<(const Deadline& other) const {
-      return ms != other.ms ? ms < other.ms : revision < other.revision;
-    }
-  };
-
   absl::btree_set<Deadline> order_;
   absl::uint128 sum_ms_ = 0;
 };

@@ -13,6 +13,15 @@
 namespace holdfast::kv {
 namespace {
 
+constexpr std::size_t kLongStringHeadBytes = 48;  // the block of its shared pointer
+
+// The sizes that jemalloc rounds up to: multiples of 16, and at most four between two powers of
+// two.
+std::size_t allocated_for(std::size_t bytes) {
+  const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
+  return (bytes + step - 1) & ~(step - 1);
+}
+
 Value::Shared new_string(std::string_view bytes, std::size_t capacity) {
   auto string = std::make_shared<std::string>();
   reserve(*string, capacity);
@@ -44,9 +53,23 @@ const Value::Shared& Entry::long_string() const {
   return *bytes;
 }
 
-// The sizes are those that jemalloc would round up to anyway: multiples of 16, and at most four
-// between two powers of two. So an entry needs no field for its capacity, and a string that grows
-// byte by byte rarely moves.
+// The blocks of collections have finer sizes than the allocator, which rounds them up by a
+// sixteenth on average.
+std::uint64_t memory_of(const Entry& entry) {
+  constexpr std::uint64_t kInTables = 16, kInDeadlines = 32;
+  const bool expires = entry.expires_ms() != 0;
+  const std::uint64_t places = kInTables + (expires ? kInDeadlines : 0);
+  const std::size_t value = entry.value_bytes();
+  if (std::holds_alternative<ShortString>(entry.content())) {
+    return places + EntryHandle::block_bytes(entry.key().size(), expires, value);
+  }
+  return places + EntryHandle::block_bytes(entry.key().size(), expires, std::nullopt) +
+         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value + 1)
+                                        : value + value / 16);
+}
+
+// The sizes are those that the allocator would round up to anyway. So an entry needs no field for
+// its capacity, and a string that grows byte by byte rarely moves.
 std::size_t EntryHandle::block_bytes(std::size_t key_bytes, bool has_expiry,
                                      ShortBytes short_bytes) {
   const std::size_t before_value = sizeof(Entry) + key_bytes +
@@ -54,8 +77,16 @@ std::size_t EntryHandle::block_bytes(std::size_t key_bytes, bool has_expiry,
                                    (has_expiry ? sizeof(std::uint64_t) : 0);
   const std::size_t bytes =
       short_bytes ? before_value + *short_bytes : Entry::aligned(before_value) + sizeof(Content);
-  const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
-  return (bytes + step - 1) & ~(step - 1);
+  return allocated_for(bytes);
+}
+
+// A string of 1,000 bytes fits into a block of 1,024, but with its key it would need one of 1,280.
+bool EntryHandle::is_short(std::size_t key_bytes, bool has_expiry, std::size_t size) {
+  constexpr std::size_t kAlwaysShortBelow = 384;
+  if (size < kAlwaysShortBelow || size >= Value::kSharedFrom) return size < kAlwaysShortBelow;
+  const std::size_t apart = block_bytes(key_bytes, has_expiry, std::nullopt) +
+                            kLongStringHeadBytes + allocated_for(size + 1);
+  return block_bytes(key_bytes, has_expiry, size) <= apart;
 }
 
 Entry* EntryHandle::allocate(std::string_view key, std::uint64_t expires_ms,
@@ -79,7 +110,7 @@ void EntryHandle::destroy(Entry* entry) {
 }
 
 EntryHandle::EntryHandle(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
-  if (value.size() < Value::kSharedFrom) {
+  if (is_short(key.size(), expires_ms != 0, value.size())) {
     entry_ = allocate(key, expires_ms, value.size());
     value.copy(entry_->value_begin(), value.size());
   } else {
@@ -160,7 +191,7 @@ char* EntryHandle::extend(std::size_t size, Sharing sharing) const {
 }
 
 void EntryHandle::assign(std::string_view value, std::uint64_t expires_ms) const {
-  if (value.size() < Value::kSharedFrom) {
+  if (is_short(entry_->key().size(), expires_ms != 0, value.size())) {
     const EntryHandle old = reshape(expires_ms, value.size());
     std::ranges::copy(value, entry_->value_begin());
     return;
@@ -186,6 +217,25 @@ void EntryHandle::discard_large(collection::Garbage& garbage) const {
   constexpr std::size_t kLargeBytes = 64 << 10;
   if (entry_->type() == Type::kString || entry_->value_bytes() < kLargeBytes) return;
   discard(entry_->stored_content(), garbage);
+}
+
+void EntryHandle::move_block() const {
+  EntryHandle moved(allocate(entry_->key(), entry_->expires_ms(), short_bytes()));
+  moved->set_revision(entry_->revision());
+  moved->done_snapshot = entry_->done_snapshot;
+  if (entry_->is_short_) {
+    std::ranges::copy(entry_->view(), moved->value_begin());
+  } else {
+    moved->stored_content() = std::move(entry_->stored_content());
+  }
+  swap(moved);
+}
+
+std::uint64_t EntryHandle::compact_value(collection::Compaction& compaction,
+                                         std::uint64_t position) const {
+  compaction.begin_collection(position);
+  if (!entry_->is_short_) compact(entry_->stored_content(), compaction);
+  return compaction.end_collection();
 }
 
 std::span<char> EntryHandle::edit(std::size_t size, Sharing sharing) const {

@@ -25,6 +25,7 @@ namespace holdfast::kv {
 // | any   | a short string, or padding and then a Content |
 //
 // The bytes of a long string are elsewhere, shared with the replies that carry them (see Value).
+// So are those of a shorter one if that takes less memory, because of the allocator's sizes.
 // The elements of a collection are elsewhere, too.
 class [[gnu::packed]] Entry {
  public:
@@ -112,6 +113,10 @@ inline bool has_expired(const Entry& entry, std::uint64_t now_ms) {
 // so that two keys can't swap any of them unnoticed.
 std::uint64_t digest_of(const Entry& entry);
 
+// An estimate of the memory of a key, with the allocator's rounding and its places in the tables.
+// It may differ between replicas.
+std::uint64_t memory_of(const Entry& entry);
+
 // Tells who else may own the bytes of a long string while they are changed in place.
 enum class Sharing : std::uint8_t { kWithNobody, kWithJournal };
 
@@ -161,7 +166,14 @@ class EntryHandle {
   // another value.
   void discard_large(collection::Garbage& garbage) const;
 
+  // These two serve a Compaction. The second one begins at a position of a collection, and returns
+  // that for the next step, or zero.
+  void move_block() const;
+  std::uint64_t compact_value(collection::Compaction& compaction, std::uint64_t position) const;
+
  private:
+  friend std::uint64_t memory_of(const Entry& entry);
+
   explicit EntryHandle(Entry* entry) : entry_(entry) {}
 
   // The length of a short string, or nullopt for an entry with a Content.
@@ -169,6 +181,8 @@ class EntryHandle {
 
   // The size of the block of memory for such an entry.
   static std::size_t block_bytes(std::size_t key_bytes, bool has_expiry, ShortBytes short_bytes);
+  // Whether a new string of this length becomes a part of the block.
+  static bool is_short(std::size_t key_bytes, bool has_expiry, std::size_t size);
   // Allocates an entry whose short string is not written yet, or whose Content is empty.
   static Entry* allocate(std::string_view key, std::uint64_t expires_ms, ShortBytes short_bytes);
   static void destroy(Entry* entry);

@@ -42,6 +42,19 @@ void empty_for_reuse(Buffer& buffer) {
   if (buffer.capacity() * sizeof(buffer[0]) > kReusedBytesMax) buffer.shrink_to_fit();
 }
 
+// Removes a little more than needed, so that it is rarely needed. The newest entry stays.
+void trim_to_bytes(Stream& stream, std::uint64_t bytes_max, collection::Garbage& garbage) {
+  if (stream.weight_of_entries() <= bytes_max) return;
+  const std::uint64_t goal = bytes_max - std::min<std::uint64_t>(bytes_max / 8, 256 << 10);
+  while (stream.weight_of_entries() > goal && stream.count() > 1) {
+    // The oldest entries may be much larger than the others.
+    const std::uint64_t excess = stream.weight_of_entries() - goal;
+    std::uint64_t count = 1;
+    while (2 * count < stream.count() && stream.bytes_of(0, 2 * count) <= excess) count *= 2;
+    stream.trim(0, count, garbage);
+  }
+}
+
 // `entry` is null if the key is missing.
 bool can_take_entries(const Entry* entry, const Feed& feed) {
   if (entry == nullptr) return true;
@@ -58,14 +71,12 @@ FeedWriter::Text FeedWriter::keep(std::string_view text) {
 }
 
 FeedWriter::Note* FeedWriter::add_note(std::uint32_t database, std::string_view key) {
-  bool is_covered = false;
-  for (const Feed& feed : feeds_) {
-    if (feed.database == database && feed.stream == key) {
-      has_changed_stream_ = true;
-      return nullptr;
-    }
-    is_covered = is_covered || feed.covers(database, key);
+  if (const auto index = feeds_.index_of(database, key)) {
+    changed_streams_.insert(*index);
+    return nullptr;
   }
+  bool is_covered = false;
+  feeds_.for_each_covering(database, key, [&](std::size_t /*index*/) { is_covered = true; });
   return is_covered ? &notes_.emplace_back(Note{.database = database, .key = keep(key)}) : nullptr;
 }
 
@@ -102,17 +113,17 @@ void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::s
   if (Note* note = add_note(database, key)) note->event = keep(name);
 }
 
-std::uint64_t FeedWriter::end_command() {
+std::uint64_t FeedWriter::end_command(std::uint64_t bytes_max) {
   if (notes_.empty()) return 0;
   waiting_.resize(feeds_.size());
   std::uint64_t work = 0;
-  for (const Note& note : notes_) work += make_entries(note);
+  for (const Note& note : notes_) work += make_entries(note, bytes_max);
   empty_for_reuse(notes_);
   empty_for_reuse(texts_);
   return work;
 }
 
-std::uint64_t FeedWriter::make_entries(const Note& note) {
+std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max) {
   const Keyspace& keyspace = std::as_const(databases_)[note.database];
   const std::string_view key = view(note.key);
   std::string_view event = view(note.event);
@@ -139,10 +150,12 @@ std::uint64_t FeedWriter::make_entries(const Note& note) {
   const bool is_reset = note.kind == Kind::kReset;
   const bool is_string = entry != nullptr && entry->type() == Type::kString;
   std::uint64_t work = feeds_.size();
-  for (std::size_t index = 0; index < feeds_.size(); ++index) {
+  const auto covered = is_reset ? std::nullopt : std::optional(key);
+  feeds_.for_each_covering(note.database, covered, [&](std::size_t index) {
+    if (waiting_bytes_ > bytes_max) return;
     const Feed& feed = feeds_[index];
-    if (!feed.covers(note.database, is_reset ? feed.prefix : key)) continue;
     Waiting& waiting = waiting_[index];
+    if (waiting.ends.empty()) with_entries_.push_back(index);
     const std::size_t begin = waiting.bytes.size();
     const bool has_value =
         is_string && feed.value_bytes > 0 && entry->view().size() <= feed.value_bytes;
@@ -155,17 +168,24 @@ std::uint64_t FeedWriter::make_entries(const Note& note) {
     waiting.ends.push_back(waiting.bytes.size());
     waiting_bytes_ += waiting.bytes.size() - begin;
     work += kFeedEntryWork + waiting.bytes.size() - begin;
-    if (waiting.ends.size() / 2 >= feed.maxlen) skip_surplus(feed, waiting);
-  }
+    if (waiting_bytes_ <= bytes_max) skip_surplus(feed, waiting);
+  });
   return work;
 }
 
 // A request may have far more entries than the stream keeps. Only the newest ones take memory.
 void FeedWriter::skip_surplus(const Feed& feed, Waiting& waiting) {
-  const std::size_t count = waiting.ends.size() - feed.maxlen;
+  std::size_t count =
+      waiting.ends.size() / 2 >= feed.maxlen ? waiting.ends.size() - feed.maxlen : 0;
+  if (feed.maxbytes != 0 && waiting.bytes.size() / 2 >= feed.maxbytes) {
+    const auto first = std::ranges::lower_bound(waiting.ends, waiting.bytes.size() - feed.maxbytes);
+    count = std::max(count, static_cast<std::size_t>(first - waiting.ends.begin()));
+  }
+  if (count == 0) return;
   const std::size_t bytes = waiting.ends[count - 1];
   waiting.bytes.erase(0, bytes);
-  waiting.ends.erase(waiting.ends.begin(), waiting.ends.end() - std::ptrdiff_t{feed.maxlen});
+  waiting.ends.erase(waiting.ends.begin(),
+                     waiting.ends.begin() + static_cast<std::ptrdiff_t>(count));
   for (std::size_t& end : waiting.ends) end -= bytes;
   waiting.skipped += count;
   waiting_bytes_ -= bytes;
@@ -174,9 +194,8 @@ void FeedWriter::skip_surplus(const Feed& feed, Waiting& waiting) {
 std::uint64_t FeedWriter::append() {
   const std::uint64_t work = end_command();
   if (waiting_bytes_ == 0) return work;
-  for (std::size_t index = 0; index < feeds_.size(); ++index) {
-    if (!waiting_[index].ends.empty()) append_to(feeds_[index], waiting_[index]);
-  }
+  std::ranges::sort(with_entries_);
+  for (const std::size_t index : with_entries_) append_to(feeds_[index], waiting_[index]);
   discard();
   return work;
 }
@@ -199,37 +218,43 @@ void FeedWriter::append_to(Feed& feed, const Waiting& waiting) {
     }
     const std::uint64_t count = stream.count();
     if (count > feed.maxlen + slack) stream.trim(0, count - feed.maxlen, garbage);
+    if (feed.maxbytes != 0) trim_to_bytes(stream, feed.maxbytes, garbage);
     return true;
   });
   keyspace.report(EventClass::kStream, "xadd", feed.stream);
 }
 
 void FeedWriter::discard() {
-  for (Waiting& waiting : waiting_) {
-    if (waiting.ends.empty()) continue;
+  for (const std::size_t index : with_entries_) {
+    Waiting& waiting = waiting_[index];
     empty_for_reuse(waiting.bytes);
     empty_for_reuse(waiting.ends);
     waiting.skipped = 0;
   }
+  with_entries_.clear();
   waiting_bytes_ = 0;
   empty_for_reuse(notes_);
   empty_for_reuse(texts_);
   empty_for_reuse(entry_);
 }
 
+std::uint64_t FeedWriter::bytes_for(Args args) const {
+  std::uint64_t bytes = FeedSettings::kValueBytesMax;
+  for (const std::string_view word : args) bytes += word.size() + kFeedFieldsWithValue.size();
+  return bytes * feeds_.size();
+}
+
 bool FeedWriter::names_stream(Args args) const {
-  for (const Feed& feed : feeds_) {
-    for (const std::string_view word : args.subspan(1)) {
-      if (word == feed.stream) return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(
+      args.subspan(1), [&](std::string_view word) { return feeds_.is_stream_anywhere(word); });
 }
 
 std::optional<std::string> FeedWriter::find_misuse() {
   constexpr std::size_t kShownMax = 128;
-  if (!std::exchange(has_changed_stream_, false)) return std::nullopt;
-  for (const Feed& feed : feeds_) {
+  if (changed_streams_.empty()) return std::nullopt;
+  for (const std::size_t index : std::exchange(changed_streams_, {})) {
+    if (index >= feeds_.size()) break;  // feeds were dropped since
+    const Feed& feed = feeds_[index];
     if (can_take_entries(std::as_const(databases_)[feed.database].find(feed.stream), feed))
       continue;
     return "ERR '" + printable(feed.stream, kShownMax) +

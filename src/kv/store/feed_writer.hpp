@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,13 +31,17 @@ class FeedWriter {
   void note_event(std::uint32_t database, std::string_view key, std::string_view name);
 
   // These two return their work; see kv/core/work.hpp.
-  std::uint64_t end_command();
+  // end_command() gives up once waiting_bytes() is above `bytes_max`. The request must be undone
+  // then.
+  std::uint64_t end_command(std::uint64_t bytes_max = UINT64_MAX);
   // Includes end_command(). REQUIRES: the keyspaces do not report to this object meanwhile.
   std::uint64_t append();
   void discard();
   // The size of the entries that wait for append(). It is equal on all replicas.
   std::size_t waiting_bytes() const { return waiting_bytes_; }
 
+  // At most how many bytes of entries a command with these words makes, if it has one key.
+  std::uint64_t bytes_for(Args args) const;
   // Whether a command with these words may change the stream of a feed.
   bool names_stream(Args args) const;
   // Returns an error if the request has made a feed's key unfit for further entries. The request
@@ -70,7 +75,7 @@ class FeedWriter {
   }
   // Returns null if the key is in no feed.
   Note* add_note(std::uint32_t database, std::string_view key);
-  std::uint64_t make_entries(const Note& note);
+  std::uint64_t make_entries(const Note& note, std::uint64_t bytes_max);
   void skip_surplus(const Feed& feed, Waiting& waiting);
   void append_to(Feed& feed, const Waiting& waiting);
 
@@ -78,10 +83,11 @@ class FeedWriter {
   Databases& databases_;
   std::vector<Note> notes_;  // of the current command
   std::string texts_;
-  std::vector<Waiting> waiting_;  // in the order of feeds_
+  std::vector<Waiting> waiting_;           // in the order of feeds_
+  std::vector<std::size_t> with_entries_;  // indexes of waiting_
   std::size_t waiting_bytes_ = 0;
   std::string entry_;
-  bool has_changed_stream_ = false;  // since the last find_misuse()
+  std::set<std::size_t> changed_streams_;  // indexes of their feeds, since the last find_misuse()
 };
 
 }  // namespace holdfast::kv

@@ -1,5 +1,6 @@
 #include "kv/store/feeds.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
@@ -12,6 +13,9 @@
 namespace holdfast::kv {
 namespace {
 
+// In the encoded number of a database, this bit says that FeedSettings::maxbytes follows the feed.
+constexpr std::uint32_t kHasMaxbytes = 1U << 31;
+
 std::optional<EntryHandle> take_key(Keyspace& keyspace, std::string_view key) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr) return std::nullopt;
@@ -22,16 +26,29 @@ std::optional<EntryHandle> take_key(Keyspace& keyspace, std::string_view key) {
 
 }  // namespace
 
+std::optional<std::size_t> Feeds::index_of(std::uint32_t database, std::string_view stream) const {
+  const auto named = by_stream_.find(stream);
+  if (named == by_stream_.end()) return std::nullopt;
+  const auto found = named->second.find(database);
+  return found == named->second.end() ? std::nullopt : std::optional(found->second);
+}
+
 Feed* Feeds::find(std::uint32_t database, std::string_view stream) {
-  const auto found = std::ranges::find_if(
-      feeds_, [&](const Feed& feed) { return feed.database == database && feed.stream == stream; });
-  return found == feeds_.end() ? nullptr : &*found;
+  const auto index = index_of(database, stream);
+  return index ? &feeds_[*index] : nullptr;
+}
+
+Feed& Feeds::append(Feed feed) {
+  by_stream_[feed.stream][feed.database] = feeds_.size();
+  by_prefix_[feed.database][feed.prefix].push_back(feeds_.size());
+  none_ends_before_ms_ = 0;
+  return feeds_.emplace_back(std::move(feed));
 }
 
 Feed& Feeds::add(FeedSettings settings, Databases& databases) {
   Keyspace& keyspace = databases[settings.database];
   keyspace.erase(settings.stream);  // other feeds must learn if an earlier key has expired
-  Feed& feed = feeds_.emplace_back(Feed{std::move(settings), above_dropped_, 0});
+  Feed& feed = append(Feed{std::move(settings), above_dropped_, 0});
   collection::Stream stream;
   stream.last_id = {feed.last, 0};
   set_typed(keyspace, feed.stream, std::move(stream));
@@ -44,16 +61,25 @@ bool Feeds::drop(std::uint32_t database, std::string_view stream, Databases& dat
   delete_key(databases[database], stream);
   above_dropped_ = std::max(above_dropped_, feed->last + 1);
   feeds_.erase(feeds_.begin() + (feed - feeds_.data()));
+  by_stream_.clear();
+  by_prefix_.clear();
+  for (Feed& other : std::exchange(feeds_, {})) append(std::move(other));
   return true;
 }
 
 void Feeds::drop_expired(std::uint64_t session_time_ms, Databases& databases) {
+  if (session_time_ms < none_ends_before_ms_) return;
+  std::uint64_t first_end_ms = UINT64_MAX;
   for (std::size_t index = feeds_.size(); index-- > 0;) {
     const Feed& feed = feeds_[index];
-    if (feed.ttl_s != 0 && feed.end_ms() <= session_time_ms) {
+    if (feed.ttl_s == 0) continue;
+    if (feed.end_ms() <= session_time_ms) {
       drop(feed.database, feed.stream, databases);
+    } else {
+      first_end_ms = std::min(first_end_ms, feed.end_ms());
     }
   }
+  none_ends_before_ms_ = first_end_ms;
 }
 
 void Feeds::keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const {
@@ -81,7 +107,7 @@ std::string Feeds::encoded() const {
   Writer out(bytes);
   out.put(above_dropped_);
   for (const Feed& feed : feeds_) {
-    out.put(feed.database);
+    out.put(feed.maxbytes == 0 ? feed.database : feed.database | kHasMaxbytes);
     out.put_bytes(feed.stream);
     out.put_bytes(feed.prefix);
     out.put(feed.maxlen);
@@ -89,6 +115,7 @@ std::string Feeds::encoded() const {
     out.put(feed.ttl_s);
     out.put(feed.last);
     out.put(feed.renewed_ms);
+    if (feed.maxbytes != 0) out.put(feed.maxbytes);
   }
   return bytes;
 }
@@ -107,11 +134,13 @@ bool Feeds::restore(std::string_view encoded) {
                .ttl_s = in.u32()},
               in.u64(),
               in.u64()};
+    if ((feed.database & kHasMaxbytes) != 0) feed.maxbytes = in.u64();
+    feed.database &= ~kHasMaxbytes;
     if (feed.database >= kDatabasesMax || feed.maxlen == 0 || feed.last > INT64_MAX ||
         size() == kCountMax || is_stream(feed.database, feed.stream)) {
       return false;
     }
-    feeds_.push_back(std::move(feed));
+    append(std::move(feed));
   }
   return in.ok();
 }

@@ -1,10 +1,14 @@
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/prefixes.hpp"
 
 namespace holdfast::kv {
 
@@ -21,6 +25,7 @@ struct FeedSettings {
   std::uint32_t maxlen = 10'000;
   std::uint32_t value_bytes = 0;  // entries have strings up to this length; zero: no values
   std::uint32_t ttl_s = 0;        // zero: the feed lasts until FEED DROP
+  std::uint64_t maxbytes = 0;     // of the entries in the stream; zero: no limit
 
   bool operator==(const FeedSettings&) const = default;
 };
@@ -30,9 +35,6 @@ struct Feed : FeedSettings {
   std::uint64_t renewed_ms = 0;  // session time of the last FEED CREATE
 
   std::uint64_t end_ms() const { return renewed_ms + std::uint64_t{ttl_s} * 1000; }
-  bool covers(std::uint32_t number, std::string_view key) const {
-    return database == number && key.starts_with(prefix);
-  }
 };
 
 // The feeds of all databases, which are part of the replicated state; see docs/feeds.md. They are
@@ -52,8 +54,23 @@ class Feeds {
   Feed* find(std::uint32_t database, std::string_view stream);
   // Whether a feed writes to this key. Such a key is in no feed, and must never be evicted.
   bool is_stream(std::uint32_t database, std::string_view key) const {
-    return std::ranges::any_of(
-        feeds_, [&](const Feed& feed) { return feed.database == database && feed.stream == key; });
+    return index_of(database, key).has_value();
+  }
+  std::optional<std::size_t> index_of(std::uint32_t database, std::string_view stream) const;
+  bool is_stream_anywhere(std::string_view key) const { return by_stream_.contains(key); }
+  // Calls visit(index) for each feed that covers the key, or without a key, for all of the
+  // database.
+  template <class Visit>
+  void for_each_covering(std::uint32_t database, std::optional<std::string_view> key,
+                         const Visit& visit) const {
+    const auto prefixes = by_prefix_.find(database);
+    if (prefixes == by_prefix_.end()) return;
+    const auto visit_all = [&](const auto& prefix) {
+      for (const std::size_t index : prefix.second) visit(index);
+      return true;
+    };
+    if (key) return for_each_prefix_of(*key, prefixes->second, visit_all);
+    for (const auto& prefix : prefixes->second) visit_all(prefix);
   }
 
   // Adds a feed with an empty stream. REQUIRES: the stream's key is missing, and is no feed's.
@@ -72,7 +89,16 @@ class Feeds {
   bool restore(std::string_view encoded);
 
  private:
+  template <class T>
+  using ByName = std::map<std::string, T, std::less<>>;
+
+  Feed& append(Feed feed);
+
   std::vector<Feed> feeds_;  // in the order of their creation
+  // These two have the indexes in feeds_, by database.
+  ByName<std::map<std::uint32_t, std::size_t>> by_stream_;
+  std::map<std::uint32_t, ByName<std::vector<std::size_t>>> by_prefix_;
+  std::uint64_t none_ends_before_ms_ = 0;
   // A new feed begins above the numbers of all dropped ones. So a reader sees a gap if its feed was
   // dropped and created again.
   std::uint64_t above_dropped_ = 0;

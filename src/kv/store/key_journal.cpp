@@ -5,8 +5,22 @@
 
 namespace holdfast::kv {
 
+// A change in place copies a short string, or a leaf. Lists and streams change at their ends, so
+// their later changes meet leaves that are copied already.
+void KeyJournal::note_change(const EntryHandle& entry) {
+  constexpr std::uint64_t kCopiedBytesMax = 2048;
+  const Type type = entry->type();
+  const bool is_first = !has_changed(*entry);
+  if (is_first) save(entry);
+  if (is_first || type == Type::kHash || type == Type::kSet || type == Type::kSortedSet) {
+    replaced_bytes_ += std::min(weight_of(*entry), kCopiedBytesMax);
+  }
+}
+
 void KeyJournal::save(const EntryHandle& entry) {
-  if (!saved_.entries.contains(entry->key())) saved_.entries.insert(entry.clone());
+  if (saved_.entries.contains(entry->key())) return;
+  saved_.entries.insert(entry.clone());
+  saved_bytes_ += weight_of(*entry);
 }
 
 void KeyJournal::save_missing(std::string_view key) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -8,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/table.hpp"
+#include "kv/store/key_tables.hpp"
 
 namespace holdfast::kv {
 
@@ -49,10 +50,17 @@ class KeyJournal {
   void open(const Counters& counters) {
     saved_.counters = counters;
     is_open_ = saves_keys_ = true;
+    saved_bytes_ = replaced_bytes_ = cleared_bytes_ = 0;
   }
   bool is_open() const { return is_open_; }
   // The keyspace was cleared, and has kept its old tables. All further keys are new ones.
-  void stop_saving_keys() { saves_keys_ = false; }
+  void stop_saving_keys(std::uint64_t cleared_bytes) {
+    if (std::exchange(saves_keys_, false)) cleared_bytes_ = cleared_bytes;
+  }
+  // An estimate of the memory that only the undo needs. It is equal on all replicas.
+  std::uint64_t held_bytes() const {
+    return cleared_bytes_ + std::min(saved_bytes_, replaced_bytes_);
+  }
   // Whether the step has changed this entry before.
   bool has_changed(const Entry& entry) const {
     return is_open_ && entry.revision() > saved_.counters.revision;
@@ -63,10 +71,15 @@ class KeyJournal {
     if (saves_keys_) save_missing(key);
   }
   void before_change(const EntryHandle& entry) {
-    if (saves_keys_ && !has_changed(*entry)) save(entry);
+    if (saves_keys_) note_change(entry);
+  }
+  // Follows before_change() if the whole value is replaced.
+  void before_replace(const Entry& entry) {
+    if (saves_keys_) replaced_bytes_ += weight_of(entry);
   }
   void before_erase(const EntryHandle& entry) {
     if (saves_keys_) has_changed(*entry) ? forget_if_new(entry->key()) : save(entry);
+    before_replace(*entry);
   }
   // `revision` is that of the slot's last removal so far.
   void before_removal(std::uint16_t slot, std::uint64_t revision) {
@@ -91,6 +104,7 @@ class KeyJournal {
   [[nodiscard]] Saved undo_patches();
 
  private:
+  void note_change(const EntryHandle& entry);
   void save(const EntryHandle& entry);
   void save_missing(std::string_view key);
   void forget_if_new(std::string_view key);
@@ -101,6 +115,9 @@ class KeyJournal {
   bool had_garbage_ = false;
   Saved saved_;
   std::size_t patch_bytes_ = 0;
+  std::uint64_t saved_bytes_ = 0;     // the weight of the saved entries
+  std::uint64_t replaced_bytes_ = 0;  // at most so much of it is not shared with the keyspace
+  std::uint64_t cleared_bytes_ = 0;
   collection::Garbage garbage_;
 };
 

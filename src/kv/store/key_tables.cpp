@@ -12,9 +12,9 @@ std::size_t bytes_of(const Entry& entry) {
   return kPairBytes + entry.key().size() + entry.value_bytes();
 }
 
-std::uint64_t weight_of(const Entry& entry) {
-  if (entry.type() == Type::kString) return bytes_of(entry);
-  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
+std::uint64_t expiring_fields(const Entry& entry) {
+  const auto* hash = find_in<collection::Hash>(entry.content());
+  return hash == nullptr ? 0 : hash->expiring();
 }
 
 // Zero if no field expires.
@@ -34,6 +34,11 @@ std::uint64_t overhead_of(const Entry& entry) {
 }
 
 }  // namespace
+
+std::uint64_t weight_of(const Entry& entry) {
+  if (entry.type() == Type::kString) return bytes_of(entry);
+  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
+}
 
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
   KeyTables tables;
@@ -86,6 +91,8 @@ void KeyTables::forget(const Entry& entry) {
   totals_.bytes -= bytes_of(entry);
   totals_.weight -= weight_of(entry);
   totals_.overhead -= overhead_of(entry);
+  totals_.memory -= memory_of(entry);
+  totals_.expiring_fields -= expiring_fields(entry);
 }
 
 void KeyTables::remember(const Entry& entry) {
@@ -94,6 +101,8 @@ void KeyTables::remember(const Entry& entry) {
   totals_.bytes += bytes_of(entry);
   totals_.weight += weight_of(entry);
   totals_.overhead += overhead_of(entry);
+  totals_.memory += memory_of(entry);
+  totals_.expiring_fields += expiring_fields(entry);
 }
 
 KeyTables::Location KeyTables::locate(std::string_view key) {

@@ -13,6 +13,9 @@
 
 namespace holdfast::kv {
 
+// The bytes of a key and its contents. They are equal on all replicas.
+std::uint64_t weight_of(const Entry& entry);
+
 // The entries of a keyspace by slot, and all that is derived from them: deadlines, totals and the
 // digest. It knows nothing of time, so expired entries are like all others here.
 class KeyTables {
@@ -30,6 +33,8 @@ class KeyTables {
     std::size_t bytes = 0;
     std::uint64_t weight = 0;
     std::uint64_t overhead = 0;
+    std::uint64_t memory = 0;
+    std::uint64_t expiring_fields = 0;
   };
 
   // Returns copies of these entries. All slots share one table, because many take long to create.
@@ -55,6 +60,12 @@ class KeyTables {
   void forget(const Entry& entry);
   void remember(const Entry& entry);
   void mark_changed(std::uint16_t slot) { digests_.mark_changed(slot); }
+
+  bool compact_deadlines(Deadlines::Cursor& of_keys, Deadlines::Cursor& of_fields,
+                         collection::Compaction& compaction) {
+    return deadlines_.compact(of_keys, compaction) &&
+           field_deadlines_.compact(of_fields, compaction);
+  }
 
   // These functions serve snapshots. restore() returns false if the key is there already.
   std::vector<Slot>& slots() { return slots_; }

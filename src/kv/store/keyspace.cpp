@@ -67,6 +67,17 @@ std::size_t Keyspace::advance(std::uint64_t now_ms, std::size_t count) {
   return removed;
 }
 
+void Keyspace::report_expired(std::uint64_t after_ms) const {
+  const std::uint64_t until_ms = expired_until_ms();
+  if (until_ms <= after_ms) return;
+  keys_.deadlines().for_each_between(after_ms, until_ms,
+                                     [&](const Entry& entry) { notifier_->changed(entry.key()); });
+  keys_.field_deadlines().for_each_between(0, until_ms, [&](const Entry& entry) {
+    const auto& hash = *find_in<collection::Hash>(entry.content());
+    if (hash.expired(until_ms) > hash.expired(after_ms)) notifier_->changed(entry.key());
+  });
+}
+
 std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t count) {
   if (const Location location = keys_.locate(key);
       has_expired(***location.entry, expired_until_ms())) {
@@ -132,6 +143,7 @@ void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t e
   }
   const EntryHandle& entry = **location.entry;
   change(location.slot, entry, [&] {
+    journal_.before_replace(*entry);
     entry.discard_large(garbage());
     entry.assign(value, expires_ms);
   });
@@ -145,6 +157,7 @@ void Keyspace::put(EntryHandle entry) {
   }
   const EntryHandle& old = **location.entry;
   change(location.slot, old, [&] {
+    journal_.before_replace(*old);
     entry->done_snapshot = old->done_snapshot;
     old.swap(entry);
   });
@@ -269,11 +282,12 @@ void Keyspace::clear() {
   report_change(std::nullopt);
   note_removal_of_all();
   empty_cache_index();
+  const std::uint64_t cleared_bytes = footprint();
   auto cleared = std::make_unique<KeyTables>(std::exchange(keys_, {}));
   if (!journal_.is_open()) return drop_keys(std::move(cleared));
   // After the first clear() of a step, all keys are the step's own, and are destroyed at once.
   if (cleared_ == nullptr) cleared_ = std::move(cleared);
-  journal_.stop_saving_keys();
+  journal_.stop_saving_keys(cleared_bytes);
 }
 
 void Keyspace::drop_keys(std::unique_ptr<KeyTables> cleared) {
@@ -330,11 +344,13 @@ void Keyspace::empty_cache_index() {
   }
 }
 
-void Keyspace::follow_caches(std::span<Cache> caches) {
+void Keyspace::follow_caches(std::span<Cache> caches, const Feeds* feeds) {
   CacheIndex index(caches, database_);
-  if (index.has_same_caches(cached_)) return;
-  empty_cache_index();
-  cached_ = std::move(index);
+  if (!index.has_same_caches(cached_)) {
+    empty_cache_index();
+    cached_ = std::move(index);
+  }
+  cached_.spare_streams(feeds, database_);
 }
 
 // The uses of older keys are not known, so their last changes stand for them.

@@ -29,6 +29,17 @@ struct PositionedKey {
   auto operator<=>(const PositionedKey&) const = default;
 };
 
+// The place at which Keyspace::compact() goes on.
+struct CompactionCursor {
+  std::size_t slot = 0;
+  std::uint64_t position = 0;                                     // in the slot
+  std::vector<std::pair<std::string, std::uint64_t>> unfinished;  // collections, with positions
+  Deadlines::Cursor deadlines;
+  Deadlines::Cursor field_deadlines;
+  std::size_t cache = 0;
+  BtreeCursor<CacheIndex::Member> members;
+};
+
 // The keys of one database and their values, grouped by Redis Cluster slot.
 //
 // All times are cluster time, so what commands see depends on the log alone. A key counts as
@@ -58,6 +69,9 @@ class Keyspace {
     const auto key_ms = keys_.deadlines().next_ms(), field_ms = keys_.field_deadlines().next_ms();
     return key_ms && field_ms ? std::min(key_ms, field_ms) : std::max(key_ms, field_ms);
   }
+  // Reports a change of the keys that have expired after `after_ms`, or have such fields, and that
+  // advance() has not removed yet.
+  void report_expired(std::uint64_t after_ms) const;
 
   // Sets the value to a string, and sets the expiry; zero means that the key never expires.
   void set(std::string_view key, std::string_view value, std::uint64_t expires_ms = 0);
@@ -99,6 +113,7 @@ class Keyspace {
     revisions_.removed_keys().begin_step();
   }
   void commit_step();
+  std::uint64_t held_bytes() const { return journal_.is_open() ? journal_.held_bytes() : 0; }
   // An undo has two phases. The first one must be done for all keyspaces before the second one,
   // which changes long strings that entries of other keyspaces may share.
   void remove_keys_of_step();
@@ -116,7 +131,7 @@ class Keyspace {
 
   // The keys belong to these caches from now on, as far as those are in this keyspace's database.
   // The caches must stay where they are until the next call.
-  void follow_caches(std::span<Cache> caches);
+  void follow_caches(std::span<Cache> caches, const Feeds* feeds = nullptr);
   const CacheIndex& cache_index() const { return cached_; }
   // Adds about `count` keys that are older than their caches to the index. Returns how many it has
   // looked at.
@@ -157,6 +172,13 @@ class Keyspace {
       if (!has_expired(entry, expired_until_ms())) visit(entry);
     });
   }
+  // Calls visit(entry) for all keys, also expired ones.
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (std::uint16_t slot = 0; slot < kSlotCount && size() > 0; ++slot) {
+      if (!keys_.slot(slot).empty()) keys_.slot(slot).for_each(visit);
+    }
+  }
   // Visits `count` keys of the slot (at least one) in the order of their hash positions, beginning
   // at `position`, and further keys that share the hash position of the last one. Appends those
   // that have not expired to `keys`. The run time depends on `count`, not on the size of the slot.
@@ -180,6 +202,8 @@ class Keyspace {
   // unspecified.
   const Entry* nth_of_slot(std::uint16_t slot, std::size_t nth) const;
   std::size_t expiring() const { return keys_.deadlines().size(); }  // keys that have an expiry
+  std::size_t lasting() const { return size() - expiring(); }
+  std::uint64_t expiries() const { return expiring() + keys_.totals().expiring_fields; }
   std::size_t hashes_expiring() const { return keys_.field_deadlines().size(); }
   std::uint64_t mean_expiry_ms() const { return keys_.deadlines().mean_ms(); }
   std::uint64_t expired() const { return expired_; }  // keys removed because they had expired
@@ -221,6 +245,11 @@ class Keyspace {
   // An estimate of the memory of the keys that is equal on all replicas; see
   // kv/core/memory_budget.hpp.
   std::uint64_t footprint() const { return weight() + keys_.totals().overhead; }
+  // A closer estimate, which differs between replicas; see memory_of().
+  std::uint64_t memory() const { return keys_.totals().memory + kCacheIndexBytes * cached_.size(); }
+  // Moves memory until `compaction` is spent. Returns true when the whole keyspace is done.
+  // REQUIRES: neither a snapshot nor a step is in progress.
+  bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
 
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
   // `database` is the number that this keyspace has now; another one may have it later.
@@ -261,6 +290,7 @@ class Keyspace {
   void note_removal_of_all();
   void note_cached_use(const Command& command, Args args, bool is_own) const;
   void empty_cache_index();
+  void move_entry(const EntryHandle& entry);
 
   std::uint64_t now_ms_ = 0;
   bool holds_expiry_ = false;

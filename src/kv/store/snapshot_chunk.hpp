@@ -53,7 +53,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 earlier sources, and bytes for each
 //               bytes feeds, empty if there has never been one: u64 number above those of all
 //               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
-//                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its renewal
+//                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its
+//                 renewal, and u64 MAXBYTES if the highest bit of the database is set
 //               bytes for each of the settings caches and maxmemory-policy
 //             Only if version 6 of the rules or a newer one is in force:
 //               u64 id of the cluster of the last Renumber, u64 floor of revisions; zero if none

@@ -107,12 +107,21 @@ void Table::erase(Iterator at) {
   }
 }
 
-// A table has 1, 2, 3, 4, 6, 8, 12, 16 … buckets. The allocator has size classes for all of these.
 void Table::reserve(std::size_t count) {
-  if (count <= capacity()) return;
+  if (count > capacity()) rebuild(count);
+}
+
+void Table::compact(collection::Compaction& compaction) {
+  if (empty()) return;
+  const bool is_oversized = bucket_count_ > 1 && size() < capacity() / 2;
+  if (is_oversized || compaction.should_move(buckets_.get())) rebuild(size());
+}
+
+// A table has 1, 2, 3, 4, 6, 8, 12, 16 … buckets. The allocator has size classes for all of these.
+void Table::rebuild(std::size_t count) {
   Table larger;
   std::uint32_t& buckets = larger.bucket_count_;
-  for (buckets = bucket_count_; capacity_of(buckets) < count;) {
+  for (buckets = 1; capacity_of(buckets) < count;) {
     buckets += std::max(std::bit_floor(buckets) / 2, 1U);
   }
   larger.buckets_ = std::make_unique<Bucket[]>(buckets);  // NOLINT(modernize-avoid-c-arrays)

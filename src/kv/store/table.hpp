@@ -45,7 +45,7 @@ inline std::uint64_t position_of(std::string_view key) {
 // next bucket with room. Compared with a general hash table, a lookup waits for memory only once
 // before it has the entry's address, and the table grows without reading any entry.
 //
-// Handles move only when the table grows. Until then, iterators to them stay valid.
+// Handles move only when the table grows or is compacted. Until then, iterators to them stay valid.
 class Table {
   struct Bucket;
 
@@ -83,6 +83,8 @@ class Table {
   // The table grows if it gets more entries than this.
   std::size_t capacity() const { return capacity_of(bucket_count_); }
   void reserve(std::size_t count);
+  // Moves the buckets if `compaction` asks for it, or if most of them are not needed any more.
+  void compact(collection::Compaction& compaction);
 
   Iterator begin() const { return empty() ? end() : Iterator::first_from(buckets_.get(), 0); }
   static Iterator end() { return {}; }
@@ -129,6 +131,7 @@ class Table {
   template <class IsWanted>
   Iterator search(Tag tag, const IsWanted& is_wanted) const;
   Iterator place(Tag tag, EntryHandle entry);
+  void rebuild(std::size_t count);  // with room for so many entries
 
   // NOLINTNEXTLINE(modernize-avoid-c-arrays): a vector would make each Slot twice as large.
   std::unique_ptr<Bucket[]> buckets_;

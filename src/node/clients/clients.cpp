@@ -1,9 +1,11 @@
 #include "node/clients/clients.hpp"
 
+#include "base/prefixes.hpp"
 #include "resp/errors.hpp"
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <ranges>
 #include <utility>
 
@@ -65,6 +67,7 @@ void Client::closed() {
   if (!std::exchange(is_open_, false)) return;
   connection_.end_of_input();
   clients_.memory_ -= std::exchange(memory_, 0);
+  clients_.spare_bytes_ -= std::exchange(spare_bytes_, 0);
   clients_.closed_.push_back(connection_.id());
   clients_.strangers_.erase(connection_.id());
 }
@@ -75,11 +78,29 @@ void Client::touch() {
   clients_.touched_.push_back(this);
 }
 
+// Connections keep their buffers for the next request, but all of them together only a few.
 void Client::measure() {
+  constexpr std::size_t kSpareBytesMax = 8 << 20, kSpareDivisor = 128;
   if (!is_open_) return;
   clients_.memory_ -= memory_;
   memory_ = connection_.memory();
   clients_.memory_ += memory_;
+  const std::uint64_t maxmemory = clients_.settings_.maxmemory;
+  const std::size_t spare_max =
+      maxmemory == 0 ? kSpareBytesMax : std::min(kSpareBytesMax, maxmemory / kSpareDivisor);
+  clients_.spare_bytes_ -= spare_bytes_;
+  if (clients_.spare_bytes_ + connection_.spare_bytes() > spare_max) connection_.release_spare();
+  spare_bytes_ = connection_.spare_bytes();
+  clients_.spare_bytes_ += spare_bytes_;
+}
+
+// One turn can give many clients a large reply each, so the limit can't wait for its end.
+void Client::got_output() {
+  constexpr std::size_t kUnmeasuredBytesMax = 64 << 10;
+  touch();
+  if (connection_.unread_bytes() <= memory_ + kUnmeasuredBytesMax) return;
+  measure();
+  clients_.limit_memory();
 }
 
 void Client::set_reading(bool reads) {
@@ -259,8 +280,15 @@ void Clients::limit_memory() {
     }
     services_.audit.report_closed_client(largest->connection_.address(), reason);
     ++services_.shared.statistics.counts.evicted_clients;
+    largest->connection_.drop_output();
     largest->abort();
   }
+}
+
+// The allocator's rounding adds up to a quarter.
+std::size_t Clients::memory() const {
+  constexpr std::size_t kConnectionBytes = 4 << 10;
+  return memory_ + memory_ / 4 + spare_bytes_ + kConnectionBytes * clients_.size();
 }
 
 // Without this, a stranger could keep all other clients out by opening connections.
@@ -281,7 +309,7 @@ void Clients::complete(Instant now, replica::Completion&& completion) {
   const bool has_failed =
       completion.reply.is_error() && services_.cluster.link() == frontend::Link::kCutOff;
   client->connection_.complete(now, std::move(completion));
-  client->touch();
+  client->got_output();
   if (has_failed && client->connection_.should_leave(now, true)) client->drain();
 }
 
@@ -294,6 +322,7 @@ std::vector<std::uint64_t> Clients::flush(Instant now) {
   close_idle(now);
   touch_stalled(now);
   limit_tracked_keys(now);
+  services_.shared.tracking.free_forgotten();
   for (Client* client : std::exchange(touched_, {})) {
     client->flush(now);
     client->measure();
@@ -364,16 +393,21 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
   using Kind = frontend::Subscriptions::Kind;
   const std::string& channel = message.channel;
   const Kind kind = message.is_sharded ? Kind::kShardChannel : Kind::kChannel;
+  const std::array<std::string_view, 3> parts{message.is_sharded ? "smessage" : "message", channel,
+                                              message.text};
+  frontend::Push plain(parts);
+  // The clients of a pattern follow each other.
+  const std::string* last_pattern = nullptr;
+  std::array<std::string_view, 4> pattern_parts{"pmessage", "", channel, message.text};
+  frontend::Push of_pattern(pattern_parts);
   const auto deliver = [&](Client& client, const std::string* pattern) {
     if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
-    if (pattern == nullptr) {
-      const std::string_view name = message.is_sharded ? "smessage" : "message";
-      client.connection_.push(now, std::array<std::string_view, 3>{name, channel, message.text});
-    } else {
-      client.connection_.push(
-          now, std::array<std::string_view, 4>{"pmessage", *pattern, channel, message.text});
+    if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
+      pattern_parts[1] = *pattern;
+      of_pattern = frontend::Push(pattern_parts);
     }
-    client.touch();
+    client.connection_.push(now, pattern == nullptr ? plain : of_pattern);
+    client.got_output();
   };
   // The message may come from a transaction that has also changed its client's subscriptions.
   Client* publisher = find_open(message.client);
@@ -428,15 +462,26 @@ void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t ch
 
 // As in Redis, a client with BCAST gets one message for each prefix, with all keys.
 void Clients::broadcast(Instant now, Changes changes) {
-  for (const auto& [prefix, clients] : services_.shared.tracking.prefixes()) {
-    for (const std::uint64_t id : clients) {
+  const auto& prefixes = services_.shared.tracking.prefixes();
+  if (prefixes.empty()) return;
+  std::map<std::string_view, std::vector<const replica::Notice::Changed*>> by_prefix;
+  for (const replica::Notice::Changed& change : changes) {
+    if (!change.key) continue;
+    for_each_prefix_of(*change.key, prefixes, [&](const auto& prefix) {
+      by_prefix[prefix.first].push_back(&change);
+      return true;
+    });
+  }
+  std::vector<std::string_view> keys;
+  for (const auto& [prefix, concerned] : by_prefix) {
+    for (const std::uint64_t id : prefixes.find(prefix)->second) {
       Client* client = find_open(id);
       if (client == nullptr) continue;
       const bool no_loop = client->connection_.tracking().no_loop;
-      std::vector<std::string_view> keys;
-      for (const auto& [key, changed_by] : changes) {
-        const bool is_own = no_loop && id == changed_by;
-        if (key && key->starts_with(prefix) && !is_own) keys.push_back(*key);
+      keys.clear();
+      for (const auto* change : concerned) {
+        const auto& [key, changed_by] = *change;
+        if (!no_loop || id != changed_by) keys.push_back(*key);
       }
       if (!keys.empty()) invalidate(now, *client, keys);
     }
@@ -451,7 +496,7 @@ void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
     return client.touch();
   }
   receiver->connection_.invalidate(now, keys, redirect != 0);
-  receiver->touch();
+  receiver->got_output();
 }
 
 void Clients::limit_tracked_keys(Instant now) {
@@ -497,8 +542,9 @@ std::size_t Clients::close_subscribers() {
 }
 
 void Clients::notify_monitors(const std::string& line) {
-  for (const auto& client : clients_ | std::views::values) {
-    if (client->is_open_ && client->connection_.send_monitor_line(line)) client->touch();
+  for (const std::uint64_t id : services_.shared.statistics.monitors) {
+    Client* client = find_open(id);
+    if (client != nullptr && client->connection_.send_monitor_line(line)) client->touch();
   }
 }
 

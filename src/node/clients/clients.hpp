@@ -42,6 +42,7 @@ class Client {
 
   void touch();
   void measure();
+  void got_output();
   void set_reading(bool reads);
   void flush(Instant now);
   bool wants_input(Instant now) const;
@@ -66,7 +67,8 @@ class Client {
   bool is_writing_first_ = false;  // has read nothing for InputBacklog::kPatience
   bool is_told_to_move_ = false;
   bool is_killed_ = false;
-  std::size_t memory_ = 0;  // see Connection::memory(); as of the last measure()
+  std::size_t memory_ = 0;       // see Connection::memory(); as of the last measure()
+  std::size_t spare_bytes_ = 0;  // the same for Connection::spare_bytes()
 };
 
 // All clients of a node. flush() sends their replies at the end of each turn.
@@ -92,7 +94,9 @@ class Clients final : public frontend::ConnectedClients {
   // are none.
   Instant next_deadline() const { return std::min(next_idle_check(), stall_check_at_); }
   // Whether another turn must run at once, even without a new event.
-  bool has_work() const { return !touched_.empty(); }
+  bool has_work() const { return !touched_.empty() || services_.shared.tracking.has_forgotten(); }
+  // An estimate of the memory of all connections, in bytes.
+  std::size_t memory() const;
 
   // Asks the clients that support it to reconnect to `address` within `seconds`.
   void announce_move(const Address& address, std::int64_t seconds);
@@ -172,6 +176,7 @@ class Clients final : public frontend::ConnectedClients {
   // Open connections that had not authenticated at the end of the last turn; the oldest first.
   std::set<std::uint64_t> strangers_;
   std::size_t memory_ = 0;  // of all clients, in bytes
+  std::size_t spare_bytes_ = 0;
   Instant idle_check_at_;
   Instant stall_check_at_ = Instant::max();  // the earliest InputBacklog::patience_ends_at()
   std::uint64_t accepted_ = 0;

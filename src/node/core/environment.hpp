@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -94,6 +95,14 @@ class Environment {
 
   // Memory that the process has allocated; compared with --maxmemory.
   virtual std::size_t allocated_bytes() const = 0;
+  // The unused room in the pages that hold this memory.
+  virtual std::size_t wasted_bytes() const { return 0; }
+  // Calls `move`, whose new blocks then fill the room in pages that are in use anyway. Its argument
+  // tells whether it would help to move a block.
+  using MemoryMove = std::function<void(const collection::Compaction::IsSparse&)>;
+  virtual void move_memory(const MemoryMove& move) {
+    move([](const void* /*block*/) { return false; });
+  }
   // Names and values for INFO that only the environment knows: process id, processor time, memory.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
   // Returns the last measurements of the machine, without waiting for it.

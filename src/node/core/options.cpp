@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/integer.hpp"
+#include "config/memory_limit.hpp"
 
 namespace holdfast::node {
 
@@ -204,6 +205,7 @@ std::optional<std::string> check(const Options& options) {
   }
   if (auto error = check_times(options)) return error;
   if (auto error = check_limits(options)) return error;
+  if (auto error = config::check_memory_limit(options)) return error;
   return check_security(options);
 }
 

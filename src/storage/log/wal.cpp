@@ -14,7 +14,7 @@ namespace holdfast::storage {
 namespace {
 
 constexpr std::uint64_t kSegmentAlignment = 4096;
-constexpr std::size_t kBufferBytesKept = 4 << 20;  // a larger buffer is freed after its group
+constexpr std::size_t kBufferBytesKept = 1 << 20;  // a larger buffer is freed after its group
 
 // Now and then, a small group is written together with this many zeros, which the next groups
 // overwrite. In space that is only reserved, every sync must also make durable which part has been

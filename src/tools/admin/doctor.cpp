@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <sstream>
@@ -146,6 +147,23 @@ std::string backup_note(const health::View& view) {
                                         : " The archive ends " + ago(archive.lag_seconds) + ".");
 }
 
+// The program's own pages would make the ratio of a small node look high.
+void note_fragmentation(const health::View& view, std::vector<std::string>& notes) {
+  constexpr std::uint64_t kSmallBytes = 32 << 20;
+  std::vector<std::string> ratios;
+  bool is_high = false;
+  for (const health::Member& member : view.members) {
+    if (!member.facts || member.facts->memory.resident_bytes < 2 * kSmallBytes) continue;
+    const health::MemoryFacts& memory = member.facts->memory;
+    ratios.push_back(fmt::format("{:.2f} at node {}", memory.fragmentation(), member.id.value()));
+    is_high |= memory.resident_bytes > memory.used_bytes / 10 * 13 + kSmallBytes;
+  }
+  if (ratios.empty()) return;
+  notes.push_back(fmt::format("The fragmentation ratio, resident by used memory, is {}.{}",
+                              fmt::join(ratios, ", "),
+                              is_high ? " It falls by itself unless activedefrag is no." : ""));
+}
+
 // A learner is often meant to be one, but hardly if its vote would let the cluster survive more.
 void note_learners(const health::View& view, std::vector<std::string>& notes) {
   const auto voters = std::ranges::count_if(view.members, &health::Member::is_voter);
@@ -202,6 +220,7 @@ Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
     diagnosis.notes.push_back(remark.text + " " + remark.advice);
   }
   note_learners(diagnosis.view, diagnosis.notes);
+  note_fragmentation(diagnosis.view, diagnosis.notes);
   const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
     return problem.check == "backup" || problem.check == "archive";
   });

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "replica/data_limit.hpp"
 #include "tools/import/snapshot_reader.hpp"
 
 namespace holdfast::tools::importing {
@@ -70,26 +71,27 @@ Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
 
 // This follows replica::Evictor and DataLimit. A line of INFO CACHES ends with
 // ",budget=…,policy=…,keys=…,bytes=…".
-bool is_about_to_evict(const std::string& line, const Fields& facts) {
+bool is_about_to_evict(const std::string& line, bool is_whole_store, const Fields& facts) {
   const auto number = [&](const std::string& name) {
     return parse_unsigned<std::uint64_t>(part_of_info(line, name)).value_or(0);
   };
-  std::uint64_t bytes = number("bytes");
-  std::uint64_t budget = number("budget");
-  if (budget == 0) {  // the whole store has no budget while the cluster follows a server
-    const std::uint64_t limit = facts.number("maxmemory");
-    const std::uint64_t used = facts.number("used_memory");
-    bytes = std::max(bytes, facts.number("used_memory_dataset"));
-    budget = limit - std::min(used - std::min(used, bytes), limit / 2);
-  }
-  return number("keys") > 0 && budget > 0 && bytes > budget - budget / 10;
+  const std::uint64_t budget = number("budget");
+  if (number("keys") == 0) return false;
+  if (budget != 0 && !is_whole_store) return number("bytes") > budget - budget / 10;
+  // The whole store has no budget while the cluster follows a server.
+  const std::uint64_t limit =
+      budget != 0 ? budget : replica::DataLimit::share_of(facts.number("maxmemory"));
+  return limit > 0 && std::max(number("bytes"), facts.number("used_memory_data_estimate")) > limit;
 }
 
 // Returns the line of a cache that is about to evict, or an empty one.
 std::string find_full_cache(const Fields& facts) {
   for (std::size_t number = 0;; ++number) {
     std::string line = facts.text("cache" + std::to_string(number));
-    if (line.empty() || is_about_to_evict(line, facts)) return line;
+    const bool is_last = facts.text("cache" + std::to_string(number + 1)).empty();
+    const bool is_whole_store =
+        is_last && line.starts_with("db=*") && facts.text("maxmemory_policy") != "noeviction";
+    if (line.empty() || is_about_to_evict(line, is_whole_store, facts)) return line;
   }
 }
 

@@ -197,7 +197,7 @@ void ValueReader::give_groups(unsigned type) {
     const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
       if (size >= part_bytes_) {
         give(part);
-        part.groups.clear();
+        part.groups = {};
         size = 0;
       }
       size += kRecordBytes + name.size();

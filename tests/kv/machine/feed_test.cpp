@@ -189,7 +189,7 @@ TEST_F(FeedTest, StepHasMoreEntriesThanFit_KeepsTheNewestAfterAGap) {
 TEST_F(FeedTest, MemoryIsFull_DeletionsHaveEntriesAndNoFeedIsAdded) {
   events_of({"SET", "p", "1"});
   machine.memory = MemoryBudget{.maxmemory = 1, .footprint_max = 0};
-  expect({{{"SET", "p2", "1"}, ""}, {{"INCR", "p"}, "incrby p=2"}, {{"DEL", "p"}, "del p"}});
+  expect({{{"SET", "p2", "1"}, ""}, {{"INCR", "p"}, ""}, {{"DEL", "p"}, "del p"}});
   EXPECT_EQ(first_word(error_of(machine.run({"FEED", "CREATE", "new", ""}))), "OOM");
 }
 

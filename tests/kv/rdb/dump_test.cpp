@@ -116,7 +116,7 @@ TEST(LoadDump, StreamOfRedis_HasItsEntriesAndGroups) {
   EXPECT_EQ(stream.last_id, (collection::StreamId{8, 0}));
   EXPECT_EQ(stream.max_deleted_id, (collection::StreamId{5, 2}));
   EXPECT_EQ(stream.entries_added, 4u);
-  const collection::ConsumerGroup& group = stream.groups.at("g");
+  const collection::ConsumerGroup& group = *stream.groups.find("g");
   EXPECT_EQ(group.consumers(), 2u);
   EXPECT_EQ(group.pending_of("bob"), 2u);
   EXPECT_EQ(group.find_pending({7, 0})->deliveries, 1u);

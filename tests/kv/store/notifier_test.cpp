@@ -89,13 +89,15 @@ TEST(KeyEvents, KeyThatExpires_IsReportedOnce) {
 }
 
 // Reads don't find these keys any more, although only a part of them has been removed.
-TEST(KeyEvents, MoreKeysExpireThanOneEntryRemoves_AllMayHaveChanged) {
+TEST(KeyEvents, MoreKeysExpireThanOneEntryRemoves_EachIsReportedAtOnce) {
   Listener listener;
   for (int i = 0; i < 1001; ++i) {
     listener.run({"SET", "k" + std::to_string(i), "v", "PX", "50"});
   }
   listener.now_ms += 50;
-  EXPECT_TRUE(listener.run({"GET", "other"}).changes.contains("(all)"));
+  const std::set<std::string> changes = listener.run({"GET", "other"}).changes;
+  EXPECT_EQ(changes.size(), 1001u);
+  EXPECT_FALSE(changes.contains("(all)"));
   EXPECT_EQ(listener.run({"GET", "other"}).changes.size(), 1u) << "the last one is removed";
   EXPECT_TRUE(listener.run({"GET", "other"}).changes.empty());
 }

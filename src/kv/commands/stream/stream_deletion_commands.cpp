@@ -84,7 +84,7 @@ bool is_needed(const Stream& stream, StreamId id) {
 
 Outcome erase(Stream& stream, StreamId id, Pending pending, std::uint32_t rules) {
   if (pending == Pending::kDelete) {
-    for (auto& [name, group] : stream.groups) group.erase_pending(id);
+    stream.groups.change_all([&](ConsumerGroup& group) { group.erase_pending(id); });
   }
   if (pending == Pending::kPrevent &&
       (has(rules, feature::kRedis8Replies) || stream.find_entry(id)) && is_needed(stream, id)) {
@@ -152,7 +152,7 @@ Reply do_xackdel(Execution& execution, Args args) {
   if (!stream) return stream.error();
   if (find_group(*stream, args[2]) == nullptr) return none_found(*deletion);
   return erase_all(execution.keyspace(), args[1], deletion->ids, [&](Stream& changed, StreamId id) {
-    ConsumerGroup& group = changed.groups.find(args[2])->second;
+    ConsumerGroup& group = changed.groups[args[2]];
     if (!group.erase_pending(id)) return Outcome::kNotFound;
     const Outcome outcome = erase(changed, id, deletion->pending, execution.rules);
     return outcome == Outcome::kNotFound ? Outcome::kDeleted : outcome;

@@ -66,8 +66,7 @@ std::expected<const Stream*, Reply> find_stream_of_group(const Keyspace& keyspac
 template <class Change>
 void edit_group(Keyspace& keyspace, std::string_view key, std::string_view group,
                 const Change& change) {
-  edit_typed<Stream>(keyspace, key,
-                     [&](Stream& stream) { return change(stream.groups.find(group)->second); });
+  edit_typed<Stream>(keyspace, key, [&](Stream& stream) { return change(stream.groups[group]); });
 }
 
 void report(Keyspace& keyspace, std::string_view event, Args args) {
@@ -88,7 +87,7 @@ Reply do_xgroup_create(Execution& execution, Args args) {
     return Reply::error("BUSYGROUP Consumer Group name already exists");
   }
   edit_typed<Stream>(keyspace, args[2], [&](Stream& changed) {
-    ConsumerGroup& group = changed.groups[std::string(args[3])];
+    ConsumerGroup& group = changed.groups[args[3]];
     group.last_delivered = *id;
     group.entries_read = options->entries_read;
     return true;
@@ -124,9 +123,8 @@ Reply do_xgroup_destroy(Execution& execution, Args args) {
   if (*stream == nullptr) return key_must_exist();
   if (find_group(*stream, args[3]) == nullptr) return Reply::integer(0);
   edit_typed<Stream>(keyspace, args[2], [&, &garbage = keyspace.garbage()](Stream& changed) {
-    const auto group = changed.groups.find(args[3]);
-    group->second.discard(garbage);
-    changed.groups.erase(group);
+    changed.groups[args[3]].discard(garbage);
+    changed.groups.erase(args[3]);
     return true;
   });
   report(keyspace, "xgroup-destroy", args);

@@ -18,9 +18,7 @@ namespace holdfast::kv {
 // Returns null if there is no such stream or group.
 inline const collection::ConsumerGroup* find_group(const collection::Stream* stream,
                                                    std::string_view name) {
-  if (stream == nullptr) return nullptr;
-  const auto found = stream->groups.find(name);
-  return found == stream->groups.end() ? nullptr : &found->second;
+  return stream == nullptr ? nullptr : stream->groups.find(name);
 }
 
 // All consumers in the order of their names, as Redis replies with them. They are valid until the

@@ -114,7 +114,7 @@ class Claimed {
   Reply apply(Keyspace& keyspace, std::string_view key, std::string_view group_name) {
     if (entries_.is_too_long()) return entries_.error();
     edit_typed<Stream>(keyspace, key, [&](Stream& stream) {
-      ConsumerGroup& group = stream.groups.find(group_name)->second;
+      ConsumerGroup& group = stream.groups[group_name];
       group.last_delivered = std::max(group.last_delivered, claim_.last_id);
       if (note_consumer(group, claim_.consumer, claim_.now_ms, !ids_.empty())) {
         keyspace.report(EventClass::kStream, "xgroup-createconsumer", key);

@@ -77,7 +77,7 @@ void deliver(const Delivery& delivery, const StreamReading& reading, const Keysp
              std::uint32_t rules, Stream& stream) {
   const std::string_view consumer = reading.consumer;
   const std::uint64_t now_ms = keyspace.now_ms();
-  ConsumerGroup& group = stream.groups.find(*reading.group)->second;
+  ConsumerGroup& group = stream.groups[*reading.group];
   const bool gets_pending = !reading.no_ack && delivery.new_entries.count > 0;
   if (note_consumer(group, consumer, now_ms, gets_pending)) {
     keyspace.report(EventClass::kStream, "xgroup-createconsumer", delivery.key);
@@ -165,16 +165,31 @@ Reply do_xreadgroup(Execution& execution, Args args) {
   return streams.is_empty() ? Reply::null_array() : streams.take(Reply::streams);
 }
 
+// An XREADGROUP without new entries only notes the time at which its consumer was seen. That may
+// lag by some seconds, so that idle consumers rarely write.
+std::uint64_t futile_until_ms(const Keyspace& keyspace, const StreamReading& reading,
+                              std::size_t i) {
+  constexpr std::uint64_t kSeenLagMaxMs = 10'000;
+  const Stream* stream = find_typed<Stream>(keyspace, reading.keys[i]).value_or(nullptr);
+  const ConsumerGroup* group = find_group(stream, *reading.group);
+  if (group == nullptr || reading.ids[i] != ">") return 0;
+  const auto consumer = group->find_consumer(reading.consumer);
+  const bool has_news = entries_after(*stream, group->last_delivered, 1).count > 0;
+  return consumer && !has_news ? consumer->seen_ms + kSeenLagMaxMs : 0;
+}
+
 std::optional<Waiting> waits_for_entries(const Keyspace& keyspace, Args args,
                                          std::span<std::string> words) {
   const auto reading = parse_stream_reading(args);
   if (!reading || !reading->block_ms) return std::nullopt;
-  Waiting waiting{*reading->block_ms, {}};
+  Waiting waiting{*reading->block_ms, {}, reading->group ? UINT64_MAX : 0};
   for (std::size_t i = 0; i < reading->keys.size(); ++i) {
     const std::string_view key = reading->keys[i], id = reading->ids[i];
     Awaited& awaited = waiting.awaited.emplace_back(std::string(key), 0, Type::kStream);
     if (reading->group) {
       awaited.group = std::string(*reading->group);
+      waiting.futile_until_ms =
+          std::min(waiting.futile_until_ms, futile_until_ms(keyspace, *reading, i));
       continue;
     }
     const auto after = parse_read_start(find_typed<Stream>(keyspace, key).value_or(nullptr), id);

@@ -56,14 +56,14 @@ std::uint64_t count_pending_among(const Stream& stream, std::uint64_t count) {
 // Erases the `count` oldest entries from all groups in which they are pending.
 void forget_pending(Stream& stream, std::uint64_t count) {
   std::vector<StreamId> ids;
-  for (auto& [name, group] : stream.groups) {
+  stream.groups.change_all([&](ConsumerGroup& group) {
     const Range range = pending_among(stream, group, count);
     ids.clear();
     group.visit_pending(range.first, range.count, [&](const ConsumerGroup::Pending& pending) {
       if (stream.find_entry(pending.id)) ids.push_back(pending.id);
     });
     for (const StreamId id : ids) group.erase_pending(id);
-  }
+  });
 }
 
 // Removes up to `count` entries that are not pending from the `candidates` oldest ones. Returns

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "sim/client.hpp"
+#include "sim/conversation.hpp"
+#include "sim/counters.hpp"
+#include "sim/rng.hpp"
+
+namespace holdfast::sim {
+
+// The only client of a plan with a small maxmemory, a maxmemory-policy and feeds. Its scripts do
+// nothing unless a key has the number of their round, so a late request does no harm. In each
+// round, the buffers of one node take most of its memory.
+//
+//  1. Flush, and write keys that fit. None of them may be evicted.
+//  2. Write far more keys than fit.
+//  3. Overwrite one key whose feed has no limit in bytes. The writes must be refused in time.
+class MemoryClient final : public Client {
+ public:
+  static std::uint64_t maxmemory_of(NodeId node) { return node.value() == 2 ? 32 << 10 : 40 << 10; }
+  static constexpr const char* kEndlessFeed = "endless";
+
+  MemoryClient(Cluster& cluster, Counters& counters, Rng rng);
+  ~MemoryClient() override { *alive_ = false; }
+
+  void start() override { begin_round(); }
+  void stop() override;
+  bool is_idle() const override { return stopped_; }
+  // After all faults have ended, the data must shrink to the smallest limit of a voter.
+  void check_limit();
+
+ private:
+  using Then = std::function<void(std::int64_t)>;
+
+  void begin_round();
+  void check_fitting_keys();
+  void fill_feed();
+  // The reply is -1 if the round is over.
+  void run_script(const std::string& body, Then then);
+  void later(Duration at_most, std::function<void()> then);
+  // Passes the last reply to `then`. After any error, it instead begins another round.
+  void ask(const Conversation::Commands& commands, Then then);
+
+  Cluster& cluster_;
+  Counters& counters_;
+  Rng rng_;
+  std::string policy_;
+  std::unique_ptr<Conversation> connection_;
+  std::uint64_t round_ = 0;
+  bool stopped_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+// Throws Monitor::Violation if the sums of memory of a running node differ from those of its keys.
+void check_accounts(Cluster& cluster);
+
+}  // namespace holdfast::sim

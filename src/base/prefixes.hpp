@@ -1,0 +1,26 @@
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+namespace holdfast {
+
+// Calls visit(element) for each element of a sorted map whose key is a prefix of `text`, the
+// longest first, until it returns false. Each call and each branch among the keys on the way to
+// `text` takes one search, so keys that share no beginning with it cost almost nothing.
+template <class Map, class Visit>
+void for_each_prefix_of(std::string_view text, Map& map, const Visit& visit) {
+  for (auto at = map.upper_bound(text); at != map.begin(); at = map.upper_bound(text)) {
+    const std::string_view key = (--at)->first;
+    const auto common = std::ranges::mismatch(key, text).in1;
+    if (common != key.end()) {
+      text = {key.begin(), common};
+    } else if (!visit(*at) || key.empty()) {
+      return;
+    } else {
+      text = key.substr(0, key.size() - 1);
+    }
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,37 @@
+#include "collection/compaction.hpp"
+
+#include <memory>
+#include <utility>
+
+#include "collection/tree.hpp"
+
+namespace holdfast::collection {
+
+void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells) {
+  if (!root || has_stopped_) return;
+  if (root->is_shared() || passed_ + cells <= first_) {
+    passed_ += cells;
+    return;
+  }
+  has_stopped_ = is_spent() && passed_ > first_;
+  if (has_stopped_) return;
+  if (root->level == 0) {
+    Leaf::compact(root, *this);
+    passed_ += cells;
+    return;
+  }
+  auto* inner = static_cast<Inner*>(root.get());
+  if (should_move(inner)) {
+    auto moved = std::make_unique<Inner>(inner->level, inner->tag);
+    moved->size = inner->size;
+    moved->keys = inner->keys;
+    moved->children = std::move(inner->children);
+    inner = moved.release();
+    root = Ref<Node>(inner);
+  }
+  for (Inner::Child& child : std::span(inner->children).first(inner->size)) {
+    compact_tree(child.node, child.sum.count);
+  }
+}
+
+}  // namespace holdfast::collection

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "config/options.hpp"
+
+// How the other limits of a node follow from the setting memory-limit; see docs/sizing.md.
+
+namespace holdfast::config {
+
+// Sets the limits for which `is_given(name)` is false. Does nothing without a memory-limit.
+void follow_memory_limit(Options& options, const std::function<bool(const std::string&)>& is_given);
+// Returns the reason if the other limits together allow more than the memory-limit.
+std::optional<std::string> check_memory_limit(const Options& options);
+replica::MemoryLimits memory_limits(const Options& options);
+
+}  // namespace holdfast::config

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/core/glob.hpp"
+
+namespace holdfast::kv {
+
+// A set of patterns that finds those which match a text, without trying all. Each pattern is filed
+// under an anchor: a literal part that every matching text must contain.
+class PatternIndex {
+ public:
+  // REQUIRES: the pattern is not there, and has at most Glob::kBytesMax bytes.
+  void add(std::string_view pattern);
+  void remove(std::string_view pattern);  // REQUIRES: it is there
+  // Returns the matching patterns, sorted. The views are valid until these are removed.
+  std::vector<std::string_view> matching(std::string_view text) const;
+
+ private:
+  using Anchors = std::map<std::string, std::set<std::string, std::less<>>, std::less<>>;
+  struct Filed {
+    Glob glob;
+    std::string anchor;
+    bool is_at_start = false;
+  };
+
+  static std::size_t hash_of_beginning(std::string_view text);
+
+  std::map<std::string, Filed, std::less<>> patterns_;
+  Anchors at_start_;
+  Anchors anywhere_;
+  // Counts the patterns in anywhere_ by a hash of the first two bytes of their anchors. So most
+  // places in a text need no search.
+  std::array<std::uint32_t, 1024> beginnings_{};
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <utility>
+
+#include "kv/core/memory_budget.hpp"
+
+namespace holdfast::kv {
+
+// The longest reply of commands such as MGET. Replies are built in memory, so a command that names
+// one large key a million times must not exhaust it.
+inline constexpr std::size_t kReplyBytesMax = 512 << 20;
+
+// While an object of this class exists, the limit is lower for the commands that its thread
+// executes. Most reads get nothing but a keyspace, so they can't get the limit as an argument.
+class ReplyLimit {
+ public:
+  // A reply is in memory twice, as items and encoded.
+  explicit ReplyLimit(const MemoryBudget& budget)
+      : outer_(std::exchange(current_, budget.limited(2 * kReplyBytesMax) / 2)) {}
+  ~ReplyLimit() { current_ = outer_; }
+  ReplyLimit(const ReplyLimit&) = delete;
+  ReplyLimit& operator=(const ReplyLimit&) = delete;
+
+  static std::size_t bytes() { return current_; }
+
+ private:
+  static inline thread_local constinit std::size_t current_ = kReplyBytesMax;
+  std::size_t outer_;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,51 @@
+#include "node/defragmenter.hpp"
+
+#include <algorithm>
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Duration kHeapLookPause = std::chrono::seconds(1);
+constexpr Duration kLastingWasteTime = std::chrono::minutes(5);
+constexpr std::uint64_t kBlocksInStep = 1000;  // these take about half a millisecond
+
+}  // namespace
+
+void Defragmenter::end_turn(Instant now) {
+  if (now < next_at_) return;
+  next_at_ = now + kHeapLookPause;
+  is_walking_ = node_.options.defragments && (is_walking_ || is_worthwhile(now));
+  // A snapshot in progress points into the tables.
+  if (is_walking_ && !node_.replica.machine().is_taking_snapshot()) step();
+}
+
+bool Defragmenter::is_worthwhile(Instant now) {
+  constexpr std::uint64_t kWasteMin = 8 << 20;
+  const std::uint64_t allocated = node_.environment.allocated_bytes();
+  const std::uint64_t waste = node_.environment.wasted_bytes();
+  lasting_waste_ = now < lasting_until_ ? std::min(lasting_waste_, waste) : 0;
+  seen_ = moved_ = 0;
+  return waste - lasting_waste_ > std::max(kWasteMin, allocated / 10);
+}
+
+void Defragmenter::step() {
+  const Instant now = node_.now();
+  constexpr Duration kPauseMin = std::chrono::milliseconds(1);
+  constexpr std::uint64_t kFewMovedDivisor = 50;
+  node_.environment.move_memory([&](const collection::Compaction::IsSparse& is_sparse) {
+    collection::Compaction compaction(is_sparse, kBlocksInStep);
+    is_walking_ = !node_.replica.compact(compaction);
+    seen_ += compaction.seen();
+    moved_ += compaction.moved();
+  });
+  if (is_walking_) {
+    const Instant end = node_.now();
+    next_at_ = end + std::max(kPauseMin, 3 * (end - now));
+  } else if (moved_ <= seen_ / kFewMovedDivisor) {
+    lasting_waste_ = node_.environment.wasted_bytes();
+    lasting_until_ = now + kLastingWasteTime;
+  }
+}
+
+}  // namespace holdfast::node
