@@ -7,7 +7,7 @@
 
 namespace holdfast::collection {
 
-void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells) {
+void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin) {
   if (!root || has_stopped_) return;
   if (root->is_shared() || passed_ + cells <= first_) {
     passed_ += cells;
@@ -16,7 +16,7 @@ void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells) {
   has_stopped_ = is_spent() && passed_ > first_;
   if (has_stopped_) return;
   if (root->level == 0) {
-    Leaf::compact(root, *this);
+    Leaf::compact(root, *this, relink_twin);
     passed_ += cells;
     return;
   }
@@ -30,7 +30,7 @@ void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells) {
     root = Ref<Node>(inner);
   }
   for (Inner::Child& child : std::span(inner->children).first(inner->size)) {
-    compact_tree(child.node, child.sum.count);
+    compact_tree(child.node, child.sum.count, relink_twin);
   }
 }
 

@@ -9,7 +9,7 @@ namespace holdfast::collection {
 
 // One step of a walk through the data that moves blocks of memory out of sparsely used pages, so
 // that the allocator can give these pages back. To move a block is to allocate a copy and to free
-// the original. No content changes, and blocks with several owners stay where they are.
+// the original. No content changes, and blocks that collections share stay where they are.
 class Compaction {
  public:
   using IsSparse = std::function<bool(const void* block)>;
@@ -37,7 +37,7 @@ class Compaction {
     passed_ = 0;
     has_stopped_ = false;
   }
-  void compact_tree(Ref<Node>& root, std::uint64_t cells);
+  void compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin);
   // The position at which the next step must go on, or zero if the collection is done.
   std::uint64_t end_collection() const { return has_stopped_ ? passed_ : 0; }
 

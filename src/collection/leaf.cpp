@@ -141,7 +141,7 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
 }
 
 // The copy has the same capacity, because the nodes above it have counted that.
-void Leaf::compact(Ref<Node>& leaf, Compaction& compaction) {
+void Leaf::compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& relink_twin) {
   auto* self = static_cast<Leaf*>(leaf.get());
   if (compaction.should_move(self)) {
     auto* moved = new (::operator new(self->memory_bytes())) Leaf(self->tag, self->capacity_);
@@ -152,12 +152,20 @@ void Leaf::compact(Ref<Node>& leaf, Compaction& compaction) {
     leaf = Ref<Node>(moved);
   }
   for (std::size_t i = 0; self->blobs_ > 0 && i < self->size; ++i) {
-    const Blob* blob = (*self)[i].blob;
-    if (blob == nullptr || blob->is_shared() || !compaction.should_move(blob)) continue;
-    const Blob* moved = Blob::make(blob->view()).release();
-    std::memcpy(self->data() + self->begin_of(i + 1) - sizeof(Blob*), &moved, sizeof(Blob*));
-    Blob::destroy(const_cast<Blob*>(blob));
+    const Cell cell = (*self)[i];
+    if (cell.blob == nullptr) continue;
+    const bool is_shared = cell.blob->is_shared();
+    if ((is_shared && !relink_twin) || !compaction.should_move(cell.blob)) continue;
+    const Ref<Blob> copy = Blob::make(cell.blob->view());
+    if (!is_shared || relink_twin(cell, *copy)) self->relink(i, *copy);
   }
+}
+
+void Leaf::relink(std::size_t index, const Blob& copy) {
+  const Ref<Blob> old(const_cast<Blob*>((*this)[index].blob));
+  const Blob* address = &copy;
+  copy.add_owner();
+  std::memcpy(data() + begin_of(index + 1) - sizeof(Blob*), &address, sizeof(Blob*));
 }
 
 Ref<Node> Leaf::copy(std::uint8_t tag, std::initializer_list<Run> runs) {

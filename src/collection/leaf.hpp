@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <initializer_list>
 #include <string_view>
 
@@ -47,6 +48,10 @@ struct Cell {
     return Ref<Blob>(const_cast<Blob*>(blob));
   }
 };
+
+// Lets the cell of another tree that shares this cell's blob use a copy of it. Returns false if
+// that is not possible.
+using RelinkTwin = std::function<bool(const Cell& cell, const Blob& copy)>;
 
 // Compares many strings with one. Similar strings mostly differ at their ends, so the last bytes
 // are compared first, with a single instruction.
@@ -167,7 +172,9 @@ class Leaf : public Node {
                       const NewCell* added);
 
   // Moves the leaf and its blobs as `compaction` asks. REQUIRES: the leaf has no other owner.
-  static void compact(Ref<Node>& leaf, Compaction& compaction);
+  static void compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& relink_twin);
+  // Replaces the blob of a cell by an equal one. REQUIRES: the leaf has no other owner.
+  void relink(std::size_t index, const Blob& copy);
 
   // A part of a leaf's cells.
   struct Run {

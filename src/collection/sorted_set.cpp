@@ -53,6 +53,14 @@ void SortedSet::discard(Garbage& garbage) {
   index_.discard(garbage);
 }
 
+void SortedSet::compact(Compaction& compaction) {
+  members_.compact(compaction, [&](const Cell& cell, const Blob& copy) {
+    const Cursor at = find_indexed(copy.view());
+    return !at.at_end() && (*at).blob == cell.blob && index_.relink(at, copy);
+  });
+  index_.compact(compaction);
+}
+
 // The first member that is not before this one. `score` is an ordered number.
 Cursor SortedSet::find(std::uint64_t score, std::string_view name) const {
   return members_.find(score, [&](const Cell& cell) {

@@ -38,10 +38,7 @@ class SortedSet {
   SortedSet clone() const { return SortedSet(members_.clone(), index_.clone(), swept_); }
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);
-  void compact(Compaction& compaction) {
-    members_.compact(compaction);
-    index_.compact(compaction);
-  }
+  void compact(Compaction& compaction);
 
   std::optional<double> score(std::string_view name) const;
   // The number of members before this one. Returns nullopt if there is no such member.

@@ -156,7 +156,18 @@ class Tree {
   Tree clone() const { return Tree(root_); }
   // Empties the tree.
   void discard(Garbage& garbage) { garbage.add(std::move(root_)); }
-  void compact(Compaction& compaction) { compaction.compact_tree(root_, count()); }
+  void compact(Compaction& compaction, const RelinkTwin& relink_twin = {}) {
+    compaction.compact_tree(root_, count(), relink_twin);
+  }
+  // Replaces the blob of a cell by an equal one, unless a node on the way to it has other owners.
+  bool relink(const Cursor& at, const Blob& copy) {
+    const auto is_shared = [](const Cursor::Step& step) { return step.node->is_shared(); };
+    if (at.leaf_->is_shared() ||
+        std::any_of(at.path_.begin(), at.path_.begin() + at.height_, is_shared))
+      return false;
+    const_cast<Leaf*>(at.leaf_)->relink(at.slot_, copy);
+    return true;
+  }
 
   std::uint8_t tag() const { return root_ ? root_->tag : 0; }
   bool empty() const { return !root_ || root_->size == 0; }

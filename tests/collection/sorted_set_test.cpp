@@ -185,5 +185,35 @@ TEST(SortedSet, DamagedPieces_NeverMakeAnInvalidSet) {
   }
 }
 
+TEST(SortedSetCompaction, MovesLongNamesInBothTreesUnlessACloneSharesThem) {
+  const auto name = [](int number) { return std::string(100, 'n') + std::to_string(number); };
+  const auto address_in_index = [&](const SortedSet& set) {
+    const char* address = nullptr;
+    set.scan(0, set.count(), [&](const SortedSet::Member& member) {
+      if (member.score == 0) address = member.name.data();
+    });
+    return static_cast<const void*>(address);
+  };
+  const Compaction::IsSparse all = [](const void*) { return true; };
+  const auto compact = [&](SortedSet& set) {
+    Compaction compaction(all, UINT64_MAX);
+    set.compact(compaction);
+  };
+  SortedSet set;
+  for (int i = 0; i < 2000; ++i) set.set(name(i), i);
+  const auto before = std::pair(set.digest(), set.bytes());
+  const void* first = address_in_index(set);
+  {
+    const SortedSet clone = set.clone();
+    compact(set);
+    EXPECT_EQ(address_in_index(set), first);
+  }
+  compact(set);
+  EXPECT_NE(address_in_index(set), first);
+  EXPECT_EQ(address_in_index(set), static_cast<const void*>(set.at(0).name.data()));
+  EXPECT_EQ(std::pair(set.digest(), set.bytes()), before);
+  for (int i = 0; i < 2000; ++i) EXPECT_EQ(set.score(name(i)), i);
+}
+
 }  // namespace
 }  // namespace holdfast::collection
