@@ -68,7 +68,9 @@ void CacheClient::end_declaration() {
       [this](std::int64_t before) {
         ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
             [this, before](std::int64_t after) {
-              if (after < before) throw Monitor::Violation("a key was evicted from no cache");
+              if (after < before && !may_have_policy_) {
+                throw Monitor::Violation("a key was evicted from no cache");
+              }
               check_neighbours();
             });
       });

@@ -21,12 +21,18 @@ namespace holdfast::sim {
 //     prefix.
 //  2. Write far more keys in the cache than fit.
 //  3. Either wait until the cache has shrunk to its budget, or end the declaration at once at
-//     another node, while victims may be on their way. No key may vanish after that.
+//     another node, while victims may be on their way. No key may vanish after that, unless
+//     maxmemory-policy makes the whole store a cache.
 //  4. Check the keys of the first step, and delete all keys.
 class CacheClient final : public Client {
  public:
-  CacheClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng)
-      : cluster_(cluster), counters_(counters), client_(client), rng_(rng) {}
+  CacheClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng,
+              bool may_have_policy)
+      : cluster_(cluster),
+        counters_(counters),
+        client_(client),
+        rng_(rng),
+        may_have_policy_(may_have_policy) {}
   ~CacheClient() override { *alive_ = false; }
 
   void start() override { begin_round(); }
@@ -54,6 +60,7 @@ class CacheClient final : public Client {
   Counters& counters_;
   std::uint64_t client_;
   Rng rng_;
+  bool may_have_policy_;
   std::unique_ptr<Conversation> checker_;
   std::unique_ptr<Conversation> writer_;
   std::uint64_t round_ = 0;

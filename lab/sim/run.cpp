@@ -180,8 +180,8 @@ void Run::make_clients() {
     clients_.push_back(std::move(reader));
   }
   if (plan_.has_caches) {
-    clients_.push_back(std::make_unique<CacheClient>(cluster_, result_.counters,
-                                                     clients_.size() + 3, Rng(plan_.seed + 79)));
+    clients_.push_back(std::make_unique<CacheClient>(
+        cluster_, result_.counters, clients_.size() + 3, Rng(plan_.seed + 79), plan_.has_drift));
   }
   if (!plan_.has_low_limits) return;
   cluster_.monitor().check_refusals(plan_.replica.limits, result_.counters);
