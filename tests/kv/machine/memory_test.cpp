@@ -115,11 +115,11 @@ TEST_F(Memory, FeedWithMaxbytes_KeepsTheNewestEntriesThatFit) {
 TEST_F(Memory, WritesWithExpiries_RemoveExpiredKeysAndFieldsAsFast) {
   for (int round = 0; round < 4; ++round) {
     machine_.now_ms += 10;
-    const std::string name = std::to_string(round);
-    eval("for i = 1, 1500 do redis.call('set', '" + name +
-         ":' .. i, 1, 'px', 5) "
-         "redis.call('hsetex', 'h" +
-         name + ":' .. i % 5, 'px', 5, 'fields', 1, i, 1) end");
+    std::string script = "local name = " + std::to_string(round);
+    script +=
+        " for i = 1, 1500 do redis.call('set', name .. ':' .. i, 1, 'px', 5) "
+        "redis.call('hsetex', 'h' .. name .. ':' .. i % 5, 'px', 5, 'fields', 1, i, 1) end";
+    eval(script);
     EXPECT_EQ(machine_.state().key_count(), 1505U);
   }
 }
