@@ -61,7 +61,8 @@ bool CacheIndex::Part::use(std::uint32_t hash) const {
   return is_news;
 }
 
-// Of two caches with the same prefix, that for one database wins, and otherwise the earlier one.
+// If two caches have the same prefix, a cache for one database takes precedence over a cache for
+// all databases. Otherwise the first one does.
 CacheIndex::CacheIndex(std::span<Cache> caches, std::uint32_t database) {
   for (Cache& cache : caches) {
     const CacheScope& scope = cache.rule.scope;
