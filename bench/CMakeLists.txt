@@ -9,16 +9,19 @@ add_executable(bench_script script_bench.cpp)
 target_link_libraries(bench_script PRIVATE holdfast::script holdfast_flags)
 set_target_properties(bench_script PROPERTIES EXCLUDE_FROM_ALL ON)
 
-# The load generator of scripts/bench. Its test is tests/bench/load_test.py.
+# The load generator of scripts/bench and bench/train. Its test is tests/bench/load_test.py.
+add_executable(bench_load load/main.cpp load/load.cpp load/client.cpp load/resp_dialogue.cpp
+                          load/command_dialogue.cpp)
+target_include_directories(bench_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+# It takes only a header from the server, so it can be built without the server.
+target_link_libraries(bench_load PRIVATE holdfast::resp holdfast_flags Boost::boost Threads::Threads
+                                         fmt::fmt CLI11::CLI11)
+set_target_properties(bench_load PROPERTIES UNITY_BUILD ON)
 pkg_check_modules(nghttp2 QUIET IMPORTED_TARGET libnghttp2)
 if(nghttp2_FOUND)
-  add_executable(bench_load load/main.cpp load/load.cpp load/client.cpp load/resp_dialogue.cpp
-                            load/etcd_dialogue.cpp)
-  target_include_directories(bench_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  # It takes only a header from the server, so it can be built without the server.
-  target_link_libraries(bench_load PRIVATE holdfast::resp holdfast_flags Boost::boost Threads::Threads
-                                           fmt::fmt CLI11::CLI11 PkgConfig::nghttp2)
-  set_target_properties(bench_load PROPERTIES UNITY_BUILD ON)
+  target_sources(bench_load PRIVATE load/etcd_dialogue.cpp)
+  target_compile_definitions(bench_load PRIVATE HOLDFAST_HAS_NGHTTP2)
+  target_link_libraries(bench_load PRIVATE PkgConfig::nghttp2)
 endif()
 
 # The floor and the delaying relay of scripts/bench. Their test is tests/bench/run_test.py.

@@ -1,14 +1,21 @@
-"""Starts a single Holdfast node or redis-server for a benchmark, and measures its process."""
+"""Starts Holdfast nodes or a redis-server for a benchmark, and measures their processes."""
 
 import contextlib
 import pathlib
 import re
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tests/clients"))
+
+from cluster import free_ports, wait_until as wait_until
+
 MIB = 1 << 20
+# With these settings, a busy machine causes no election and no error.
+PATIENT = ("--election-timeout-min=2s", "--election-timeout-max=3s", "--request-timeout=2m")
 
 
 def encode(*words):
@@ -17,13 +24,31 @@ def encode(*words):
 
 
 def free_port():
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return taken.getsockname()[1]
+    return free_ports(1)[0]
 
 
 class Refused(Exception):
     """The server has replied with an error."""
+
+
+def ask(port, *words):
+    """Sends a command whose reply is one string or number, and returns that as text."""
+    with socket.create_connection(("127.0.0.1", port), 120) as link, link.makefile("rb") as replies:
+        link.sendall(encode(*words))
+        line = replies.readline().decode().strip()
+        if line[:1] in ("", "-"):
+            raise Refused(line[1:] or "the server has closed the connection")
+        return replies.read(int(line[1:])).decode() if line[0] == "$" else line[1:]
+
+
+@contextlib.contextmanager
+def background(words, **options):
+    """Runs a program until the block ends. The options are those of subprocess.Popen."""
+    with subprocess.Popen([str(word) for word in words], **{"stdout": subprocess.DEVNULL, **options}) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
 
 
 class Connection:
@@ -73,10 +98,12 @@ class Server:
         self.process.terminate()
         self.process.wait()
 
+    def info(self):
+        return dict(re.findall(r"(?m)^(\w+):(.*)\r$", ask(self.port, "INFO")))
+
     def cpu_s(self):
         """The processor time of all threads so far."""
-        tasks = pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/schedstat")
-        return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
+        return time.clock_gettime(~self.process.pid << 3 | 2)  # the clock of clock_getcpuclockid(3)
 
     def mib(self):
         """The resident memory."""
@@ -106,3 +133,29 @@ def holdfast(binary, *settings):
     port = free_port()
     words = [binary, "server", "--listen", f"127.0.0.1:{port}", "--log-level", "error", *settings]
     return running([*words, "--peer-listen", f"127.0.0.1:{free_port()}"], port, "--data")
+
+
+def leader_first(nodes):
+    leader = wait_until("a leader", lambda: [node for node in nodes if node.info()["raft_role"] == "leader"])[0]
+    return sorted(nodes, key=lambda node: node is not leader)
+
+
+@contextlib.contextmanager
+def holdfast_cluster(binary, *settings, route=lambda port: port):
+    """Yields three nodes, the leader first. `route` returns the port at which the others reach a node's `peer_port`."""
+    peer_ports = dict(enumerate(free_ports(3), 1))
+    members = ",".join(f"{number}=127.0.0.1:{route(port)}" for number, port in peer_ports.items())
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        nodes = []
+        for number, peer_port in peer_ports.items():
+            port = free_port()
+            node = Server([binary, "server", f"--id={number}", f"--data={folder}/{number}", f"--cluster={members}",
+                           f"--listen=127.0.0.1:{port}", f"--peer-listen=127.0.0.1:{peer_port}", "--log-level=error",
+                           *PATIENT, *settings], port)
+            node.peer_port = peer_port
+            node.launch()
+            stack.callback(lambda node=node: (node.process.kill(), node.process.wait()))
+            nodes.append(node)
+        for node in nodes:
+            node.connect()
+        yield leader_first(nodes)

@@ -6,11 +6,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/prng.hpp"
+#include "load/options.hpp"
 #include "load/pace.hpp"
 
 namespace holdfast::bench {
 
-// A GET or SET of one key. All SETs write the same value.
+// A GET or SET of one key, or all of Options::commands. All such SETs write the same value.
 struct Operation {
   bool is_read = false;
   std::uint64_t key = 0;
@@ -19,7 +21,7 @@ struct Operation {
 
 struct Answer {
   Operation operation;
-  bool is_missing = false;  // a GET did not find the key
+  bool is_missing = false;  // a reply was null
   std::string error{};      // empty: no error
 };
 
@@ -46,6 +48,12 @@ std::string key_name(std::uint64_t key);
 // `value` is what SETs write. It must live as long as the dialogue. With `waits_for_replica`, a
 // pipeline with writes ends with WAITAOF, and its answers are held back until that has its reply.
 std::unique_ptr<Dialogue> make_resp_dialogue(const std::string& value, bool waits_for_replica);
+// Sends Options::commands for each operation, and takes their random text from `text`, which has
+// kTextBytes. `text` and `prng` must live as long as the dialogue. Throws if a placeholder is
+// wrong.
+constexpr std::size_t kTextBytes = 4 << 20;
+std::unique_ptr<Dialogue> make_command_dialogue(const Options& options, std::string_view text,
+                                                Prng& prng);
 // etcd's gRPC with Put and Range. Range is linearizable by default. Each operation has its own
 // HTTP/2 stream.
 std::unique_ptr<Dialogue> make_etcd_dialogue(const std::string& value, std::string authority);

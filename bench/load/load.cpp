@@ -1,5 +1,7 @@
 #include "load/load.hpp"
 
+#include <stdexcept>
+
 namespace holdfast::bench {
 
 namespace {
@@ -23,12 +25,18 @@ Histogram::Time since(Clock::time_point begin, Clock::time_point end) {
 }  // namespace
 
 Load::Load(const Options& options) : options_(options), prng_(options.seed) {
-  value_ = make_value(prng_, options.value_bytes);
+  if (options.fill) options_.count = options.keys;
+  value_ = make_value(prng_, options.commands.empty() ? options.value_bytes : kTextBytes);
 }
 
-std::unique_ptr<Dialogue> Load::make_dialogue() const {
-  return options_.is_etcd ? make_etcd_dialogue(value_, options_.address.to_string())
-                          : make_resp_dialogue(value_, options_.waits_for_replica);
+std::unique_ptr<Dialogue> Load::make_dialogue() {
+#ifdef HOLDFAST_HAS_NGHTTP2
+  if (options_.is_etcd) return make_etcd_dialogue(value_, options_.address.to_string());
+#else
+  if (options_.is_etcd) throw std::runtime_error("--etcd needs a build with libnghttp2");
+#endif
+  return options_.commands.empty() ? make_resp_dialogue(value_, options_.waits_for_replica)
+                                   : make_command_dialogue(options_, value_, prng_);
 }
 
 Outcome Load::run() {
@@ -45,8 +53,8 @@ void Load::begin() {
   begin_ = Clock::now();
   until_ =
       begin_ + std::chrono::round<Clock::duration>(std::chrono::duration<double>(options_.seconds));
-  pace_.emplace(begin_, options_.fill ? 0 : options_.rate, options_.clients);
-  if (!options_.fill) wait_for_end();
+  pace_.emplace(begin_, options_.count > 0 ? 0 : options_.rate, options_.clients);
+  if (options_.count == 0) wait_for_end();
   if (pace_->is_open()) {
     tick();
   } else {
@@ -91,11 +99,8 @@ void Load::count_unsent() {
 std::optional<Operation> Load::next(std::uint64_t client, std::uint64_t number,
                                     Clock::time_point now) {
   if (is_over_) return std::nullopt;
-  if (options_.fill) {
-    if (requests_ == options_.keys) return std::nullopt;
-    return Operation{.key = requests_++, .due = now};
-  }
-  if (now >= until_) return std::nullopt;
+  if (options_.count > 0 ? requests_ == options_.count : now >= until_) return std::nullopt;
+  if (options_.fill) return Operation{.key = requests_++, .due = now};
   const auto due = pace_->due(client, number, now);
   if (!due) return std::nullopt;
   ++requests_;
@@ -113,13 +118,13 @@ void Load::record(const std::vector<Answer>& answers) {
   const Clock::time_point now = Clock::now();
   for (const Answer& answer : answers) {
     outcome_.times.add(since(answer.operation.due, now));
-    if (now < until_ || options_.fill) ++outcome_.answered;
+    if (now < until_ || options_.count > 0) ++outcome_.answered;
     if (answer.is_missing) ++outcome_.misses;
     if (answer.error.empty()) continue;
     if (outcome_.errors++ == 0) outcome_.first_error = answer.error;
   }
   replies_ += answers.size();
-  if (options_.fill && replies_ == options_.keys) {
+  if (options_.count > 0 && replies_ == options_.count) {
     is_over_ = true;
     outcome_.seconds = std::chrono::duration<double>(now - begin_).count();
     outcome_.offered = requests_;

@@ -43,7 +43,7 @@ class Load {
   // These functions are for the clients.
   server::asio::io_context& io() { return io_; }
   const Options& options() const { return options_; }
-  std::unique_ptr<Dialogue> make_dialogue() const;
+  std::unique_ptr<Dialogue> make_dialogue();
   // Returns the client's operation with this number, or nullopt if it is not due yet.
   std::optional<Operation> next(std::uint64_t client, std::uint64_t number, Clock::time_point now);
   void record(const std::vector<Answer>& answers);

@@ -1,5 +1,6 @@
-// Loads one server with GETs and SETs of random keys, in the Redis protocol or in etcd's. Prints
-// the result as one JSON object with times in milliseconds. scripts/bench runs this program.
+// Loads one server with given commands, or with GETs and SETs of random keys in the Redis protocol
+// or in etcd's. Prints the result as one JSON object with times in milliseconds. scripts/bench and
+// bench/train run this program.
 #include <fmt/format.h>
 #include <sys/resource.h>
 #include <CLI/CLI.hpp>
@@ -44,6 +45,17 @@ void add_options(CLI::App& app, Options& options) {
       ->check(CLI::NonNegativeNumber);
   app.add_option("--reads", options.read_percent, "Percentage of GETs")->check(CLI::Range(0, 100));
   app.add_flag("--fill", options.fill, "Only write every key once");
+  app.add_option("--count", options.count, "End after this many operations instead of --seconds")
+      ->excludes("--fill", "--rate");
+  app.add_option("COMMANDS", options.commands,
+                 "After --, the words of one operation, with ; between its commands. <key> is a "
+                 "number below --keys that all of them share, <now> the time in microseconds, "
+                 "<number:A-B> a random number, <text:N> or <text:A-B> random text of that "
+                 "length, and <ids> the ids in the connection's last reply to XREADGROUP")
+      ->excludes("--etcd", "--waitaof", "--reads", "--value-bytes");
+  app.add_flag("--listen", options.only_listens,
+               "Send the commands once on each connection, and discard all that arrives")
+      ->needs("COMMANDS");
   app.add_option("--seed", options.seed, "Random seed for keys, values and the order of commands");
 }
 
@@ -82,7 +94,9 @@ void print(const Outcome& outcome) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app("Loads a server with GETs and SETs, and prints the result as JSON.", "bench_load");
+  CLI::App app(
+      "Loads a server with GETs and SETs or other commands, and prints the result as JSON.",
+      "bench_load");
   Options options;
   add_options(app, options);
   app.get_formatter()->column_width(26);

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/address.hpp"
 
@@ -17,8 +18,11 @@ struct Options {
   std::uint64_t keys = 100'000;
   std::size_t value_bytes = 100;
   unsigned read_percent = 0;
-  bool waits_for_replica = false;  // send WAITAOF after the writes of each pipeline
-  bool fill = false;               // write every key once, in order, and end
+  bool waits_for_replica = false;     // send WAITAOF after the writes of each pipeline
+  bool fill = false;                  // write every key once, in order, and end
+  std::uint64_t count = 0;            // end after this many operations; zero: after `seconds`
+  std::vector<std::string> commands;  // the words of an operation, instead of GET or SET
+  bool only_listens = false;  // send one operation on each connection, and discard all replies
   std::uint64_t seed = 1;
 };
 

@@ -83,6 +83,34 @@ class HoldfastLoads(Loads, unittest.TestCase):
         self.assertGreater(json.loads(done.stdout)["errors"], 0)
         self.assertIn(b"an error", done.stderr)
 
+    def commands(self, options, words):
+        return subprocess.run([BENCH_LOAD, *self.where, *options.split(), "--", *words.split()],
+                              capture_output=True, text=True, timeout=60)
+
+    def ask(self, words):
+        return servers.ask(self.cluster.ports[1], *words.split())
+
+    def test_7_commands_share_their_key_and_fill_in_placeholders(self):
+        done = self.commands("--fill --keys=5 --clients=2",
+                             "SET t<key> <<text:7>><number:10-99> ; RPUSH l<key> a<b <key> ; INCR n")
+        self.assertEqual(json.loads(done.stdout)["answered"], 5)
+        self.assertRegex(self.ask("GET t4"), rb"^\$11\r\n<.{7}>\d\d\r\n$")
+        self.assertEqual(self.ask("LRANGE l3 0 -1"), b"*2\r\n$3\r\na<b\r\n$1\r\n3\r\n")
+        self.assertEqual(self.ask("GET n"), b"$1\r\n5\r\n")
+
+    def test_8_entries_that_were_read_are_acknowledged(self):
+        self.ask("XGROUP CREATE s g $ MKSTREAM")
+        self.commands("--count=4 --clients=1",
+                      "XACK s g <ids> ; XADD s * a 1 ; XADD s * a 2 ; XREADGROUP GROUP g c STREAMS s >")
+        self.assertEqual(self.ask("XLEN s"), b":8\r\n")
+        self.assertTrue(self.ask("XPENDING s g").startswith(b"*4\r\n:2\r\n"))
+
+    def test_9_errors_in_transactions_count_and_wrong_placeholders_are_refused(self):
+        done = self.commands("--count=3 --clients=1", "MULTI ; SET k v ; LPOP k ; EXEC")
+        self.assertEqual(json.loads(done.stdout)["errors"], 3)
+        for word in ("<text:9-3>", "<text:99999999>", "<number:x>"):
+            self.assertIn("is not a valid size or range", self.commands("--count=1", f"ECHO {word}").stderr)
+
 
 @unittest.skipUnless(shutil.which("etcd"), "etcd is not installed")
 class EtcdLoads(Loads, unittest.TestCase):
