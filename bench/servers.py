@@ -76,6 +76,7 @@ class Server:
     def __init__(self, words, port):
         self.words = [str(word) for word in words]
         self.port = port
+        self.peer_port = None  # of a node in a cluster
 
     def start(self):
         """Returns when the server answers reads."""

@@ -30,6 +30,7 @@ class Workload:
     trained: int = 0  # the number of operations in bench/train
     before: tuple[Load, ...] = ()  # each runs once for each of its keys
     beside: Load | None = None  # further clients, whose operations are not counted
+    has_large_values: bool = False
 
 
 class Failed(Exception):
@@ -132,10 +133,10 @@ WORKLOADS = {
     "`SET`, expiring after 100 ms": Workload(Load("SET lock:<key> <text:100> PX 100", 10**12), 100_000),
     "`SET`, 1 KiB": Workload(strings(1 << 10, 20_000, pipeline=16), 80_000),
     "`SET`, 16 KiB": Workload(strings(16 << 10, 4000, 50), 8000),
-    "`SET`, 128 KiB": Workload(strings(128 << 10, 500), 1000),
-    "`SET`, 1 MiB": Workload(strings(1 << 20, 60, 8), 120),
+    "`SET`, 128 KiB": Workload(strings(128 << 10, 500), 1000, has_large_values=True),
+    "`SET`, 1 MiB": Workload(strings(1 << 20, 60, 8), 120, has_large_values=True),
     "`GET`, 16 KiB": Workload(Load("GET page:<key>", 1000, 50, 1), 20_000, (strings(16 << 10, 1000),)),
-    "`GET`, 1 MiB": Workload(Load("GET page:<key>", 16, 8, 1), 500, (strings(1 << 20, 16),)),
+    "`GET`, 1 MiB": Workload(Load("GET page:<key>", 16, 8, 1), 500, (strings(1 << 20, 16),), has_large_values=True),
     "hash: `HSET` of 6 fields, `EXPIRE`": Workload(
         Load(f"HSET profile:<key> {PROFILE} ; EXPIRE profile:<key> 3600", 50_000), 50_000),
     "hash: `HGETALL`": Workload(

@@ -34,19 +34,12 @@ holdfast_test(bench base)
 target_include_directories(test_bench PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 add_test(NAME bench/report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/report_test.py)
 set_tests_properties(bench/report PROPERTIES LABELS bench)
-if(TARGET bench_load)
-  add_test(NAME bench/load COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/load_test.py
-    $<TARGET_FILE:holdfast> $<TARGET_FILE:bench_load>)
-  set_tests_properties(bench/load PROPERTIES LABELS bench TIMEOUT 120)
-  add_test(NAME bench/run COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/run_test.py
-    $<TARGET_FILE:holdfast> $<TARGET_FILE_DIR:bench_load>)
-  set_tests_properties(bench/run PROPERTIES LABELS bench TIMEOUT 600)
-endif()
-if(TARGET bench_counts)
-  add_test(NAME bench/counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/counts_test.py
-    $<TARGET_FILE:holdfast> $<TARGET_FILE:bench_counts>)
-  set_tests_properties(bench/counts PROPERTIES LABELS bench TIMEOUT 60)
-endif()
+add_test(NAME bench/load COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/load_test.py
+  $<TARGET_FILE:holdfast> $<TARGET_FILE:bench_load>)
+set_tests_properties(bench/load PROPERTIES LABELS bench TIMEOUT 120)
+add_test(NAME bench/run COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/run_test.py
+  $<TARGET_FILE:holdfast> $<TARGET_FILE_DIR:bench_load>)
+set_tests_properties(bench/run PROPERTIES LABELS bench TIMEOUT 600)
 
 # Tests of what `cmake --install` installs. Other projects can't link a client with sanitizers.
 if(NOT HOLDFAST_SANITIZE)

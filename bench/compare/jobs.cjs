@@ -1,40 +1,52 @@
-// Runs empty jobs through a BullMQ queue for some seconds, and prints the result as bench_load does.
-// Each job that the worker completes is replaced by a new one, which is added with a call of its own.
+// Runs empty jobs through a BullMQ queue. Each line of the input is a number of seconds. For that
+// long, every completed job is replaced by a new one. When the queue is empty again, the result is
+// printed as bench_load does it.
 //
-// usage: node jobs.cjs PORT CONCURRENCY SECONDS
-const { setTimeout } = require("node:timers/promises");
+// usage: node jobs.cjs PORT
+const { createInterface } = require("node:readline");
 const { Queue, Worker } = require("bullmq");
 
-const [port, concurrency, seconds] = process.argv.slice(2).map(Number);
-const connection = { host: "127.0.0.1", port };
+const CONCURRENCY = 50;
+// Twice as many jobs as the worker takes are under way, so that it always finds the next one.
+const JOBS = 2 * CONCURRENCY;
+const connection = { host: "127.0.0.1", port: Number(process.argv[2]) };
 
 function fail(error) {
   console.error(error.message);
   process.exit(1);
 }
 
-async function main() {
-  const name = `jobs-${process.pid}`;
-  const queue = new Queue(name, { connection }).on("error", fail);
-  const worker = new Worker(name, async () => "sent", { connection, concurrency }).on("error", fail);
-  const add = () => queue.add("mail", { added: performance.now() }, { removeOnComplete: true }).catch(fail);
-  const times = [];
-  worker.on("failed", (_, error) => fail(error));
-  worker.on("completed", (job) => {
-    times.push(performance.now() - job.data.added);
-    add();
+const queue = new Queue("mail", { connection }).on("error", fail);
+const worker = new Worker("mail", async () => "sent", { connection, concurrency: CONCURRENCY });
+worker.on("error", fail).on("failed", (_, error) => fail(error));
+
+function add() {
+  queue.add("mail", { added: performance.now() }, { removeOnComplete: true }).catch(fail);
+}
+
+async function run(seconds, jobsMin) {
+  const [begin, times] = [performance.now(), []];
+  let open = JOBS;
+  await new Promise((resolve) => {
+    worker.removeAllListeners("completed").on("completed", (job) => {
+      times.push(performance.now() - job.data.added);
+      if (performance.now() < begin + 1000 * seconds || times.length < jobsMin) add();
+      else if (--open === 0) resolve();
+    });
+    for (let i = 0; i < JOBS; ++i) add();
   });
-  // Twice as many jobs as the worker takes, so that it always finds the next one.
-  await Promise.all(Array.from({ length: 2 * concurrency }, add));
-  // The first jobs are not counted, because Node.js compiles the library meanwhile.
-  do await setTimeout(500 * seconds);
-  while (times.length < 2 * concurrency);
-  const [first, begin] = [times.length, performance.now()];
-  await setTimeout(1000 * seconds);
-  const rate = (1000 * (times.length - first)) / (performance.now() - begin);
-  const sorted = times.slice(first).sort((a, b) => a - b);
-  const [p50, p99] = [0.5, 0.99].map((share) => sorted[Math.floor(share * sorted.length)]);
-  console.log(JSON.stringify({ rate, p50, p99, operations: times.length }));
+  const [elapsed, count] = [(performance.now() - begin) / 1000, times.length];
+  times.sort((a, b) => a - b);
+  const [p50, p99] = [0.5, 0.99].map((share) => times[Math.floor(share * count)]);
+  return { seconds: elapsed, offered: count, answered: count, p50, p99 };
+}
+
+async function main() {
+  let jobsMin = 3000; // Node.js compiles the library during the first turn.
+  for await (const line of createInterface({ input: process.stdin })) {
+    console.log(JSON.stringify(await run(Number(line), jobsMin)));
+    jobsMin = 0;
+  }
   process.exit(0);
 }
 main().catch(fail);

@@ -1,7 +1,7 @@
-"""Describes the machine and the versions of the systems that are measured."""
+"""Describes the machine and the programs of a run."""
 
-import datetime
 import os
+import pathlib
 import platform
 import re
 import statistics
@@ -9,52 +9,34 @@ import subprocess
 import tempfile
 import time
 
-from programs import printed_by
-from systems import TREE
 
-SYNCS = 200
-
-
-def first_line(command):
+def printed_by(*command: str) -> str:
+    """Returns nothing if the program is missing."""
     try:
-        done = subprocess.run(command, capture_output=True, text=True, cwd=TREE)
-    except FileNotFoundError:
-        return "not installed"
-    return (done.stdout or done.stderr).strip().split("\n")[0]
+        return subprocess.run(command, capture_output=True, text=True).stdout
+    except OSError:
+        return ""
 
 
-def version_of(binary):
-    """Returns the version with the commit that the binary names, which need not be the tree's."""
-    lines = printed_by(binary, "--version").split("\n")
-    return " at ".join([lines[0], *(line.split()[1] for line in lines if line.startswith("commit: "))])
+def version_of(program: str) -> str | None:
+    """Returns a name such as `Valkey 9.1.0`, or None if this is no program that can be measured."""
+    text = printed_by(program, "--version")
+    if found := re.match(r"holdfast (\S+)(?:\ncommit: (\S+))?", text):
+        return f"Holdfast {found[1]}" + (f" at {found[2]}" if found[2] else "")
+    if found := re.match(r"(Valkey|Redis|Server|etcd)(?: server)? (?:v=|Version: )([\d.]+)", text):
+        return f"{found[1].replace('Server', 'Valkey')} {found[2]}"
+    return None
 
 
-def processor():
-    with open("/proc/cpuinfo") as file:
-        found = re.search(r"^model name\s*:\s*(.*)$", file.read(), re.M)
-    return found[1] if found else platform.machine()
+def file_system() -> str:
+    return printed_by("df", "--output=fstype", tempfile.gettempdir()).split()[-1]
 
 
-def memory_bytes():
-    return os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-
-
-def free_memory_bytes():
-    """The memory that a new program can use without swapping."""
-    with open("/proc/meminfo") as file:
-        return int(re.search(r"^MemAvailable:\s*(\d+) kB$", file.read(), re.M)[1]) << 10
-
-
-def file_system(folder):
-    done = subprocess.run(["df", "--output=fstype", folder], capture_output=True, text=True)
-    return done.stdout.split()[-1]
-
-
-def sync_ms(folder):
-    """The median time in milliseconds for writing 4 KiB to a file and fdatasync."""
+def sync_ms() -> float:
+    """Returns the median time for writing 4 KiB to a file and syncing it."""
     times = []
-    with tempfile.TemporaryFile(dir=folder) as file:
-        for _ in range(SYNCS):
+    with tempfile.TemporaryFile() as file:
+        for _ in range(200):
             begin = time.monotonic()
             os.write(file.fileno(), bytes(4096))
             os.fdatasync(file.fileno())
@@ -62,20 +44,17 @@ def sync_ms(folder):
     return statistics.median(times) * 1e3
 
 
-def describe(binary, folder, peers):
-    with open("/etc/os-release") as file:
-        name = re.search(r'^PRETTY_NAME="?([^"\n]*)', file.read(), re.M)[1]
-    return {
-        "date": datetime.date.today().isoformat(),
-        "processor": processor(),
-        "cores": os.cpu_count(),
-        "memory_bytes": memory_bytes(),
-        "system": f"{name}, Linux {platform.release()}",
-        "file_system": file_system(folder),
-        "sync_ms": round(sync_ms(folder), 3),
-        "versions": {
-            "holdfast": version_of(binary),
-            "etcd": first_line(["etcd", "--version"]).split(":")[-1].strip(),
-            **{kind: peer.version for kind, peer in peers.items()},
-        },
-    }
+def describe() -> str:
+    model = re.search(r"(?m)^model name\s*:\s*(.*)$", pathlib.Path("/proc/cpuinfo").read_text())
+    memory_gb = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 1e9
+    return (f"{model[1] if model else platform.machine()}, {os.cpu_count()} cores, {memory_gb:.0f} GB, "
+            f"{platform.freedesktop_os_release()['PRETTY_NAME']}, Linux {platform.release()},\n"
+            f"{file_system()}, on which `fdatasync` of 4 KiB takes {sync_ms():.2f} ms")
+
+
+def cpu_seconds() -> tuple[float, float]:
+    """Returns two counters: the time of all cores, and the part of it that was neither idle nor used by this program
+    or its ended children."""
+    ticks = [int(word) for word in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    whole, idle = (count / os.sysconf("SC_CLK_TCK") for count in (sum(ticks), ticks[3] + ticks[4]))
+    return whole, whole - idle - sum(os.times()[:4])

@@ -1,168 +1,222 @@
-"""Runs the measurements. The systems take turns, case by case and round by round."""
+"""Measures throughput, CPU time and memory.
+
+The speed of a virtual core changes for seconds at a time, with the work of other machines on its host. So a round is
+not one stretch of time. It is the sum of many short turns, which alternate with the turns of the other systems and
+rounds, and for throughput also with those of the other loads.
+"""
 
 import contextlib
 import dataclasses
+import json
+import pathlib
 import random
+import statistics
+import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator
 
-import machine
-import systems
-from load import Failed
-from processor import Watch, times_of
-from profiling import profile
+from servers import background, wait_until
+from systems import Programs, System
+from workloads import SHAPES, WORKLOADS, Failed, Generator, Load, Workload
 
-# If other programs took a larger share of the processors, the measurement is repeated. The one with
-# the smallest share is kept, whatever its result. A long run repeats only a third of its
-# measurements for each further try, so that it ends in time on a busy machine too.
-OTHERS_MAX, REPEATS_LEAST = 0.2, 20
-# A measurement begins when all servers together take less than this share of one processor, since
-# the last one may still write a snapshot. It waits for so many steps at most.
-SETTLED_SHARE, SETTLE_STEP_SECONDS, SETTLE_STEPS = 0.3, 0.05, 20
+# The seconds of a round and of a turn, by part. Each turn makes new connections, whose buffers must grow at first, so
+# large values get longer turns.
+THROUGHPUT_SECONDS, WORKLOAD_SECONDS = 3.0, 2.0
+THROUGHPUT_TURN, WORKLOAD_TURN, LARGE_VALUE_TURN = 0.125, 0.25, 0.5
+KEYS = 100_000
+BULLMQ, BULLMQ_PACKAGE = "job queue: BullMQ, 50 jobs at a time", "bullmq@5.58.5"
+HERE = pathlib.Path(__file__).resolve().parent
+
+Figures = dict[str, float]
+Rounds = dict[str, list[Figures]]  # by the name of the system
+Work = Callable[[float], Figures]  # runs a load for so many seconds, and returns what bench_load prints
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    command: str
+    clients: int
+    pipeline: int
+    systems: tuple[str, ...]
+    is_delayed: bool = False
+
+    @property
+    def name(self) -> str:
+        return (f"`{self.command}`, {self.clients} client" + "s" * (self.clients > 1)
+                + f", pipeline {self.pipeline}" * (self.pipeline > 1) + ", delay of 1 ms" * self.is_delayed)
+
+
+BOTH = ("holdfast", "peer")
+CASES = {case.name: case for case in (
+    Case("SET", 1, 1, BOTH),
+    Case("SET", 50, 1, (*BOTH, "waitaof", "etcd")),
+    Case("SET", 50, 16, BOTH),
+    Case("GET", 1, 1, (*BOTH, "lease")),
+    Case("GET", 50, 1, (*BOTH, "lease", "etcd")),
+    Case("GET", 50, 16, BOTH),
+    Case("SET", 50, 1, ("holdfast", "waitaof"), is_delayed=True),
+    Case("GET", 50, 1, ("holdfast",), is_delayed=True),
+)}
+PARTS = {"throughput": list(CASES), "workloads": [*WORKLOADS, BULLMQ], "memory": list(SHAPES)}
+
+
+@dataclasses.dataclass
+class Cell:
+    """One load on one system."""
+
+    load: str
+    name: str  # of the system
+    system: System
+    work: Work
+    turns: list[Figures] = dataclasses.field(default_factory=list)
+
+
+def round_of(turns: list[Figures]) -> Figures:
+    """Adds up turns. Times of the CPU are microseconds for an operation, and latencies are milliseconds."""
+    def total(name: str) -> float:
+        return sum(turn[name] for turn in turns)
+
+    if not total("answered"):
+        raise Failed("no operation was answered in time")
+    # The operations that were under way at the end of a turn count as half done.
+    figures = {"rate": (total("answered") + total("offered")) / 2 / total("seconds"),
+               **{role: total(role) / total("offered") * 1e6 for role in ("leader", "follower")},
+               **{name: statistics.median(turn[name] for turn in turns) for name in ("p50", "p99")}}
+    return {name: round(value, 3) for name, value in figures.items()}
+
+
+def settle(system: System) -> None:
+    """Waits a little for followers that lag and for snapshots, which would disturb the next turn."""
+    step_s, busy_share = 0.01, 0.2
+    for _ in range(100):
+        before = sum(system.cpu_s())
+        time.sleep(step_s)
+        if sum(system.cpu_s()) - before < busy_share * step_s:
+            return
+
+
+def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: float) -> dict[str, Rounds]:
+    """Returns the rounds by load. A turn is charged with the CPU time until its system's next turn, so that late work
+    such as the expiry of keys counts."""
+    count = max(1, round(seconds / turn_seconds))
+    terms = [cell.system.term() for cell in cells]
+    uncharged: dict[int, tuple[Figures, list[float]]] = {}
+
+    def charge(system: System) -> None:
+        if id(system) in uncharged:
+            turn, before = uncharged.pop(id(system))
+            leader, *followers = (end - begin for end, begin in zip(system.cpu_s(), before))
+            turn.update(leader=leader, follower=statistics.mean(followers or [0]))
+
+    # The first turn of each cell only warms it up. The systems of a load follow each other, so that they meet the same
+    # speed of the machine. Their order is random, since a turn may slow down the next one.
+    for _ in range(1 + rounds * count):
+        for cell in sorted(cells, key=lambda cell: (cell.load, random.random())):
+            charge(cell.system)
+            before = cell.system.cpu_s()
+            cell.turns.append(cell.work(seconds / count))
+            uncharged[id(cell.system)] = cell.turns[-1], before
+            settle(cell.system)
+    found: dict[str, Rounds] = {}
+    for cell in cells:
+        charge(cell.system)
+        found.setdefault(cell.load, {})[cell.name] = [round_of(cell.turns[1 + n::rounds]) for n in range(rounds)]
+    if terms != [cell.system.term() for cell in cells]:
+        raise Failed("there was an election")
+    return found
+
+
+@contextlib.contextmanager
+def bullmq(system: System) -> Iterator[Work]:
+    folder = HERE.parents[1] / "build" / BULLMQ_PACKAGE
+    install = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--silent", f"--prefix={folder}"]
+    if not (folder / "node_modules/.package-lock.json").exists() and subprocess.call([*install, BULLMQ_PACKAGE]):
+        raise Failed(f"npm could not install {BULLMQ_PACKAGE}")
+    with background(["env", f"NODE_PATH={folder}/node_modules", "node", HERE / "jobs.cjs", system.servers[0].port],
+                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+        def work(seconds: float) -> Figures:
+            process.stdin.write(b"%f\n" % seconds)
+            if not (line := process.stdout.readline()):
+                raise Failed("BullMQ has ended")
+            return dict(json.loads(line))
+
+        yield work
 
 
 class Measuring:
-    def __init__(self, loads, programs, parts, folder, tries):
-        self.loads = loads
-        self.programs = programs
-        self.parts = parts
-        self.folder = folder  # for flame graphs
-        self.tries = tries
-        self.found = []
-        self.profiles = []
-        self.frames = {}  # the stacks that were sampled, by case
-        self.failures = []
+    """Each part takes the names of its loads, and adds to `found` or to `failures`."""
+
+    def __init__(self, programs: Programs, systems: set[str], rounds: int, seconds: float | None) -> None:
+        self.programs, self.systems, self.rounds, self.seconds = programs, systems, rounds, seconds
+        self.generator = Generator((f"{programs.tools}/bench_load",))
+        self.found: dict[str, dict[str, Rounds]] = {part: {} for part in PARTS}
+        self.failures: list[str] = []
         self.begin = time.monotonic()
-        self.steps = sum(steps_of(part, part.cases) for part in parts)
-        self.step = 0
-        self.repeats_left = (tries - 1) * max(REPEATS_LEAST, self.steps // 3)
 
-    def run(self):
-        """Measures all parts. An interruption (Ctrl-C) ends it, but keeps what was measured."""
+    @contextlib.contextmanager
+    def step(self, name: str) -> Iterator[contextlib.ExitStack]:
+        """The run goes on after a step has failed."""
+        print(f"bench: {time.monotonic() - self.begin:4.0f} s  {name.replace('`', '')}", file=sys.stderr)
         try:
-            for part in self.parts:
-                self.measure_part(part)
-        except KeyboardInterrupt:
-            self.failures.append(f"interrupted after {self.step} of {self.steps} measurements")
-
-    def measure_part(self, part):
-        for cases in grouped(part.cases, lambda case: (case.lease, case.delay_ms)):
             with contextlib.ExitStack() as stack:
-                started = (self.start(stack, name, cases[0]) for name in used(part, cases))
-                running = [system for system in started if system is not None]
-                self.loads.needs_tls = any(system.benchmark_options for system in running)
-                for group in grouped(cases):
-                    self.measure_group(part, group, running)
+                yield stack
+        except (Failed, OSError, AssertionError) as failure:
+            self.failures.append(f"{name}: {failure}")
+            print(f"bench: failed: {failure}", file=sys.stderr)
 
-    def start(self, stack, name, case):
-        """Returns the running system, or None if it fails to start twice. The others go on then."""
-        for tries_left in (1, 0):
-            try:
-                return stack.enter_context(systems.make(name, self.programs, case))
-            except AssertionError as error:
-                (self.note if tries_left else self.fail)(f"{name} did not start: {error}")
-        return None
+    def work_of(self, system: System, load: Load) -> Work:
+        def work(seconds: float) -> Figures:
+            found: Figures = self.generator.run(system.servers[0], load, f"--seconds={seconds}", *system.options)
+            if found["misses"]:
+                raise Failed(f"{found['misses']} operations did not find their key")
+            return found
 
-    def measure_group(self, part, cases, running):
-        try:
-            self.fill(cases[0], [system for system in running if system.name in used(part, cases)])
-        except Failed as failure:
-            self.fail(f"{part.name}, {cases[0].keys:,} keys: {failure}")
-            self.step += steps_of(part, cases)
-            return
-        for number in range(part.rounds):
-            for case in cases:
-                # The order is random, since a system may slow down the next one, for example by
-                # data that the disk still has to write.
-                wanted = [system for system in running if system.name in part.systems_of(case)]
-                for system in random.sample(wanted, len(wanted)):
-                    self.step += 1
-                    settle(running)
-                    system.follow_leader()
-                    if system.port(case.at) is not None:
-                        self.try_to(self.profile if part.name == "profile" else self.measure,
-                                    part, number, case, system)
+        return work
 
-    def fill(self, case, running):
-        wanted = sum(len(system.pids()) for system in running) * case.memory_bytes
-        free = machine.free_memory_bytes() + sum(system.memory_bytes() for system in running)
-        if wanted > free:
-            raise Failed(f"all nodes together need about {wanted / 1e9:.0f} GB of memory, but only "
-                         f"{free / 1e9:.0f} GB are free")
-        for system in running:
-            self.note(f"filling {system.name} with {case.keys:,} keys")
-            self.loads.fill(system, case)
+    def throughput(self, names: list[str]) -> None:
+        with self.step("throughput") as stack:
+            running: dict[tuple[str, bool], System] = {}
+            cells = []
+            for case in (CASES[name] for name in names):
+                for name in (name for name in case.systems if name in self.systems):
+                    if (key := (name, case.is_delayed)) not in running:
+                        system = running[key] = stack.enter_context(self.programs.start(*key))
+                        self.generator.run(system.servers[0], Load("", KEYS, 50, 16), "--fill",
+                                           *["--etcd"] * (name == "etcd"))
+                    reads = f"--reads={100 if case.command == 'GET' else 0}"
+                    load = Load("", KEYS, case.clients, case.pipeline, (reads,))
+                    cells.append(Cell(case.name, name, running[key], self.work_of(running[key], load)))
+            seconds = self.seconds or THROUGHPUT_SECONDS
+            self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN)
 
-    def try_to(self, do, part, number, case, system):
-        try:
-            do(part, number, case, system)
-        except Failed as failure:
-            self.fail(f"{case.name}, {system.name}: {failure}")
+    def workloads(self, names: list[str]) -> None:
+        with self.programs.start("holdfast") as ours, self.programs.start("peer") as theirs:
+            for load in names:
+                with self.step(load) as stack:
+                    cells = []
+                    workload = WORKLOADS.get(load, Workload(Load()))
+                    for name, system in zip(BOTH, (ours, theirs)):
+                        self.generator.prepare(system.servers[0], workload)
+                        stack.enter_context(self.generator.beside(system.servers[0], workload.beside))
+                        work = (stack.enter_context(bullmq(system)) if load == BULLMQ else
+                                self.work_of(system, workload.load))
+                        cells.append(Cell(load, name, system, work))
+                    turn = LARGE_VALUE_TURN if workload.has_large_values else WORKLOAD_TURN
+                    self.found["workloads"] |= take_turns(cells, self.rounds, self.seconds or WORKLOAD_SECONDS, turn)
 
-    def fail(self, text):
-        self.failures.append(text)
-        self.note(f"failed: {text}")
+    def memory(self, names: list[str]) -> None:
+        for shape in names:
+            with self.step(shape):
+                self.found["memory"][shape] = {name: [{"bytes": self.bytes_of(name, *SHAPES[shape])}] for name in BOTH}
 
-    def profile(self, part, number, case, system):
-        self.profiles.append(profile(self.loads, case, system, self.folder, self.frames))
-        self.note(f"profile of {case.name}, {system.name}")
-
-    def measure(self, part, number, case, system):
-        row = self.least_disturbed(case, system)
-        self.found.append({"part": part.name, "system": system.name, "round": number,
-                           "case": dataclasses.asdict(case), "name": case.name, **row})
-        self.note(f"round {number + 1} {case.name}, {system.name}: {row['rate']:,.0f}/s"
-                  + f", other work took {row['others']:.0%}" * (row["others"] > OTHERS_MAX))
-
-    def least_disturbed(self, case, system):
-        self.loads.calibrate(system, case)
-        rows = [self.measure_once(case, system)]
-        while rows[-1]["others"] > OTHERS_MAX and len(rows) < self.tries and self.repeats_left > 0:
-            self.repeats_left -= 1
-            rows.append(self.measure_once(case, system))
-        return min(rows, key=lambda row: row["others"])
-
-    def measure_once(self, case, system):
-        elections = system.elections()
-        watch = Watch(system)
-        found = self.loads.measure(system, case)
-        seconds, whole = watch.stop()
-        system.check()
-        # These are microseconds for each operation.
-        spent = {name: round(time / found["operations"] * 1e6, 3) for name, time in seconds.items()}
-        cpu = sum(time for name, time in spent.items() if name.startswith(("leader", "followers")))
-        return found | {"cpu_per_million": round(cpu, 3), "others": round(seconds["rest"] / whole, 3),
-                        "spent": spent | {"idle_share": round(seconds["idle"] / whole, 3)},
-                        "memory_bytes": system.memory_bytes(),
-                        "elections": system.elections() - elections}
-
-    def note(self, text):
-        seconds = time.monotonic() - self.begin
-        print(f"[{self.step:>4}/{self.steps}] {seconds:5.0f} s  {text}", file=sys.stderr,
-              flush=True)
-
-
-def used(part, cases):
-    return [name for name in part.systems if any(name in part.systems_of(case) for case in cases)]
-
-
-def steps_of(part, cases):
-    return part.rounds * sum(len(part.systems_of(case)) for case in cases)
-
-
-def settle(running):
-    pids = [pid for system in running for pid in system.pids()]
-    for _ in range(SETTLE_STEPS):
-        before = times_of(pids)[0]
-        time.sleep(SETTLE_STEP_SECONDS)
-        if times_of(pids)[0] - before < SETTLED_SHARE * SETTLE_STEP_SECONDS:
-            return
-
-
-def grouped(cases, key=lambda case: (case.keys, case.value_bytes)):
-    """Groups the cases, by default those that use the same data. The groups are in the order of
-    their first case."""
-    groups = {}
-    for case in cases:
-        groups.setdefault(key(case), []).append(case)
-    return list(groups.values())
+    def bytes_of(self, name: str, load: Load, elements: int) -> float:
+        """Returns the growth for each element while the data doubles, so that fixed parts don't count."""
+        used = []
+        with self.programs.start_single(name) as server:
+            for half in "ab":
+                commands = load.commands.replace("<key>", f"{half}<key>")
+                self.generator.run(server, Load(commands, load.keys, clients=4), "--fill")
+                wait_until("the end of a snapshot", lambda: server.info()["rdb_bgsave_in_progress"] == "0")
+                used.append(int(server.info()["used_memory"]))
+        return round(float((used[1] - used[0]) / load.keys / elements), 2)

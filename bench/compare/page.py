@@ -1,188 +1,129 @@
-"""Writes the page with the results of a run, any plots, and the numbers as JSON."""
+"""Turns the rounds of a run into tables, and those into the page."""
 
 import dataclasses
 import json
-import os
-import re
+import pathlib
 import statistics
 import string
+from collections.abc import Iterable
 
-import goals
-from cases import GOALS
-from summary import COMPARED, summarize, summarize_profiles
-from tables import line_of, markdown, number, open_loop, overview
+from measuring import Rounds
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-SCALED = ("nodes", "values", "keys", "clients")  # the parts that vary one size
-OPEN_SHARES = (0.5, 0.75, 1, 2)  # the table of the open loop has these; its plot has all
-
-BOUNDS = """## What limits the throughput
-
-All figures but the last are ratios to the rate of the single server. Three comparisons show what limits a load:
-
-- The *floor* (`bench/floor`) is three processes that make only the system calls which a cluster can't avoid, and send
-  fixed replies. It shows what this machine allows.
-- *Without the wait* is Holdfast with its files in memory, or for `GET` with `--read-mode lease`. It shows what the
-  disk, or the round trip to a follower, costs.
-- *Three copies* is the other server with two replicas that sync too, but for which no write waits. It shows what the
-  same work costs that server here.
-
-*Idle* is the unused share of the CPUs under Holdfast.
-
-"""
-RATES = """## Throughput
-
-`90:10` is 90 % `GET` and 10 % `SET`.
-A *delay* is added by a relay to each direction between the nodes, and not for clients. A BullMQ job is added,
-taken and completed by one Node.js process. Each client of etcd has its own connection. `WAITAOF` can stall for up to
-a second when all clients wait at once, which lowers its rates; with one client, it often does.
-
-"""
-TIMES = """## CPU time for each operation
-
-Real nodes have a machine each, so the leader's time bounds their rate. The last four columns complete Holdfast's
-account; *rest* is the kernel's own threads, the hypervisor and other programs.
-
-"""
-THREADS = """## I/O threads
-
-This is the time of the leader's node thread for each operation. It bounds the rate on a machine with many cores.
-Threads beyond the number of cores interrupt the node's thread, which adds to its time.
-
-"""
-OPEN = """## Open loop
-
-50 clients set keys at a fixed rate, up to twice what the system reached in a closed loop. Latency
-counts from when a request was *due*, so above the maximum it grows for as long as the run lasts.
-
-![Served rate and latency, by offered rate](benchmarks/open.svg)
-
-"""
-SCALING = """## Processor time and size
-
-The plot has the user and system time of all servers for a million operations. It includes accepting
-connections, which matters if thousands of clients send only a few requests each.
-
-![Processor time by nodes, values, keys and clients](benchmarks/scaling.svg)
-
-"""
-PROFILE = """## Where the time goes
-
-The median cost of an operation, summed over three nodes. Entries and bytes per sync are those of
-one node, with the zeros that the log writes ahead. `perf` counts system calls, context switches and
-page faults. `bench/counts` counts allocations and copied bytes, except in the kernel and in inlined
-copies. In the flame graphs, the kernel is blue.
-
-"""
+SPREAD_MAX = 0.1
 
 
-def failures(result):
-    lines = "".join(f"- {failure}\n" for failure in result["failures"])
-    return f"**These measurements failed** and are missing below:\n\n{lines}\n" if lines else ""
+@dataclasses.dataclass
+class Result:
+    """The content of results.json."""
+
+    facts: dict[str, str]  # for page.template
+    peer: str  # the heading of the system that Holdfast is compared with
+    failures: list[str]
+    found: dict[str, dict[str, Rounds]]  # by part and load
+
+    def as_json(self) -> str:
+        """Has one line for each load."""
+        return json.dumps(dataclasses.asdict(self)).replace("}]}, ", "}]},\n") + "\n"
 
 
-def skipped(result):
-    reasons = result.get("skipped")
-    return f"Not measured: {'; '.join(reasons)}.\n\n" if reasons else ""
+def number(value: float) -> str:
+    """Has about three digits."""
+    return f"{value:,.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
-def profiles(found):
-    if not found:
-        return ""
-    columns = {"operations_per_entry": "operations per entry",
-               "entries_per_sync": "entries per sync", "bytes_per_sync": "bytes per sync",
-               "syncs_per_second": "syncs /s", "calls": "system calls",
-               "switches": "context switches", "faults": "page faults",
-               "allocations": "allocations", "bytes_copied": "bytes copied"}
-    lines = []
-    for row in summarize_profiles(found):
-        picture = f"[picture](benchmarks/{row['flame']})" if "flame" in row else ""
-        lines.append((row["name"], *(number(row[column]) if column in row else ""
-                                     for column in columns), picture))
-    return PROFILE + "\n".join(markdown(("", *columns.values(), "flame graph"), lines)) + "\n\n"
+def median(rounds: Rounds, system: str, figure: str) -> float:
+    return float(statistics.median(each[figure] for each in rounds[system]))
 
 
-def others(rows):
-    if not rows:
-        return "an unknown share of the CPUs"
-    shares = sorted(row.others for row in rows)
-    return f"{statistics.median(shares):.0%} of the CPUs in the median, and {shares[-1]:.0%} at most"
+def ratio(rounds: Rounds, figure: str) -> float:
+    return median(rounds, "holdfast", figure) / median(rounds, "peer", figure)
 
 
-def rounds(rows):
-    counts = sorted({len(row.rounds) for row in rows}) or [0]
-    return " or ".join(map(str, counts)) + (" round" if counts == [1] else " rounds")
+def spread(rounds: Rounds, system: str, figure: str) -> float:
+    values = [each[figure] for each in rounds[system]]
+    return float(max(values) - min(values)) / median(rounds, system, figure)
 
 
-def titled(text, table):
-    return f"{text}{table}\n\n" if table else ""
+def largest_spread(rounds: Rounds, figure: str) -> float:
+    return max(spread(rounds, system, figure) for system in rounds)
 
 
-def section(rows, text, table, *parts):
-    wanted = [row for row in rows if row.part in parts]
-    return titled(text, wanted and table(wanted))
+def percent(share: float) -> str:
+    """Rounds down, so that only a spread with the mark reads as 10%."""
+    return f"{int(share * 100)}%" + "†" * (share >= SPREAD_MAX)
 
 
-def peer_of(result):
-    """Returns the kind of the server that Holdfast was compared with."""
-    return "valkey" if any(row["system"].startswith("valkey") for row in result["found"]) else "redis"
+def table(headings: Iterable[str], lines: list[list[str]]) -> str:
+    """Leaves out the columns that are empty."""
+    columns = [column for column in zip(headings, *lines) if any(column[1:])]
+    head, *rows = ["| " + " | ".join(row) + " |" for row in zip(*columns)] or ["Not measured."]
+    return "\n".join([head, "|---|" + "--:|" * (len(columns) - 1), *rows]) if rows else head
 
 
-def compared(rows, peer):
-    """The table leaves out the systems and the ratios that the table of the bounds has."""
-    has_goal = lambda row: (row.part, row.system) == ("compare", f"{peer}-sync") and (
-        dataclasses.replace(row.case, lease=False) in GOALS)
-    return section([dataclasses.replace(row, ratio=None) if has_goal(row) else row
-                    for row in rows if not goals.is_reference(row.system)], RATES, overview, *COMPARED)
+def mean_of(found: dict[str, Rounds], figure: str) -> str:
+    return f"{statistics.geometric_mean(ratio(rounds, figure) for rounds in found.values()):.2f}"
 
 
-def scaling(rows):
-    """The table leaves out the cases that the page has already, so that each figure stands once."""
-    shown = {line_of(row) for row in rows if row.part in COMPARED}
-    return section([row for row in rows if line_of(row) not in shown], SCALING, overview, *SCALED)
+def throughput(found: dict[str, Rounds], peer: str) -> str:
+    def rate(rounds: Rounds, system: str) -> str:
+        return (f"{number(median(rounds, system, 'rate'))} ({percent(spread(rounds, system, 'rate'))})"
+                if system in rounds else "")
+
+    return table(("operations/s (spread)", "Holdfast", peer, "ratio", "Holdfast by lease", "`WAITAOF`", "etcd"), [
+        [load, rate(rounds, "holdfast"), rate(rounds, "peer"),
+         f"**{ratio(rounds, 'rate'):.2f}**" if "peer" in rounds else "",
+         *(rate(rounds, system) for system in ("lease", "waitaof", "etcd"))] for load, rounds in found.items()])
 
 
-def text_of(result, note=""):
-    rows = summarize(result["found"])
-    machine, peer = result["machine"], peer_of(result)
-    with open(os.path.join(HERE, "page.template")) as file:
-        template = string.Template(file.read())
+def workloads(found: dict[str, Rounds], peer: str) -> str:
+    lines = [[load, number(median(rounds, "holdfast", "leader")), number(median(rounds, "peer", "leader")),
+              f"**{ratio(rounds, 'leader'):.2f}**", percent(largest_spread(rounds, "leader")),
+              number(median(rounds, "holdfast", "follower")), f"{ratio(rounds, 'rate'):.2f}"]
+             for load, rounds in found.items()]
+    if found:
+        lines.append(["**geometric mean**", "", "", f"**{mean_of(found, 'leader')}**", "", "", mean_of(found, "rate")])
+    return table(("µs per operation", "leader", peer, "ratio", "spread", "follower", "ratio of rates"), lines)
+
+
+def memory(found: dict[str, Rounds], peer: str) -> str:
+    lines = [[shape, number(median(rounds, "holdfast", "bytes")), number(median(rounds, "peer", "bytes")),
+              f"**{ratio(rounds, 'bytes'):.2f}**"] for shape, rounds in found.items()]
+    if found:
+        lines.append(["**geometric mean**", "", "", f"**{mean_of(found, 'bytes')}**"])
+    return table(("bytes per element", "Holdfast", peer, "ratio"), lines)
+
+
+def steadiness(result: Result) -> str:
+    measured = [(rounds, figure) for part, figure in (("throughput", "rate"), ("workloads", "leader"))
+                for rounds in result.found[part].values()]
+    if not any(len(rounds["holdfast"]) > 1 for rounds, _ in measured):
+        return "No load has several rounds, so the spreads tell nothing."
+    count = sum(largest_spread(rounds, figure) >= SPREAD_MAX for rounds, figure in measured)
+    if count == 0:
+        return "Every spread is below a tenth."
+    return f"In {count} of {len(measured)} rows, a spread is a tenth or more, and is marked with †."
+
+
+def tables(result: Result) -> dict[str, str]:
+    return {write.__name__: write(result.found[write.__name__], result.peer)
+            for write in (throughput, workloads, memory)}
+
+
+def for_terminal(result: Result) -> str:
+    texts = []
+    for part, text in tables(result).items():
+        rows = [line.replace("*", "").replace("`", "").split("|")[1:-1]
+                for line in text.split("\n") if not line.startswith("|-")]
+        widths = [max(map(len, column)) for column in zip(*rows)]
+        if result.found[part]:
+            texts.append("\n".join(row[0].ljust(widths[0]) + "".join(map(str.rjust, row[1:], widths[1:]))
+                                   for row in rows))
+    return "\n\n".join([*texts, f"{steadiness(result)} Other work took {result.facts['others']} of the CPUs."])
+
+
+def text_of(result: Result) -> str:
+    failures = "".join(f"- {failure}\n" for failure in result.failures)
+    template = string.Template(pathlib.Path(__file__).with_name("page.template").read_text())
     return template.substitute(
-        machine["versions"], command=result["command"], date=machine["date"],
-        processor=machine["processor"], cores=machine["cores"], system=machine["system"],
-        memory=round(machine["memory_bytes"] / 1e9), file_system=machine["file_system"],
-        sync_ms=machine["sync_ms"], failures=failures(result), skipped=skipped(result),
-        kind=peer, peer=f"{peer.capitalize()} {machine['versions'].get(peer, 'not installed')}",
-        rounds=rounds(rows), others=others(rows), note=note and f" {note}",
-        bounds=titled(BOUNDS, goals.comparisons(rows, peer, with_goal=False)),
-        compare=compared(rows, peer),
-        times=titled(TIMES, goals.processor_times(rows, peer)),
-        threads=titled(THREADS, goals.node_thread(rows, with_goal=False)),
-        open=section([row for row in rows if row.case.share in OPEN_SHARES], OPEN, open_loop, "open"),
-        scaling=scaling(rows),
-        profiles=profiles(result["profiles"]))
-
-
-def write(result, page, folder, note):
-    """Writes the page, and its plots and results.json to the folder. Removes the pictures that
-    only an earlier page had."""
-    with open(os.path.join(folder, "results.json"), "w") as file:
-        file.write(as_json(result))
-    rows = summarize(result["found"])
-    if any(row.part in ("open", *SCALED) for row in rows):
-        from plots import draw  # not at the top: it takes a while, and most runs do without
-
-        draw(rows, folder)
-    text = text_of(result, note)
-    with open(page, "w") as file:
-        file.write(text)
-    for name in os.listdir(folder):
-        if re.fullmatch(r"(rates|open|scaling|flame-.*)\.svg", name) and name not in text:
-            os.remove(os.path.join(folder, name))
-
-
-def as_json(result):
-    """Formats the results as JSON, with one measurement per line."""
-    head = {name: value for name, value in result.items() if name != "found"}
-    lines = ",\n".join(json.dumps(row) for row in result["found"])
-    return json.dumps(head, indent=1)[:-2] + f',\n "found": [\n{lines}\n]}}\n'
+        result.facts | tables(result), kind=result.peer, steadiness=steadiness(result),
+        failures=failures and f"**These measurements failed** and are missing below:\n\n{failures}\n")

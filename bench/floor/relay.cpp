@@ -71,7 +71,6 @@ int main(int argc, char** argv) {
   ::prctl(PR_SET_TIMERSLACK, 1);  // by default, a timer may be 50 microseconds late
   const std::chrono::microseconds delay(std::stol(argv[1]));
   const int listener = listen_at(argv[2]);
-  // Connections keep their order, by which a follower of bench_floor tells them apart.
   while (true) {
     const int caller = accept_from(listener);
     std::thread(serve, caller, connect_to(argv[3]), delay).detach();

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-// Blocking TCP sockets on the loopback interface, for bench_floor and bench_relay.
+// Blocking TCP sockets on the loopback interface, for bench_relay.
 namespace holdfast::bench {
 
 // Returns the result of a system call, or ends the program if the call has failed.
