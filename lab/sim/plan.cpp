@@ -326,6 +326,7 @@ Plan Plan::draw(std::uint64_t seed) {
   Rng limits(seed ^ 0x4c696d69);
   plan.has_low_limits = limits.chance(0.5);
   if (limits.chance(0.3)) plan.replica.turn_work_max = limits.between(200, 5'000);
+  if (Rng(seed ^ 0x5475726e).chance(0.5)) plan.replica.snapshot_turn_bytes = 0;
   plan.has_drift = Rng(seed ^ 0x44726966).chance(0.15);
   plan.has_feed = Rng(seed ^ 0x46656564).chance(0.2);
   plan.has_caches = Rng(seed ^ 0x43616368).chance(0.15);

@@ -61,6 +61,7 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "trace: raft: made a snapshot of entry ",
     "trace: raft: the leader, node ",
     "trace: raft: this node lacks log entries that it had acknowledged",
+    "trace: raft: waits for its turn to make a snapshot",
 });
 
 // The work that the threads of a swarm share.

@@ -57,6 +57,7 @@ void follow_memory_limit(Options& options,
   lower("tracking-table-max-keys", options.tracking_keys_max, limit / 64 / kTrackedKeyBytes);
   lower("", replica.window_bytes, limit / 64);
   lower("", replica.raft.window_bytes, limit / 128);
+  lower("", replica.snapshot_send_window_bytes, limit / 128);
   lower("", replica.raft.unwritten_bytes_max, limit / 32);
   if (!is_given("maxmemory")) options.maxmemory = highest_maxmemory(options);
 }

@@ -75,8 +75,9 @@ void HealthCollector::end_turn(Instant now) {
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
   backups_.exchange();
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
-  node_.facts =
-      Payload(health::encode(own_facts(node_.replica.status(), node_.environment.host())));
+  const health::Host host = node_.environment.host();
+  if (host.disk.size_bytes != 0) node_.replica.set_free_disk_bytes(host.disk.free_bytes);
+  node_.facts = Payload(health::encode(own_facts(node_.replica.status(), host)));
 }
 
 // A snapshot is both the dump of Redis and the rewrite of its log.

@@ -16,6 +16,8 @@ constexpr std::size_t kRoundsKept = 1024;  // rounds whose answers may still ext
 constexpr Duration kDiskStalledMax = std::chrono::seconds(5);
 // A leader that has committed nothing for this long steps down.
 constexpr Duration kNothingCommittedMax = std::chrono::seconds(10);
+// The log is not kept for a peer that is silent for this long. It gets a newer snapshot later.
+constexpr Duration kLogKeptInSilence = std::chrono::seconds(5);
 
 std::size_t payload_bytes(std::span<const Entry> entries) {
   std::size_t bytes = 0;
@@ -56,10 +58,9 @@ void Core::tick_leader(Instant now) {
     trace("no majority of the voters answers");
     return become_follower(now, term(), NodeId());
   }
-  // The log is not kept for a peer that is down. It gets a newer snapshot when it is back.
   for (auto& [node, peer] : leader.peers) {
     if (answers(now, node)) continue;
-    peer.snapshot_sent = Index();
+    if (now - peer.last_heard() >= kLogKeptInSilence) peer.snapshot_sent = Index();
     peer.loaded.entries.clear();
   }
   if (maybe_step_down_as_stuck(now)) return;

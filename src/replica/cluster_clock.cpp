@@ -10,7 +10,7 @@ namespace {
 // Clocks that are synchronized by NTP differ by far less than these limits.
 constexpr std::uint64_t kLeapMaxMs = 1000;  // how far the wall clocks may move a new leader's time
 constexpr std::int64_t kWrongMs = 5000;  // the operator is warned of a difference of this or more
-constexpr Duration kReadingPeriod = std::chrono::seconds(10);  // see WallClocks::reported()
+constexpr Duration kReadingPeriod = std::chrono::seconds(10);  // see ReportedClock
 
 // A correction is at most the time that has passed, divided by one of these numbers. The second one
 // gives 500 parts per million, which is more than a quartz clock drifts.
@@ -30,27 +30,36 @@ std::uint64_t ClockReading::ms_at(Instant now) const {
   return ms + static_cast<std::uint64_t>(std::max<std::int64_t>(since.count(), 0));
 }
 
+void ReportedClock::set(Instant now, std::uint64_t ms) {
+  period_began_ = now;
+  best_ = best_before_ = {ms, now};
+}
+
+void ReportedClock::reported(Instant now, std::uint64_t ms) {
+  if (!period_began_ || now - best_.at >= 3 * kReadingPeriod) return set(now, ms);
+  if (now - *period_began_ >= kReadingPeriod) {
+    period_began_ = now;
+    best_before_ = std::exchange(best_, {ms, now});
+  } else if (ms >= best_.ms_at(now)) {
+    best_ = {ms, now};
+  }
+}
+
+std::uint64_t ReportedClock::ms_at(Instant now) const {
+  return period_began_ ? std::max(best_.ms_at(now), best_before_.ms_at(now)) : 0;
+}
+
 void WallClocks::set(NodeId node, Instant now, std::uint64_t unix_ms) {
-  readings_[node] = {now, {unix_ms, now}, {unix_ms, now}};
+  readings_[node].set(now, unix_ms);
 }
 
 void WallClocks::reported(NodeId node, Instant now, std::uint64_t unix_ms) {
-  const auto found = readings_.find(node);
-  if (found == readings_.end() || now - found->second.best.at >= 3 * kReadingPeriod) {
-    return set(node, now, unix_ms);
-  }
-  Readings& known = found->second;
-  if (now - known.period_began >= kReadingPeriod) {
-    known = {now, {unix_ms, now}, known.best};
-  } else if (unix_ms >= known.best.ms_at(now)) {
-    known.best = {unix_ms, now};
-  }
+  readings_[node].reported(now, unix_ms);
 }
 
 std::uint64_t WallClocks::of(NodeId node, Instant now) const {
   const auto found = readings_.find(node);
-  if (found == readings_.end()) return 0;
-  return std::max(found->second.best.ms_at(now), found->second.best_before.ms_at(now));
+  return found == readings_.end() ? 0 : found->second.ms_at(now);
 }
 
 std::uint64_t WallClocks::agreed_ms(Instant now, const raft::Membership& members) const {
@@ -124,7 +133,7 @@ void ClusterClock::lead(Instant now, std::uint64_t applied_ms, std::uint64_t agr
 
 std::uint64_t ClusterClock::estimate(Instant now) const {
   if (leads_) return time_.ms_at(now);
-  return applied_.ms == 0 ? 0 : applied_.ms_at(now);
+  return applied_.ms == 0 ? 0 : std::max(applied_.ms_at(now), of_leader_.ms_at(now));
 }
 
 std::int64_t ClusterClock::wall_ahead_ms(Instant now) const {

@@ -20,14 +20,27 @@ struct ClockReading {
   std::uint64_t ms_at(Instant now) const;
 };
 
+// The clock of another node. A message with its time may have waited for seconds, for example while
+// one of the two nodes executed a script, and then the clock seems to be behind. So the message
+// that suggests the latest time counts, among those of the last ten to twenty seconds.
+class ReportedClock {
+ public:
+  void set(Instant now, std::uint64_t ms);  // forgets all earlier messages
+  void reported(Instant now, std::uint64_t ms);
+  std::uint64_t ms_at(Instant now) const;  // zero if nothing was reported
+
+ private:
+  std::optional<Instant> period_began_;
+  ClockReading best_;         // of this period
+  ClockReading best_before_;  // of the period before
+};
+
 // The wall clocks of this node and of its peers, in milliseconds of Unix time.
 class WallClocks {
  public:
   // The clock of `node` shows `unix_ms` now.
   void set(NodeId node, Instant now, std::uint64_t unix_ms);
-  // A message with the clock of `node` is read now. It may have waited for seconds, for example
-  // while one of the two nodes executed a script, and then the clock seems to be behind. So the
-  // message that suggests the latest time counts, among those of the last ten to twenty seconds.
+  // A message with the clock of `node` is read now.
   void reported(NodeId node, Instant now, std::uint64_t unix_ms);
   // What the clock of `node` shows now; zero if that is not known.
   std::uint64_t of(NodeId node, Instant now) const;
@@ -39,12 +52,7 @@ class WallClocks {
   std::uint64_t agreed_ms(Instant now, const raft::Membership& members) const;
 
  private:
-  struct Readings {
-    Instant period_began;
-    ClockReading best;         // of this period
-    ClockReading best_before;  // of the period before
-  };
-  std::map<NodeId, Readings> readings_;
+  std::map<NodeId, ReportedClock> readings_;
 };
 
 // The cluster time: Unix time in milliseconds that the leader writes into each log entry. Keys and
@@ -72,6 +80,9 @@ class ClusterClock {
   // this node's start are replayed. Returns by how many milliseconds the cluster time advanced
   // further than this node's monotonic clock.
   std::uint64_t applied(Instant now, std::uint64_t ms, bool is_live);
+  // The leader has reported this cluster time. A follower that catches up applies old entries, and
+  // by their times alone its wall clock would seem to be ahead. Only estimate() uses this.
+  void reported(Instant now, std::uint64_t ms) { of_leader_.reported(now, ms); }
   // This node became the leader. `applied_ms` is the time of the last entry that it applied, and
   // `agreed_ms` the time on which the wall clocks agree, or zero.
   void lead(Instant now, std::uint64_t applied_ms, std::uint64_t agreed_ms);
@@ -91,14 +102,15 @@ class ClusterClock {
  private:
   void correct(Instant now, std::uint64_t own_ms, std::uint64_t agreed_ms);
 
-  std::optional<Instant> started_;   // the first call of set_unix_time()
-  ClockReading ceiling_;             // the cluster time is not later than this; see applied()
-  std::uint64_t agreed_ms_ = 0;      // at the instant own_.at
-  ClockReading time_;                // leader: the cluster time
-  std::uint64_t read_ = 0;           // the last result of read()
-  ClockReading own_;                 // this node's wall clock; zero if it has none
-  ClockReading applied_;             // the time of the last entry, and when it was applied
-  ClockReading latest_;              // the same for the entry that suggests the latest time now
+  std::optional<Instant> started_;  // the first call of set_unix_time()
+  ClockReading ceiling_;            // the cluster time is not later than this; see applied()
+  std::uint64_t agreed_ms_ = 0;     // at the instant own_.at
+  ClockReading time_;               // leader: the cluster time
+  std::uint64_t read_ = 0;          // the last result of read()
+  ClockReading own_;                // this node's wall clock; zero if it has none
+  ClockReading applied_;            // the time of the last entry, and when it was applied
+  ClockReading latest_;             // the same for the entry that suggests the latest time now
+  ReportedClock of_leader_;
   std::uint64_t leaderless_ms_ = 0;  // see take_leaderless_ms()
   bool is_live_ = false;             // see applied()
   bool leads_ = false;

@@ -20,7 +20,7 @@ constexpr std::size_t kFreedAtOnceMax = 10'000;  // log entries; this takes less
 // Shorter work brings no request and no leader near a timeout, unless many such turns follow each
 // other.
 constexpr Duration kLongWork = std::chrono::milliseconds(500);
-constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(10);
+constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(1);
 
 // The client in the key of a write that only moves the cluster time on. No connection has it.
 constexpr std::uint64_t kExpiryClient = UINT64_MAX - 1;
@@ -290,6 +290,10 @@ void Replica::set_disk_room(storage::DiskRoom room) {
   state_->disk.set_room(room);
 }
 
+void Replica::set_free_disk_bytes(std::uint64_t bytes) {
+  state_->snapshots.set_free_bytes(bytes);
+}
+
 bool Replica::transfer_leadership(Instant now, NodeId target) {
   state_->now = now;
   return state_->core.transfer(now, target);
@@ -324,6 +328,8 @@ wire::Report Replica::take_report(Instant now, bool is_complete) {
   State& s = *state_;
   wire::Report report{.digests = std::exchange(s.digests_to_tell, {})};
   s.disk.add_to(report, is_complete);
+  s.snapshots.turns().add_to(report, is_complete);
+  if (is_complete && s.core.is_leader()) report.cluster_ms = s.clock.estimate(now);
   s.evictor.add_to(report, now, is_complete);
   return report;
 }
@@ -597,6 +603,8 @@ void Replica::State::note_report(NodeId peer, const wire::Report& report) {
   if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
   if (report.is_disk_full) disk.note_peer(now, peer, *report.is_disk_full);
   for (const wire::StateDigest& state : report.digests) note_digest(peer, state);
+  if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
+  snapshots.turns().receive(now, peer, report);
   evictor.receive(now, peer, report);
 }
 

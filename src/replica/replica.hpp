@@ -105,6 +105,7 @@ class Replica {
   // All batches of Output::persist up to this ticket are durable.
   void persisted(Instant now, Ticket ticket);
   void set_disk_room(storage::DiskRoom room);
+  void set_free_disk_bytes(std::uint64_t bytes);
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
   // is zero. False if this node is not the leader or the target can't become one. The transfer
   // succeeds or is given up within an election timeout.

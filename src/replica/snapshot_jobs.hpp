@@ -37,6 +37,7 @@ struct BeginSnapshot {
 };
 struct AddChunk {
   std::string chunk;
+  bool is_urgent = false;  // see storage::SnapshotStore::add()
 };
 struct FinishSnapshot {};
 struct AbandonSnapshot {};

@@ -6,9 +6,8 @@ namespace holdfast::replica {
 
 namespace {
 
-// Copying the state at full speed would leave little time for clients, and that on all nodes at
-// once, because their logs grow alike. At this rate (bytes per second) the copy takes a tenth of a
-// node's time.
+// Copying the state at full speed would leave little time for clients. At this rate (bytes per
+// second) the copy takes a tenth of a node's time, and half of a disk with 125 MB/s.
 constexpr std::size_t kCopiedPerSecond = 64 << 20;
 // A copy that was delayed by long turns catches up by at most this much.
 constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
@@ -34,9 +33,24 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
   }
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;
-  const bool has_worked = work_ > work_max(machine) && !is_disk_full_;
-  return now >= not_before_ &&
-         (log_bytes_ + replaced_bytes_ > log_bytes_max(machine) || has_worked);
+  return now >= not_before_ && has_outgrown(machine, 1);
+}
+
+// Whether the log has more than `times` the bytes or the work that make a snapshot due.
+bool SnapshotMaker::has_outgrown(const kv::StateMachine& machine, std::uint64_t times) const {
+  if (is_disk_full_) return (log_bytes_ + replaced_bytes_) / times > log_bytes_max(machine);
+  const std::size_t by_saved_state =
+      std::max(config_.snapshot_log_bytes, config_.snapshot_log_states * saved_state_bytes_);
+  return log_bytes_ / times > std::min(log_bytes_max(machine), by_saved_state) ||
+         work_ / times > work_max(machine);
+}
+
+// Whether a due snapshot may wait for its turn. The disk must have room for the snapshot, and for
+// the log that is written until it ends.
+bool SnapshotMaker::may_wait(const kv::StateMachine& machine) const {
+  const bool has_room = !is_disk_full_ && free_bytes_ / 3 > log_bytes_max(machine);
+  return has_room && waiting_.empty() && !replaces_ && !has_outgrown(machine, 2) &&
+         machine.state_bytes() >= config_.snapshot_turn_bytes;
 }
 
 std::uint64_t SnapshotMaker::work_max(const kv::StateMachine& machine) const {
@@ -66,12 +80,22 @@ void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& 
   if (!making_ && machine.applied_index() <= core.snapshot().index) {
     complete_if(false, kv::Reply::ok());
   }
-  if (is_due(now, core, machine)) begin(core, machine, jobs);
+  const bool is_wanted = is_due(now, core, machine);
+  if (is_wanted && may_wait(machine) &&
+      !turns_.ask(now, machine.applied_index(), core.membership())) {
+    return;
+  }
+  if (is_wanted) begin(core, machine, jobs);
+  // Nothing is due during a pause inside an entry, but the node keeps its place.
+  if (!machine.is_inside_entry()) {
+    turns_.leave(making_ && state_bytes_at_begin_ >= config_.snapshot_turn_bytes);
+  }
   if (!making_ || is_copied_) return;
   const std::size_t window = window_bytes(machine, work_in_turn);
   for (std::size_t copied = 0; unwritten_bytes_ < window;) {
     const bool must_wait = now < next_chunk_ || copied >= kCopiedInTurnMax;
-    if (must_wait && !ignores_rate_limit(machine)) return;
+    const bool is_urgent = ignores_rate_limit(machine);
+    if (must_wait && !is_urgent) return;
     std::string chunk = machine.next_state_chunk(config_.state_chunk_bytes);
     // A small chunk may have taken as long as a full one, because parts of the state were skipped.
     const std::size_t bytes = std::max(chunk.size(), config_.state_chunk_bytes);
@@ -82,7 +106,7 @@ void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& 
       return;
     }
     unwritten_bytes_ += chunk.size();
-    jobs.emplace_back(job::AddChunk{std::move(chunk)});
+    jobs.emplace_back(job::AddChunk{std::move(chunk), is_urgent});
     copied += bytes;
   }
 }
@@ -104,13 +128,15 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   log_bytes_at_begin_ = std::exchange(log_bytes_, 0);
   work_at_begin_ = std::exchange(work_, 0);
   changes_at_begin_ = machine.change_count();
+  state_bytes_at_begin_ = machine.state_bytes();
   number_ = prng_.next();
   for (Waiting& waiting : waiting_) waiting.has_begun = true;
   machine.begin_snapshot();
   jobs.emplace_back(job::BeginSnapshot{*making_, number_});
 }
 
-void SnapshotMaker::abandon(std::vector<SnapshotJob>& jobs) {
+void SnapshotMaker::abandon(std::size_t state_bytes, std::vector<SnapshotJob>& jobs) {
+  saved_state_bytes_ = state_bytes;
   log_bytes_ = 0;
   work_ = 0;
   saved_changes_ = 0;
@@ -125,6 +151,7 @@ Index SnapshotMaker::on(const result::SnapshotMade& made) {
   if (making_ && making_->last == made.id.last) {
     making_.reset();
     saved_changes_ = changes_at_begin_;
+    saved_state_bytes_ = state_bytes_at_begin_;
     replaces_ = false;
     complete_if(true, kv::Reply::ok());
   }

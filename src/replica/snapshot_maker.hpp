@@ -6,6 +6,7 @@
 #include "base/prng.hpp"
 #include "raft/core.hpp"
 #include "replica/snapshot_jobs.hpp"
+#include "replica/snapshot_turns.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::replica {
@@ -14,14 +15,23 @@ namespace holdfast::replica {
 // SnapshotWorker while the node goes on applying entries.
 //
 // A snapshot is due when the log since the last one is larger than the state and larger than
-// Config::snapshot_log_bytes. A restart then reads at most about twice the size of the state.
+// Config::snapshot_log_bytes. A restart then reads at most about twice the size of the state. If
+// the state has grown, its size at the last snapshot counts, because a log of new keys never
+// exceeds it.
+//
+// A due snapshot waits for this node's turn (SnapshotTurns), at most until the log has twice the
+// bytes or the work that made it due. It does not wait if it was requested, or if space is short.
 //
 // A short log may take long to replay, so work makes a snapshot due as well; see
 // Config::snapshot_work. For a large state, that limit is a little more than the time that the copy
 // takes, so that a busy node does not make one snapshot after another.
 class SnapshotMaker {
  public:
-  SnapshotMaker(std::uint64_t nonce, const Config& config) : config_(config), prng_(nonce) {}
+  // `state_bytes` is the size of the state in the newest snapshot.
+  SnapshotMaker(std::uint64_t nonce, const Config& config, std::size_t state_bytes)
+      : config_(config), prng_(nonce), turns_(config.raft.id), saved_state_bytes_(state_bytes) {}
+
+  SnapshotTurns& turns() { return turns_; }
 
   // An entry was applied that takes this many bytes in the log, and took this much work.
   void applied(std::size_t bytes, std::uint64_t work) {
@@ -38,8 +48,8 @@ class SnapshotMaker {
   // Begins a snapshot if one is due, and adds jobs for as many chunks as may wait to be written.
   void step(Instant now, const raft::Core& core, kv::StateMachine& machine,
             std::vector<SnapshotJob>& jobs);
-  // Stops making a snapshot, because a received one has replaced the state.
-  void abandon(std::vector<SnapshotJob>& jobs);
+  // Stops making a snapshot, because a received one has replaced the state with one of this size.
+  void abandon(std::size_t state_bytes, std::vector<SnapshotJob>& jobs);
 
   // The results of the jobs. They are ignored if the snapshot was abandoned meanwhile.
   void on(const result::ChunkAdded& added) {
@@ -56,9 +66,11 @@ class SnapshotMaker {
     is_disk_full_ = is_full;
     replaced_bytes_ = is_full ? snapshot_bytes : 0;
   }
+  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }  // of the disk
   bool is_disk_full() const { return is_disk_full_; }
 
-  // A snapshot is due when the log since the last one has more bytes than this.
+  // A snapshot is due when the log since the last one has more bytes than this, or sooner if the
+  // state has grown.
   std::size_t log_bytes_max(const kv::StateMachine& machine) const;
   bool is_making() const { return making_.has_value(); }
   // The value of StateMachine::change_count() at the last snapshot.
@@ -73,6 +85,8 @@ class SnapshotMaker {
     bool has_begun = false;  // the snapshot that completes this request is being made
   };
   bool is_due(Instant now, const raft::Core& core, const kv::StateMachine& machine) const;
+  bool has_outgrown(const kv::StateMachine& machine, std::uint64_t times) const;
+  bool may_wait(const kv::StateMachine& machine) const;
   void begin(const raft::Core& core, kv::StateMachine& machine, std::vector<SnapshotJob>& jobs);
   std::uint64_t work_max(const kv::StateMachine& machine) const;
   std::size_t window_bytes(const kv::StateMachine& machine, std::uint64_t work_in_turn) const;
@@ -81,6 +95,9 @@ class SnapshotMaker {
 
   const Config& config_;
   Prng prng_;
+  SnapshotTurns turns_;
+  std::size_t saved_state_bytes_;  // in the newest snapshot
+  std::uint64_t free_bytes_ = UINT64_MAX;
   bool is_disk_full_ = false;
   std::uint64_t replaced_bytes_ = 0;
   std::size_t log_bytes_ = 0;  // applied since the last snapshot began
@@ -91,6 +108,7 @@ class SnapshotMaker {
   std::size_t log_bytes_at_begin_ = 0;  // log_bytes_ when it began, in case it fails
   std::uint64_t work_at_begin_ = 0;     // the same for work_
   std::uint64_t changes_at_begin_ = 0;  // StateMachine::change_count() when it began
+  std::size_t state_bytes_at_begin_ = 0;
   std::uint64_t saved_changes_ = 0;
   bool is_copied_ = false;           // there are jobs for all of its chunks
   std::size_t unwritten_bytes_ = 0;  // of chunks that the worker has not written yet

@@ -50,7 +50,8 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::BeginSnapshot& begin) {
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::AddChunk& add) {
   if (!store_.is_making()) return std::nullopt;
-  if (const auto added = store_.add(add.chunk); !added) return give_up_making(added.error());
+  const auto added = store_.add(add.chunk, add.is_urgent);
+  if (!added) return give_up_making(added.error());
   return result::ChunkAdded{making_, add.chunk.size()};
 }
 

@@ -14,7 +14,7 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
       core_(core),
       machine_(machine),
       output_(output),
-      maker_(nonce, config),
+      maker_(nonce, config, machine.state_bytes()),
       sender_(config),
       entry_reads_(core, output),
       newest_(newest) {}
@@ -22,7 +22,15 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
 void Snapshots::step(Instant now, bool is_disk_full) {
   maker_.set_disk_full(is_disk_full, newest_.bytes);
   if (core_.has_unreadable_entries()) maker_.replace();
-  if (has_keys() && !is_ahead_of_core_) maker_.step(now, core_, machine_, output_.snapshot_jobs);
+  if (has_keys() && !is_ahead_of_core_) {
+    const bool was_waiting = maker_.turns().is_waiting();
+    maker_.step(now, core_, machine_, output_.snapshot_jobs);
+    if (!was_waiting && maker_.turns().is_waiting()) {
+      output_.trace.emplace_back("waits for its turn to make a snapshot");
+    }
+  } else {
+    maker_.turns().leave(false);
+  }
   sender_.step(now, core_, newest_, leases_.step(now, is_disk_full), output_);
 }
 
@@ -141,7 +149,7 @@ void Snapshots::make_room(Instant now, const storage::SnapshotId& id) {
     return;
   }
   output_.trace.emplace_back("frees its keys for a snapshot");
-  maker_.abandon(output_.snapshot_jobs);
+  maker_.abandon(0, output_.snapshot_jobs);
   machine_.drop_keys();
   keys_ = Keys::kBeingBuilt;
   if (free_dropped()) output_.snapshot_jobs.emplace_back(job::ReturnMemory{});
@@ -165,7 +173,7 @@ bool Snapshots::install(Instant now, result::LoadedSnapshot& loaded) {
   // The core then keeps its log and its old snapshot, and hands these entries out as usual.
   is_ahead_of_core_ = !is_newer;
   if (is_newer) newest_ = loaded.id;
-  maker_.abandon(output_.snapshot_jobs);
+  maker_.abandon(loaded.state.state_bytes(), output_.snapshot_jobs);
   keys_ = Keys::kPresent;
   output_.snapshot_jobs.emplace_back(job::Free{std::exchange(machine_, std::move(loaded.state))});
   return true;

@@ -40,6 +40,8 @@ class Snapshots {
   // Completes the request with a part of a snapshot's file; see Replica::submit_fetch.
   void fetch(RequestKey key, FetchRequest request);
   EntryReads& entry_reads() { return entry_reads_; }
+  SnapshotTurns& turns() { return maker_.turns(); }
+  void set_free_bytes(std::uint64_t bytes) { maker_.set_free_bytes(bytes); }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // Messages to and from this peer may have been lost.

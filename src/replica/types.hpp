@@ -42,22 +42,24 @@ struct Config {
 
   // After this much work, further requests in the log wait for the next turn, so that clients get
   // their replies and peers their heartbeats.
-  std::uint64_t turn_work_max = 8 * kv::kWorkAtOnce;
+  std::uint64_t turn_work_max = kv::kWorkAtOnce;
 
   // A snapshot is due when the log since the last one is larger than `snapshot_log_bytes`, and also
-  // larger than `snapshot_log_states` times the state.
+  // larger than `snapshot_log_states` times the state, now or at that snapshot.
   std::size_t snapshot_log_bytes = 64 << 20;
   std::size_t snapshot_log_states = 1;
   // It is also due when these entries took more work than `snapshot_work`, and more than
   // `snapshot_work_per_byte` for each byte of the state. A unit is about a nanosecond.
   std::uint64_t snapshot_work = 2'000'000'000;
   std::uint64_t snapshot_work_per_byte = 24;
+  // A smaller state is written at once, without waiting for the snapshots of other nodes.
+  std::size_t snapshot_turn_bytes = 16 << 20;
   std::size_t state_chunk_bytes = 256 << 10;  // the state is copied in chunks of this size
   std::size_t state_window_bytes = 4 << 20;   // copied, but not written to disk yet
   // For sending a snapshot: size of a chunk, bytes under way to one peer, and the rate for all
   // peers together.
   std::size_t snapshot_send_chunk_bytes = 256 << 10;
-  std::size_t snapshot_send_window_bytes = 1 << 20;
+  std::size_t snapshot_send_window_bytes = 8 << 20;
   std::uint64_t snapshot_bytes_per_second = 128 << 20;
   // The pause after a failed transfer. It doubles with each further failure.
   Duration snapshot_retry_min = std::chrono::seconds(1);

@@ -121,6 +121,7 @@ void Machine::run_turn() {
   if (removal_watch_ && !node_.replica().core().membership().members.empty()) {
     removal_watch_->stop();
   }
+  turn_meter_.turn_ended(now());
 }
 
 void Machine::wait_for_signals() {
@@ -223,6 +224,7 @@ std::size_t Machine::wasted_bytes() const {
 
 std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   auto lines = server::process_info(allocated_bytes(), memory_.allocator());
+  lines.emplace_back("used_cpu_longest_turn_usec", std::to_string(turn_meter_.longest().count()));
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
   return lines;
 }

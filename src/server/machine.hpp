@@ -15,6 +15,7 @@
 #include "server/read_threads.hpp"
 #include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
+#include "server/turn_meter.hpp"
 #include "server/work_watch.hpp"
 
 namespace holdfast::server {
@@ -107,6 +108,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   const node::Options& options_;
   const raft::Position added_at_;  // the log position at which this node was added; zero if unknown
   mutable MemoryMeter memory_;
+  TurnMeter turn_meter_;
   Sensors* sensors_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed

@@ -127,6 +127,8 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(6, m.data_bytes_max);
   visit(7, m.cache_reads);
   visit(8, m.waiters);
+  visit(9, m.snapshot_place);
+  visit(10, m.cluster_ms);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

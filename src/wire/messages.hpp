@@ -155,6 +155,8 @@ struct Report {
   // u16 number of the cache, u32 hash of the key.
   std::optional<Payload> cache_reads = {};
   std::optional<Waiters> waiters = {};
+  std::optional<std::uint64_t> snapshot_place = {};  // see replica::SnapshotTurns
+  std::optional<std::uint64_t> cluster_ms = {};  // only from a leader; see replica::ClusterClock
 
   bool operator==(const Report&) const = default;
 };

@@ -13,6 +13,17 @@ using std::chrono::seconds;
 constexpr Instant kStart{seconds(50)};
 constexpr std::uint64_t kWall = 1'700'000'000'000;
 
+// Kills: a follower that catches up takes the age of its entries for an error of its wall clock.
+TEST(ClusterClock, FollowerAppliesOldEntries_ComparesItsClockWithTheLeadersReport) {
+  ClusterClock clock;
+  clock.reported(kStart, kWall);
+  clock.applied(kStart, kWall - 60'000, true);
+  clock.reported(kStart + seconds(8), kWall + 1000);  // is late
+  EXPECT_EQ(clock.set_unix_time(kStart + seconds(8), kWall + 8000, 0), std::nullopt);
+  EXPECT_EQ(clock.wall_ahead_ms(kStart + seconds(8)), 0);
+  EXPECT_NE(clock.set_unix_time(kStart + seconds(9), kWall + 19'000, 0), std::nullopt);
+}
+
 TEST(WallClocks, Agree_OnTheTimeThatAMajorityHasReached) {
   struct Case {
     std::vector<std::uint64_t> clocks;  // of the nodes from 1 on; zero: not known

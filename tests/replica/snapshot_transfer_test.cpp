@@ -68,6 +68,25 @@ TEST_F(SnapshotMadeOften, LogGrowsFasterThanPeerReceives_LogIsNotKeptForThePeer)
   EXPECT_EQ(warnings.size(), 1u);
 }
 
+// Kills: one late heartbeat makes the leader drop the log that the peer needs after the transfer.
+TEST_F(SnapshotSent, PeerIsSilentForASecond_LogIsKeptForIt) {
+  receive_rejection();
+  pass(milliseconds(1));
+  receive_ack(0);
+  for (int i = 0; i < 20; ++i) pass(milliseconds(50));
+  node->submit_snapshot(now, {1, 1});
+  pass_making();
+  ASSERT_GT(node->status().snapshot_index, Index(5));
+  EXPECT_EQ(node->status().first_index, Index(6));
+
+  for (int i = 0; i < 100; ++i) pass(milliseconds(50));
+  node->submit_write(now, {1, 2}, kv::parse_logged_call(std::vector<std::string_view>{"DEL", "k"}));
+  pass_making();
+  node->submit_snapshot(now, {1, 3});
+  pass_making();
+  EXPECT_GT(node->status().first_index, Index(6)) << "the peer is down";
+}
+
 // Kills: the file is deleted during the transfer because two newer snapshots exist.
 TEST_F(SnapshotSent, PeerAcceptsFile_IsPinnedUntilReceived) {
   receive_rejection();

@@ -144,7 +144,7 @@ TEST_F(SnapshotSent, LogAfterSnapshotIsGone_NewestSnapshotIsSent) {
   receive(kOther, raft::AppendResponse{.term = kTerm, .rejected = Index(5), .last = Index()});
   pass(milliseconds(1));
   ASSERT_EQ(offered, Index(5));
-  for (int i = 0; i < 10; ++i) pass(milliseconds(60));
+  for (int i = 0; i < 90; ++i) pass(milliseconds(60));
   node->submit_snapshot(now, {1, 1});
   pass_making();
   ASSERT_GT(node->status().first_index, Index(6));

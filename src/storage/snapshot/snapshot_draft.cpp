@@ -3,13 +3,6 @@
 #include "base/planted.hpp"
 
 namespace holdfast::storage {
-namespace {
-
-// The file is synced each time it has grown by this much. A single sync at the end would keep the
-// disk busy for long, while the log waits for it.
-constexpr std::uint64_t kSyncBytes = 32 << 20;
-
-}  // namespace
 
 IoResult<SnapshotDraft> SnapshotDraft::create(Disk& disk, std::string path, ReserveLoan loan) {
   auto file = loan.run(0, [&] { return disk.open(path, OpenMode::kCreate); });
@@ -25,11 +18,11 @@ SnapshotDraft::~SnapshotDraft() {
   loan_.repay();
 }
 
-IoResult<void> SnapshotDraft::append(std::string_view bytes) {
+IoResult<void> SnapshotDraft::append(std::string_view bytes, std::uint64_t sync_bytes) {
   const auto write = [&] { return file_->write_at(size_, bytes); };
   if (auto done = loan_.run(bytes.size(), write); !done) return done;
   size_ += bytes.size();
-  if (size_ - synced_ < kSyncBytes) return {};
+  if (size_ - synced_ < sync_bytes) return {};
   synced_ = size_;
   return file_->sync();
 }

@@ -22,7 +22,9 @@ class SnapshotDraft {
   SnapshotDraft& operator=(SnapshotDraft&&) = delete;
   ~SnapshotDraft();
 
-  [[nodiscard]] IoResult<void> append(std::string_view bytes);
+  // Syncs the file when it has grown by `sync_bytes` since the last sync. A single sync at the end
+  // would keep the disk busy for long, while others wait for it.
+  [[nodiscard]] IoResult<void> append(std::string_view bytes, std::uint64_t sync_bytes = 32 << 20);
   // Renames the file to `name` and makes it durable. After an error, the file may or may not be
   // there under this name, and may not be durable.
   [[nodiscard]] IoResult<void> publish(const std::string& name);

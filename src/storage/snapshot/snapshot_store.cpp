@@ -13,6 +13,11 @@ constexpr std::size_t kSnapshotsKept = 2;
 constexpr std::string_view kSuffix = ".snap";
 constexpr std::string_view kMaking = "/making.tmp";
 constexpr std::string_view kReceiving = "/receiving.tmp";
+// These steps take 4 and 34 ms of a disk with 125 MB/s. A received file gets the large ones,
+// because no write waits for that node. They are half of the sender's window, so the transfer never
+// pauses.
+constexpr std::uint64_t kSmallStepBytes = 500'000;
+constexpr std::uint64_t kLargeStepBytes = 4 << 20;
 
 bool is_same(const SnapshotId& a, const SnapshotId& b) {
   return a.last == b.last && a.number == b.number;
@@ -96,9 +101,9 @@ IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_
   return write(making_->encoder.header());
 }
 
-IoResult<void> SnapshotStore::add(std::string_view chunk) {
+IoResult<void> SnapshotStore::add(std::string_view chunk, bool is_urgent) {
   CHECK(making_);
-  return write(making_->encoder.block(chunk));
+  return write(making_->encoder.block(chunk), is_urgent);
 }
 
 IoResult<Snapshot> SnapshotStore::finish() {
@@ -109,8 +114,8 @@ IoResult<Snapshot> SnapshotStore::finish() {
   return published;
 }
 
-IoResult<void> SnapshotStore::write(std::string_view bytes) {
-  auto done = making_->draft.append(bytes);
+IoResult<void> SnapshotStore::write(std::string_view bytes, bool is_urgent) {
+  auto done = making_->draft.append(bytes, is_urgent ? kLargeStepBytes : kSmallStepBytes);
   if (!done) making_.reset();
   return done;
 }
@@ -152,7 +157,7 @@ IoResult<std::uint64_t> SnapshotStore::receive(std::uint64_t offset, std::string
   if (offset > received || bytes.size() <= received - offset) return received;
   bytes.remove_prefix(static_cast<std::size_t>(received - offset));
   bytes = bytes.substr(0, static_cast<std::size_t>(receiving_->id.bytes - received));
-  if (auto done = draft.append(bytes); !done) {
+  if (auto done = draft.append(bytes, kLargeStepBytes); !done) {
     receiving_.reset();
     return std::unexpected(done.error());
   }

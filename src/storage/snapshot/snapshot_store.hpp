@@ -57,7 +57,9 @@ class SnapshotStore {
   // To make a snapshot, call begin(), add() for each chunk of the state, and finish(). begin()
   // abandons an unfinished snapshot.
   [[nodiscard]] IoResult<void> begin(const raft::SnapshotMeta& meta, std::uint64_t number);
-  [[nodiscard]] IoResult<void> add(std::string_view chunk);
+  // The file is synced in steps that are so small that the log hardly waits for them. An urgent
+  // snapshot takes larger ones, so that it is fast even if each sync is slow.
+  [[nodiscard]] IoResult<void> add(std::string_view chunk, bool is_urgent = false);
   [[nodiscard]] IoResult<Snapshot> finish();  // the snapshot is durable when it returns
   void abandon() { making_.reset(); }
   bool is_making() const { return making_.has_value(); }
@@ -108,7 +110,7 @@ class SnapshotStore {
   std::expected<Snapshot, StorageError> load_snapshot(const std::string& name) const;
   std::expected<raft::SnapshotMeta, StorageError> verify(Receiving& receiving,
                                                          const ChunkVisitor& visit) const;
-  IoResult<void> write(std::string_view bytes);
+  IoResult<void> write(std::string_view bytes, bool is_urgent = false);
   IoResult<Snapshot> publish(SnapshotDraft& draft, Snapshot snapshot);
   void insert(Snapshot snapshot);
   void prune(const SnapshotId& spared = {});

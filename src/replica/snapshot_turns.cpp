@@ -1,0 +1,41 @@
+#include "replica/snapshot_turns.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::replica {
+
+namespace {
+
+// If this is more than a round trip, two nodes that ask at once learn of each other in time.
+constexpr Duration kPlaceSettles = wire::kReportInterval;
+constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
+
+}  // namespace
+
+bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
+  const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
+  // A learner delays no commit, and with two voters each snapshot does.
+  if (voters < 3 || !membership.is_voter(self_)) return true;
+  if (!is_waiting()) {
+    place_ = applied.value();
+    asked_at_ = now;
+  }
+  const auto before = std::ranges::count_if(peers_, [&](const auto& known) {
+    const auto& [node, peer] = known;
+    return now < peer.until && membership.is_voter(node) &&
+           std::pair(peer.place, node) < std::pair(place_, self_);
+  });
+  return now - asked_at_ >= kPlaceSettles && before < (voters - 1) / 2;
+}
+
+void SnapshotTurns::receive(Instant now, NodeId peer, const wire::Report& report) {
+  if (report.snapshot_place) peers_[peer] = {*report.snapshot_place, now + kPlaceLasts};
+}
+
+void SnapshotTurns::add_to(wire::Report& report, bool is_complete) {
+  const bool is_news = std::exchange(reported_, place_) != place_;
+  if (is_news || (is_complete && place_ != kNone)) report.snapshot_place = place_;
+}
+
+}  // namespace holdfast::replica

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "base/time.hpp"
+#include "raft/membership.hpp"
+#include "wire/messages.hpp"
+
+namespace holdfast::replica {
+
+// Lets the voters make their snapshots one after another, so that a majority has its disks free for
+// the log. Their logs grow alike, so they would otherwise all begin at the same entry.
+//
+// Each node reports its place in a queue: the index at which its snapshot became due, or kMaking.
+// It begins when the others have had time to report theirs, and fewer of them are before it than a
+// majority can do without. Ties go to the lower id.
+//
+// No guarantee depends on the order. A node that is down or runs an older version has no place, and
+// SnapshotMaker limits the wait for a slow one.
+class SnapshotTurns {
+ public:
+  static constexpr std::uint64_t kMaking = 0;
+  static constexpr std::uint64_t kNone = UINT64_MAX;
+
+  explicit SnapshotTurns(NodeId self) : self_(self) {}
+
+  // This node's snapshot is due at the entry `applied`. Takes a place unless the node has one, and
+  // returns true if it may begin. To be called again at least every wire::kReportInterval.
+  bool ask(Instant now, Index applied, const raft::Membership& membership);
+  // This node does not wait for its turn.
+  void leave(bool is_making) { place_ = is_making ? kMaking : kNone; }
+  bool is_waiting() const { return place_ != kNone && place_ != kMaking; }
+
+  void receive(Instant now, NodeId peer, const wire::Report& report);
+  void add_to(wire::Report& report, bool is_complete);  // see Replica::take_report()
+
+ private:
+  struct PeerPlace {
+    std::uint64_t place = kNone;
+    Instant until;  // the place is forgotten then, unless the peer repeats it
+  };
+
+  NodeId self_;
+  std::uint64_t place_ = kNone;
+  std::uint64_t reported_ = kNone;
+  Instant asked_at_;
+  std::map<NodeId, PeerPlace> peers_;
+};
+
+}  // namespace holdfast::replica
