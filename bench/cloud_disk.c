@@ -1,0 +1,82 @@
+// Gives a process that has this library in LD_PRELOAD a disk of its own, with a limited rate.
+//
+// The disk has one queue. A sync puts the pages that were written to its file since the last sync
+// at the end of the queue, and returns a fixed time after they have passed. So the bytes of one file
+// delay the sync of another. The real disk is never synced, and reads come from the page cache.
+//
+// CLOUD_DISK names a file with a `struct Disk`, through which bench/cloud-disk sets and reads it.
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { kPageBytes = 4096, kFilesMax = 4096, kSecondNs = 1000000000 };
+
+static struct Disk {
+  _Atomic int64_t bytes_per_second;  // zero: a sync takes no time
+  _Atomic int64_t sync_ns;
+  _Atomic int64_t written_bytes;
+} * disk;
+static _Atomic int64_t busy_until_ns;
+
+// One thread at a time writes a file.
+static struct {
+  int64_t pages;      // written since the last sync
+  int64_t last_page;  // of the last write
+} files[kFilesMax];
+
+__attribute__((constructor)) static void attach(void) {
+  const int fd = open(getenv("CLOUD_DISK"), O_RDWR | O_CLOEXEC);
+  disk = mmap(NULL, sizeof(*disk), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  if (disk == MAP_FAILED) abort();
+  prctl(PR_SET_TIMERSLACK, 1);  // by default, a timer may be 50 microseconds late
+}
+
+static ssize_t count(int fd, off_t offset, ssize_t bytes) {
+  if (bytes <= 0) return bytes;
+  if (fd >= kFilesMax) abort();
+  const int64_t first = offset / kPageBytes, last = (offset + bytes - 1) / kPageBytes;
+  const int is_counted = files[fd].pages > 0 && files[fd].last_page == first;
+  files[fd].pages += last - first + 1 - is_counted;
+  files[fd].last_page = last;
+  return bytes;
+}
+
+ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
+  return count(fd, offset, syscall(SYS_pwrite64, fd, bytes, size, offset));
+}
+
+ssize_t pwritev(int fd, const struct iovec* parts, int size, off_t offset) {
+  return count(fd, offset, syscall(SYS_pwritev, fd, parts, size, offset, 0L));
+}
+
+int fdatasync(int fd) {
+  if (fd < 0 || fd >= kFilesMax) abort();
+  const int64_t bytes = files[fd].pages * kPageBytes, rate = disk->bytes_per_second;
+  files[fd].pages = 0;
+  disk->written_bytes += bytes;
+  if (rate == 0) return 0;
+  struct timespec time;
+  clock_gettime(CLOCK_MONOTONIC, &time);
+  const int64_t now = time.tv_sec * kSecondNs + time.tv_nsec;
+  int64_t busy = busy_until_ns, passed;
+  do {
+    passed = (busy > now ? busy : now) + bytes * kSecondNs / rate;
+  } while (!atomic_compare_exchange_weak(&busy_until_ns, &busy, passed));
+  const int64_t end = passed + disk->sync_ns;
+  time = (struct timespec){end / kSecondNs, end % kSecondNs};
+  while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL) != 0) {
+  }
+  return 0;
+}
+
+int fsync(int fd) {
+  return fdatasync(fd);
+}
