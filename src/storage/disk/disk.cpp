@@ -28,6 +28,14 @@ IoResult<void> Disk::remove_durably(const std::string& path) {
   return sync_dir(parent_dir(path));
 }
 
+IoResult<void> File::write_parts_at(std::uint64_t offset, std::span<const std::string_view> parts) {
+  for (const std::string_view part : parts) {
+    if (auto done = write_at(offset, part); !done) return done;
+    offset += part.size();
+  }
+  return {};
+}
+
 std::string parent_dir(const std::string& path) {
   const auto end = path.find_last_not_of('/');
   const auto slash = end == std::string::npos ? std::string::npos : path.rfind('/', end);

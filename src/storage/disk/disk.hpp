@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,9 @@ class File {
   [[nodiscard]] virtual IoResult<std::string> read(std::uint64_t offset, std::size_t size) = 0;
   // Writes all of `bytes`. After an error, any part of them may have been written.
   [[nodiscard]] virtual IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) = 0;
+  // The same for bytes that lie in several places.
+  [[nodiscard]] virtual IoResult<void> write_parts_at(std::uint64_t offset,
+                                                      std::span<const std::string_view> parts);
   [[nodiscard]] virtual IoResult<std::uint64_t> size() = 0;
   // Reserves disk space for `size` bytes. If the file is shorter, extends it to `size` with zeros.
   [[nodiscard]] virtual IoResult<void> allocate(std::uint64_t size) = 0;

@@ -5,10 +5,12 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <system_error>
 #include <utility>
 
@@ -86,6 +88,26 @@ class PosixFile final : public File {
       } else if (errno != EINTR) {
         return failed(errno, path_, "write");
       }
+    }
+    return {};
+  }
+
+  IoResult<void> write_parts_at(std::uint64_t offset,
+                                std::span<const std::string_view> parts) override {
+    std::vector<iovec> places;
+    for (const std::string_view part : parts.first(std::min<std::size_t>(parts.size(), IOV_MAX))) {
+      places.push_back({const_cast<char*>(part.data()), part.size()});
+    }
+    const auto n =
+        ::pwritev(fd_.get(), places.data(), static_cast<int>(places.size()), as_off(offset));
+    if (n < 0 && errno != EINTR) return failed(errno, path_, "write");
+    // The rest of a short write.
+    auto written = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+    for (const std::string_view part : parts) {
+      const std::size_t skipped = std::min(written, part.size());
+      if (auto done = write_at(offset + skipped, part.substr(skipped)); !done) return done;
+      offset += part.size();
+      written -= skipped;
     }
     return {};
   }

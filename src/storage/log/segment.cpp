@@ -19,6 +19,7 @@ constexpr std::size_t kSequenceDigits = 16;
 // Long groups are split into records of about this size, so that a crash during the write loses as
 // few entries as possible.
 constexpr std::size_t kBodyBytesGoal = 1 << 20;
+constexpr std::size_t kSplicedPayloadFrom = 8 << 10;
 
 // The head of a record, without the checksum of the head, which comes first.
 struct RecordHead {
@@ -169,6 +170,13 @@ RecordWriter::RecordWriter(std::string& out, std::uint64_t seed, std::uint64_t o
   CHECK(offset % kRecordAlignment == 0 && synced_through <= offset);
 }
 
+RecordWriter::RecordWriter(SplicedText& out, std::uint64_t seed, std::uint64_t offset,
+                           std::uint64_t synced_through)
+    : RecordWriter(out.text(), seed, offset, synced_through) {
+  CHECK(out.empty());
+  spliced_ = &out;
+}
+
 void RecordWriter::hard_state(const raft::HardState& state) {
   const auto at = begin();
   Writer writer(out_);
@@ -192,11 +200,14 @@ void RecordWriter::entries(Index first, std::span<const raft::Entry> entries) {
     const auto count_at = writer.size();
     writer.put(std::uint32_t{0});
     std::uint32_t count = 0;
-    while (count < entries.size() && out_.size() - at < kBodyBytesGoal) {
+    while (count < entries.size() && size() - record_at_ < kBodyBytesGoal) {
       const auto& entry = entries[count++];
       writer.put(entry.term);
       writer.put(static_cast<std::uint8_t>(entry.kind));
-      writer.put_bytes(entry.payload.view());
+      const std::string_view payload = entry.payload.view();
+      writer.put(static_cast<std::uint32_t>(payload.size()));
+      const bool is_spliced = spliced_ != nullptr && payload.size() >= kSplicedPayloadFrom;
+      is_spliced ? spliced_->splice(payload) : writer.put_raw(payload);
     }
     writer.patch(count_at, count);
     finish(at, RecordType::kEntries);
@@ -215,19 +226,23 @@ void RecordWriter::seal() {
 
 std::size_t RecordWriter::begin() {
   const auto at = out_.size();
+  record_at_ = size();
   out_.append(kRecordHeadBytes, '\0');
   return at;
 }
 
 void RecordWriter::finish(std::size_t at, RecordType type) {
   const auto body_at = at + kRecordHeadBytes;
-  const auto length = out_.size() - body_at;
+  const auto length = size() - record_at_ - kRecordHeadBytes;
   CHECK(length <= std::numeric_limits<std::uint32_t>::max());
   out_.append(padded(length) - length, '\0');
 
-  const auto seed = seed_ + base_ + at;
+  const auto seed = seed_ + base_ + record_at_;
+  const bool is_whole = out_.size() - body_at == padded(length);
   Writer writer(out_);
-  writer.patch(at + 8, checksum(std::string_view(out_).substr(body_at), seed));
+  writer.patch(at + 8, is_whole ? checksum(std::string_view(out_).substr(body_at), seed)
+                                : checksum_of_parts(
+                                      spliced_->parts_from(record_at_ + kRecordHeadBytes), seed));
   writer.patch(at + 16, static_cast<std::uint32_t>(length));
   writer.patch(at + 20, static_cast<std::uint8_t>(type));
   writer.patch(at + 24, synced_through_);

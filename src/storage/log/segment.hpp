@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/spliced_text.hpp"
 #include "raft/types.hpp"
 #include "storage/disk/storage_error.hpp"
 #include "storage/log/log_state.hpp"
@@ -88,6 +89,9 @@ class RecordWriter {
  public:
   RecordWriter(std::string& out, std::uint64_t seed, std::uint64_t offset,
                std::uint64_t synced_through);
+  // Large payloads are spliced, so they must outlive `out`. REQUIRES: `out` is empty.
+  RecordWriter(SplicedText& out, std::uint64_t seed, std::uint64_t offset,
+               std::uint64_t synced_through);
 
   void hard_state(const raft::HardState& state);
   void reset(raft::Position last);
@@ -98,9 +102,12 @@ class RecordWriter {
 
  private:
   std::size_t begin();
+  std::size_t size() const { return spliced_ != nullptr ? spliced_->size() : out_.size(); }
   void finish(std::size_t at, RecordType type);
 
   std::string& out_;
+  SplicedText* spliced_ = nullptr;  // whose text is out_
+  std::size_t record_at_ = 0;       // size() before the current record
   const std::uint64_t seed_;
   const std::uint64_t base_;  // offset in the segment of out_[0]
   const std::uint64_t synced_through_;

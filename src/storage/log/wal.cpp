@@ -6,7 +6,6 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
-#include "base/reserve.hpp"
 #include "raft/log.hpp"
 #include "storage/log/recovery.hpp"
 
@@ -104,12 +103,9 @@ IoResult<void> sync_group(File& file) {
   return done;
 }
 
-std::size_t payload_bytes(const std::vector<raft::Persist>& batches) {
-  std::size_t sum = 0;
-  for (const auto& batch : batches) {
-    for (const auto& entry : batch.entries) sum += entry.payload.size();
-  }
-  return sum;
+IoResult<void> write_group(File& file, std::uint64_t offset, SplicedText& group) {
+  return group.has_pieces() ? file.write_parts_at(offset, group.parts_from(0))
+                            : file.write_at(offset, group.text());
 }
 
 }  // namespace
@@ -192,16 +188,18 @@ IoResult<void> Wal::write_queued() {
     encode_queued();
   }
   const auto group_end = end_ + group_.size();
+  std::string& text = group_.text();
+  const std::size_t text_bytes = text.size();
   if (group_end > written_to_ && group_.size() <= kSmallGroup) {
-    group_.resize(std::min(group_end + kZerosAhead, file_bytes_) - end_);
+    text.append(std::min(kZerosAhead, file_bytes_ - group_end), '\0');
   }
-  auto written = file_->write_at(end_, group_);
+  auto written = write_group(*file_, end_, group_);
   if (!written && written.error().kind == IoError::Kind::kNoSpace &&
       group_end < end_ + group_.size()) {
     // On a file system that never overwrites data in place, there may be enough space for the group
     // without the zeros.
-    group_.resize(group_end - end_);
-    written = file_->write_at(end_, group_);
+    text.resize(text_bytes);
+    written = write_group(*file_, end_, group_);
   }
   if (!written) return fail_unless_full(written.error());
   if (auto done = sync_group(*file_); !done) return fail(done.error());
@@ -209,7 +207,7 @@ IoResult<void> Wal::write_queued() {
   end_ = group_end;
   synced_ = end_;
   written_ = state_.summary();
-  if (group_.capacity() > kBufferBytesKept) group_ = std::string();
+  if (text.capacity() > kBufferBytesKept) std::string().swap(text);
   return {};
 }
 
@@ -230,7 +228,6 @@ bool Wal::fits(std::uint64_t group_bytes) const {
 // the same bytes.
 void Wal::encode_queued() {
   group_.clear();
-  reserve(group_, payload_bytes(queued_) + queued_.size() * 2 * kRecordHeadBytes);
   RecordWriter writer(group_, seed_, end_, synced_);
   for (const auto& batch : queued_) {
     // The term comes first, because no entry may have a higher term than the node (see LogState).

@@ -106,7 +106,7 @@ class Wal {
   LogState state_;      // the log with the queued batches
   LogSummary written_;  // the log without them
   std::vector<raft::Persist> queued_;
-  std::string group_;  // the encoded records of the queued batches
+  SplicedText group_;  // the encoded records of the queued batches
   DiskReserve reserve_;
   DiskRoom room_ = DiskRoom::kEnough;
   std::string shortage_;

@@ -30,6 +30,17 @@ class PosixDiskTest : public testing::Test {
   std::string dir_;
 };
 
+TEST_F(PosixDiskTest, MorePartsThanOneCallTakes_AreAllWritten) {
+  auto file = disk_.open(dir_ + "/file", OpenMode::kCreate);
+  ASSERT_TRUE(file);
+  std::string all;
+  for (int i = 0; i < 3000; ++i) all += std::to_string(10'000 + i);
+  std::vector<std::string_view> parts;
+  for (std::size_t at = 0; at < all.size(); at += 5) parts.emplace_back(all.data() + at, 5);
+  ASSERT_TRUE((*file)->write_parts_at(7, parts));
+  EXPECT_EQ(*(*file)->read(7, 2 * all.size()), all);
+}
+
 TEST_F(PosixDiskTest, File_ReadsWhatWasWritten) {
   const auto path = dir_ + "/file";
   auto file = disk_.open(path, OpenMode::kCreate);

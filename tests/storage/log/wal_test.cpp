@@ -59,6 +59,20 @@ TEST_F(WalTest, SyncedBatches_AreFoundAfterPowerLoss) {
   EXPECT_EQ(restored_.entries[3].kind, raft::EntryKind::kNoop);
 }
 
+TEST_F(WalTest, LargeAndSmallEntriesInOneGroup_AreFoundAfterPowerLoss) {
+  open(4 << 20);
+  put(vote(1, 3));
+  std::vector<raft::Entry> mixed;
+  for (const std::size_t size : {9001U, 3U, 600'000U, 700'003U, 8191U, 8192U, 0U, 20'005U}) {
+    mixed.push_back(entry(1, std::string(size, static_cast<char>('a' + mixed.size()))));
+  }
+  put(entries(1, mixed));
+  put(entries(9, {mixed.back()}));
+  lose_power();
+  open(4 << 20);
+  expect_restored();
+}
+
 TEST_F(WalTest, Overlap_ReplacesEverythingFromFirstOn) {
   open();
   put(vote(1, 3));
