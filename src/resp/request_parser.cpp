@@ -15,7 +15,7 @@ namespace {
 // because a million empty arguments are not free.
 constexpr std::size_t kArgumentOverhead = sizeof(std::string_view) + sizeof(Range);
 // Buffers that grew beyond these sizes for one large command give their memory back.
-constexpr std::size_t kKeptBytesMax = 1 << 20;
+constexpr std::size_t kKeptBytesMax = 2 << 20;
 constexpr std::size_t kKeptArgumentsMax = 1024;
 
 template <class Container>
@@ -51,7 +51,15 @@ void RequestParser::feed(std::string_view bytes) {
   scanned_ -= std::min(scanned_, begin_);
   begin_ = 0;
   const std::size_t size = buffer_.size() + bytes.size();
-  if (size > buffer_.capacity()) reserve(buffer_, std::max(size, 2 * buffer_.capacity()));
+  if (size > buffer_.capacity()) {
+    // The buffer for a long argument grows in few steps, and not far beyond its end.
+    constexpr std::size_t kRoomBehind = 64 << 10;
+    const std::size_t doubled = std::max(size, 2 * buffer_.capacity());
+    const std::size_t whole = pos_ + body_left_.value_or(0) + kRoomBehind;
+    const bool is_near = excess_ == Excess::kNone && body_left_ > kRoomBehind &&
+                         whole <= std::min(8 * size, kKeptBytesMax);
+    reserve(buffer_, is_near ? std::max(whole, doubled) : doubled);
+  }
   buffer_.append(bytes);
 }
 

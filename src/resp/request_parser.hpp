@@ -30,8 +30,8 @@ struct RequestLimits {
 };
 
 // Parses the commands of clients: arrays of bulk strings, and inline commands, which are lines that
-// people type. The bytes may arrive in chunks of any size. The parser allocates memory for the
-// bytes that arrived, never for an announced length.
+// people type. The bytes may arrive in chunks of any size. The parser's memory is a small multiple
+// of the bytes that arrived, whatever length is announced.
 class RequestParser {
  public:
   enum class Event : std::uint8_t {
