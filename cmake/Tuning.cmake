@@ -9,7 +9,7 @@ if(NOT HOLDFAST_TUNING MATCHES "^(count|use)$" OR NOT CMAKE_CXX_COMPILER_ID STRE
   message(FATAL_ERROR "HOLDFAST_TUNING must be count or use, and needs GCC")
 endif()
 
-set(tuned_modules resp raft collection storage kv wire replica frontend node server)
+set(tuned_modules resp raft collection storage script kv wire replica frontend node server)
 foreach(module IN LISTS tuned_modules)
   if(HOLDFAST_TUNING STREQUAL count)
     target_compile_options(holdfast_${module} PRIVATE -fprofile-generate)
@@ -23,7 +23,8 @@ foreach(module IN LISTS tuned_modules)
   endif()
   # Both stages need -flto, because it can change the branches of a function before they are counted.
   # The client's libraries are installed, and other compilers can't read GCC's intermediate code.
-  if(NOT module IN_LIST client_modules)
+  # The linker's --wrap, which `script` needs, does not work with that code either.
+  if(NOT module IN_LIST client_modules AND NOT module STREQUAL script)
     target_compile_options(holdfast_${module} PRIVATE -flto)
     # After inlining across files, GCC 12 warns of overflows on paths that can't be taken.
     target_link_options(holdfast_${module} INTERFACE -flto=auto -Wno-stringop-overflow)

@@ -69,8 +69,9 @@ std::optional<Reply> refuse_exec(const ConnectionContext& c, const Transaction& 
   if (exec.once && std::ranges::any_of(transaction.commands(), changes_subscriptions)) {
     return Reply::error(resp::ErrorCode::kExecAbort, {"ONCE can't change subscriptions."});
   }
+  std::vector<std::string_view> words;
   for (const Transaction::Queued& queued : transaction.commands()) {
-    const auto words = views(queued.words);
+    words.assign(queued.words.begin(), queued.words.end());
     const ClientCall call = call_of(queued, words);
     auto refusal = call.is_on_data() ? refuse_data(c, call) : refuse_local(c, call);
     if (!refusal && !is_answered) refusal = refuse_for_memory_in(transaction, call, c);
@@ -87,8 +88,9 @@ kv::TransactionWords combine(ConnectionContext& c, const Transaction& transactio
     words.watch(watched.key, version, watched.database);
   }
   const std::uint32_t database = c.client.database;  // a SELECT in the transaction changes it
+  std::vector<std::string_view> args;
   for (std::size_t position = 0; const Transaction::Queued& queued : transaction.commands()) {
-    const auto args = views(queued.words);
+    args.assign(queued.words.begin(), queued.words.end());
     ClientCall call = call_of(queued, args);
     call.database = c.client.database;
     if (call.is_on_data()) {

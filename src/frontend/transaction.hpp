@@ -24,7 +24,11 @@ class Transaction {
   };
 
   bool is_open() const { return is_open_; }
-  void open() { is_open_ = true; }
+  void open() {
+    constexpr std::size_t kUsualCommands = 4;
+    commands_.reserve(kUsualCommands);
+    is_open_ = true;
+  }
   // Called when a command was refused. If a transaction is open, its EXEC must fail.
   void mark_failed() { has_failed_ = is_open_; }
   bool has_failed() const { return has_failed_; }

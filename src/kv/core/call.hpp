@@ -71,11 +71,18 @@ struct Call {
     return call;
   }
 
-  // Most commands have their first key here. Empty if there is none. A long word is left out,
-  // because it is probably a script, and takes long to hash.
+  // A guess at the first key, without the row. Empty if there is none. A long word is left out,
+  // because it takes long to hash.
   std::string_view probable_key() const {
     constexpr std::size_t kLong = 1024;
-    return words.size() > 1 && words[1].size() < kLong ? words[1] : std::string_view();
+    std::size_t at = 1;
+    if (words.size() > 3 && words[2].size() == 1) {
+      // `|exec 0 WORDS command key`, `EVAL… script KEYS key` or `FCALL function KEYS key`
+      const std::string_view start = words[0].substr(0, 2);
+      if (start == "|e") at = 4;
+      if (start == "EV" || start == "ev" || start == "FC" || start == "fc") at = 3;
+    }
+    return at < words.size() && words[at].size() < kLong ? words[at] : std::string_view();
   }
 };
 

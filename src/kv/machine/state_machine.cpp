@@ -27,6 +27,7 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
   if (!has_markers_for(call, rules)) return not_in_force(LoggedWords(call).words()[0]);
   if (call.row == nullptr) return std::nullopt;
   if (!has(rules, call.row->feature)) return not_in_force(call.args[0]);
+  if (rules == kRules) return std::nullopt;
   const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
   for (const Args words : transaction.commands) {
     if (auto refusal = refuse_newer(parse_logged_call(words), rules)) return refusal;
@@ -173,7 +174,7 @@ void State::prefetch(Reader commands, std::size_t count) {
     const Call call = read_markers(args);
     database = call.database;
     // A wrong guess costs one lookup.
-    if (!call.probable_key().empty()) keys[known++] = call.probable_key();
+    if (const auto key = call.probable_key(); !key.empty()) keys[known++] = key;
   }
   std::as_const(databases)[database].prefetch(std::span(keys).first(known));
 }

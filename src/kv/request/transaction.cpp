@@ -111,6 +111,7 @@ std::optional<Transaction> parse_transaction(Args args) {
     if (!watch) return std::nullopt;
     transaction.watches.push_back(*watch);
   }
+  transaction.commands.reserve(std::min<std::size_t>(args.size() / 3, 16));
   while (!args.empty()) {
     const auto words = parse_count(args[0]);
     args = args.subspan(1);
@@ -141,6 +142,8 @@ void TransactionWords::watch(std::string_view key, std::uint64_t version, std::u
 void TransactionWords::command(Args command, std::uint32_t database) {
   const LoggedWords logged({.words = command, .database = database});
   const Args args = logged.words();
+  constexpr std::size_t kUsualWords = 24;
+  words_.reserve(kUsualWords);
   words_.push_back(std::to_string(args.size()));
   for (const std::string_view arg : args) bytes_ += sizeof(std::string) + arg.size();
   words_.insert(words_.end(), args.begin(), args.end());
