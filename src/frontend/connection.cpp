@@ -182,7 +182,7 @@ bool Connection::send_monitor_line(std::string_view line) {
   if (unread > c_.settings.monitor_bytes_max) return close_as_slow(unread), true;
   std::string message;
   resp::ReplyWriter(message, c_.client.protocol).status(line);
-  c_.out.replies.put_message(message, c_.out.bytes);
+  c_.out.replies.put_message(message, c_.out.bytes.text());
   return true;
 }
 
@@ -199,7 +199,7 @@ bool Connection::announce_move(const Address& address, std::int64_t seconds, std
   writer.integer(number);
   writer.integer(seconds);
   c_.client.wants_no_address ? writer.null() : writer.bulk(address.to_string());
-  c_.out.replies.put_message(message, c_.out.bytes);
+  c_.out.replies.put_message(message, c_.out.bytes.text());
   return true;
 }
 
@@ -268,7 +268,7 @@ void Connection::resume(Instant now) {
   process_input();
 }
 
-std::string Connection::take_output() {
+SplicedText Connection::take_output() {
   c_.services.shared.statistics.sent(c_.now, c_.out.bytes.size());
   c_.out.sending_bytes = c_.out.bytes.size();
   c_.out.allowance = 0;
@@ -520,7 +520,7 @@ void Connection::drop_output() {
   end_of_input();
   c_.out.overflowed = true;
   c_.out.replies = ReplyQueue();
-  std::string().swap(c_.out.bytes);
+  std::exchange(c_.out.bytes, {}).clear();  // frees the text
 }
 
 }  // namespace holdfast::frontend

@@ -93,7 +93,7 @@ class Connection {
   // Must be called when the output of take_output() was sent. Continues with the remaining input.
   void resume(Instant now);
 
-  std::string take_output();
+  SplicedText take_output();
   bool has_output() const { return !c_.out.bytes.empty(); }
   // Whether it has received requests that it has not begun to execute.
   bool has_input() const { return c_.parser.unread_bytes() > 0 || c_.hold != Hold::kNone; }

@@ -21,7 +21,7 @@ void ConnectionContext::fail(const std::string& protocol_error) {
 }
 
 void ConnectionContext::send(const std::string& message) {
-  if (!client.closing && !out.overflowed) out.replies.put_message(message, out.bytes);
+  if (!client.closing && !out.overflowed) out.replies.put_message(message, out.bytes.text());
 }
 
 // Must be called exactly once for each command. For a local command it is called after the command

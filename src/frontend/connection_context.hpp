@@ -13,7 +13,7 @@ namespace holdfast::frontend {
 // The bytes on their way to a client.
 struct Output {
   ReplyQueue replies;
-  std::string bytes;                  // are due, and not taken by the socket yet
+  SplicedText bytes;                  // are due, and not taken by the socket yet
   std::size_t sending_bytes = 0;      // taken, but not sent yet
   std::size_t allowance = 0;          // see Connection::allow_more_output()
   std::optional<Instant> slow_since;  // see OutputLimit::bytes_slow

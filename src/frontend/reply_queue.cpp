@@ -63,21 +63,21 @@ void ReplyQueue::put_message(std::string_view message, std::string& out) {
   reply_bytes_ += message.size();
 }
 
-void ReplyQueue::write_to(std::string& out, std::size_t out_bytes_max) {
+void ReplyQueue::write_to(SplicedText& out, std::size_t out_bytes_max) {
   constexpr std::size_t kReservedBytesMax = 16 << 10;
   while (!places_.empty() && places_.front().reply && out.size() < out_bytes_max) {
     const Place& place = places_.front();
     // The replies to a pipeline mostly come together, and have similar sizes.
     if (out.empty() && places_.size() > 1) {
-      out.reserve(std::min(places_.size() * place.bytes, kReservedBytesMax));
+      out.text().reserve(std::min(places_.size() * place.bytes, kReservedBytesMax));
     }
     if (place.encoded) {
-      reply_bytes_ -= place.encoded->take(out_bytes_max - out.size(), out);
+      reply_bytes_ -= place.encoded->take(out_bytes_max - out.size(), out.text());
       if (place.encoded->size() > 0) return;
     } else if (!place.form.silent) {
-      write_reply(*place.reply, place.form.protocol, out);
+      splice_reply(*place.reply, place.form.protocol, out);
     }
-    if (!place.messages.empty()) out += place.messages;
+    if (!place.messages.empty()) out.text() += place.messages;
     reply_bytes_ -= place.bytes;
     places_.pop_front();
     ++first_;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/page_buffer.hpp"
+#include "base/spliced_text.hpp"
 #include "frontend/transaction.hpp"
 #include "resp/reply_writer.hpp"
 
@@ -83,7 +84,7 @@ class ReplyQueue {
 
   // Appends the replies that are due to `out`, until it has `out_bytes_max` bytes or more. An
   // encoded reply may be appended only in part.
-  void write_to(std::string& out, std::size_t out_bytes_max);
+  void write_to(SplicedText& out, std::size_t out_bytes_max);
 
   bool empty() const { return places_.empty(); }
   std::size_t size() const { return places_.size(); }

@@ -92,6 +92,19 @@ void write_reply(const Reply& reply, resp::Protocol protocol, std::string& out) 
   write(reply, writer, [] {});
 }
 
+void splice_reply(const Reply& reply, resp::Protocol protocol, SplicedText& out) {
+  constexpr std::size_t kSplicedFrom = 16 << 10;
+  static_assert(kSplicedFrom >= kv::Value::kSharedFrom);
+  const auto* bulk = std::get_if<Reply::Bulk>(&reply.value);
+  if (bulk == nullptr || bulk->bytes.size() < kSplicedFrom) {
+    return write_reply(reply, protocol, out.text());
+  }
+  const auto value = std::make_shared<const kv::Value>(bulk->bytes);
+  out.text().append("$").append(std::to_string(value->size())).append("\r\n");
+  out.splice(value->view(), value);
+  out.text() += "\r\n";
+}
+
 replica::ReplyEncoder encoder_for(resp::Protocol protocol) {
   using enum resp::Protocol;
   return protocol == kResp3 ? encode_long<kResp3> : encode_long<kResp2>;

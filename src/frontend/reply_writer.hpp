@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string>
 
+#include "base/spliced_text.hpp"
 #include "kv/core/reply.hpp"
 #include "replica/types.hpp"
 #include "resp/reply_writer.hpp"
@@ -11,6 +12,8 @@ namespace holdfast::frontend {
 
 // Appends the reply to `out`, in the protocol version that the client chose.
 void write_reply(const kv::Reply& reply, resp::Protocol protocol, std::string& out);
+// The same, but a reply that is one large value is not copied.
+void splice_reply(const kv::Reply& reply, resp::Protocol protocol, SplicedText& out);
 // Returns a function that makes the same bytes for a long read.
 replica::ReplyEncoder encoder_for(resp::Protocol protocol);
 

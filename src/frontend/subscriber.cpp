@@ -91,7 +91,7 @@ void Subscriber::finish(const ReplyQueue::Exec& exec, Reply reply) {
   } else {
     write(reply);
   }
-  c_.out.replies.put_message(out, c_.out.bytes);
+  c_.out.replies.put_message(out, c_.out.bytes.text());
 }
 
 std::string Subscriber::change_subscriptions(const LocalCommand& command, kv::Args args,

@@ -120,6 +120,19 @@ TEST(Connection, LargeRecentReplies_LimitPendingRequests) {
   EXPECT_LE(client.node.submitted.size(), 4u);
 }
 
+TEST(Connection, LargeValue_IsSentFromWhereItIs) {
+  Client client;
+  client.send("GET k\r\nPING\r\n");
+  const kv::Value::Shared stored = std::make_shared<std::string>(100'000, 'v');
+  client.connection->complete(Instant(), {.key = {5, client.node.submitted[0].request},
+                                          .reply = {Reply::Bulk{kv::Value(stored)}}});
+  EXPECT_GT(client.connection->memory(), stored->size());
+  SplicedText output = client.connection->take_output();
+  EXPECT_EQ(static_cast<const void*>(output.parts_from(0).at(1).data()), stored->data());
+  EXPECT_EQ(stored.use_count(), 2) << "so the store does not change it in place";
+  EXPECT_TRUE(std::move(output).joined() == "$100000\r\n" + *stored + "\r\n+PONG\r\n");
+}
+
 TEST(Connection, UnsentReplies_PauseReading) {
   Settings settings;
   settings.output_bytes_pause = 1000;
@@ -305,7 +318,7 @@ TEST(LongRead, Reply_IsSentInPartsAndMessagesFollowIt) {
   client.node.encode(Reply::set(Reply::Array(1000, Reply::bulk(member))), *encoded);
   client.connection->complete(Instant(),
                               {.key = {5, client.node.submitted[0].request}, .encoded = encoded});
-  const std::string first = client.connection->take_output();
+  const std::string first = client.connection->take_output().joined();
   EXPECT_EQ(first.size(), settings.output_bytes_pause);
   EXPECT_GT(client.connection->memory(), 1'000'000u);
   const std::vector<std::string_view> parts{"news"};

@@ -110,7 +110,7 @@ TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
   subscribe(client, {"SUBSCRIBE", "news"});
   push(client, std::string(900, 'x'));
   EXPECT_FALSE(client.connection->overflowed());
-  const std::string being_sent = client.connection->take_output();
+  const std::string being_sent = client.connection->take_output().joined();
   push(client, std::string(90, 'x'));
   EXPECT_TRUE(client.connection->overflowed()) << "what is being sent counts as well";
   EXPECT_EQ(client.node.closed_clients, std::vector<std::string>{"client:9"});

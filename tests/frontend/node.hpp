@@ -197,8 +197,8 @@ class Client {
   // Returns the bytes that the node has sent since the last call.
   std::string receive() {
     std::string all;
-    for (std::string chunk = connection->take_output(); !chunk.empty();
-         chunk = connection->take_output()) {
+    for (std::string chunk = connection->take_output().joined(); !chunk.empty();
+         chunk = connection->take_output().joined()) {
       all += chunk;
       connection->resume(Instant());
     }

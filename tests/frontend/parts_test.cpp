@@ -12,7 +12,7 @@ struct ConnectionParts : testing::Test {
   ConnectionParts() { c.client.authenticated = true; }
   std::string output() {
     c.write_replies();
-    return std::exchange(c.out.bytes, {});
+    return std::exchange(c.out.bytes, {}).joined();
   }
 
   FakeNode node;

@@ -175,6 +175,25 @@ TEST_F(ConnectedClients, Message_ReachesSubscribersOnly) {
   EXPECT_TRUE(!streams_[0].is_open && !streams_[1].is_open && streams_[2].is_open);
 }
 
+TEST_F(ConnectedClients, MessagesSoonAfterOthers_GoOutTogetherOrBeforeAReply) {
+  for (const std::uint64_t id : {1U, 2U}) {
+    node_.shared.subscriptions.add(id, frontend::Subscriptions::Kind::kChannel, "c");
+  }
+  const std::string message = ">3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nx\r\n";
+  clients_.publish(Instant(), {"c", "x", false});
+  EXPECT_EQ(received(1) + received(2), message + message);
+  for (int i = 0; i < 2; ++i) {
+    clients_.publish(Instant(), {"c", "x", false});
+    EXPECT_EQ(received(1), "");
+  }
+  EXPECT_FALSE(clients_.is_idle());
+  EXPECT_EQ(send(2, "PING"), message + message + "+PONG\r\n");
+  EXPECT_LT(clients_.next_deadline(), Instant() + std::chrono::milliseconds(1));
+  clients_.flush(clients_.next_deadline());
+  EXPECT_EQ(received(1), message + message);
+  EXPECT_TRUE(clients_.is_idle());
+}
+
 // Kills: a client that misses the messages between its transaction and the end of a snapshot.
 TEST_F(ConnectedClients, PendingTransactionThatSubscribes_CountsAsASubscriber) {
   send(1, "MULTI\r\nSUBSCRIBE c\r\nEXEC");

@@ -25,6 +25,7 @@ constexpr std::string_view kProtected =
 // Places above --max-clients for operators; see Clients::accept().
 constexpr std::size_t kReservedPlaces = 3;
 constexpr Duration kIdleCheckInterval = std::chrono::seconds(1);
+constexpr std::size_t kUnmeasuredBytesMax = 64 << 10;  // of a client's output
 
 }  // namespace
 
@@ -96,11 +97,17 @@ void Client::measure() {
 
 // One turn can give many clients a large reply each, so the limit can't wait for its end.
 void Client::got_output() {
-  constexpr std::size_t kUnmeasuredBytesMax = 64 << 10;
   touch();
   if (connection_.unread_bytes() <= memory_ + kUnmeasuredBytesMax) return;
   measure();
   clients_.limit_memory();
+}
+
+void Client::got_message() {
+  const bool may_wait =
+      connection_.has_output() && connection_.unread_bytes() <= kUnmeasuredBytesMax;
+  if (!may_wait) return got_output();
+  if (!std::exchange(has_messages_, true)) clients_.receivers_.push_back(connection_.id());
 }
 
 void Client::set_reading(bool reads) {
@@ -127,11 +134,11 @@ bool Client::wants_input(Instant now) const {
 }
 
 void Client::send_output(Instant now) {
-  std::string output = connection_.take_output();
+  SplicedText output = connection_.take_output();
   const bool had_output = !output.empty();
   if (had_output) {
     backlog_.set_stalled(now, false);
-    is_sending_ = !stream_.send(std::move(output));
+    is_sending_ = !stream_.send_spliced(std::move(output));
   }
   if (!is_open_ || is_sending_) return;
   const bool goes_on = had_output && connection_.has_input();
@@ -256,6 +263,23 @@ void Clients::touch_stalled(Instant now) {
   }
 }
 
+// Each receiver costs a system call, however many messages it gets. So after messages have gone to
+// many, the next ones gather for about twice as long as those calls took.
+void Clients::touch_receivers(Instant now) {
+  constexpr Duration kPauseForEach = std::chrono::microseconds(15);
+  constexpr Duration kPauseMax = std::chrono::milliseconds(5);
+  if (receivers_.empty() || now < messages_due_at_) return;
+  const auto others = static_cast<std::int64_t>(receivers_.size() - 1);
+  messages_due_at_ = now + std::min<Duration>(others * kPauseForEach, kPauseMax);
+  for (const std::uint64_t id : receivers_) {
+    Client* client = find_open(id);
+    if (client == nullptr) continue;
+    client->has_messages_ = false;
+    client->touch();
+  }
+  receivers_.clear();
+}
+
 // Closes the connections of the clients that take the most memory, until the limit is kept.
 void Clients::limit_memory() {
   const std::uint64_t bytes_max = settings_.client_bytes_max();
@@ -321,6 +345,7 @@ Client* Clients::find_open(std::uint64_t id) const {
 std::vector<std::uint64_t> Clients::flush(Instant now) {
   close_idle(now);
   touch_stalled(now);
+  touch_receivers(now);
   limit_tracked_keys(now);
   services_.shared.tracking.free_forgotten();
   for (Client* client : std::exchange(touched_, {})) {
@@ -377,9 +402,10 @@ void Clients::dismiss(Instant now) {
 }
 
 bool Clients::is_idle() const {
-  return std::ranges::all_of(clients_ | std::views::values, [](const auto& client) {
-    return !client->is_open_ || (!client->is_sending_ && !client->is_touched_);
-  });
+  return receivers_.empty() &&
+         std::ranges::all_of(clients_ | std::views::values, [](const auto& client) {
+           return !client->is_open_ || (!client->is_sending_ && !client->is_touched_);
+         });
 }
 
 void Clients::close_all() {
@@ -407,7 +433,7 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
       of_pattern = frontend::Push(pattern_parts);
     }
     client.connection_.push(now, pattern == nullptr ? plain : of_pattern);
-    client.got_output();
+    client.got_message();
   };
   // The message may come from a transaction that has also changed its client's subscriptions.
   Client* publisher = find_open(message.client);

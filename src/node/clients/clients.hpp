@@ -43,6 +43,7 @@ class Client {
   void touch();
   void measure();
   void got_output();
+  void got_message();
   void set_reading(bool reads);
   void flush(Instant now);
   bool wants_input(Instant now) const;
@@ -62,6 +63,7 @@ class Client {
   bool is_touched_ = false;  // has something to do at the end of the turn
   bool is_sending_ = false;  // ClientStream::send() has not finished yet
   bool is_reading_ = true;
+  bool has_messages_ = false;      // is in Clients::receivers_
   bool is_draining_ = false;       // no further requests are read
   bool has_ended_ = false;         // nothing follows the backlog
   bool is_writing_first_ = false;  // has read nothing for InputBacklog::kPatience
@@ -90,9 +92,12 @@ class Clients final : public frontend::ConnectedClients {
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
   // connections. Returns the numbers of the clients that were closed since the last call.
   std::vector<std::uint64_t> flush(Instant now);
-  // When flush() must be called to look after idle or stalled connections; Instant::max() if there
-  // are none.
-  Instant next_deadline() const { return std::min(next_idle_check(), stall_check_at_); }
+  // When flush() must be called to send messages, or to look after idle or stalled connections;
+  // Instant::max() if there are none.
+  Instant next_deadline() const {
+    return std::min({next_idle_check(), stall_check_at_,
+                     receivers_.empty() ? Instant::max() : messages_due_at_});
+  }
   // Whether another turn must run at once, even without a new event.
   bool has_work() const { return !touched_.empty() || services_.shared.tracking.has_forgotten(); }
   // An estimate of the memory of all connections, in bytes.
@@ -155,6 +160,7 @@ class Clients final : public frontend::ConnectedClients {
   Instant next_idle_check() const;
   void close_idle(Instant now);
   void touch_stalled(Instant now);
+  void touch_receivers(Instant now);
   void limit_memory();
   void limit_tracked_keys(Instant now);
   // Tell the clients that have read the key, and those with BCAST. `changed_by` is the client that
@@ -171,8 +177,10 @@ class Clients final : public frontend::ConnectedClients {
   frontend::NodeServices& services_;
 
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
-  std::vector<Client*> touched_;       // see Client::is_touched_
-  std::vector<std::uint64_t> closed_;  // closed connections that are still in clients_
+  std::vector<Client*> touched_;          // see Client::is_touched_
+  std::vector<std::uint64_t> closed_;     // closed connections that are still in clients_
+  std::vector<std::uint64_t> receivers_;  // of messages, which are sent at messages_due_at_
+  Instant messages_due_at_;
   // Open connections that had not authenticated at the end of the last turn; the oldest first.
   std::set<std::uint64_t> strangers_;
   std::size_t memory_ = 0;  // of all clients, in bytes

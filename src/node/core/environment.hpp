@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "base/spliced_text.hpp"
 #include "base/time.hpp"
 #include "config/options.hpp"
 #include "health/metrics.hpp"
@@ -30,6 +31,8 @@ class ClientStream {
   // Returns true if all bytes were sent at once. Otherwise Client::sent() is called when they have
   // been sent, and send() must not be called again before that.
   virtual bool send(std::string bytes) = 0;
+  // The same. Only the node's thread may let go of the pieces.
+  virtual bool send_spliced(SplicedText bytes) { return send(std::move(bytes).joined()); }
   // Starts or stops reading from the client. A new stream reads. A send() that has not finished
   // does not stop it.
   virtual void set_reading(bool reads) = 0;

@@ -68,9 +68,9 @@ void ClientSession::read() {
   }
 }
 
-bool ClientSession::send(std::string bytes) {
+bool ClientSession::send_spliced(SplicedText bytes) {
   if (!unsent_.empty()) {
-    unsent_ += bytes;
+    unsent_.text() += std::move(bytes).joined();
     return false;
   }
   unsent_ = std::move(bytes);
@@ -83,14 +83,16 @@ bool ClientSession::send(std::string bytes) {
 // Returns whether everything was sent.
 bool ClientSession::write() {
   while (sent_ < unsent_.size()) {
-    const auto size = socket_->write(std::string_view(unsent_).substr(sent_));
+    const auto size = unsent_.has_pieces()
+                          ? socket_->write_parts(unsent_.parts_from(sent_))
+                          : socket_->write(std::string_view(unsent_.text()).substr(sent_));
     if (!size) {
       if (size.error() != ClientSocket::Error::kWouldBlock) fail();
       return false;
     }
     sent_ += *size;
   }
-  std::string().swap(unsent_);  // it may be large
+  std::exchange(unsent_, {}).clear();  // frees the text, which may be large
   return true;
 }
 

@@ -46,7 +46,8 @@ class ClientSession final : public node::ClientStream,
   Events* client() const { return client_; }  // null unless the connection is open
 
   // Unlike a ClientStream, a session allows send() and end() while earlier bytes are being sent.
-  bool send(std::string bytes) override;
+  bool send(std::string bytes) override { return send_spliced(SplicedText(std::move(bytes))); }
+  bool send_spliced(SplicedText bytes) override;
   void set_reading(bool reads) override;
   void read_arrived() override { read(); }
   void end() override;
@@ -74,7 +75,7 @@ class ClientSession final : public node::ClientStream,
   State state_ = State::kOpen;
   bool is_reading_ = true;
   std::optional<Poller::Registration> watch_;  // until the socket is closed
-  std::string unsent_;
+  SplicedText unsent_;
   std::size_t sent_ = 0;  // bytes of unsent_
   std::optional<asio::steady_timer> linger_timer_;
 };

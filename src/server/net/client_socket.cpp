@@ -104,6 +104,19 @@ std::expected<std::size_t, ClientSocket::Error> ClientSocket::write(std::string_
   return result_of(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
 }
 
+std::expected<std::size_t, ClientSocket::Error> ClientSocket::write_parts(
+    std::span<const std::string_view> parts) {
+  if (session_) return write_encrypted(parts.front());
+  std::array<iovec, 64> places{};
+  msghdr message{};
+  message.msg_iov = places.data();
+  message.msg_iovlen = std::min(parts.size(), places.size());
+  for (std::size_t i = 0; i < message.msg_iovlen; ++i) {
+    places[i] = {const_cast<char*>(parts[i].data()), parts[i].size()};
+  }
+  return result_of(::sendmsg(fd_, &message, MSG_NOSIGNAL));
+}
+
 std::expected<std::size_t, ClientSocket::Error> ClientSocket::write_encrypted(
     std::string_view bytes) {
   if (encrypted_.empty()) {

@@ -44,6 +44,8 @@ class ClientSocket {
   // Returns how many bytes the kernel has taken. After kWouldBlock, the next call must begin with
   // the same bytes, because they may be encrypted already.
   std::expected<std::size_t, Error> write(std::string_view bytes);
+  // The same for bytes that lie in several places. REQUIRES: there is a first part.
+  std::expected<std::size_t, Error> write_parts(std::span<const std::string_view> parts);
   // Tells the client that no more output follows. Returns false if the socket is broken.
   bool end_output();
   void close();
