@@ -24,6 +24,7 @@ void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells, const Relink
   if (should_move(inner)) {
     auto moved = std::make_unique<Inner>(inner->level, inner->tag);
     moved->size = inner->size;
+    moved->total = inner->total;
     moved->keys = inner->keys;
     moved->children = std::move(inner->children);
     inner = moved.release();

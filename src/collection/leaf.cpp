@@ -1,10 +1,10 @@
 #include "collection/leaf.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <new>
 
 #include "base/checksum.hpp"
+#include "collection/block_size.hpp"
 #include "collection/compaction.hpp"
 #include "collection/tree.hpp"
 
@@ -36,13 +36,8 @@ void Node::destroy(Node* node) {
 }
 
 Leaf* Leaf::allocate(std::uint8_t tag, std::size_t bytes) {
-  // malloc() needs 8 bytes for itself, and its blocks are multiples of 16 bytes. The steps grow
-  // with the size, so that a leaf that grows is not copied too often.
-  constexpr std::size_t kMallocBytes = 8;
-  const std::size_t needed = sizeof(Leaf) + bytes + kMallocBytes;
-  const std::size_t step = std::max<std::size_t>(16, std::bit_floor(needed) / 8);
-  const std::size_t total = (needed + step - 1) / step * step - kMallocBytes;
-  return new (::operator new(total)) Leaf(tag, total - sizeof(Leaf));
+  const std::size_t total = allocated_for(kHeaderBytes + bytes);
+  return new (::operator new(total)) Leaf(tag, total - kHeaderBytes);
 }
 
 Ref<Node> Leaf::make(std::uint8_t tag) {
@@ -84,12 +79,15 @@ void Leaf::shift(std::size_t begin, std::size_t end, std::size_t change) {
   }
 }
 
-std::size_t Leaf::blob_bytes() const {
-  std::size_t bytes = 0;
-  for (std::size_t i = 0; blobs_ > 0 && i < size; ++i) {
-    if (const Blob* blob = (*this)[i].blob) bytes += blob->memory_bytes();
+Leaf::BlobBytes Leaf::sum_blobs(std::size_t begin, std::size_t end) const {
+  BlobBytes sum;
+  for (std::size_t i = begin; i < end; ++i) {
+    if (const Blob* blob = (*this)[i].blob) {
+      sum.weight += blob->memory_bytes();
+      sum.memory += allocated_for(blob->memory_bytes());
+    }
   }
-  return bytes;
+  return sum;
 }
 
 void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, const NewCell* added) {
@@ -119,7 +117,7 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
   std::memmove(to->slot_address(size) + 2, from->slot_address(old_size) + 2, 2 * tail);
   to->size = static_cast<std::uint16_t>(size);
   to->shift(size - tail, size, added_bytes - (end - begin));
-  if (is_shared) {
+  if (is_shared && from->blobs_ > 0) {
     to->own_blobs(0, index);
     to->own_blobs(size - tail, size);
   }
@@ -140,6 +138,14 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
   leaf = Ref<Node>(to);
 }
 
+void Leaf::shrink(Ref<Node>& leaf) {
+  const Leaf& old = as_leaf(*leaf);
+  if (allocated_for(kHeaderBytes + old.bytes_of(old.size)) == old.memory_bytes()) return;
+  Ref<Node> smaller = copy(old.tag, {{&old, 0, old.size}});
+  static_cast<Leaf&>(*smaller).saved_ = old.saved_;
+  leaf = std::move(smaller);
+}
+
 // The copy has the same capacity, because the nodes above it have counted that.
 void Leaf::compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& relink_twin) {
   auto* self = static_cast<Leaf*>(leaf.get());
@@ -148,6 +154,7 @@ void Leaf::compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& re
     std::memcpy(moved->data(), self->data(), self->capacity_);
     moved->size = std::exchange(self->size, 0);
     moved->blobs_ = self->blobs_;
+    moved->saved_ = self->saved_;
     self = moved;
     leaf = Ref<Node>(moved);
   }
@@ -183,7 +190,7 @@ Ref<Node> Leaf::copy(std::uint8_t tag, std::initializer_list<Run> runs) {
     for (std::size_t i = begin; i < end; ++i) {
       to->set_slot(to->size + i - begin, leaf->slot_at(i) + used - first);
     }
-    to->own_blobs(to->size, size);
+    if (leaf->blobs_ > 0) to->own_blobs(to->size, size);
     to->size = static_cast<std::uint16_t>(size);
     used += length;
   }

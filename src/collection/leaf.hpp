@@ -132,6 +132,8 @@ class Leaf : public Node {
  public:
   // The cells of a leaf have at most this many bytes.
   static constexpr std::size_t kBytesMax = (1 << 14) - 1;
+  // The cells begin right after the last member, in the padding of this class.
+  static constexpr std::size_t kHeaderBytes = sizeof(Node) + 3 * sizeof(std::uint16_t);
 
   static Ref<Node> make(std::uint8_t tag);
   static void destroy(Leaf* leaf);
@@ -162,14 +164,27 @@ class Leaf : public Node {
   }
   // The memory that the first `count` cells need, without their blobs.
   std::size_t bytes_of(std::size_t count) const { return begin_of(count) + 2 * count; }
-  std::size_t memory_bytes() const { return sizeof(Leaf) + capacity_; }
-  std::size_t blob_bytes() const;  // the memory of the blobs of all cells
+  std::size_t memory_bytes() const { return kHeaderBytes + capacity_; }
+  // The sums over the blobs of the cells from `begin` to `end`.
+  struct BlobBytes {
+    std::size_t weight = 0;
+    std::size_t memory = 0;  // with the allocator's rounding
+  };
+  BlobBytes blob_bytes(std::size_t begin, std::size_t end) const {
+    return blobs_ == 0 ? BlobBytes() : sum_blobs(begin, end);
+  }
+  // The tree notes here by how many bytes the cells are shorter than their plain forms.
+  std::size_t saved_bytes() const { return saved_; }
+  void set_saved_bytes(std::size_t bytes) { saved_ = static_cast<std::uint16_t>(bytes); }
 
   // Replaces `removed` cells, from `index` on, by `added`, which may be null. `leaf` is replaced by
   // a copy if it has other owners or not enough memory.
   // REQUIRES: the leaf's bytes stay within kBytesMax; removed <= 1 if something is added.
   static void replace(Ref<Node>& leaf, std::size_t index, std::size_t removed,
                       const NewCell* added);
+
+  // Gives unused memory back. REQUIRES: the leaf has no other owner.
+  static void shrink(Ref<Node>& leaf);
 
   // Moves the leaf and its blobs as `compaction` asks. REQUIRES: the leaf has no other owner.
   static void compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& relink_twin);
@@ -194,8 +209,8 @@ class Leaf : public Node {
       : Node(0, leaf_tag), capacity_(static_cast<std::uint16_t>(capacity)) {}
   static Leaf* allocate(std::uint8_t tag, std::size_t bytes);
 
-  char* data() { return reinterpret_cast<char*>(this) + sizeof(Leaf); }
-  const char* data() const { return reinterpret_cast<const char*>(this) + sizeof(Leaf); }
+  char* data() { return reinterpret_cast<char*>(this) + kHeaderBytes; }
+  const char* data() const { return reinterpret_cast<const char*>(this) + kHeaderBytes; }
   // The number of the cell `index`; those of later cells are before it in memory.
   char* slot_address(std::size_t index) { return data() + capacity_ - 2 * (index + 1); }
   std::uint16_t slot_at(std::size_t index) const {
@@ -217,11 +232,13 @@ class Leaf : public Node {
   }
   // Adds `change` to the offsets of the cells from `begin` to `end`.
   void shift(std::size_t begin, std::size_t end, std::size_t change);
+  BlobBytes sum_blobs(std::size_t begin, std::size_t end) const;
   void own_blobs(std::size_t begin, std::size_t end);
   void disown_blobs(std::size_t begin, std::size_t end);
 
   std::uint16_t capacity_;   // bytes after the header
   std::uint16_t blobs_ = 0;  // cells that have one
+  std::uint16_t saved_ = 0;
 };
 
 inline const Leaf& as_leaf(const Node& node) {

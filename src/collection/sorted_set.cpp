@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cmath>
+#include <utility>
 
 #include "base/check.hpp"
 #include "base/codec.hpp"
@@ -11,28 +12,12 @@
 namespace holdfast::collection {
 namespace {
 
-constexpr std::size_t kScoreBytes = 8;
-constexpr std::size_t kIndexHeadBytes = HashPosition::kBytes + kScoreBytes;
+constexpr std::size_t kIndexHeadBytes = HashPosition::kBytes + MemberCell::kScoreBytes;
 // The tree and the index share longer names.
 constexpr std::size_t kNameMax = 48;
 
-// Numbers that are sorted as the scores are.
-std::uint64_t ordered(double score) {
-  constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
-  const auto bits = std::bit_cast<std::uint64_t>(score == 0 ? 0.0 : score);
-  return (bits & kSign) != 0 ? ~bits : bits | kSign;
-}
-double score_of(std::uint64_t ordered) {
-  constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
-  return std::bit_cast<double>((ordered & kSign) != 0 ? ordered & ~kSign : ~ordered);
-}
-
-// `blob` is null, or has the name.
-NewCell member_cell(double score, std::string_view name, const Ref<Blob>& blob) {
-  return NewCell({OrderedNumber(ordered(score)).view(), blob ? std::string_view() : name}, blob);
-}
 NewCell index_cell(double score, std::string_view name, const Ref<Blob>& blob) {
-  return NewCell({HashPosition(name).bytes(), OrderedNumber(ordered(score)).view(),
+  return NewCell({HashPosition(name).bytes(), OrderedNumber(ordered_score(score)).view(),
                   blob ? std::string_view() : name},
                  blob);
 }
@@ -40,67 +25,87 @@ NewCell index_cell(double score, std::string_view name, const Ref<Blob>& blob) {
 }  // namespace
 
 SortedSet::Member SortedSet::member_of(const Cell& cell) {
-  return {cell.text(kScoreBytes), score_of(OrderedNumber::read(cell.bytes))};
+  return {MemberCell::name(cell), score_of_ordered(MemberCell::key(cell))};
 }
 
 SortedSet::Member SortedSet::indexed_member_of(const Cell& cell) {
-  return {cell.text(kIndexHeadBytes),
-          score_of(OrderedNumber::read(cell.bytes.substr(HashPosition::kBytes)))};
+  return {Text(cell.text(kIndexHeadBytes)),
+          score_of_ordered(OrderedNumber::read(cell.bytes.substr(HashPosition::kBytes)))};
+}
+
+SortedSet SortedSet::clone() const {
+  SortedSet set;
+  set.members_ = members_.clone();
+  if (index_) set.index_ = std::make_unique<Index>(Index{index_->cells.clone(), index_->swept});
+  return set;
 }
 
 void SortedSet::discard(Garbage& garbage) {
   members_.discard(garbage);
-  index_.discard(garbage);
+  discard_index(garbage);
+}
+
+void SortedSet::discard_index(Garbage& garbage) {
+  if (index_) std::exchange(index_, nullptr)->cells.discard(garbage);
 }
 
 void SortedSet::compact(Compaction& compaction) {
   members_.compact(compaction, [&](const Cell& cell, const Blob& copy) {
+    if (!index_) return false;
     const Cursor at = find_indexed(copy.view());
-    return !at.at_end() && (*at).blob == cell.blob && index_.relink(at, copy);
+    return !at.at_end() && (*at).blob == cell.blob && index_->cells.relink(at, copy);
   });
-  index_.compact(compaction);
+  if (!index_) return;
+  if (compaction.should_move(index_.get())) index_ = std::make_unique<Index>(std::move(*index_));
+  index_->cells.compact(compaction);
 }
 
 // The first member that is not before this one. `score` is an ordered number.
 Cursor SortedSet::find(std::uint64_t score, std::string_view name) const {
   return members_.find(score, [&](const Cell& cell) {
-    const std::uint64_t other = OrderedNumber::read(cell.bytes);
-    return other != score ? other <=> score : cell.text(kScoreBytes) <=> name;
+    const std::uint64_t other = MemberCell::key(cell);
+    return other != score ? other <=> score : MemberCell::name(cell).view() <=> name;
+  });
+}
+
+Cursor SortedSet::find_among_few(std::string_view name) const {
+  const PackedText packed(name);
+  return members_.find_if([&, wanted = Wanted(packed.bytes())](const Cell& cell) {
+    return MemberCell::has_name(cell, name, packed, wanted);
   });
 }
 
 Cursor SortedSet::find_indexed(std::string_view name) const {
   const std::uint64_t position = HashPosition(name).number();
-  return index_.find(position, [&](const Cell& cell) {
-    const std::uint64_t other = Index::key_of(cell);
+  return index_->cells.find(position, [&](const Cell& cell) {
+    const std::uint64_t other = IndexCells::key_of(cell);
     return other != position ? other <=> position : cell.text(kIndexHeadBytes) <=> name;
   });
 }
 
 bool SortedSet::is_current(const Member& indexed) const {
-  const Cursor at = find(ordered(indexed.score), indexed.name);
+  const Cursor at = find(ordered_score(indexed.score), indexed.name.view());
   if (at.at_end()) return false;
   const Member member = member_of(*at);
-  return member.score == indexed.score && member.name == indexed.name;
+  return member.score == indexed.score && member.name.view() == indexed.name.view();
 }
 
 std::optional<double> SortedSet::score(std::string_view name) const {
-  if (!index_.empty()) {
+  if (index_) {
     const Cursor at = find_indexed(name);
     if (at.at_end()) return std::nullopt;
     const Member member = indexed_member_of(*at);
-    const bool exists = member.name == name && (!needs_sweep() || is_current(member));
+    const bool exists = member.name.view() == name && (!needs_sweep() || is_current(member));
     return exists ? std::optional(member.score) : std::nullopt;
   }
-  const Cursor at = members_.find_if(
-      [wanted = Wanted(name)](const Cell& cell) { return wanted == cell.text(kScoreBytes); });
-  return at.at_end() ? std::nullopt : std::optional(member_of(*at).score);
+  const Cursor at = find_among_few(name);
+  return at.at_end() ? std::nullopt : std::optional(score_of_ordered(MemberCell::key(*at)));
 }
 
 std::optional<std::uint64_t> SortedSet::rank(std::string_view name) const {
   const auto score = this->score(name);
   if (!score) return std::nullopt;
-  return find(ordered(*score), name).index();
+  return find(ordered_score(*score), name).index();
 }
 
 bool SortedSet::set(std::string_view name, double score) {
@@ -108,29 +113,30 @@ bool SortedSet::set(std::string_view name, double score) {
   const auto old = this->score(name);
   if (old == score) return false;
   const std::string same_name(name);  // the argument may be a view of this set
-  if (old) members_.erase(find(ordered(*old), name));
+  if (old) members_.erase(find(ordered_score(*old), name));
   insert(same_name, score);
   return !old;
 }
 
 void SortedSet::insert(std::string_view name, double score) {
   const Ref<Blob> blob = name.size() > kNameMax ? Blob::make(name) : Ref<Blob>();
-  members_.insert(find(ordered(score), name), member_cell(score, name, blob),
+  members_.insert(find(ordered_score(score), name), MemberCell::make(score, name, blob),
                   count() < kFewMax ? Leaf::kBytesMax : Members::kLeafBytes);
-  if (!index_.empty()) {
+  if (index_) {
     sweep(8);
     const Cursor at = find_indexed(name);
     const NewCell cell = index_cell(score, name, blob);
-    if (!at.at_end() && indexed_member_of(*at).name == name) {
-      index_.replace(at, cell);
+    if (!at.at_end() && indexed_member_of(*at).name.view() == name) {
+      index_->cells.replace(at, cell);
     } else {
-      index_.insert(at, cell);
+      index_->cells.insert(at, cell);
     }
   } else if (count() > kFewMax) {
+    index_ = std::make_unique<Index>();
     members_.visit(0, count(), Direction::kForward, [&](const Cell& cell) {
       const Member member = member_of(cell);
-      index_.insert(find_indexed(member.name),
-                    index_cell(member.score, member.name, cell.share_blob()));
+      index_->cells.insert(find_indexed(member.name.view()),
+                           index_cell(member.score, member.name.view(), cell.share_blob()));
     });
   }
 }
@@ -138,8 +144,8 @@ void SortedSet::insert(std::string_view name, double score) {
 bool SortedSet::erase(std::string_view name) {
   const auto score = this->score(name);
   if (!score) return false;
-  const Cursor at = find(ordered(*score), name);
-  if (!index_.empty()) index_.erase(find_indexed(name));
+  const Cursor at = find(ordered_score(*score), name);
+  if (index_) index_->cells.erase(find_indexed(name));
   members_.erase(at);
   sweep(8);
   return true;
@@ -147,52 +153,54 @@ bool SortedSet::erase(std::string_view name) {
 
 void SortedSet::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
   constexpr std::uint64_t kAtOnce = 256;  // so many members are erased from the index at once
-  if (!index_.empty() && end - begin <= kAtOnce) {
-    members_.visit(begin, end - begin, Direction::kForward,
-                   [&](const Cell& cell) { index_.erase(find_indexed(member_of(cell).name)); });
+  if (index_ && end - begin <= kAtOnce) {
+    members_.visit(begin, end - begin, Direction::kForward, [&](const Cell& cell) {
+      index_->cells.erase(find_indexed(member_of(cell).name.view()));
+    });
   }
   if (end - begin == 1) {
     members_.erase(members_.at(begin));
   } else {
     for (Members& removed : members_.cut(begin, end)) removed.discard(garbage);
   }
-  if (count() <= kFewMax / 2) index_.discard(garbage);
+  if (count() <= kFewMax / 2) discard_index(garbage);
   sweep(8);
 }
 
 bool SortedSet::sweep(std::uint64_t count) {
   for (std::uint64_t visited = 0; needs_sweep();) {
-    Cursor at =
-        index_.find(swept_, [&](const Cell& cell) { return Index::key_of(cell) <=> swept_; });
+    Cursor at = index_->cells.find(index_->swept, [&](const Cell& cell) {
+      return IndexCells::key_of(cell) <=> index_->swept;
+    });
     for (; !at.at_end(); at.next()) {
-      const std::uint64_t position = Index::key_of(*at);
-      const bool is_next = position != swept_;
-      swept_ = position;
+      const std::uint64_t position = IndexCells::key_of(*at);
+      const bool is_next = position != index_->swept;
+      index_->swept = position;
       // The next call can't continue between members with the same position.
       if (visited >= count && is_next) return true;
       ++visited;
       if (!is_current(indexed_member_of(*at))) break;
     }
     if (at.at_end()) {
-      swept_ = 0;
+      index_->swept = 0;
     } else {
-      index_.erase(at);
+      index_->cells.erase(at);
     }
   }
   return false;
 }
 
 std::uint64_t SortedSet::count_below(double score) const {
-  return find(ordered(score), "").index();
+  return find(ordered_score(score), "").index();
 }
 
 std::uint64_t SortedSet::count_up_to(double score) const {
   // No member comes before the empty name with the next number.
-  return find(ordered(score) + 1, "").index();
+  return find(ordered_score(score) + 1, "").index();
 }
 
 std::uint64_t SortedSet::count_below(std::string_view name) const {
-  return count() == 0 ? 0 : find(ordered(at(0).score), name).index();
+  return count() == 0 ? 0 : find(ordered_score(at(0).score), name).index();
 }
 
 std::uint64_t SortedSet::count_up_to(std::string_view name) const {
@@ -208,7 +216,7 @@ std::uint64_t SortedSet::put_piece(std::uint64_t next, std::size_t bytes,
   Writer out(piece);
   visit(next, count() - next, Direction::kForward, [&](const Member& member) {
     out.put(std::bit_cast<std::uint64_t>(member.score));
-    out.put_bytes(member.name);
+    out.put_bytes(member.name.view());
     ++next;
     return piece.size() - begin < bytes;
   });
@@ -221,7 +229,7 @@ bool SortedSet::add_piece(std::string_view piece) {
     const auto score = std::bit_cast<double>(in.u64());
     const std::string_view name = in.bytes();
     if (!in.ok() || std::isnan(score) || this->score(name)) return false;
-    if (!find(ordered(score), name).at_end()) return false;  // they must be sorted
+    if (!find(ordered_score(score), name).at_end()) return false;  // they must be sorted
     insert(name, score);
   }
   return in.ok();

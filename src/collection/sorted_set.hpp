@@ -2,10 +2,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "collection/text.hpp"
 #include "collection/tree.hpp"
 
 namespace holdfast::collection {
@@ -24,7 +26,7 @@ class SortedSet {
 
   // The member is valid until the set changes.
   struct Member {
-    std::string_view name;
+    Text name;
     double score;
   };
 
@@ -32,10 +34,11 @@ class SortedSet {
   std::uint64_t count() const { return members_.count(); }
   std::uint64_t weight() const { return members_.weight(); }  // see Tree::weight()
   std::uint64_t bytes() const {                               // of memory
-    return sizeof(SortedSet) + members_.bytes() + index_.bytes();
+    return sizeof(SortedSet) + members_.bytes() +
+           (index_ ? sizeof(Index) + index_->cells.bytes() : 0);
   }
   std::uint64_t digest() const { return members_.sum().digest; }
-  SortedSet clone() const { return SortedSet(members_.clone(), index_.clone(), swept_); }
+  SortedSet clone() const;
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);
   void compact(Compaction& compaction);
@@ -84,26 +87,27 @@ class SortedSet {
   [[nodiscard]] bool add_piece(std::string_view piece);
 
  private:
-  // 8 bytes that are sorted as the scores are, and the name.
-  using Members = Tree<Order::kSorted>;
+  using Members = Tree<Order::kMembers>;  // see MemberCell
   // 4 bytes hash position with the highest byte first, the 8 bytes of the score, and the name.
-  using Index = Tree<Order::kIndex>;
-
-  SortedSet(Members members, Index index, std::uint64_t swept)
-      : members_(std::move(members)), index_(std::move(index)), swept_(swept) {}
+  using IndexCells = Tree<Order::kIndex>;
+  struct Index {
+    IndexCells cells;
+    std::uint64_t swept = 0;  // sweep() continues at this hash position
+  };
 
   static Member member_of(const Cell& cell);
   static Member indexed_member_of(const Cell& cell);
   Cursor find(std::uint64_t score, std::string_view name) const;
+  Cursor find_among_few(std::string_view name) const;  // the end if the member is missing
   Cursor find_indexed(std::string_view name) const;
   // Whether the index may have members that were erased.
-  bool needs_sweep() const { return index_.count() > count(); }
+  bool needs_sweep() const { return index_ && index_->cells.count() > count(); }
   bool is_current(const Member& indexed) const;
   void insert(std::string_view name, double score);
+  void discard_index(Garbage& garbage);
 
   Members members_;
-  Index index_;              // empty if there are only a few members
-  std::uint64_t swept_ = 0;  // sweep() continues at this hash position
+  std::unique_ptr<Index> index_;  // null if there are only a few members
 };
 
 template <class Visit>
@@ -114,13 +118,13 @@ std::uint64_t SortedSet::scan(std::uint64_t position, std::uint64_t count,
     return 0;
   }
   const bool check = needs_sweep();
-  Cursor at =
-      index_.find(position, [&](const Cell& cell) { return Index::key_of(cell) <=> position; });
+  Cursor at = index_->cells.find(
+      position, [&](const Cell& cell) { return IndexCells::key_of(cell) <=> position; });
   for (std::uint64_t visited = 0; !at.at_end(); at.next()) {
     // Erased members must not influence the reply: a set from a snapshot does not have them.
     const Member member = indexed_member_of(*at);
     if (check && !is_current(member)) continue;
-    const std::uint64_t next = Index::key_of(*at);
+    const std::uint64_t next = IndexCells::key_of(*at);
     // The scan can't continue between members with the same position.
     if (visited >= count && next != position) return next;
     position = next;

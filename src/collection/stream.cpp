@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
@@ -11,9 +10,7 @@
 namespace holdfast::collection {
 namespace {
 
-// Each string of an entry begins with its length in one byte, or with this byte and the length in
-// four bytes.
-constexpr unsigned char kLong = 255;
+constexpr unsigned char kLong = EntryCell::kLong;
 
 void put_string(std::string_view text, std::string& packed) {
   if (text.size() < kLong) {
@@ -44,16 +41,11 @@ std::size_t count_strings(std::string_view packed) {
 constexpr std::size_t kNameListsMax = 16;
 constexpr std::size_t kNameListBytesMax = 1000;
 
-NewCell cell_of_entry(StreamId id, std::string_view fields) {
-  const OrderedNumber ms(id.ms), seq(id.seq);
-  return NewCell({ms.view(), seq.view()}, fields);
-}
-
 // A piece of a serialized stream consists of these parts. The first byte of each part is its kind.
 enum class Part : std::uint8_t {
   kStream,  // last id, max deleted id, entries added, u8 number of name lists, name lists; only at
             // the beginning
-  kEntry,   // id, and the other bytes of the entry, see Stream::entries_
+  kEntry,   // id, and the other bytes of the entry, in the plain form of EntryCell
   kGroup,   // name, last delivered id, u8 whether entries_read is known, entries_read
   kConsumer,  // of the last group: name, times
   kPending,   // of the last group: id, name of the consumer, time, number of deliveries
@@ -89,20 +81,6 @@ bool add_pending(Reader& in, ConsumerGroup& group) {
 }
 
 }  // namespace
-
-std::string_view Stream::Fields::take_string(std::string_view& packed) {
-  std::size_t length = static_cast<unsigned char>(packed[0]);
-  packed.remove_prefix(1);
-  if (length == kLong) {
-    std::uint32_t longer;
-    std::memcpy(&longer, packed.data(), sizeof(longer));
-    packed.remove_prefix(sizeof(longer));
-    length = longer;
-  }
-  const std::string_view text = packed.substr(0, length);
-  packed.remove_prefix(length);
-  return text;
-}
 
 std::uint64_t Stream::bytes() const {
   std::uint64_t bytes = sizeof(Stream) + entries_.bytes();
@@ -145,14 +123,14 @@ void Stream::discard(Garbage& garbage) {
 }
 
 Cursor Stream::find(StreamId id) const {
-  return entries_.find(id.ms, [&](const Cell& cell) { return read_id(cell.bytes) <=> id; });
+  return entries_.find(id.ms, [&](const Cell& cell) { return EntryCell::parts(cell).id <=> id; });
 }
 
 Stream::Entry Stream::entry_of(const Cell& cell) const {
-  const std::string_view fields = cell.text(kIdBytes);
-  const auto list = static_cast<std::size_t>(fields[0]);
+  const EntryCell::Parts parts = EntryCell::parts(cell);
+  const std::size_t list = parts.name_list;
   const std::string_view names = list == 0 ? std::string_view() : name_lists_[list - 1];
-  return {read_id(cell.bytes), Fields(names, fields.substr(1))};
+  return {parts.id, Fields(names, parts.strings, cell.mark)};
 }
 
 std::size_t Stream::name_list(std::string_view names) {
@@ -173,7 +151,7 @@ void Stream::append(StreamId id, std::span<const std::string_view> fields) {
   for (std::size_t i = 0; i < fields.size(); ++i) {
     if (list == 0 || i % 2 == 1) put_string(fields[i], packed);
   }
-  entries_.append(cell_of_entry(id, packed));
+  entries_.append(EntryCell::make(id, packed));
   last_id = id;
   ++entries_added;
 }
@@ -186,7 +164,7 @@ void Stream::append_packed(StreamId id, std::string_view names, std::string& val
   CHECK(id > last_id);
   const std::size_t list = name_list(names);
   if (list == 0) {
-    std::vector<std::string_view> fields;
+    std::vector<std::string_view> fields;  // plain strings stay valid after the visit
     Fields(names, std::string_view(values).substr(1))
         .visit([&](std::string_view name, std::string_view value) {
           fields.insert(fields.end(), {name, value});
@@ -194,14 +172,14 @@ void Stream::append_packed(StreamId id, std::string_view names, std::string& val
     return append(id, fields);
   }
   values[0] = static_cast<char>(list);
-  entries_.append(cell_of_entry(id, values));
+  entries_.append(EntryCell::make(id, values));
   last_id = id;
   ++entries_added;
 }
 
 bool Stream::erase(StreamId id) {
   const Cursor at = find(id);
-  if (at.at_end() || read_id((*at).bytes) != id) return false;
+  if (at.at_end() || EntryCell::parts(*at).id != id) return false;
   entries_.erase(at);
   max_deleted_id = std::max(max_deleted_id, id);
   return true;
@@ -215,7 +193,7 @@ std::uint64_t Stream::bytes_of(std::uint64_t index, std::uint64_t count) const {
   constexpr std::uint64_t kPackedIdBytes = 8;  // Redis stores the difference to an earlier id
   std::uint64_t bytes = 0;
   entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {
-    bytes += kPackedIdBytes + cell.text(kIdBytes).size();
+    bytes += kPackedIdBytes + EntryCell::fields_bytes(cell);
     return true;
   });
   return bytes;
@@ -223,7 +201,7 @@ std::uint64_t Stream::bytes_of(std::uint64_t index, std::uint64_t count) const {
 
 std::optional<Stream::Entry> Stream::find_entry(StreamId id) const {
   const Cursor at = find(id);
-  if (at.at_end() || read_id((*at).bytes) != id) return std::nullopt;
+  if (at.at_end() || EntryCell::parts(*at).id != id) return std::nullopt;
   return entry_of(*at);
 }
 
@@ -256,8 +234,9 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
   put_section(count(), [&](std::uint64_t index, std::uint64_t count) {
     entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {
       put_kind(Part::kEntry, out);
-      put_id(read_id(cell.bytes), out);
-      out.put_bytes(cell.text(kIdBytes));
+      put_id(EntryCell::parts(cell).id, out);
+      EntryCell::Buffer buffer;
+      out.put_bytes(EntryCell::plain_fields(cell, buffer));
       return has_room();
     });
   });
@@ -330,7 +309,7 @@ bool Stream::add_part(Reader& in) {
       if (!in.ok() || !is_next || id > last_id || !groups.empty() || !is_valid(fields)) {
         return false;
       }
-      entries_.append(cell_of_entry(id, fields));
+      entries_.append(EntryCell::make(id, fields));
       return true;
     }
     case Part::kGroup: {

@@ -23,24 +23,28 @@ class Stream {
   class Fields {
    public:
     // `values` is a sequence of packed strings. If `names` is empty, each value has its name before
-    // it.
-    Fields(std::string_view names, std::string_view values) : names_(names), values_(values) {}
+    // it. `has_numbers` tells the form of `values`; see EntryCell.
+    Fields(std::string_view names, std::string_view values, bool has_numbers = false)
+        : names_(names), values_(values), has_numbers_(has_numbers) {}
 
-    // Calls visit(name, value) for each field.
+    // Calls visit(name, value) for each field. Both are valid only during that call.
     template <class Visit>
     void visit(const Visit& visit) const {
       std::string_view names = names_, values = values_;
       while (!values.empty()) {
-        const std::string_view name = take_string(names_.empty() ? values : names);
-        visit(name, take_string(values));
+        const Text name = names_.empty() ? take(values) : Text(EntryCell::take_plain(names));
+        visit(name.view(), take(values).view());
       }
     }
 
    private:
-    static std::string_view take_string(std::string_view& packed);
+    Text take(std::string_view& values) const {
+      return has_numbers_ ? EntryCell::take_packed(values) : Text(EntryCell::take_plain(values));
+    }
 
     std::string_view names_;
     std::string_view values_;
+    bool has_numbers_;
   };
   struct Entry {
     StreamId id;
@@ -99,7 +103,7 @@ class Stream {
   [[nodiscard]] bool add_piece(std::string_view piece);
 
  private:
-  using Entries = Tree<Order::kSorted>;
+  using Entries = Tree<Order::kEntries>;
 
   Entry entry_of(const Cell& cell) const;
   Cursor find(StreamId id) const;
@@ -111,7 +115,7 @@ class Stream {
   // Most entries of a stream have the same fields. So their names are stored once, as packed
   // strings. Name lists stay until the stream is emptied.
   std::vector<std::string> name_lists_;
-  Entries entries_;  // id, one byte with the number of the name list, and the values, see Fields
+  Entries entries_;  // see EntryCell
 };
 
 }  // namespace holdfast::collection

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <variant>
@@ -25,43 +26,50 @@ class Text {
   std::variant<std::string_view, IntegerText> text_;
 };
 
-// The form in which strings are stored. The text of an integer becomes a number of up to 8 bytes.
-// Equal strings always have the same form.
-class PackedText {
+// An integer in as few bytes as possible, the lowest first.
+class PackedInteger {
  public:
-  explicit PackedText(std::string_view text) : text_(text) {
-    // One digit would not become shorter.
-    if (text.size() < 2 || (text[0] != '-' && (text[0] < '0' || text[0] > '9'))) return;
-    const auto number = parse_integer(text);
-    if (!number) return;
-    number_bytes_ = 1;
-    while (number_bytes_ < 8 && *number >> (8 * number_bytes_ - 1) != *number >> 63) {
-      ++number_bytes_;
-    }
-    for (std::size_t i = 0; i < number_bytes_; ++i) {
-      number_[i] = static_cast<char>(static_cast<std::uint64_t>(*number) >> (8 * i));
-    }
-  }
+  PackedInteger() = default;  // has no bytes
+  explicit PackedInteger(std::int64_t number)
+      : bytes_(std::bit_cast<std::array<char, 8>>(number)),
+        size_((72 - std::countl_zero(static_cast<std::uint64_t>(number ^ (number >> 63)))) / 8) {}
 
-  std::string_view bytes() const {
-    return is_number() ? std::string_view(number_.data(), number_bytes_) : text_;
-  }
-  bool is_number() const { return number_bytes_ > 0; }
+  std::string_view view() const { return {bytes_.data(), static_cast<std::size_t>(size_)}; }
 
-  static Text unpack(std::string_view bytes, bool is_number) {
-    if (!is_number) return Text(bytes);
+  static std::int64_t read(std::string_view bytes) {
     std::uint64_t number = 0;
     for (std::size_t i = bytes.size(); i-- > 0;) {
       number = number << 8 | static_cast<unsigned char>(bytes[i]);
     }
     const std::size_t unused = 64 - 8 * bytes.size();
-    return Text(static_cast<std::int64_t>(number << unused) >> unused);  // extends the sign
+    return static_cast<std::int64_t>(number << unused) >> unused;  // extends the sign
+  }
+
+ private:
+  std::array<char, 8> bytes_{};
+  int size_ = 0;
+};
+
+// The form in which strings are stored. The text of an integer becomes a number of up to 8 bytes,
+// which is always shorter. Equal strings always have the same form.
+class PackedText {
+ public:
+  explicit PackedText(std::string_view text) : text_(text) {
+    // One digit would not become shorter.
+    if (text.size() < 2 || (text[0] != '-' && (text[0] < '0' || text[0] > '9'))) return;
+    if (const auto number = parse_integer(text)) number_ = PackedInteger(*number);
+  }
+
+  std::string_view bytes() const { return is_number() ? number_.view() : text_; }
+  bool is_number() const { return !number_.view().empty(); }
+
+  static Text unpack(std::string_view bytes, bool is_number) {
+    return is_number ? Text(PackedInteger::read(bytes)) : Text(bytes);
   }
 
  private:
   std::string_view text_;
-  std::array<char, 8> number_;
-  std::size_t number_bytes_ = 0;  // zero: the text is not a number
+  PackedInteger number_;
 };
 
 }  // namespace holdfast::collection

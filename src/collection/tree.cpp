@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "collection/block_size.hpp"
 
 namespace holdfast::collection {
 namespace {
@@ -14,6 +15,8 @@ namespace {
 // follows from the sums of its parts, however the cells are divided into leaves.
 constexpr std::uint64_t kInverse = 0xf1de83e19937733d;
 static_assert(kOrderFactor * kInverse == 1);
+
+constexpr std::size_t kInnerBytes = allocated_for(sizeof(Inner));
 
 // kOrderFactor^exponent
 std::uint64_t power(std::uint64_t exponent) {
@@ -69,11 +72,13 @@ void Inner::insert(std::size_t index, std::uint64_t key, Child child) {
   std::move_backward(keys.begin() + at, keys.begin() + size, keys.begin() + size + 1);
   std::move_backward(children.begin() + at, children.begin() + size, children.begin() + size + 1);
   keys[index] = key;
-  children[index] = std::move(child);
+  children[index] = {std::move(child.node), {}};
+  set_sum(index, child.sum);
   ++size;
 }
 
 void Inner::erase(std::size_t begin, std::size_t end) {
+  for (std::size_t i = begin; i < end; ++i) set_sum(i, {});
   const auto from = static_cast<std::ptrdiff_t>(end);
   const auto to = static_cast<std::ptrdiff_t>(begin);
   std::move(keys.begin() + from, keys.begin() + size, keys.begin() + to);
@@ -85,8 +90,13 @@ void Inner::erase(std::size_t begin, std::size_t end) {
 }
 
 std::size_t Inner::child_at(std::uint64_t& index) const {
+  if (const std::uint64_t before_last = total.count - children[size - 1u].sum.count;
+      index >= before_last) {
+    index -= before_last;
+    return size - 1u;
+  }
   std::size_t child = 0;
-  for (; child + 1 < size && index >= children[child].sum.count; ++child) {
+  for (; index >= children[child].sum.count; ++child) {
     index -= children[child].sum.count;
   }
   return child;
@@ -140,18 +150,47 @@ Summary Tree<kOrder>::join(const Summary& left, const Summary& right) {
           left.weight + right.weight};
 }
 
+template <Order kOrder>
+std::size_t Tree<kOrder>::saved_in(const Leaf& leaf, std::size_t begin, std::size_t end) {
+  std::size_t saved = 0;
+  for (std::size_t i = begin; kPacks && i < end; ++i) {
+    if (const Cell cell = leaf[i]; cell.mark) saved += Packed::saved_bytes(cell);
+  }
+  return saved;
+}
+
+template <Order kOrder>
+void Tree<kOrder>::replace_cells(Ref<Node>& leaf, std::size_t index, std::size_t removed,
+                                 const NewCell* added) {
+  const std::size_t kept =
+      as_leaf(*leaf).saved_bytes() - saved_in(as_leaf(*leaf), index, index + removed);
+  Leaf::replace(leaf, index, removed, added);
+  auto& changed = static_cast<Leaf&>(*leaf);
+  changed.set_saved_bytes(kept + saved_in(changed, index, index + (added != nullptr ? 1 : 0)));
+}
+
+template <Order kOrder>
+Ref<Node> Tree<kOrder>::copy_cells(std::initializer_list<Leaf::Run> runs) {
+  Ref<Node> copy = Leaf::copy(runs.begin()->leaf->tag, runs);
+  static_cast<Leaf&>(*copy).set_saved_bytes(saved_in(as_leaf(*copy), 0, copy->size));
+  return copy;
+}
+
 // Does not include the memory of the leaf itself.
 template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
-  Summary sum{.count = end - begin, .weight = leaf.bytes_of(end) - leaf.bytes_of(begin)};
+  const auto blobs = kOrder == Order::kIndex ? Leaf::BlobBytes() : leaf.blob_bytes(begin, end);
+  Summary sum{.count = end - begin,
+              .bytes = blobs.memory,
+              .weight = leaf.bytes_of(end) - leaf.bytes_of(begin) + saved_in(leaf, begin, end) +
+                        blobs.weight};
+  // The digest of an index is never used.
   std::uint64_t factor = 1;
-  for (std::size_t i = begin; i < end; ++i) {
+  for (std::size_t i = begin; kOrder != Order::kIndex && i < end; ++i) {
     const Cell cell = leaf[i];
-    if (cell.blob != nullptr && kOrder != Order::kIndex) sum.bytes += cell.blob->memory_bytes();
-    sum.digest += factor * cell.digest();
+    sum.digest += factor * (kPacks && cell.mark ? Packed::plain_digest(cell) : cell.digest());
     if (kOrder == Order::kSequence) factor *= kOrderFactor;
   }
-  sum.weight += sum.bytes;
   return sum;
 }
 
@@ -159,7 +198,7 @@ template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Inner& inner) {
   Summary sum;
   for (std::size_t i = 0; i < inner.size; ++i) sum = join(sum, inner.children[i].sum);
-  sum.bytes += sizeof(Inner);
+  sum.bytes += kInnerBytes;
   return sum;
 }
 
@@ -183,6 +222,7 @@ Inner& Tree<kOrder>::own(Ref<Node>& node) {
   if (!inner.is_shared()) return inner;
   auto* copy = new Inner(inner.level, inner.tag);
   copy->size = inner.size;
+  copy->total = inner.total;
   copy->keys = inner.keys;
   std::copy_n(inner.children.begin(), inner.size, copy->children.begin());
   node = Ref<Node>(copy);
@@ -203,38 +243,25 @@ Ref<Node>& Tree<kOrder>::own_path(const Cursor& at, Path& path) {
 template <Order kOrder>
 void Tree<kOrder>::refresh(Inner& inner, std::size_t child) {
   const Node& node = *inner.children[child].node;
-  inner.children[child].sum = sum_of(node);
+  inner.set_sum(child, sum_of(node));
   inner.keys[child] = first_key(node);
-}
-
-template <Order kOrder>
-std::uint64_t Tree<kOrder>::count() const {
-  if (!root_) return 0;
-  if (root_->level == 0) return root_->size;
-  std::uint64_t count = 0;
-  for (std::size_t i = 0; i < root_->size; ++i) count += as_inner(*root_).children[i].sum.count;
-  return count;
 }
 
 template <Order kOrder>
 std::uint64_t Tree<kOrder>::bytes() const {
   if (!root_) return 0;
-  if (root_->level == 0) {
-    const Leaf& leaf = as_leaf(*root_);
-    return leaf.memory_bytes() + (kOrder == Order::kIndex ? 0 : leaf.blob_bytes());
-  }
-  std::uint64_t bytes = sizeof(Inner);
-  for (std::size_t i = 0; i < root_->size; ++i) bytes += as_inner(*root_).children[i].sum.bytes;
-  return bytes;
+  if (root_->level > 0) return kInnerBytes + as_inner(*root_).total.bytes;
+  const Leaf& leaf = as_leaf(*root_);
+  return leaf.memory_bytes() + (kOrder == Order::kIndex ? 0 : leaf.blob_bytes(0, leaf.size).memory);
 }
 
 template <Order kOrder>
 std::uint64_t Tree<kOrder>::weight() const {
   if (!root_) return 0;
-  if (root_->level == 0) return leaf_bytes() + bytes() - as_leaf(*root_).memory_bytes();
-  std::uint64_t weight = 0;
-  for (std::size_t i = 0; i < root_->size; ++i) weight += as_inner(*root_).children[i].sum.weight;
-  return weight;
+  if (root_->level > 0) return as_inner(*root_).total.weight;
+  const Leaf& leaf = as_leaf(*root_);
+  return leaf_bytes() + leaf.saved_bytes() +
+         (kOrder == Order::kIndex ? 0 : leaf.blob_bytes(0, leaf.size).weight);
 }
 
 template <Order kOrder>
@@ -275,7 +302,7 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
   if (!root_) root_ = Leaf::make(0);
   Path path;
   Ref<Node>& node = own_path(at, path);
-  if (at.height_ == 0) return Leaf::replace(node, slot, removed, added);
+  if (at.height_ == 0) return replace_cells(node, slot, removed, added);
 
   const auto leaf = [&]() -> const Leaf& { return as_leaf(*node); };
   Change change{.old = sum_of(leaf(), slot, slot + removed), .now = {}, .before = {.count = slot}};
@@ -283,7 +310,7 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
   change.moves_none = is_replaced || slot + removed == leaf().size;
   if (kOrder == Order::kSequence && !change.moves_none) change.before = sum_of(leaf(), 0, slot);
   const std::size_t old_memory = leaf().memory_bytes();
-  Leaf::replace(node, slot, removed, added);
+  replace_cells(node, slot, removed, added);
   change.now = sum_of(leaf(), slot, slot + (added != nullptr ? 1 : 0));
   change.now.bytes += leaf().memory_bytes() - old_memory;
 
@@ -301,7 +328,7 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
 template <Order kOrder>
 void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
   auto& [old, now, before, moves_none] = change;
-  Summary& sum = inner.children[child].sum;
+  Summary sum = inner.children[child].sum;
   if (kOrder == Order::kSequence) {
     const std::uint64_t factor = power(before.count);
     // If no cells move, all others can be treated as if they were before the changed one. So
@@ -313,8 +340,9 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
     sum.digest = before.digest + factor * now.digest + after;
 
     moves_none = moves_none && (now.count == old.count || child + 1 == inner.size);
-    std::uint64_t count = before.count;
-    for (std::size_t i = 0; i < child; ++i) count += inner.children[i].sum.count;
+    const bool is_last = child + 1 == inner.size;
+    std::uint64_t count = before.count + (is_last ? inner.total.count - sum.count : 0);
+    for (std::size_t i = 0; !is_last && i < child; ++i) count += inner.children[i].sum.count;
     for (std::size_t i = moves_none ? 0 : child; i-- > 0;)
       before = join(inner.children[i].sum, before);
     before.count = count;
@@ -324,6 +352,7 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
   sum.count += now.count - old.count;
   sum.bytes += now.bytes - old.bytes;
   sum.weight += now.weight - old.weight;
+  inner.set_sum(child, sum);
 }
 
 template <Order kOrder>
@@ -359,7 +388,7 @@ void Tree<kOrder>::erase(std::span<const std::uint64_t> indexes) {
     }
     Path path;
     Ref<Node>& leaf = own_path(at, path);
-    for (std::size_t i = slots.size(); i-- > 0;) Leaf::replace(leaf, slots[i] - begin, 1, nullptr);
+    for (std::size_t i = slots.size(); i-- > 0;) replace_cells(leaf, slots[i] - begin, 1, nullptr);
     for (std::size_t i = at.height_; i-- > 0;) refresh(*path[i], at.path_[i].child);
     merge(begin);
   }
@@ -402,10 +431,12 @@ void Tree<kOrder>::split_below(Inner& inner, std::uint64_t index, bool at_front)
 template <Order kOrder>
 void Tree<kOrder>::split_child(Inner& inner, std::size_t child, std::size_t at) {
   Ref<Node>& left = inner.children[child].node;
+  const std::size_t old_memory = left->level == 0 ? as_leaf(*left).memory_bytes() : 0;
   Ref<Node> right;
   if (left->level == 0) {
-    right = Leaf::copy(left->tag, {{&as_leaf(*left), at, left->size}});
-    Leaf::replace(left, at, left->size - at, nullptr);
+    right = copy_cells({{&as_leaf(*left), at, left->size}});
+    replace_cells(left, at, left->size - at, nullptr);
+    Leaf::shrink(left);
   } else {
     Inner& from = own(left);
     auto* to = new Inner(from.level, from.tag);
@@ -415,8 +446,16 @@ void Tree<kOrder>::split_child(Inner& inner, std::size_t child, std::size_t at) 
     }
     from.erase(at, from.size);
   }
+  // A stream or a list that grows at its end keeps the whole leaf, whose digest stays the same.
+  const bool keeps_all = right->size == 0;
   inner.insert(child + 1, 0, {std::move(right), {}});
-  refresh(inner, child);
+  if (keeps_all) {
+    Summary sum = inner.children[child].sum;
+    sum.bytes = as_leaf(*left).memory_bytes() + (sum.bytes - old_memory);
+    inner.set_sum(child, sum);
+  } else {
+    refresh(inner, child);
+  }
   refresh(inner, child + 1);
 }
 
@@ -455,7 +494,7 @@ void Tree<kOrder>::merge_children(Inner& inner, std::size_t left) {
   Ref<Node>& a = inner.children[left].node;
   const Ref<Node>& b = inner.children[left + 1].node;
   if (a->level == 0) {
-    a = Leaf::copy(a->tag, {{&as_leaf(*a), 0, a->size}, {&as_leaf(*b), 0, b->size}});
+    a = copy_cells({{&as_leaf(*a), 0, a->size}, {&as_leaf(*b), 0, b->size}});
   } else {
     Inner& to = own(a);
     const Inner& from = as_inner(*b);
@@ -475,8 +514,8 @@ std::vector<Tree<kOrder>> Tree<kOrder>::cut(std::uint64_t begin, std::uint64_t e
   if (begin == 0 && end == count()) {
     removed.push_back(std::exchange(*this, Tree(old_tag)));
   } else if (root_->level == 0) {
-    removed.push_back(Tree(Leaf::copy(old_tag, {{&as_leaf(*root_), begin, end}})));
-    Leaf::replace(root_, begin, end - begin, nullptr);
+    removed.push_back(Tree(copy_cells({{&as_leaf(*root_), begin, end}})));
+    replace_cells(root_, begin, end - begin, nullptr);
   } else {
     cut_below(own(root_), begin, end, removed);
     merge(begin);
@@ -505,9 +544,8 @@ void Tree<kOrder>::cut_below(Inner& inner, std::uint64_t begin, std::uint64_t en
       if (child.node->level > 0) {
         cut_below(own(child.node), first, last, removed);
       } else {
-        removed.push_back(
-            Tree(Leaf::copy(child.node->tag, {{&as_leaf(*child.node), first, last}})));
-        Leaf::replace(child.node, first, last - first, nullptr);
+        removed.push_back(Tree(copy_cells({{&as_leaf(*child.node), first, last}})));
+        replace_cells(child.node, first, last - first, nullptr);
       }
       refresh(inner, i);
     }
@@ -519,5 +557,7 @@ template class Tree<Order::kSequence>;
 template class Tree<Order::kSorted>;
 template class Tree<Order::kHashed>;
 template class Tree<Order::kIndex>;
+template class Tree<Order::kMembers>;
+template class Tree<Order::kEntries>;
 
 }  // namespace holdfast::collection

@@ -13,6 +13,7 @@
 
 #include "collection/compaction.hpp"
 #include "collection/leaf.hpp"
+#include "collection/packed_cells.hpp"
 
 namespace holdfast::collection {
 
@@ -35,6 +36,8 @@ enum class Order : std::uint8_t {
   kSorted,    // by the bytes of the cells; cells with the same first 8 bytes may have another order
   kHashed,    // the same for the first 4 bytes
   kIndex,     // as kHashed; the blobs belong to another tree, so they are not counted as memory
+  kMembers,   // by MemberCell::key(), and then by name
+  kEntries,   // by the ids of EntryCell
 };
 
 // Multiplies digests where the order of the elements matters.
@@ -49,7 +52,7 @@ struct Summary {
 };
 
 struct Inner : Node {
-  static constexpr std::size_t kSizeMax = 32;
+  static constexpr std::size_t kSizeMax = 31;  // so that a node fits into a block of 1,536 bytes
 
   struct Child {
     Ref<Node> node;
@@ -60,11 +63,25 @@ struct Inner : Node {
 
   void insert(std::size_t index, std::uint64_t key, Child child);
   void erase(std::size_t begin, std::size_t end);
+  // Replaces the sum of a child, and updates the totals.
+  void set_sum(std::size_t child, const Summary& sum) {
+    Summary& old = children[child].sum;
+    total = {total.count + sum.count - old.count, total.bytes + sum.bytes - old.bytes,
+             total.weight + sum.weight - old.weight};
+    old = sum;
+  }
 
   // The child with the cell `index`, which becomes the index below that child. The last child also
   // has the position after all cells.
   std::size_t child_at(std::uint64_t& index) const;
 
+  // The sums over all children, which nearly every command asks for.
+  struct Total {
+    std::uint64_t count = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t weight = 0;
+  };
+  Total total;
   std::array<std::uint64_t, kSizeMax> keys{};  // the first bytes of the first cell below each child
   std::array<Child, kSizeMax> children;
 };
@@ -146,7 +163,8 @@ class Tree {
   // A leaf is split when it would need more memory than this. With the headers, a full leaf is a
   // block of 12 KiB in a list. Other leaves are smaller, because cells are inserted in their
   // middle.
-  static constexpr std::size_t kLeafBytes = (kOrder == Order::kSequence ? 12 << 10 : 2 << 10) - 20;
+  static constexpr std::size_t kLeafBytes =
+      (kOrder == Order::kSequence ? 12 << 10 : 2 << 10) - Leaf::kHeaderBytes;
 
   // The tag is a number that the collection can use for itself.
   explicit Tree(std::uint8_t tag = 0) : root_(tag == 0 ? Ref<Node>() : Leaf::make(tag)) {}
@@ -171,9 +189,12 @@ class Tree {
 
   std::uint8_t tag() const { return root_ ? root_->tag : 0; }
   bool empty() const { return !root_ || root_->size == 0; }
-  std::uint64_t count() const;
+  std::uint64_t count() const {
+    return !root_ ? 0 : root_->level == 0 ? root_->size : as_inner(*root_).total.count;
+  }
   std::uint64_t bytes() const;  // of memory
-  // The bytes of the cells and their blobs. Unlike bytes(), it does not depend on the tree's shape.
+  // The bytes of the cells in their plain forms, and of their blobs. Unlike bytes(), it does not
+  // depend on the tree's shape.
   std::uint64_t weight() const;
   Summary sum() const;  // takes longer: the digest of a single leaf is not stored
   // The memory for the cells, without blobs. REQUIRES: the tree is a single leaf or empty.
@@ -219,8 +240,10 @@ class Tree {
   // trees takes longer than to remove them: see Garbage.
   std::vector<Tree> cut(std::uint64_t begin, std::uint64_t end);
 
-  // The first bytes of a cell as a number: 8 bytes, or 4 if they are hashed.
+  // The first bytes of a cell as a number: 8 bytes, or 4 if they are hashed. They are those of
+  // the plain form.
   static std::uint64_t key_of(const Cell& cell) {
+    if constexpr (kPacks) return Packed::key(cell);
     std::uint64_t first = 0;
     auto* const bytes = reinterpret_cast<char*>(&first);
     if (cell.bytes.size() >= sizeof(first)) [[likely]] {
@@ -233,7 +256,16 @@ class Tree {
   }
 
  private:
+  static constexpr bool kPacks = kOrder == Order::kMembers || kOrder == Order::kEntries;
+  using Packed = std::conditional_t<kOrder == Order::kMembers, MemberCell, EntryCell>;
+
   explicit Tree(Ref<Node> root) : root_(std::move(root)) {}
+
+  // These two call the functions of Leaf, and keep Leaf::saved_bytes() up to date.
+  static void replace_cells(Ref<Node>& leaf, std::size_t index, std::size_t removed,
+                            const NewCell* added);
+  static Ref<Node> copy_cells(std::initializer_list<Leaf::Run> runs);
+  static std::size_t saved_in(const Leaf& leaf, std::size_t begin, std::size_t end);
 
   static Summary join(const Summary& left, const Summary& right);
   static Summary sum_of(const Leaf& leaf, std::size_t begin, std::size_t end);
@@ -338,5 +370,7 @@ extern template class Tree<Order::kSequence>;
 extern template class Tree<Order::kSorted>;
 extern template class Tree<Order::kHashed>;
 extern template class Tree<Order::kIndex>;
+extern template class Tree<Order::kMembers>;
+extern template class Tree<Order::kEntries>;
 
 }  // namespace holdfast::collection

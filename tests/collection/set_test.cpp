@@ -79,7 +79,7 @@ TEST(Set, Integers_NeedTheirWidth) {
   Set set;
   for (int i = 0; i < 512; ++i) set.add(std::to_string(i));
   EXPECT_EQ(set.encoding(), Set::Encoding::kIntegers);
-  EXPECT_LT(set.bytes(), 1024 * 9 / 8 + 64u);
+  EXPECT_LT(set.bytes(), 1024 * 5 / 4 + 64u);
   set.add("512");
   EXPECT_EQ(set.encoding(), Set::Encoding::kMany);
   EXPECT_EQ(set.count(), 513u);

@@ -23,7 +23,7 @@ using Members = std::vector<std::pair<double, std::string>>;
 Members members(const SortedSet& set) {
   Members members;
   set.visit(0, set.count(), Direction::kForward, [&](const SortedSet::Member& member) {
-    members.emplace_back(member.score, member.name);
+    members.emplace_back(member.score, member.name.view());
   });
   return members;
 }
@@ -126,7 +126,7 @@ TEST(SortedSet, ErasedRange_IsGoneAtOnceAndFromTheIndexLater) {
   EXPECT_TRUE(set.set("2000", 1));
   EXPECT_EQ(set.rank("2000"), 2u);
   std::set<std::string> found;
-  const auto keep = [&](const SortedSet::Member& member) { found.emplace(member.name); };
+  const auto keep = [&](const SortedSet::Member& member) { found.emplace(member.name.view()); };
   for (std::uint64_t position = 0; (position = set.scan(position, 100, keep)) != 0;) {
   }
   EXPECT_EQ(found.size(), 2001u);
@@ -148,8 +148,8 @@ TEST(SortedSet, Scan_ReturnsMembersWhoseScoresChange) {
   std::set<std::string> found;
   std::uint64_t position = 0;
   do {
-    position = set.scan(position, 10,
-                        [&](const SortedSet::Member& member) { found.emplace(member.name); });
+    position = set.scan(
+        position, 10, [&](const SortedSet::Member& member) { found.emplace(member.name.view()); });
     for (int i = 0; i < 50; ++i) {
       set.set(std::to_string(prng.below(2000)), static_cast<double>(prng.below(2000)));
     }
@@ -190,7 +190,7 @@ TEST(SortedSetCompaction, MovesLongNamesInBothTreesUnlessACloneSharesThem) {
   const auto address_in_index = [&](const SortedSet& set) {
     const char* address = nullptr;
     set.scan(0, set.count(), [&](const SortedSet::Member& member) {
-      if (member.score == 0) address = member.name.data();
+      if (member.score == 0) address = member.name.view().data();
     });
     return static_cast<const void*>(address);
   };
@@ -210,7 +210,7 @@ TEST(SortedSetCompaction, MovesLongNamesInBothTreesUnlessACloneSharesThem) {
   }
   compact(set);
   EXPECT_NE(address_in_index(set), first);
-  EXPECT_EQ(address_in_index(set), static_cast<const void*>(set.at(0).name.data()));
+  EXPECT_EQ(address_in_index(set), static_cast<const void*>(set.at(0).name.view().data()));
   EXPECT_EQ(std::pair(set.digest(), set.bytes()), before);
   for (int i = 0; i < 2000; ++i) EXPECT_EQ(set.score(name(i)), i);
 }

@@ -82,9 +82,10 @@ bool add_value_part(const collection::Set& part, collection::Set& whole) {
 }
 
 bool add_value_part(const collection::SortedSet& part, collection::SortedSet& whole) {
-  part.visit(
-      0, part.count(), Direction::kForward,
-      [&](const collection::SortedSet::Member& member) { whole.set(member.name, member.score); });
+  part.visit(0, part.count(), Direction::kForward,
+             [&](const collection::SortedSet::Member& member) {
+               whole.set(member.name.view(), member.score);
+             });
   return true;
 }
 
@@ -99,13 +100,14 @@ bool add_value_part(const Hash& part, Hash& whole) {
 bool add_value_part(const Stream& part, Stream& whole) {
   if (part.count() > 0) {
     if (part.at(0).id <= whole.last_id) return false;
-    std::vector<std::string_view> fields;
+    std::vector<std::string> fields;
     part.visit(0, part.count(), Direction::kForward, [&](const Stream::Entry& entry) {
       fields.clear();
       entry.fields.visit([&](std::string_view name, std::string_view value) {
-        fields.insert(fields.end(), {name, value});
+        fields.emplace_back(name);
+        fields.emplace_back(value);
       });
-      whole.append(entry.id, fields);
+      whole.append(entry.id, std::vector<std::string_view>(fields.begin(), fields.end()));
     });
     return true;
   }

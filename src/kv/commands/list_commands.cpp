@@ -141,17 +141,40 @@ Reply do_lpos(const Keyspace& keyspace, Args args) {
   return Reply::array(std::move(reply));
 }
 
+void add_at(End end, std::string_view value, List& list) {
+  end == End::kFirst ? list.push_front(value) : list.push_back(value);
+}
+
+// These two return the inverse of a change at an end, or nothing if an undo should copy the list.
+KeyJournal::Inverse inverse_of_push(const Keyspace& keyspace, End end, std::size_t count) {
+  if (!keyspace.takes_inverse()) return {};
+  return [end, count](Content& content) {
+    List& list = *find_in<List>(content);
+    for (std::size_t i = 0; i < count; ++i) list.erase(index_of(end, list));
+  };
+}
+
+// The last pop deletes the key, which needs a copy anyway.
+KeyJournal::Inverse inverse_of_pop(const Keyspace& keyspace, const List& list, End end) {
+  constexpr std::size_t kElementBytesMax = 4096;
+  if (!keyspace.takes_inverse() || list.count() == 1) return {};
+  const collection::Text element = list.at(index_of(end, list));
+  if (element.view().size() > kElementBytesMax) return {};
+  return [end, value = std::string(element.view())](Content& content) {
+    add_at(end, value, *find_in<List>(content));
+  };
+}
+
 // Adds the values one after another, and replies with the new length.
 // REQUIRES: the key is missing or has a list.
 Reply push(Keyspace& keyspace, std::string_view key, Args values, End end) {
   std::uint64_t count = 0;
-  edit_typed<List>(keyspace, key, [&](List& list) {
-    for (const std::string_view value : values) {
-      end == End::kFirst ? list.push_front(value) : list.push_back(value);
-    }
+  const auto add_all = [&](List& list) {
+    for (const std::string_view value : values) add_at(end, value, list);
     count = list.count();
     return true;
-  });
+  };
+  edit_typed<List>(keyspace, key, add_all, inverse_of_push(keyspace, end, values.size()));
   report(keyspace, end == End::kFirst ? "lpush" : "rpush", key);
   return size_reply(count);
 }
@@ -188,19 +211,22 @@ Reply peek(const Execution& execution, const List& list, End end) {
 }
 
 // REQUIRES: the key has a list with at least `count` elements.
-void erase(Keyspace& keyspace, std::string_view key, End end, std::uint64_t count) {
+void erase(Keyspace& keyspace, std::string_view key, End end, std::uint64_t count,
+           KeyJournal::Inverse inverse = {}) {
   collection::Garbage& garbage = keyspace.garbage();
-  edit_typed<List>(keyspace, key, [&](List& list) {
+  const auto erase_all = [&](List& list) {
     const std::uint64_t begin = end == End::kFirst ? 0 : list.count() - count;
     list.erase(begin, begin + count, garbage);
     report(keyspace, end == End::kFirst ? "lpop" : "rpop", key);
     return true;
-  });
+  };
+  edit_typed<List>(keyspace, key, erase_all, std::move(inverse));
 }
 
 Reply pop_one(Execution& execution, std::string_view key, const List& list, End end) {
   Reply element = peek(execution, list, end);
-  if (!element.is_error()) erase(execution.keyspace(), key, end, 1);
+  Keyspace& keyspace = execution.keyspace();
+  if (!element.is_error()) erase(keyspace, key, end, 1, inverse_of_pop(keyspace, list, end));
   return element;
 }
 
@@ -248,7 +274,8 @@ Reply move(Execution& execution, Args keys, End from, End to) {
   if (moved.is_error()) return moved;
   const std::string_view value = std::get<Reply::Bulk>(moved.value).bytes.view();
   push(keyspace, keys[1], {&value, 1}, to);
-  erase(keyspace, keys[0], from, 1);
+  // A change of a collection does not move its entry, so `source` is still valid.
+  erase(keyspace, keys[0], from, 1, inverse_of_pop(keyspace, **source, from));
   return moved;
 }
 

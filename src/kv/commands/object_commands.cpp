@@ -55,7 +55,7 @@ const char* encoding_of(const collection::SortedSet& set) {
   bool is_listpack = set.count() <= kListpackCountMax;
   set.visit(0, is_listpack ? set.count() : 0, collection::Direction::kForward,
             [&](const collection::SortedSet::Member& member) {
-              is_listpack = is_listpack && member.name.size() <= kListpackTextMax;
+              is_listpack = is_listpack && member.name.view().size() <= kListpackTextMax;
             });
   return is_listpack ? "listpack" : "skiplist";
 }

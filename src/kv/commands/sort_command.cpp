@@ -116,7 +116,7 @@ std::vector<Element> read_elements(const Content& content, std::uint64_t index, 
     set->visit(index, count, add);
   } else if (const auto* sorted_set = find_in<SortedSet>(content)) {
     sorted_set->visit(index, count, direction,
-                      [&](const SortedSet::Member& member) { add(member.name); });
+                      [&](const SortedSet::Member& member) { add(member.name.view()); });
   }
   return elements;
 }

@@ -214,7 +214,7 @@ std::uint64_t put_items(const RdbHead& /*head*/, const collection::SortedSet& se
                         std::string& out) {
   set.visit(0, set.count(), collection::Direction::kForward,
             [&](const collection::SortedSet::Member& member) {
-              put_rdb_string(member.name, out);
+              put_rdb_string(member.name.view(), out);
               put_little(std::bit_cast<std::uint64_t>(member.score), 8, out);
             });
   return set.count();

@@ -19,7 +19,7 @@ Content make_content(Type type) {
     case Type::kSet:
       return collection::Set();
     case Type::kSortedSet:
-      return std::make_unique<collection::SortedSet>();
+      return collection::SortedSet();
     case Type::kHash:
       return collection::Hash();
     case Type::kStream:

@@ -34,7 +34,7 @@ struct ShortString {};
 // their elements.
 using Content =
     std::variant<ShortString, Value::Shared, collection::List, collection::Set, collection::Hash,
-                 std::unique_ptr<collection::SortedSet>, std::unique_ptr<collection::Stream>>;
+                 collection::SortedSet, std::unique_ptr<collection::Stream>>;
 
 template <class T>
 inline constexpr Type kTypeOf = Type::kString;

@@ -1,7 +1,6 @@
 #include "kv/store/entry.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -9,18 +8,14 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/reserve.hpp"
+#include "collection/block_size.hpp"
 
 namespace holdfast::kv {
 namespace {
 
 constexpr std::size_t kLongStringHeadBytes = 48;  // the block of its shared pointer
 
-// The sizes that jemalloc rounds up to: multiples of 16, and at most four between two powers of
-// two.
-std::size_t allocated_for(std::size_t bytes) {
-  const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
-  return (bytes + step - 1) & ~(step - 1);
-}
+using collection::allocated_for;
 
 Value::Shared new_string(std::string_view bytes, std::size_t capacity) {
   auto string = std::make_shared<std::string>();
@@ -53,8 +48,6 @@ const Value::Shared& Entry::long_string() const {
   return *bytes;
 }
 
-// The blocks of collections have finer sizes than the allocator, which rounds them up by a
-// sixteenth on average.
 std::uint64_t memory_of(const Entry& entry) {
   constexpr std::uint64_t kInTables = 16, kInDeadlines = 32;
   const bool expires = entry.expires_ms() != 0;
@@ -64,8 +57,7 @@ std::uint64_t memory_of(const Entry& entry) {
     return places + EntryHandle::block_bytes(entry.key().size(), expires, value);
   }
   return places + EntryHandle::block_bytes(entry.key().size(), expires, std::nullopt) +
-         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value + 1)
-                                        : value + value / 16);
+         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value + 1) : value);
 }
 
 // The sizes are those that the allocator would round up to anyway. So an entry needs no field for

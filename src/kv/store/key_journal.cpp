@@ -5,22 +5,50 @@
 
 namespace holdfast::kv {
 
+void KeyJournal::note_change(const EntryHandle& entry) {
+  save(entry);
+  count_copied_bytes(*entry);
+}
+
 // A change in place copies a short string, or a leaf. Lists and streams change at their ends, so
 // their later changes meet leaves that are copied already.
-void KeyJournal::note_change(const EntryHandle& entry) {
+void KeyJournal::count_copied_bytes(const Entry& entry) {
   constexpr std::uint64_t kCopiedBytesMax = 2048;
-  const Type type = entry->type();
-  const bool is_first = !has_changed(*entry);
-  if (is_first) save(entry);
-  if (is_first || type == Type::kHash || type == Type::kSet || type == Type::kSortedSet) {
-    replaced_bytes_ += std::min(weight_of(*entry), kCopiedBytesMax);
+  const Type type = entry.type();
+  if (!has_changed(entry) || type == Type::kHash || type == Type::kSet ||
+      type == Type::kSortedSet) {
+    replaced_bytes_ += std::min(weight_of(entry), kCopiedBytesMax);
   }
 }
 
+// An entry that the step has changed already lacks a copy only if those changes gave inverses.
 void KeyJournal::save(const EntryHandle& entry) {
-  if (saved_.entries.contains(entry->key())) return;
+  const bool is_first = !has_changed(*entry);
+  if ((!is_first && inverses_.empty()) || saved_.entries.contains(entry->key())) return;
   saved_.entries.insert(entry.clone());
-  saved_bytes_ += weight_of(*entry);
+  if (is_first) saved_bytes_ += weight_of(*entry);
+}
+
+// The bytes are counted as for a copy, because held_bytes() is part of the rules for log entries.
+void KeyJournal::before_change(const EntryHandle& entry, Inverse inverse) {
+  count_copied_bytes(*entry);
+  if (saved_.entries.contains(entry->key())) return;
+  if (!has_changed(*entry)) saved_bytes_ += weight_of(*entry);
+  inverses_.push_back({std::string(entry->key()), entry->revision(), std::move(inverse)});
+}
+
+void KeyJournal::apply_inverses(KeyTables& keys) {
+  for (const InvertibleChange& change : inverses_ | std::views::reverse) {
+    auto saved = saved_.entries.find(change.key);
+    if (saved == saved_.entries.end()) {
+      const KeyTables::Location location = keys.locate(change.key);
+      CHECK(location.entry.has_value());
+      saved = saved_.entries.insert((*location.entry)->clone()).first;
+    }
+    change.inverse(saved->edit());
+    (*saved)->set_revision(change.revision);
+  }
+  inverses_.clear();
 }
 
 void KeyJournal::save_missing(std::string_view key) {
@@ -63,6 +91,7 @@ collection::Garbage& KeyJournal::garbage() {
 // destroyed quickly.
 void KeyJournal::commit(collection::Garbage& garbage) {
   is_open_ = saves_keys_ = false;
+  inverses_.clear();
   if (saved_.entries.empty() && saved_.removals.empty() && garbage_.empty() && !had_garbage_)
     return;
   if (std::exchange(had_garbage_, false) || !garbage_.empty()) {

@@ -4,6 +4,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,10 @@ namespace holdfast::kv {
 // collection shares all elements, so it takes constant time. The copy of a long string shares its
 // bytes. If the step changes these in place, the journal keeps the overwritten bytes as a patch, so
 // that a SETBIT in a script does not copy a bitmap of many megabytes.
+//
+// After the copy of a list, a change must copy a leaf and the path to it. So a push or a pop gives
+// its inverse instead, as long as the journal has no copy of that entry. An undo applies the
+// inverses to the copy that a later change has caused, or else to the present entry.
 class KeyJournal {
  public:
   // The counters of the keyspace when the step began.
@@ -37,6 +42,7 @@ class KeyJournal {
     std::size_t offset;
     std::string bytes;
   };
+  using Inverse = std::function<void(Content&)>;
   // A step may change far more keys than a Table is made for.
   using Entries = boost::unordered_flat_set<EntryHandle, KeyHash, KeyEqual>;
   // The things that an undo must put back. An entry with revision zero stands for a missing key.
@@ -73,12 +79,17 @@ class KeyJournal {
   void before_change(const EntryHandle& entry) {
     if (saves_keys_) note_change(entry);
   }
+  // Whether the next change may give its inverse. The limit bounds the memory of a long script.
+  bool takes_inverse() const { return saves_keys_ && inverses_.size() < kInversesMax; }
+  // Replaces before_change(). REQUIRES: takes_inverse(); the entry gets a new revision.
+  void before_change(const EntryHandle& entry, Inverse inverse);
   // Follows before_change() if the whole value is replaced.
   void before_replace(const Entry& entry) {
     if (saves_keys_) replaced_bytes_ += weight_of(entry);
   }
   void before_erase(const EntryHandle& entry) {
-    if (saves_keys_) has_changed(*entry) ? forget_if_new(entry->key()) : save(entry);
+    if (saves_keys_) save(entry);
+    if (saves_keys_ && has_changed(*entry)) forget_if_new(entry->key());
     before_replace(*entry);
   }
   // `revision` is that of the slot's last removal so far.
@@ -96,6 +107,8 @@ class KeyJournal {
   // older than the step. So the others are destroyed soon, and a long step can't pile them up.
   collection::Garbage& garbage();
 
+  // Applies the inverses, so that saved_entries() has all changed keys. An undo begins with this.
+  void apply_inverses(KeyTables& keys);
   const Entries& saved_entries() const { return saved_.entries; }
   // Closes the journal. Saved entries that take long to destroy go to `garbage`.
   void commit(collection::Garbage& garbage);
@@ -104,7 +117,16 @@ class KeyJournal {
   [[nodiscard]] Saved undo_patches();
 
  private:
+  static constexpr std::size_t kInversesMax = 32;
+
+  struct InvertibleChange {
+    std::string key;
+    std::uint64_t revision;  // of the entry before the change
+    Inverse inverse;
+  };
+
   void note_change(const EntryHandle& entry);
+  void count_copied_bytes(const Entry& entry);
   void save(const EntryHandle& entry);
   void save_missing(std::string_view key);
   void forget_if_new(std::string_view key);
@@ -114,6 +136,7 @@ class KeyJournal {
   bool saves_keys_ = false;
   bool had_garbage_ = false;
   Saved saved_;
+  std::vector<InvertibleChange> inverses_;  // in the order of the changes
   std::size_t patch_bytes_ = 0;
   std::uint64_t saved_bytes_ = 0;     // the weight of the saved entries
   std::uint64_t replaced_bytes_ = 0;  // at most so much of it is not shared with the keyspace

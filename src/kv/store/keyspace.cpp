@@ -164,7 +164,8 @@ void Keyspace::put(EntryHandle entry) {
   entry.discard_large(garbage());
 }
 
-void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Content&)> change) {
+void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Content&)> change,
+                    KeyJournal::Inverse inverse) {
   const Location location = locate_unexpired(key);
   const auto is_empty = [&](const Content& content) {
     return type != Type::kStream && count_in(content) == 0;
@@ -179,7 +180,11 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   const EntryHandle& entry = **location.entry;
   CHECK(entry->type() == type);
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
-  journal_.before_change(entry);
+  if (inverse) {
+    journal_.before_change(entry, std::move(inverse));
+  } else {
+    journal_.before_change(entry);
+  }
   const bool was_reported = journal_.has_changed(*entry);
   const Usage usage = cached_.remove(*entry);
   keys_.forget(*entry);
@@ -311,6 +316,7 @@ void Keyspace::remove_keys_of_step() {
     empty_cache_index();
     keys_ = std::move(*std::exchange(cleared_, nullptr));
   }
+  journal_.apply_inverses(keys_);
   for (const EntryHandle& old : journal_.saved_entries()) {
     if (old->revision() == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
     if (const Location location = keys_.locate(old->key()); location.entry) detach(location);

@@ -81,7 +81,12 @@ class Keyspace {
   // this type. It returns whether it has changed anything, and must not call the keyspace except
   // for report(). If the collection is empty then, the key is deleted, except for a stream.
   // REQUIRES: the key is missing or has this type. See also edit_typed().
-  void edit(std::string_view key, Type type, absl::FunctionRef<bool(Content&)> change);
+  //
+  // An `inverse` takes back exactly this change, and spares an undo its copy; see KeyJournal. It
+  // may be given only if takes_inverse(), and if `change` is sure to return true.
+  void edit(std::string_view key, Type type, absl::FunctionRef<bool(Content&)> change,
+            KeyJournal::Inverse inverse = {});
+  bool takes_inverse() const { return journal_.takes_inverse(); }
   // Appends to a string; a missing key counts as empty. Returns the new length in bytes.
   std::size_t append(std::string_view key, std::string_view bytes);
   // Returns the bytes of a string, to be changed in place before any other call. A value shorter

@@ -37,10 +37,13 @@ inline std::expected<const Entry*, Reply> find_string(const Keyspace& keyspace,
 //
 // `change` must not use the keyspace, except for report(). A command that may empty the collection
 // reports its event there, since Redis reports it before "del". All others report it afterwards.
-// REQUIRES: the key is missing or has the type T.
+// REQUIRES: the key is missing or has the type T. For `inverse`, see Keyspace::edit().
 template <class T, class Change>
-void edit_typed(Keyspace& keyspace, std::string_view key, Change change) {
-  keyspace.edit(key, kTypeOf<T>, [&](Content& content) { return change(*find_in<T>(content)); });
+void edit_typed(Keyspace& keyspace, std::string_view key, Change change,
+                KeyJournal::Inverse inverse = {}) {
+  keyspace.edit(
+      key, kTypeOf<T>, [&](Content& content) { return change(*find_in<T>(content)); },
+      std::move(inverse));
 }
 
 // Replaces whatever the key has, and its expiry; zero means that the key never expires. If the

@@ -47,7 +47,7 @@ bool is_same_value(const collection::Set& one, const collection::Set& other) {
 bool is_same_value(const collection::SortedSet& one, const collection::SortedSet& other) {
   bool is_same = one.count() == other.count();
   one.visit(0, one.count(), Direction::kForward, [&](const collection::SortedSet::Member& member) {
-    return is_same &= other.score(member.name) == member.score;
+    return is_same &= other.score(member.name.view()) == member.score;
   });
   return is_same;
 }

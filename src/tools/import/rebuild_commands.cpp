@@ -76,7 +76,7 @@ void rebuild(std::string_view key, const collection::Set& set, std::string& out)
 void rebuild(std::string_view key, const collection::SortedSet& set, std::string& out) {
   ElementCommands commands("ZADD", key, out);
   set.visit(0, set.count(), Direction::kForward, [&](const collection::SortedSet::Member& member) {
-    commands.add({DoubleText(member.score).view(), member.name});
+    commands.add({DoubleText(member.score).view(), member.name.view()});
   });
 }
 

@@ -31,7 +31,7 @@ Reply place_reply(const Place& place) {
 }
 
 struct Found {
-  std::string_view name;  // valid until the set changes
+  collection::Text name;  // valid until the set changes
   double score;
   Place place;
   double distance;  // in the unit of the query
@@ -61,7 +61,9 @@ std::vector<Found> search(const Keyspace& keyspace, const SortedSet& set, const 
   } else if (query.sort == GeoQuery::Sort::kDescending) {
     std::ranges::stable_sort(found, std::ranges::greater{}, &Found::distance);
   }
-  if (query.count > 0 && found.size() > query.count) found.resize(query.count);
+  if (query.count > 0 && found.size() > query.count) {
+    found.erase(found.begin() + static_cast<std::ptrdiff_t>(query.count), found.end());
+  }
   return found;
 }
 
@@ -70,10 +72,10 @@ Reply found_reply(const Keyspace& keyspace, const SortedSet* set, const GeoQuery
   ReplyItems items;
   for (const Found& member : search(keyspace, *set, query)) {
     if (!query.with_distance && !query.with_hash && !query.with_place) {
-      if (!items.add(member.name)) break;
+      if (!items.add(member.name.view())) break;
       continue;
     }
-    Reply::Array details{Reply::bulk_of(member.name)};
+    Reply::Array details{Reply::bulk_of(member.name.view())};
     if (query.with_distance) details.push_back(distance_reply(member.distance));
     if (query.with_hash) {
       details.push_back(Reply::integer(static_cast<std::int64_t>(member.score)));
@@ -89,7 +91,7 @@ Reply store_found(Keyspace& keyspace, const SortedSet* set, const GeoQuery& quer
   SortedSet result;
   if (set != nullptr) {
     for (const Found& member : search(keyspace, *set, query)) {
-      result.set(member.name, query.stores_distances ? member.distance : member.score);
+      result.set(member.name.view(), query.stores_distances ? member.distance : member.score);
     }
   }
   const std::uint64_t count = result.count();

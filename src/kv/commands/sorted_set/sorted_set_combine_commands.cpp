@@ -49,7 +49,7 @@ struct Source {
   void visit(const Visit& visit) const {
     if (scored != nullptr) {
       scored->visit(0, count(), Direction::kForward, [&](const SortedSet::Member& member) {
-        return visit(member.name, weighted(member.score));
+        return visit(member.name.view(), weighted(member.score));
       });
     } else if (plain != nullptr) {
       plain->visit(0, count(), [&](std::string_view member) { return visit(member, weighted(1)); });

@@ -89,13 +89,14 @@ Reply do_zrandmember(const Keyspace& keyspace, const ReadContext& context, Args 
   if (!options->count) {
     if (*set == nullptr) return Reply::null();
     const std::uint64_t rank = Prng(context.seed).below((*set)->count());
-    return Reply::bulk_of((*set)->at(rank).name);
+    return Reply::bulk_of((*set)->at(rank).name.view());
   }
   ReplyItems items;
   pick_random(context.seed, *set == nullptr ? 0 : (*set)->count(), *options->count,
               [&](std::uint64_t rank) {
                 const SortedSet::Member member = (*set)->at(rank);
-                return items.add(member.name) && (!options->with_values || items.add(member.score));
+                return items.add(member.name.view()) &&
+                       (!options->with_values || items.add(member.score));
               });
   return items.take(options->with_values ? Reply::pairs : Reply::array);
 }
@@ -111,7 +112,7 @@ Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (!options) return options.error();
   const auto scan = [&](std::uint64_t at, std::uint64_t count, ScannedCollection::Visit visit) {
     return (*set)->scan(at, count, [&](const SortedSet::Member& member) {
-      return visit(member.name, score_text(member.score, rules).view());
+      return visit(member.name.view(), score_text(member.score, rules).view());
     });
   };
   return scan_page({(*set)->count() <= SortedSet::kFewMax, scan}, *cursor, *options, rules);
@@ -240,7 +241,7 @@ Reply pop_members(Execution& execution, std::string_view key, const SortedSet& s
   ReplyItems items(execution);
   set.visit(is_min ? 0 : size - 1, count, is_min ? Direction::kForward : Direction::kBackward,
             [&](const SortedSet::Member& member) {
-              return items.add(member.name) && items.add(member.score);
+              return items.add(member.name.view()) && items.add(member.score);
             });
   if (count > 0 && !items.is_too_long()) {
     edit_typed<SortedSet>(keyspace, key, [&](SortedSet& changed) {

@@ -25,7 +25,8 @@ std::uint64_t find_name(const SortedSet& set, std::string_view name, bool after_
   std::uint64_t first = 0;
   for (std::uint64_t count = set.count(); count > 0;) {
     const std::uint64_t half = count / 2;
-    const std::string_view other = set.at(first + half).name;
+    const collection::Text text = set.at(first + half).name;
+    const std::string_view other = text.view();
     if (other < name || (after_equal && other == name)) {
       first += half + 1;
       count -= half + 1;

@@ -84,7 +84,7 @@ Reply range_reply(const Keyspace& keyspace, Args args, Selection selection) {
     set.visit(is_descending ? ranks.end - 1 : ranks.begin, ranks.count(),
               is_descending ? Direction::kBackward : Direction::kForward,
               [&](const SortedSet::Member& member) {
-                return items.add(member.name) &&
+                return items.add(member.name.view()) &&
                        (!selection.with_scores || items.add(member.score));
               });
   };
@@ -157,8 +157,9 @@ Reply do_zrangestore(Execution& execution, Args args) {
   Selection selection{.is_stored = true};
   SortedSet selected;
   const auto visit = [&](const SortedSet& set, Ranks ranks) {
-    set.visit(ranks.begin, ranks.count(), Direction::kForward,
-              [&](const SortedSet::Member& member) { selected.set(member.name, member.score); });
+    set.visit(
+        ranks.begin, ranks.count(), Direction::kForward,
+        [&](const SortedSet::Member& member) { selected.set(member.name.view(), member.score); });
   };
   if (auto error = select_members(keyspace, args.subspan(2), selection, visit)) {
     return std::move(*error);

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+
+namespace holdfast::collection {
+
+// The sizes that jemalloc rounds up to: multiples of 16, and at most four between two powers of
+// two.
+constexpr std::size_t allocated_for(std::size_t bytes) {
+  const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
+  return (bytes + step - 1) & ~(step - 1);
+}
+
+}  // namespace holdfast::collection
