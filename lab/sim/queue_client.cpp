@@ -12,6 +12,7 @@ constexpr std::uint64_t kQueueClient = std::uint64_t{25} << 56;  // an event, fo
 constexpr Duration kPatienceMin = milliseconds(100);
 constexpr Duration kPatienceMax = std::chrono::seconds(4);
 constexpr Duration kPauseMax = milliseconds(50);
+constexpr const char* kPushScript = "return redis.call('rpush', KEYS[1], ARGV[1])";
 
 }  // namespace
 
@@ -78,13 +79,15 @@ void QueueClient::begin() {
 }
 
 void QueueClient::send() {
+  // Workers try early for a script, too, but they can't tell how many jobs it adds.
+  const bool is_script = role_ == Role::kProducer && jobs_made_ % 3 == 0;
   std::vector<std::string> words = command_;
+  if (is_script) words = {"EVAL", kPushScript, "1", command_[1], command_[2]};
   if (exactly_once_ && !session_) {
     words = {"SESSION", "OPEN"};
   } else if (exactly_once_) {
     const std::string request = std::to_string(request_);
-    words = {"ONCE", std::to_string(*session_), request, "ACK", request};
-    words.insert(words.end(), command_.begin(), command_.end());
+    words.insert(words.begin(), {"ONCE", std::to_string(*session_), request, "ACK", request});
   }
   after(rng_.between(kPatienceMin, kPatienceMax), &QueueClient::time_out);
   call_.emplace(cluster_, rng_.pick(cluster_.nodes()), std::move(words),

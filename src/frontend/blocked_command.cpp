@@ -7,6 +7,7 @@
 #include "base/integer.hpp"
 #include "frontend/data_checks.hpp"
 #include "frontend/text.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -23,7 +24,7 @@ Instant deadline_of(Instant since, std::uint64_t timeout_ms) {
 }  // namespace
 
 // If others wait for the same keys already, the client tries when it is its turn, or when its
-// timeout has passed.
+// timeout has passed. It also joins those that are trying, if nothing is left for it.
 //
 // Two kinds of commands always try at once: those of streams, because XREAD takes nothing away from
 // others and XREADGROUP creates its consumer, and a request with ONCE, whose reply may be recorded.
@@ -39,9 +40,13 @@ bool BlockedCommand::begin(std::uint64_t request, const kv::Call& call) {
                .words = {call.words.begin(), call.words.end()},
                .since = c_.now,
                .place = c_.services.shared.waiters.take_place()};
-  if (call.once || is_of_streams) return look();
+  if (call.once || !call.row->is_write()) return false;
   auto how = waiting();
-  if (!how || !c_.services.shared.waiters.has_idle(how->awaited)) return look();
+  if (!how || is_of_streams) return look(how);
+  const Waiters& waiters = c_.services.shared.waiters;
+  const bool joins =
+      waiters.has_idle(how->awaited) || (waiters.has_any(how->awaited) && key_if_futile(how));
+  if (!joins) return look(how);
   wait_->is_trying = wait_->has_tried = false;
   join_waiters(std::move(*how));
   return true;
@@ -66,24 +71,24 @@ std::optional<kv::Waiting> BlockedCommand::waiting() {
 }
 
 // Returns one of the keys if this node's state shows that a try in the log would change nothing.
-std::optional<std::string> BlockedCommand::key_if_futile() {
+std::optional<std::string> BlockedCommand::key_if_futile(
+    const std::optional<kv::Waiting>& how) const {
   const kv::StateMachine& machine = c_.services.machine;
   const bool follows_write = c_.out.replies.waiting(ReplyQueue::Path::kLog) > 1;
   if (!wait_->call.row->is_write() || wait_->call.once || follows_write ||
       !kv::has(machine.rules(), wait_->call.row->feature) || machine.import_state().is_active()) {
     return std::nullopt;
   }
-  auto how = waiting();
   if (!how || how->awaited.empty() ||
       how->futile_until_ms <= c_.services.process.unix_time_us() / 1000) {
     return std::nullopt;
   }
-  return std::move(how->awaited.front().key);
+  return how->awaited.front().key;
 }
 
 // Returns false if the command must be tried in the log instead.
-bool BlockedCommand::look() {
-  const auto key = key_if_futile();
+bool BlockedCommand::look(const std::optional<kv::Waiting>& how) {
+  const auto key = key_if_futile(how);
   if (!key) return false;
   const std::array<std::string_view, 2> words{"exists", *key};
   kv::Call read = kv::parse_call(words);
@@ -104,12 +109,18 @@ bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
   if (std::exchange(wait_->is_looking, false)) {
     completion.timings = {};  // they are about another command
     const bool may_write = !reply.is_error() && !c_.client.closing && !c_.services.shared.pause;
-    if (may_write && !key_if_futile()) {
+    if (may_write && !key_if_futile(waiting())) {
       const auto words = views(wait_->words);
       c_.services.replica.submit({c_.client.id, request()}, Write{wait_->call.with(words)});
       return true;
     }
     if (!reply.is_error()) reply = Reply::null_array();
+  }
+  if (std::exchange(wait_->is_early, false)) end_early_try(reply);
+  // This node has begun to load a snapshot just before XREAD could read. That wakes it again.
+  if (reply.is_error(resp::ErrorCode::kLoading) && !wait_->call.row->is_write() &&
+      waiters.contains(c_.client.id)) {
+    reply = Reply::null_array();
   }
   wait_->is_trying = false;
   if (reply.is_null() && c_.client.closing) return leave_unanswered(), true;
@@ -125,6 +136,15 @@ bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
   return false;
 }
 
+// The client would not have tried yet, so a refusal does not end its waiting. If the cause lasts,
+// the try for a real element meets it, too. A session may have recorded the refusal, though.
+void BlockedCommand::end_early_try(Reply& reply) {
+  if (reply.is_null()) wait_->has_tried = true;
+  const bool is_refusal = reply.is_error() && !reply.is_error(resp::ErrorCode::kUnknownOutcome);
+  const bool is_only_try = wait_->end && !wait_->has_tried;
+  if (is_refusal && !wait_->call.once && !is_only_try) reply = Reply::null_array();
+}
+
 std::optional<Reply> BlockedCommand::try_again() {
   if (!has_found_nothing()) return std::nullopt;
   const auto words = views(wait_->words);
@@ -135,11 +155,17 @@ std::optional<Reply> BlockedCommand::try_again() {
   const kv::Call call = wait_->call.with(words);
   // The user may have lost rights since the client began to wait.
   if (auto refusal = refuse_access(c_, call)) return refusal;
-  wait_->is_trying = wait_->has_tried = true;
-  if (look()) return std::nullopt;
+  wait_->is_trying = true;
+  wait_->is_early = c_.services.shared.waiters.tries_early(c_.client.id);
+  if (!wait_->is_early) wait_->has_tried = true;
   const replica::RequestKey key{c_.client.id, request()};
-  wait_->is_in_log ? c_.services.replica.submit(key, Write{call})
-                   : c_.services.replica.submit(key, Read{call, {}, c_.long_read_encoder()});
+  if (!call.row->is_write() && !call.once) {
+    // The first try has shown that this node had all earlier writes. Each later state of the node
+    // was the newest one at some time since then, so XREAD is linearizable without the leader.
+    c_.services.replica.submit(key, Read{call, Duration::max(), c_.long_read_encoder()});
+  } else if (wait_->is_early || !look(waiting())) {
+    c_.services.replica.submit(key, Write{call});
+  }
   return std::nullopt;
 }
 

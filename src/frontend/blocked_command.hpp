@@ -15,6 +15,8 @@ namespace holdfast::frontend {
 // A try goes through the log only if it may find something. Otherwise it is a look: a read that
 // makes sure that this node's state is current. So a wait that times out writes nothing.
 //
+// An early try (see Waiters) goes through the log although this node's state has nothing yet.
+//
 // The functions that return an optional reply leave it to the caller to complete request() with it.
 class BlockedCommand {
  public:
@@ -46,13 +48,15 @@ class BlockedCommand {
     std::uint64_t place = 0;            // among those that wait; see Waiters
     bool is_trying = true;              // the command is on its way
     bool is_looking = false;            // the try is a look
+    bool is_early = false;              // the try is for an element that is only expected
     bool has_tried = true;              // or was on its way before
     std::optional<kv::Reply> end = {};  // the reply if the next try finds nothing
   };
 
   std::optional<kv::Waiting> waiting();
-  std::optional<std::string> key_if_futile();
-  bool look();
+  std::optional<std::string> key_if_futile(const std::optional<kv::Waiting>& how) const;
+  bool look(const std::optional<kv::Waiting>& how);
+  void end_early_try(kv::Reply& reply);
   void join_waiters(kv::Waiting waiting);
   bool needs_more_nodes(const LocalCommand& command, kv::Args args);
   void finish();

@@ -94,6 +94,7 @@ void Node::end_turn() {
   identity_.end_if_excluded();
   if (node_.exit) return;
   founder_.maybe_begin_cluster();
+  delivery_.serve_expected_elements();
   if (node_.replica.is_behind()) send_urgent();
   process();
   if (write_log()) {
@@ -143,6 +144,7 @@ void Node::process() {
   node_.replica.turn_took(now, node_.now());
   report(output);
   distribute(std::move(output));
+  cross_node_.waiters.pass_on_announcements();
   health_.end_turn(now);
   declared_settings_.end_turn(now);
   follow_presence(now);
@@ -203,7 +205,10 @@ bool Node::write_log() {
   const Duration patience = node_.raft().is_leader() ? kLeaderPatience : kFollowerPatience;
   // While the disk is being written, other turns may run and add to unwritten_.
   std::vector<raft::Persist> batches = std::exchange(unwritten_, {});
-  if (node_.replica.is_free() && node_.environment.write_log_now(batches, patience)) {
+  // An announcement for a waiting client may follow the entry at once.
+  const bool awaits_announcement = !node_.raft().is_leader() && shared_.waiters.size() > 0;
+  const bool is_free = node_.replica.is_free() && !awaits_announcement;
+  if (is_free && node_.environment.write_log_now(batches, patience)) {
     log_persisted(last);
     return true;
   }

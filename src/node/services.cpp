@@ -22,6 +22,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             kv::Call call = write.call;
             call.sender = sender_of(key.client);
             node_.replica.submit_write(now(write.at), key, call);
+            cross_node_.waiters.write_submitted(call);
           },
           [&](const frontend::Read& read) {
             // The age of a stale read must be exact.

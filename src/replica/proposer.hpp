@@ -50,6 +50,8 @@ class Proposer {
   Instant durable_at(Index applied) { return entry_times_.durable_at(applied); }
   // True if clients of other nodes wait for the last entry that was proposed.
   bool is_awaited() const { return is_awaited_; }
+  // The size of the writes that this node has neither proposed nor forwarded yet.
+  std::size_t waiting_bytes() const { return writes_.unsent_bytes() + forwarded_bytes_; }
 
  private:
   void maybe_renumber(Instant now);
@@ -64,7 +66,6 @@ class Proposer {
   bool is_gathering(Instant now) const;
   Instant gathering_deadline(Instant now) const;
   Instant expiry_deadline(Instant now);
-  std::size_t waiting_bytes() const { return writes_.unsent_bytes() + forwarded_bytes_; }
   std::uint64_t cluster_time_ms(Instant now) {
     return clock_.read(now, machine_.cluster_time_ms());
   }

@@ -153,6 +153,8 @@ class Replica {
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
   std::size_t pending_bytes() const;  // the same as in status(), but faster
+  // Whether writes wait here to be forwarded or proposed.
+  bool has_unsent_writes() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

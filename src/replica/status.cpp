@@ -121,6 +121,10 @@ std::size_t Replica::pending_bytes() const {
   return state_->writes.bytes() + state_->reads.bytes();
 }
 
+bool Replica::has_unsent_writes() const {
+  return state_->proposer.waiting_bytes() > 0;
+}
+
 const std::set<NodeId>& Replica::healthy_nodes() const {
   return state_->state_check.healthy_nodes();
 }

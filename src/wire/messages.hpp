@@ -131,7 +131,8 @@ struct ServingState {
 struct Waiters {
   bool is_complete = false;  // nobody waits for other keys; otherwise these have not changed
   // For each key: bytes key, u32 database, u8 type, for a stream bytes group, u8 number of places,
-  // and each place as u64.
+  // and each place as u64. From feature::kTaggedReport on, the highest bit of the type marks an
+  // announcement, which has the two u64 of frontend::ExpectedElements instead of the places.
   Payload places;
 
   bool operator==(const Waiters&) const = default;

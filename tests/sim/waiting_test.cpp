@@ -26,7 +26,8 @@ class WaitingClients : public testing::Test {
     std::unique_ptr<CommandCall> call;
   };
 
-  WaitingClients() {
+  explicit WaitingClients(ClusterOptions options = kv_cluster(3, 1))
+      : cluster_(std::move(options)) {
     cluster_.start_all();
     // This works as soon as the nodes have found out that all of them know the command.
     for (int i = 0; i < 100 && ask(NodeId(1), {"LLEN", "q"}) != Value{0}; ++i) {
@@ -60,7 +61,7 @@ class WaitingClients : public testing::Test {
   }
   NodeId follower() { return cluster_.others(cluster_.leader()).front(); }
 
-  Cluster cluster_{kv_cluster(3, 1)};
+  Cluster cluster_;
 };
 
 TEST_F(WaitingClients, AreServedInTheirOrder) {
@@ -117,6 +118,89 @@ TEST_F(WaitingClients, TimeoutWithAFraction_RepliesWithNull) {
   EXPECT_EQ(ask(follower(), {"BLPOP", "q", "0.25"}), Value{});
   EXPECT_GE(cluster_.now() - start, 250ms);
   EXPECT_LT(cluster_.now() - start, 500ms);
+}
+
+// A message between nodes takes so long that all other times hardly count.
+class DistantWaitingClients : public WaitingClients {
+ protected:
+  using Words = std::vector<std::string>;
+  static constexpr Duration kHop = 20ms;
+
+  static ClusterOptions distant_nodes() {
+    ClusterOptions options = kv_cluster(3, 1);
+    options.conditions.delay_min = options.conditions.delay_max = kHop;
+    return options;
+  }
+  DistantWaitingClients() : WaitingClients(distant_nodes()) { cluster_.run_for(1s); }
+
+  // Counts the messages that follow each other from the push to the worker's reply.
+  std::int64_t hops(NodeId pusher, const Words& push, NodeId worker, const Words& wait) {
+    const auto waiting = send(worker, wait);
+    cluster_.run_for(300ms);
+    EXPECT_FALSE(waiting->is_done);
+    const Instant start = cluster_.now();
+    const auto pushing = send(pusher, push);
+    const auto reply = reply_to(*waiting);
+    const Duration took = cluster_.now() - start;
+    EXPECT_TRUE(reply && !reply->is_error() && reply != Value{});
+    reply_to(*pushing);
+    return took / kHop;
+  }
+  static Words script(const std::string& text) { return {"EVAL", text, "1", "q"}; }
+};
+
+// A write takes two hops at the leader, and four at a follower.
+TEST_F(DistantWaitingClients, GetTheirJobInOneTrip) {
+  const NodeId leader = cluster_.leader(), one = follower(), other = cluster_.others(leader).back();
+  ask(leader, {"XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"});
+  const std::vector<std::pair<Words, Words>> cases{
+      {{"RPUSH", "q", "a"}, {"BLMOVE", "q", "done", "LEFT", "LEFT", "0"}},
+      {script("return redis.call('zadd', KEYS[1], 1, 'a')"), {"BZPOPMIN", "q", "0"}},
+      {{"XADD", "s", "*", "a", "b"},
+       {"XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">"}}};
+  for (const auto& [push, wait] : cases) {
+    SCOPED_TRACE(wait[0]);
+    EXPECT_EQ(hops(leader, push, leader, wait), 2);
+    EXPECT_EQ(hops(one, push, one, wait), 4);
+    EXPECT_EQ(hops(one, push, leader, wait), 3);
+    EXPECT_EQ(hops(leader, push, one, wait), 5);
+    EXPECT_EQ(hops(one, push, other, wait), 5);
+  }
+}
+
+TEST_F(DistantWaitingClients, ThatOnlyRead_NeedNoFurtherRound) {
+  const Words push{"XADD", "s", "*", "a", "b"}, wait{"XREAD", "BLOCK", "0", "STREAMS", "s", "$"};
+  EXPECT_EQ(hops(cluster_.leader(), push, cluster_.leader(), wait), 2);
+  EXPECT_EQ(hops(cluster_.leader(), push, follower(), wait), 3);
+}
+
+TEST_F(DistantWaitingClients, ScriptAddsNothing_FirstOneStillGetsTheNextJob) {
+  const NodeId leader = cluster_.leader();
+  for (const NodeId node : {leader, follower()}) {
+    const auto first = wait_at(node), second = wait_at(leader);
+    const auto in_vain = send(leader, script("return redis.call('del', KEYS[1])"));
+    cluster_.run_for(kHop / 2);
+    ask(leader, {"RPUSH", "q", "a"});
+    EXPECT_EQ(reply_to(*first), popped("a"));
+    ask(leader, {"RPUSH", "q", "b"});
+    EXPECT_EQ(reply_to(*second), popped("b"));
+  }
+}
+
+TEST_F(DistantWaitingClients, ScriptWritesAnotherType_KeepWaiting) {
+  const auto call = wait_at(follower());
+  ask(follower(), script("return redis.call('set', KEYS[1], 'text')"));
+  ask(follower(), {"DEL", "q"});
+  ask(follower(), {"RPUSH", "q", "a"});
+  EXPECT_EQ(reply_to(*call), popped("a"));
+}
+
+TEST_F(DistantWaitingClients, GoneWhileThePushIsAnnounced_TakeNothing) {
+  auto call = wait_at(follower());
+  const auto push = send(cluster_.leader(), {"RPUSH", "q", "a"});
+  call.reset();
+  cluster_.run_for(300ms);
+  EXPECT_EQ(ask(follower(), {"LLEN", "q"}), Value{1});
 }
 
 }  // namespace

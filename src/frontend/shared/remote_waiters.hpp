@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,14 @@
 #include "kv/commands/waiting.hpp"
 
 namespace holdfast::frontend {
+
+// Orders what clients wait for, and also finds all of that for one key.
+struct AwaitedOrder {
+  using is_transparent = void;
+  bool operator()(const kv::Awaited& a, const kv::Awaited& b) const { return a < b; }
+  bool operator()(const kv::Awaited& a, std::string_view key) const { return a.key < key; }
+  bool operator()(std::string_view key, const kv::Awaited& a) const { return key < a.key; }
+};
 
 // The first clients that wait for each key at other nodes, as those nodes have told; see Waiters.
 //
@@ -29,6 +38,11 @@ class RemoteWaiters {
 
   bool empty() const { return keys_.empty(); }
   bool wait_for(const kv::Awaited& awaited) const { return keys_.contains(awaited); }
+  // Calls visit(awaited) for all that remote clients wait for in this key.
+  void for_each_in(std::string_view key, const auto& visit) const {
+    const auto [begin, end] = keys_.equal_range(key);
+    for (auto at = begin; at != end; ++at) visit(at->first);
+  }
   // How many remote waiters have an earlier place.
   std::size_t ahead_of(const kv::Awaited& awaited, std::uint64_t place) const;
 
@@ -46,7 +60,7 @@ class RemoteWaiters {
     Instant deadline = Instant::max();
   };
 
-  std::map<kv::Awaited, Key> keys_;
+  std::map<kv::Awaited, Key, AwaitedOrder> keys_;
   std::set<std::pair<Instant, kv::Awaited>> deadlines_;
 };
 

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "base/check.hpp"
+#include "base/planted.hpp"
 #include "kv/store/content.hpp"
 
 namespace holdfast::frontend {
@@ -24,7 +25,8 @@ void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awa
   const auto [at, is_new] = waiters_.try_emplace(client, Waiter{place, {}, deadline});
   CHECK(is_new);
   for (kv::Awaited& key : awaited) {
-    const auto queue = queues_.try_emplace(std::move(key)).first;
+    const auto [queue, is_first] = queues_.try_emplace(std::move(key));
+    has_new_key_ |= is_first && is_contested(queue->first);
     queue->second.idle.emplace(place, client);
     at->second.queues.push_back(queue);
     note_change(queue);  // the key may have something already
@@ -35,7 +37,7 @@ void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awa
 
 void Waiters::found_nothing(std::uint64_t client) {
   Waiter& waiter = waiters_.at(client);
-  if (!waiter.is_trying) return;
+  if (waiter.state == Try::kNone) return;
   stop_trying(waiter);
   for (const auto queue : waiter.queues) queue->second.idle.emplace(waiter.place, client);
 }
@@ -44,7 +46,7 @@ void Waiters::remove(std::uint64_t client) {
   const auto at = waiters_.find(client);
   if (at == waiters_.end()) return;
   Waiter& waiter = at->second;
-  if (waiter.is_trying) {
+  if (waiter.state != Try::kNone) {
     stop_trying(waiter);
   } else {
     for (const auto queue : waiter.queues) {
@@ -63,6 +65,39 @@ void Waiters::key_changed(std::optional<std::string_view> key) {
   for (auto queue = begin; queue != end; ++queue) note_change(queue);
 }
 
+void Waiters::expect(const kv::Call& write) {
+  if (queues_.empty() && remote_.empty()) return;
+  for_each_addition(write, [this](const Addition& addition) {
+    const auto gets_it = [&](const kv::Awaited& awaited) {
+      return awaited.database == addition.database && is_contested(awaited) &&
+             awaited.type == addition.type.value_or(awaited.type);
+    };
+    const auto [begin, end] = queues_.equal_range(addition.key);
+    for (auto queue = begin; queue != end; ++queue) {
+      if (gets_it(queue->first)) expect(queue, addition.elements);
+    }
+    remote_.for_each_in(addition.key, [&](const kv::Awaited& awaited) {
+      if (gets_it(awaited)) announcements_[awaited] += addition.elements;
+    });
+  });
+}
+
+void Waiters::expect(const kv::Awaited& awaited, ExpectedElements elements) {
+  if (const auto queue = queues_.find(awaited); queue != queues_.end()) expect(queue, elements);
+}
+
+void Waiters::expect(Queues::iterator queue, ExpectedElements elements) {
+  queue->second.expected += elements;
+  expects_elements_ = true;
+  look_again(queue);
+}
+
+bool Waiters::tries_early(std::uint64_t client) const {
+  const auto at = waiters_.find(client);
+  return at != waiters_.end() &&
+         (at->second.state == Try::kEarly || at->second.state == Try::kInDoubt);
+}
+
 std::vector<std::uint64_t> Waiters::take_expired(Instant now) {
   std::vector<std::uint64_t> expired;
   while (next_deadline() <= now) {
@@ -76,6 +111,13 @@ bool Waiters::has_idle(const std::vector<kv::Awaited>& awaited) const {
   return std::ranges::any_of(awaited, [&](const kv::Awaited& key) {
     const auto queue = queues_.find(key);
     return (queue != queues_.end() && !queue->second.idle.empty()) || remote_.wait_for(key);
+  });
+}
+
+bool Waiters::has_any(const std::vector<kv::Awaited>& awaited) const {
+  return std::ranges::any_of(awaited, [&](const kv::Awaited& key) {
+    const auto queue = queues_.find(key);
+    return queue != queues_.end() && !(queue->second.idle.empty() && queue->second.trying.empty());
   });
 }
 
@@ -120,6 +162,11 @@ std::set<kv::Awaited> Waiters::contested_keys() const {
   return keys;
 }
 
+std::set<kv::Awaited> Waiters::take_news() {
+  has_new_key_ = false;
+  return std::exchange(news_, {});
+}
+
 RemoteWaiters::Places Waiters::first_places(const kv::Awaited& awaited) const {
   const auto found = queues_.find(awaited);
   if (found == queues_.end()) return {};
@@ -150,18 +197,55 @@ void Waiters::look_again(Queues::iterator queue) {
   if (!std::exchange(queue->second.is_changed, true)) changed_.push_back(queue);
 }
 
-void Waiters::begin_to_try(Waiter& waiter) {
-  waiter.is_trying = true;
-  for (const auto queue : waiter.queues) {
-    queue->second.idle.erase(waiter.place);
-    queue->second.trying.insert(waiter.place);
+void Waiters::choose(Instant now, Queues::iterator at, std::uint64_t available,
+                     std::vector<std::uint64_t>& ready) {
+  Queue& queue = at->second;
+  queue.is_changed = false;
+  const auto has_next = [&] { return queue.trying.size() < available && !queue.idle.empty(); };
+  while (has_next() && queue.trying.size() + remote_ahead(at) < available) {
+    ready.push_back(begin_to_try(queue, Try::kDue));
+  }
+  choose_early(at, ready);
+  remote_.set_yielding(now, at->first, has_next());
+  if (queue.idle.empty() && queue.trying.empty()) queues_.erase(at);
+}
+
+// The tries that begin here follow each other in the log, so they keep their order even if there
+// are too many. Those of other nodes come later, so only likely elements are shared with them.
+void Waiters::choose_early(Queues::iterator at, std::vector<std::uint64_t>& ready) {
+  Queue& queue = at->second;
+  const auto [likely, possible] = std::exchange(queue.expected, {});
+  if (queue.in_doubt > 0) return;
+  for (std::uint64_t begun = 0; begun < likely + possible && !queue.idle.empty(); ++begun) {
+    const std::size_t ahead = remote_ahead(at);
+    const bool is_likely = begun + ahead < likely;
+    if (!is_likely && ahead > 0) return;
+    ready.push_back(begin_to_try(queue, is_likely ? Try::kEarly : Try::kInDoubt));
   }
 }
 
+std::size_t Waiters::remote_ahead(Queues::iterator queue) const {
+  if (planted(Bug::kRivalsIgnored)) return 0;
+  return remote_.ahead_of(queue->first, queue->second.idle.begin()->first);
+}
+
+std::uint64_t Waiters::begin_to_try(Queue& first_of, Try state) {
+  const std::uint64_t client = first_of.idle.begin()->second;
+  Waiter& waiter = waiters_.at(client);
+  waiter.state = state;
+  for (const auto queue : waiter.queues) {
+    queue->second.idle.erase(waiter.place);
+    queue->second.trying.insert(waiter.place);
+    if (state == Try::kInDoubt) ++queue->second.in_doubt;
+  }
+  return client;
+}
+
 void Waiters::stop_trying(Waiter& waiter) {
-  waiter.is_trying = false;
+  const Try state = std::exchange(waiter.state, Try::kNone);
   for (const auto queue : waiter.queues) {
     queue->second.trying.erase(waiter.place);
+    if (state == Try::kInDoubt) --queue->second.in_doubt;
     note_change(queue);
   }
 }

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/planted.hpp"
 #include "base/time.hpp"
+#include "frontend/shared/expected_elements.hpp"
 #include "frontend/shared/remote_waiters.hpp"
 #include "kv/commands/waiting.hpp"
 
@@ -27,6 +27,10 @@ namespace holdfast::frontend {
 // is higher than all that this node has heard of, and ends with the node's id. An element is left
 // to the clients with earlier places at other nodes (RemoteWaiters). Otherwise the leader's clients
 // would get every element, because the leader sees it first.
+//
+// A client need not wait until a push is applied. It tries early, as soon as the push is expected,
+// so that its command follows the push into the log. A client whose early try is in doubt may find
+// nothing, so nobody behind it tries early: that client would get the next element out of turn.
 //
 // Nothing here takes time while no awaited key changes.
 class Waiters {
@@ -45,10 +49,15 @@ class Waiters {
 
   // The key may have changed. nullopt: all keys may have changed.
   void key_changed(std::optional<std::string_view> key);
+  // This node has submitted the write. It counts only for the next take_ready().
+  void expect(const kv::Call& write);
+  bool expects_elements() const { return expects_elements_; }
   // Returns the clients that must try now. Each is trying then until found_nothing() or remove().
   // `available(awaited)` is kv::StateMachine::available().
   template <class Available>
   std::vector<std::uint64_t> take_ready(Instant now, const Available& available);
+  // Whether the client's try is for an element that was only expected.
+  bool tries_early(std::uint64_t client) const;
   // Returns the clients whose deadline has passed, each only once. They still wait.
   std::vector<std::uint64_t> take_expired(Instant now);
   Instant next_deadline() const {  // Instant::max() if there is none
@@ -64,12 +73,21 @@ class Waiters {
   bool has_remote() const { return !remote_.empty(); }
   std::set<kv::Awaited> contested_keys() const;
   // The contested keys that have changed, or whose clients have, since the last call.
-  std::set<kv::Awaited> take_news() { return std::exchange(news_, {}); }
+  std::set<kv::Awaited> take_news();
   bool has_news() const { return !news_.empty(); }
+  // Whether a contested key has got its first client since take_news().
+  bool has_new_key() const { return has_new_key_; }
   RemoteWaiters::Places first_places(const kv::Awaited& awaited) const;
+  // The elements that this node's writes add for clients of other nodes, since the last call.
+  using Announcements = std::map<kv::Awaited, ExpectedElements>;
+  Announcements take_announcements() { return std::exchange(announcements_, {}); }
+  // Another node has announced these elements.
+  void expect(const kv::Awaited& awaited, ExpectedElements elements);
 
   // Whether a client that came now would have to wait behind others.
   bool has_idle(const std::vector<kv::Awaited>& awaited) const;
+  // Whether other clients of this node wait for one of the keys, or are trying.
+  bool has_any(const std::vector<kv::Awaited>& awaited) const;
   bool contains(std::uint64_t client) const { return waiters_.contains(client); }
   std::vector<std::uint64_t> clients() const;  // in their order
   std::size_t size() const { return waiters_.size(); }
@@ -84,21 +102,18 @@ class Waiters {
   struct Queue {
     std::map<std::uint64_t, std::uint64_t> idle;  // clients by their place
     std::set<std::uint64_t> trying;               // places
+    std::size_t in_doubt = 0;                     // those of `trying` with Try::kInDoubt
+    ExpectedElements expected;                    // since the last take_ready()
     bool is_changed = false;                      // and so it is in changed_
   };
-  // Also finds all queues of a key.
-  struct Order {
-    using is_transparent = void;
-    bool operator()(const kv::Awaited& a, const kv::Awaited& b) const { return a < b; }
-    bool operator()(const kv::Awaited& a, std::string_view key) const { return a.key < key; }
-    bool operator()(std::string_view key, const kv::Awaited& a) const { return key < a.key; }
-  };
-  using Queues = std::map<kv::Awaited, Queue, Order>;
+  using Queues = std::map<kv::Awaited, Queue, AwaitedOrder>;
+  // A client tries for an element that the key has, that is likely to come, or that may come.
+  enum class Try : std::uint8_t { kNone, kDue, kEarly, kInDoubt };
   struct Waiter {
     std::uint64_t place;
     std::vector<Queues::iterator> queues;
     Instant deadline;
-    bool is_trying = false;
+    Try state = Try::kNone;
   };
 
   static constexpr std::uint64_t kNodeBits = 0xffff;  // of a place
@@ -106,7 +121,15 @@ class Waiters {
   void note_change(Queues::iterator queue);
   void look_again(Queues::iterator queue);
   void look_again(const kv::Awaited& awaited);
-  void begin_to_try(Waiter& waiter);
+  void expect(Queues::iterator queue, ExpectedElements elements);
+  // Adds the clients that must try to `ready`. `available` clients can get something now.
+  void choose(Instant now, Queues::iterator at, std::uint64_t available,
+              std::vector<std::uint64_t>& ready);
+  void choose_early(Queues::iterator at, std::vector<std::uint64_t>& ready);
+  // How many clients of other nodes come before the first idle one. REQUIRES: there is one.
+  std::size_t remote_ahead(Queues::iterator queue) const;
+  // Returns the first idle client, which is trying from now on.
+  std::uint64_t begin_to_try(Queue& first_of, Try state);
   void stop_trying(Waiter& waiter);
 
   std::unordered_map<std::uint64_t, Waiter> waiters_;  // by client
@@ -119,6 +142,9 @@ class Waiters {
   NodeId node_;
   RemoteWaiters remote_;
   std::set<kv::Awaited> news_;
+  bool has_new_key_ = false;
+  bool expects_elements_ = false;  // some queue does
+  Announcements announcements_;
 };
 
 // If n clients can get something, the first n must be trying. This holds for each queue after this
@@ -128,21 +154,9 @@ template <class Available>
 std::vector<std::uint64_t> Waiters::take_ready(Instant now, const Available& available) {
   for (const kv::Awaited& awaited : remote_.take_overdue(now)) look_again(awaited);
   std::vector<std::uint64_t> ready(without_keys_.begin(), without_keys_.end());
+  expects_elements_ = false;
   for (const Queues::iterator at : std::exchange(changed_, {})) {
-    Queue& queue = at->second;
-    queue.is_changed = false;
-    const std::uint64_t wanted = queue.idle.empty() ? 0 : available(at->first);
-    const auto has_next = [&] { return queue.trying.size() < wanted && !queue.idle.empty(); };
-    const auto remote_ahead = [&] {
-      return planted(Bug::kRivalsIgnored) ? 0
-                                          : remote_.ahead_of(at->first, queue.idle.begin()->first);
-    };
-    while (has_next() && queue.trying.size() + remote_ahead() < wanted) {
-      ready.push_back(queue.idle.begin()->second);
-      begin_to_try(waiters_.at(ready.back()));
-    }
-    remote_.set_yielding(now, at->first, has_next());
-    if (queue.idle.empty() && queue.trying.empty()) queues_.erase(at);
+    choose(now, at, at->second.idle.empty() ? 0 : available(at->first), ready);
   }
   return ready;
 }

@@ -75,12 +75,7 @@ void Delivery::serve_waiting_clients() {
   for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
     clients_.end_login_delay(now, client);
   }
-  const auto available = [&](const kv::Awaited& awaited) {
-    return node_.replica.machine().available(awaited);
-  };
-  const auto ready =
-      shared_.pause ? std::vector<std::uint64_t>() : shared_.waiters.take_ready(now, available);
-  for (const std::uint64_t client : ready) clients_.try_again(now, client);
+  let_ready_clients_try(now);
   for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
     clients_.end_wait(now, client, kv::Reply::null_array());
   }
@@ -90,6 +85,20 @@ void Delivery::serve_waiting_clients() {
       kv::Reply::error(resp::ErrorCode::kClusterDown, {"this node has not found a leader in time"});
   for (const std::uint64_t client : shared_.waiters.clients())
     clients_.end_wait(now, client, reply);
+}
+
+void Delivery::serve_expected_elements() {
+  if (shared_.waiters.expects_elements()) let_ready_clients_try(node_.now());
+}
+
+void Delivery::let_ready_clients_try(Instant now) {
+  if (shared_.pause) return;
+  const auto available = [&](const kv::Awaited& awaited) {
+    return node_.replica.machine().available(awaited);
+  };
+  for (const std::uint64_t client : shared_.waiters.take_ready(now, available)) {
+    clients_.try_again(now, client);
+  }
 }
 
 void Delivery::link_changed(bool has_leader) {

@@ -16,6 +16,9 @@ class Delivery {
   // Continues with the clients that wait in commands such as BLPOP, in all commands because of
   // CLIENT PAUSE, or with their login because of wrong passwords.
   void serve_waiting_clients();
+  // Lets the clients try for which the writes of this turn add elements. Their commands then share
+  // a batch with these writes.
+  void serve_expected_elements();
   Instant next_deadline() const;
   // This node has found a leader, or has lost it.
   void link_changed(bool has_leader);
@@ -25,6 +28,7 @@ class Delivery {
   void maybe_announce_move();
 
  private:
+  void let_ready_clients_try(Instant now);
   void notify_clients(std::span<replica::Notice> notices);
 
   Context& node_;

@@ -10,17 +10,23 @@ namespace {
 // While only this node has waiters, nobody needs the news at once. Gathering it saves messages.
 constexpr Duration kQuietTime = std::chrono::milliseconds(10);
 
+// This bit in the type of a key marks an announcement; see wire::Waiters for the format.
+constexpr std::uint8_t kAnnouncement = 0x80;
+
+void put_awaited(const kv::Awaited& awaited, std::uint8_t mark, Writer& out) {
+  out.put_bytes(awaited.key);
+  out.put(awaited.database);
+  out.put(static_cast<std::uint8_t>(static_cast<std::uint8_t>(awaited.type) | mark));
+  if (awaited.type == kv::Type::kStream) out.put_bytes(*awaited.group);
+}
+
 }  // namespace
 
-// See wire::Waiters for the format.
 Payload WaiterExchange::encode(const std::set<kv::Awaited>& keys) const {
   std::string bytes;
   Writer out(bytes);
   for (const kv::Awaited& awaited : keys) {
-    out.put_bytes(awaited.key);
-    out.put(awaited.database);
-    out.put(static_cast<std::uint8_t>(awaited.type));
-    if (awaited.type == kv::Type::kStream) out.put_bytes(*awaited.group);
+    put_awaited(awaited, 0, out);
     const auto places = waiters_.first_places(awaited);
     out.put(static_cast<std::uint8_t>(places.size()));
     for (const std::uint64_t place : places) out.put(place);
@@ -32,14 +38,39 @@ void WaiterExchange::receive(NodeId from, const wire::Waiters& message) {
   heard_.insert(from);
   if (message.is_complete) waiters_.forget_remote(from);
   for (Reader in(message.places.view()); !in.at_end();) {
-    kv::Awaited awaited{.key = std::string(in.bytes()),
-                        .database = in.u32(),
-                        .type = static_cast<kv::Type>(in.u8())};
+    kv::Awaited awaited{.key = std::string(in.bytes()), .database = in.u32()};
+    const std::uint8_t type = in.u8();
+    awaited.type = static_cast<kv::Type>(type & ~kAnnouncement);
     if (awaited.type == kv::Type::kStream) awaited.group = in.bytes();
+    if ((type & kAnnouncement) != 0) {
+      const frontend::ExpectedElements elements{.likely = in.u64(), .possible = in.u64()};
+      if (in.ok()) received_[awaited] += elements;
+      continue;
+    }
     frontend::RemoteWaiters::Places places(in.u8());
     for (std::uint64_t& place : places) place = in.u64();
     if (in.ok()) waiters_.set_remote(from, awaited, std::move(places));
   }
+}
+
+void WaiterExchange::pass_on_announcements() {
+  if (node_.exit || node_.replica.has_unsent_writes()) return;
+  for (const auto& [awaited, elements] : std::exchange(received_, {})) {
+    waiters_.expect(awaited, elements);
+  }
+  const auto own = waiters_.take_announcements();
+  if (own.empty() || !kv::has(node_.rules(), kv::feature::kTaggedReport)) return;
+  std::string bytes;
+  Writer out(bytes);
+  for (const auto& [awaited, elements] : own) {
+    put_awaited(awaited, kAnnouncement, out);
+    out.put(elements.likely);
+    out.put(elements.possible);
+  }
+  const wire::Waiters announcement{false, Payload(std::move(bytes))};
+  std::vector<replica::Outgoing> messages;
+  for (const NodeId peer : informed_) node_.add_report(messages, peer, {.waiters = announcement});
+  if (!messages.empty()) node_.environment.send(std::move(messages));
 }
 
 void WaiterExchange::end_turn(Instant now) {
@@ -48,7 +79,9 @@ void WaiterExchange::end_turn(Instant now) {
     if (is_gone) waiters_.forget_remote(peer);
     return is_gone;
   });
-  if (now < quiet_until_ && !(waiters_.has_news() && waiters_.has_remote())) return;
+  // Peers announce elements only for keys of which they have heard.
+  const bool is_urgent = waiters_.has_new_key() || (waiters_.has_news() && waiters_.has_remote());
+  if (now < quiet_until_ && !is_urgent) return;
   const auto changed = waiters_.take_news();
   const Payload changes = changed.empty() ? Payload() : encode(changed);
   if (!changed.empty()) quiet_until_ = now + kQuietTime;

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "kv/commands/waiting.hpp"
+
+namespace holdfast::frontend {
+
+// The elements that writes on their way to the log will add to a key. This is a guess from their
+// words alone. A wrong guess costs time, but the log still decides who gets an element.
+struct ExpectedElements {
+  std::uint64_t likely = 0;    // as by LPUSH
+  std::uint64_t possible = 0;  // further ones, as by a script that names the key
+
+  bool operator==(const ExpectedElements&) const = default;
+  void operator+=(const ExpectedElements& more) {
+    likely += more.likely;
+    possible += more.possible;
+  }
+};
+
+struct Addition {
+  std::string_view key;
+  std::uint32_t database = 0;
+  std::optional<kv::Type> type;  // nullopt: the write may add to a key of any type
+  ExpectedElements elements;
+};
+
+// Visits what the write may add to lists, sorted sets and streams.
+void for_each_addition(const kv::Call& call, const std::function<void(const Addition&)>& visit);
+
+}  // namespace holdfast::frontend
