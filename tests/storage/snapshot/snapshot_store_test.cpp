@@ -83,12 +83,14 @@ TEST_F(SnapshotStoreTest, ChunksOfAllSizes_AreReadBack) {
 TEST_F(SnapshotStoreTest, LongSnapshot_IsSyncedInPortions) {
   auto store = open(disk_);
   Prng prng(7);
-  std::string random(1 << 20, '\0');
+  std::string random(256 << 10, '\0');
   for (char& byte : random) byte = static_cast<char>(prng.below(256));
   ASSERT_TRUE(store.begin(meta_at(7), 1));
   const auto syncs = disk_.count("fdatasync");
-  for (int i = 0; i < 70; ++i) ASSERT_TRUE(store.add(random));
-  EXPECT_EQ(disk_.count("fdatasync"), syncs + 2);
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(store.add(random));
+  EXPECT_EQ(disk_.count("fdatasync"), syncs + 5);
+  for (int i = 0; i < 40; ++i) ASSERT_TRUE(store.add(random, true));
+  EXPECT_EQ(disk_.count("fdatasync"), syncs + 7) << "an urgent one takes larger steps";
   ASSERT_TRUE(store.finish());
 }
 
