@@ -21,6 +21,9 @@ constexpr std::size_t kFreedAtOnceMax = 10'000;  // log entries; this takes less
 // other.
 constexpr Duration kLongWork = std::chrono::milliseconds(500);
 constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(1);
+// A turn begins no entry after this time. The count of work does not know of page faults and cache
+// misses, which make writes to a large store several times slower.
+constexpr Duration kApplyTimeMax = std::chrono::milliseconds(3);
 
 // The client in the key of a write that only moves the cluster time on. No connection has it.
 constexpr std::uint64_t kExpiryClient = UINT64_MAX - 1;
@@ -518,6 +521,8 @@ void Replica::State::run_core() {
   take_effects();
   snapshots.skip_installed(committed);
   if (!snapshots.has_keys()) return;
+  if (committed.empty() && !next_load) return;
+  const Instant began = config.stopwatch();
   std::size_t done = 0;
   while (done < committed.size() && work_in_turn < config.turn_work_max) {
     // This node doesn't know how to execute the entry.
@@ -529,7 +534,8 @@ void Replica::State::run_core() {
     if (!is_complete) break;
     ++done;
     // Some turns must end between two entries, because only there a snapshot can begin.
-    if (was_paused) work_in_turn = std::max(work_in_turn, config.turn_work_max);
+    const bool is_late = config.stopwatch() - began >= kApplyTimeMax;
+    if (was_paused || is_late) work_in_turn = std::max(work_in_turn, config.turn_work_max);
   }
   committed.erase(committed.begin(), committed.begin() + static_cast<std::ptrdiff_t>(done));
   // The disk may be faster than the state machine, and would then fill the memory with the log.

@@ -13,6 +13,7 @@ constexpr std::size_t kCopiedPerSecond = 64 << 20;
 constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
 // Clients are served after this many bytes, also while the copy catches up.
 constexpr std::size_t kCopiedInTurnMax = 256 << 10;
+constexpr std::size_t kUrgentInTurnMax = 1 << 20;  // the same if it ignores the rate
 constexpr Duration kRetryPause = std::chrono::seconds(5);
 
 Duration time_for(std::size_t bytes) {
@@ -92,7 +93,8 @@ void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& 
   }
   if (!making_ || is_copied_) return;
   const std::size_t window = window_bytes(machine, work_in_turn);
-  for (std::size_t copied = 0; unwritten_bytes_ < window;) {
+  const std::size_t urgent_max = window > config_.state_window_bytes ? window : kUrgentInTurnMax;
+  for (std::size_t copied = 0; unwritten_bytes_ < window && copied < urgent_max;) {
     const bool must_wait = now < next_chunk_ || copied >= kCopiedInTurnMax;
     const bool is_urgent = ignores_rate_limit(machine);
     if (must_wait && !is_urgent) return;
