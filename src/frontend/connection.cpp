@@ -271,7 +271,7 @@ void Connection::resume(Instant now) {
 SplicedText Connection::take_output() {
   c_.services.shared.statistics.sent(c_.now, c_.out.bytes.size());
   c_.out.sending_bytes = c_.out.bytes.size();
-  c_.out.allowance = 0;
+  c_.out.allowance = c_.out.before_exec = 0;
   return std::exchange(c_.out.bytes, {});
 }
 

@@ -94,7 +94,13 @@ class Connection {
   void resume(Instant now);
 
   SplicedText take_output();
-  bool has_output() const { return !c_.out.bytes.empty(); }
+  bool has_output() const { return !c_.out.bytes.empty() && !is_output_early(); }
+  // A client that has sent a whole transaction at once waits for the reply to EXEC. The replies
+  // before it can go with that one, which saves a system call on each side.
+  bool is_output_early() const {
+    return c_.out.before_exec == c_.out.bytes.size() && c_.out.before_exec > 0 &&
+           !c_.out.replies.empty();
+  }
   // Whether it has received requests that it has not begun to execute.
   bool has_input() const { return c_.parser.unread_bytes() > 0 || c_.hold != Hold::kNone; }
   bool wants_read() const;

@@ -15,6 +15,7 @@ struct Output {
   ReplyQueue replies;
   SplicedText bytes;                  // are due, and not taken by the socket yet
   std::size_t sending_bytes = 0;      // taken, but not sent yet
+  std::size_t before_exec = 0;        // `bytes`, while they are only a pending EXEC's OK and QUEUED
   std::size_t allowance = 0;          // see Connection::allow_more_output()
   std::optional<Instant> slow_since;  // see OutputLimit::bytes_slow
   bool overflowed = false;

@@ -16,6 +16,8 @@ namespace {
 
 using kv::Reply;
 
+constexpr std::string_view kOkReply = "+OK\r\n", kQueuedReply = "+QUEUED\r\n";
+
 // `words` are views of the queued ones.
 ClientCall call_of(const Transaction::Queued& queued, kv::Args words) {
   return {{.words = words, .row = queued.row, .args = words}, queued.local, queued.local};
@@ -146,6 +148,12 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call) {
   const bool subscribes = !exec.deferred.empty();
   ReplyQueue::Form form = exec.form = c.next_form();
   form.silent |= subscribes;  // Subscriber writes the reply
+  const std::size_t queued_bytes =
+      kOkReply.size() + transaction.commands().size() * kQueuedReply.size();
+  const bool came_at_once = c.out.replies.empty() && c.out.bytes.size() == queued_bytes &&
+                            c.out.bytes.text().starts_with(kOkReply);
+  if (came_at_once && !subscribes && queued_bytes < c.output_bytes_max())
+    c.out.before_exec = queued_bytes;
   const auto request = c.expect(ReplyQueue::Path::kLog, form, call.local->spec, stored);
   if (subscribes) c.services.shared.subscriptions.set_pending(c.client.id, true);
   c.changes_context = subscribes || exec.database != c.client.database;

@@ -194,6 +194,16 @@ TEST_F(ConnectedClients, MessagesSoonAfterOthers_GoOutTogetherOrBeforeAReply) {
   EXPECT_TRUE(clients_.is_idle());
 }
 
+TEST_F(ConnectedClients, TransactionSentAtOnce_GetsAllRepliesAtOnce) {
+  EXPECT_EQ(send(1, "MULTI\r\nINCR n\r\nEXEC"), "");
+  EXPECT_FALSE(clients_.has_work());
+  clients_.complete(Instant(),
+                    {.key = {1, node_.submitted.back().request}, .reply = kv::Reply::null_array()});
+  EXPECT_EQ(received(1), "+OK\r\n+QUEUED\r\n_\r\n");
+  EXPECT_EQ(send(1, "MULTI\r\nINCR n"), "+OK\r\n+QUEUED\r\n");
+  EXPECT_EQ(send(2, "PING\r\nMULTI\r\nINCR n\r\nEXEC"), "+PONG\r\n+OK\r\n+QUEUED\r\n");
+}
+
 // Kills: a client that misses the messages between its transaction and the end of a snapshot.
 TEST_F(ConnectedClients, PendingTransactionThatSubscribes_CountsAsASubscriber) {
   send(1, "MULTI\r\nSUBSCRIBE c\r\nEXEC");

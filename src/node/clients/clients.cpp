@@ -134,7 +134,7 @@ bool Client::wants_input(Instant now) const {
 }
 
 void Client::send_output(Instant now) {
-  SplicedText output = connection_.take_output();
+  SplicedText output = connection_.is_output_early() ? SplicedText() : connection_.take_output();
   const bool had_output = !output.empty();
   if (had_output) {
     backlog_.set_stalled(now, false);
