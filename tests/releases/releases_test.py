@@ -244,8 +244,10 @@ class SinceThirdRelease(WithStoredData):
             with subprocess.Popen(follow, stderr=subprocess.PIPE, text=True) as archiver:
                 try:
                     self.assertEqual(ask(cluster.ports[1], "SET", "upgraded", "v"), b"+OK\r\n")
-                    wait_until("the write is archived", lambda: archiver.poll() is not None
-                               or holdfast("log", self.archive, "--key=upgraded").returncode == 0)
+                    # The key alone would also find the archive's old FLUSHALL.
+                    search = ["log", self.archive, "--command=SET", "--key=upgraded"]
+                    wait_until("the write is archived",
+                               lambda: archiver.poll() is not None or holdfast(*search).returncode == 0)
                 finally:
                     archiver.terminate()
                 said = archiver.stderr.read()
