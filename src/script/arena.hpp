@@ -59,7 +59,7 @@ class Arena {
   void restore(const Image& image);
   void restore(const Image& base, const Excerpt& excerpt);
   Image save() const;
-  Excerpt save_excerpt(const Image& base) const;  // REQUIRES: `base` was restored last
+  Excerpt save_excerpt(const Image& base) const;  // REQUIRES: the arena began as `base`
   // Returns the memory of a large run to the operating system.
   void return_memory();
 

@@ -31,7 +31,7 @@ class Interpreter {
   lua_State* lua() const { return arena_.lua; }
   // Collects garbage and returns the image of the present state.
   Arena::Image save();
-  // The same as an excerpt of the image with which this object has begun.
+  // The same as an excerpt of the image with which this object has begun, or which it has saved.
   Arena::Excerpt save_excerpt(const Arena::Image& base);
   // Calls the function below `args` arguments on the stack. On an error, returns false and leaves
   // the error's text in run.text and its place in run.place.

@@ -20,10 +20,12 @@ Limits load_limits(Rules rules) {
   return {.steps_max = 1'000'000'000, .memory_bytes_max = 256 << 20};
 }
 
-// Whether the functions of a library with so much memory run in excerpts of its image. To make one
-// is not counted as work, so it must not take long.
-bool has_excerpts(Rules rules, std::size_t library_bytes) {
-  return rules == Rules::kRedis74 && library_bytes > (32 << 10) && library_bytes <= (8 << 20);
+// Whether the code in this image runs in excerpts of it. To make one is not counted as work, so it
+// must not take long.
+bool has_excerpts(Rules rules, const Arena::Image& image) {
+  const std::size_t all = image.bytes.size();
+  const std::size_t of_code = all - std::min(all, empty_interpreter(rules).bytes.size());
+  return rules == Rules::kRedis74 && of_code > (32 << 10) && of_code <= (8 << 20);
 }
 
 std::string describe(LimitReached limit, const Limits& limits) {
@@ -105,6 +107,8 @@ std::expected<Script, std::string> Script::compile(std::string_view source, Rule
                              one_line(lua_tostring(interpreter.lua(), -1)));
     }
     script.image_ = interpreter.save();
+    if (has_excerpts(rules, script.image_))
+      script.excerpt_ = interpreter.save_excerpt(script.image_);
     return script;
   } catch (const LimitReached limit) {
     return std::unexpected(describe(limit, limits));
@@ -115,7 +119,7 @@ Outcome Script::run(const Call& call, const Limits& limits, Commands& commands,
                     ReplySink& result) const {
   Run run(commands, call.random_seed);
   try {
-    Interpreter interpreter(image_, rules_, run, limits);
+    Interpreter interpreter(image_, rules_, run, limits, excerpt_ ? &*excerpt_ : nullptr);
     lua_State* const lua = interpreter.lua();
     push_strings(lua, call.keys);
     lua_setfield(lua, kGlobals, "KEYS");
@@ -151,8 +155,7 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
   Run run(commands);
   run.registered = &library.functions_;
   try {
-    const Arena::Image& empty = empty_interpreter(rules);
-    Interpreter interpreter(empty, rules, run, limits);
+    Interpreter interpreter(empty_interpreter(rules), rules, run, limits);
     lua_State* const lua = interpreter.lua();
     lua_newtable(lua);  // kLoaded: the functions by their names
     begin_loading(lua);
@@ -166,8 +169,7 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
     if (library.functions_.empty()) return std::unexpected("ERR No functions registered");
     library.image_ = interpreter.save();
     library.load_steps_ = run.steps;
-    if (has_excerpts(
-            rules, library.memory_bytes() - std::min(library.memory_bytes(), empty.bytes.size()))) {
+    if (has_excerpts(rules, library.image_)) {
       library.excerpts_ = std::make_shared<std::vector<LazyExcerpt>>(library.functions_.size());
     }
     return library;

@@ -59,6 +59,8 @@ class Script {
   std::optional<Flags> flags_;
   Rules rules_ = kNewestRules;
   Arena::Image image_;
+  // The compiler leaves about half of a large image unused. The runs then copy only the rest.
+  std::optional<Arena::Excerpt> excerpt_;
 };
 
 // A library of FUNCTION LOAD. Its functions see the variables of the library as they were after

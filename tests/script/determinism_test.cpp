@@ -54,6 +54,29 @@ TEST(Determinism, EarlierScriptsLeaveNothing) {
   EXPECT_EQ(run("return true"), ":1");
 }
 
+// Only a part of its image is restored, so the memory in between has what other scripts have left.
+TEST(Determinism, LargeScript_DoesNotSeeEarlierOnes) {
+  std::string source;
+  for (int i = 0; i < 150; ++i) {
+    const std::string name = "f" + std::to_string(i);
+    source += "local function " + name + "(t) return {t.a, t.b, t.c, '" + name + "'} end ";
+  }
+  source += std::string("assert(f149({a = 1, b = 2, c = 3})[4] == 'f149')") + kSensitive;
+  const auto script = Script::compile(source);
+  ASSERT_TRUE(script);
+  ASSERT_GT(script->memory_bytes(), 100'000U);
+  const auto result_after = [&](const std::string& filler) {
+    run("local t = {} for i = 1, 9000 do t[i] = ('" + filler + "'):rep(i % 99) .. i end");
+    Database database;
+    ReplyText result;
+    script->run({}, {}, database, result);
+    return result.text;
+  };
+  const std::string first = result_after("a");
+  EXPECT_THAT(first, StartsWith("$"));
+  EXPECT_EQ(result_after("\\255"), first);
+}
+
 // All builds of a version must give this result. If a change of the interpreter changes it,
 // replicas of both versions can't execute the same scripts: the version of the rules must be
 // raised.

@@ -50,7 +50,12 @@ const std::string* Scripts::find_source(std::string_view hash) const {
 }
 
 std::expected<Scripts::Script, std::string> Scripts::compile(std::string_view source) const {
-  const auto found = scripts_.find(script::Sha1Hex(source).view());
+  std::string& hash = recent_hashes_[source.size() % recent_hashes_.size()];
+  auto found = scripts_.find(hash);
+  if (found == scripts_.end() || found->second.source != source) {
+    hash = script::Sha1Hex(source).view();
+    found = scripts_.find(hash);
+  }
   if (found != scripts_.end()) return compiled(found->second);
   auto script = script::Script::compile(source, rules_);
   if (!script) return std::unexpected(std::move(script.error()));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -77,6 +78,8 @@ class Scripts {
   std::size_t evaluated_ = 0;  // scripts that EVAL keeps, and the length of their sources
   std::size_t evaluated_bytes_ = 0;
   mutable std::size_t compiled_ = 0;  // scripts whose compiled form is kept as well
+  // By the length of the source. To compare a source takes a fortieth of the time to hash it.
+  mutable std::array<std::string, 61> recent_hashes_;
 };
 
 }  // namespace holdfast::kv

@@ -58,6 +58,14 @@ TEST_F(ScriptsTest, Eval_ExecutesCommandsAndConvertsReplies) {
       << "the number of receivers differs from node to node";
 }
 
+TEST_F(ScriptsTest, Eval_SourcesOfOneLength_AreToldApart) {
+  for (const int number : {1, 2, 2, 1, 3}) {
+    EXPECT_EQ(eval("return " + std::to_string(number)), n(number));
+  }
+  machine.run({"SCRIPT", "FLUSH"});
+  EXPECT_EQ(eval("return 3"), n(3));
+}
+
 TEST_F(ScriptsTest, WrongNumberOfKeys_IsAnError) {
   EXPECT_EQ(error_of(machine.run({"EVAL", "return 1", "x"})),
             "ERR value is not an integer or out of range");
