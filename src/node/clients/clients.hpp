@@ -11,67 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "frontend/connection.hpp"
-#include "node/clients/input_backlog.hpp"
-#include "node/core/environment.hpp"
+#include "node/clients/client.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::node {
-
-class Clients;
-
-// One client's connection, as the node sees it. The client's stream calls it when bytes arrive.
-class Client {
- public:
-  Client(std::uint64_t id, std::string address, const frontend::Settings& settings,
-         frontend::NodeServices& services, ClientStream& stream, Clients& clients, Instant now);
-
-  // Events of the stream:
-  void received(Instant now, std::string_view bytes);
-  // The client will send nothing more. It still gets its replies.
-  void ended();
-  // The kernel has taken all bytes of the last ClientStream::send().
-  void sent(Instant now);
-  // The connection is broken. The object must not be used afterwards.
-  void closed();
-  // See frontend::ClientState::sees_true_role.
-  void show_true_role() { connection_.show_true_role(); }
-
- private:
-  friend class Clients;
-
-  void touch();
-  void measure();
-  void got_output();
-  void got_message();
-  void set_reading(bool reads);
-  void flush(Instant now);
-  bool wants_input(Instant now) const;
-  void send_output(Instant now);
-  void pass_backlog(Instant now);
-  void pass_end();
-  void watch_stall(Instant now);
-  void drain();
-  void end();
-  void abort();
-
-  frontend::Connection connection_;
-  ClientStream& stream_;
-  Clients& clients_;
-  InputBacklog backlog_;
-  bool is_open_ = true;
-  bool is_touched_ = false;  // has something to do at the end of the turn
-  bool is_sending_ = false;  // ClientStream::send() has not finished yet
-  bool is_reading_ = true;
-  bool has_messages_ = false;      // is in Clients::receivers_
-  bool is_draining_ = false;       // no further requests are read
-  bool has_ended_ = false;         // nothing follows the backlog
-  bool is_writing_first_ = false;  // has read nothing for InputBacklog::kPatience
-  bool is_told_to_move_ = false;
-  bool is_killed_ = false;
-  std::size_t memory_ = 0;       // see Connection::memory(); as of the last measure()
-  std::size_t spare_bytes_ = 0;  // the same for Connection::spare_bytes()
-};
 
 // All clients of a node. flush() sends their replies at the end of each turn.
 class Clients final : public frontend::ConnectedClients {
