@@ -120,6 +120,7 @@ class Process {
   virtual std::size_t used_memory() const = 0;
   // Lines "name:value" for INFO about the process: uptime, memory, process id, port.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
+  virtual void reset_statistics() {}  // among those lines, for CONFIG RESETSTAT
   // Changes settings of this node. If the machine can't follow, returns why and changes nothing.
   virtual std::optional<std::string> change_settings(const config::Change& change) = 0;
   virtual void shutdown() = 0;

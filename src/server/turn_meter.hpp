@@ -27,6 +27,7 @@ class TurnMeter {
     longest_ = std::max(longest_, turn);
   }
   Duration longest() const { return longest_; }
+  void reset() { longest_ = {}; }
 
  private:
   Instant next_reading_;

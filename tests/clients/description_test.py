@@ -46,6 +46,17 @@ class Info(AtAFollower):
         cluster.start_all()
         self.assertEqual(len(before & ids("run_id")), 2)
 
+    def test_LongestTurn_IsForgottenByResetstat(self):
+        self.redis.eval("for i = 1, 2e7 do end", 0)
+        before = self.redis.info("cpu")["used_cpu_longest_turn_usec"]
+        self.assertGreater(before, 0)
+
+        def is_forgotten():
+            self.redis.config_resetstat()
+            return self.redis.info("cpu")["used_cpu_longest_turn_usec"] < before
+
+        wait_until("a shorter longest turn", is_forgotten)
+
     def test_Counters_FollowTheClients(self):
         self.redis.config_resetstat()
         self.redis.hset("h", "field", 1)

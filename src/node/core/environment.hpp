@@ -108,6 +108,7 @@ class Environment {
   }
   // Names and values for INFO that only the environment knows: process id, processor time, memory.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
+  virtual void reset_statistics() {}  // among those values, for CONFIG RESETSTAT
   // Returns the last measurements of the machine, without waiting for it.
   virtual health::Host host() const { return {}; }
   // Keeps a line about the last backups for the next start, without waiting for the disk. It may

@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "server/net/peer_socket.hpp"
@@ -11,6 +12,9 @@ namespace holdfast::server {
 namespace {
 
 constexpr int kReadsMax = 16;  // in one call of read()
+// A follower that catches up always has more to read. Each fresh megabyte costs page faults, which
+// may take milliseconds, so the rest waits for the next turn.
+constexpr std::size_t kReadInTurn = 1 << 20;
 // After a shorter read the socket is probably empty, so another one would be wasted.
 constexpr std::size_t kLongReadBytes = 32 << 10;
 constexpr std::size_t kFrameBytesMax = 1 << 30;
@@ -61,7 +65,11 @@ void PeerInbox::read_arrived() {
 }
 
 void PeerInbox::read(std::size_t least) {
-  for (int reads = 0; reads < kReadsMax && read_some() >= least; ++reads) {
+  std::size_t bytes = 0;
+  for (int reads = 0; reads < kReadsMax && bytes < kReadInTurn; ++reads) {
+    const std::size_t size = read_some();
+    if (size < least) break;
+    bytes += size;
   }
   while (is_open_ && socket_.has_unread()) read_some();
 }
@@ -69,8 +77,9 @@ void PeerInbox::read(std::size_t least) {
 std::expected<std::size_t, ClientSocket::Error> PeerInbox::read_into_reader() {
   if (!socket_.is_encrypted() && reader_.awaits_payloads()) {
     std::expected<std::size_t, ClientSocket::Error> size;
-    reader_.read_payloads(
-        [&](std::span<char> to) { return (size = socket_.read(to)).value_or(0); });
+    reader_.read_payloads([&](std::span<char> to) {
+      return (size = socket_.read(to.first(std::min(to.size(), kReadInTurn)))).value_or(0);
+    });
     return size;
   }
   const auto bytes = socket_.read();

@@ -21,7 +21,7 @@ constexpr Duration kHungAfter = std::chrono::seconds(1);
 constexpr std::size_t kAnswerBytesMax = 8192;
 // So much is encrypted at once, so that a large message does not delay the node's turns.
 constexpr std::size_t kEncryptedMax = 256 << 10;
-constexpr std::size_t kWrittenInTurn = 2 << 20;  // for the same reason
+constexpr std::size_t kWrittenInTurn = 1 << 20;  // for the same reason
 constexpr std::size_t kBuffersMax = 64;          // Asio takes no more in one write
 
 }  // namespace
