@@ -6,12 +6,14 @@
 //
 // CLOUD_DISK names a file with a `struct Disk`, through which bench/cloud-disk sets and reads it.
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -55,6 +57,14 @@ ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
 
 ssize_t pwritev(int fd, const struct iovec* parts, int size, off_t offset) {
   return count(fd, offset, syscall(SYS_pwritev, fd, parts, size, offset, 0L));
+}
+
+// The real disk gets the pages late, and gigabytes at once. A real fallocate() would wait behind
+// them for the file system's bitmaps, for more than a second.
+int posix_fallocate(int fd, off_t offset, off_t size) {
+  struct stat status;
+  if (fstat(fd, &status) != 0) return errno;
+  return status.st_size >= offset + size || ftruncate(fd, offset + size) == 0 ? 0 : errno;
 }
 
 int fdatasync(int fd) {

@@ -1,7 +1,7 @@
 """Compares Holdfast's throughput, CPU time and memory with those of Valkey or Redis, and of etcd.
 
 Prints tables, and writes them as a page. All servers run on this machine, in folders under $TMPDIR. A whole run
-takes about 13 minutes and 15 GB of disk. Exit code 1: a measurement has failed.
+takes about 20 minutes and 15 GB of disk. Exit code 1: a measurement has failed.
 """
 
 import argparse
@@ -31,7 +31,7 @@ def parse() -> argparse.Namespace:
     add("--only", metavar="REGEX", default="", help="measure only the rows whose names match")
     add("--list", action="store_true", help="only print the names of the rows")
     add("--rounds", type=int, metavar="N", default=3, help="rounds for each system and load (default: 3)")
-    add("--seconds", type=float, metavar="N", help="length of a round (default: 3 for throughput, 2 for workloads)")
+    add("--seconds", type=float, metavar="N", help="least length of a round (default: 3; workloads: 1.5)")
     add("--binary", metavar="FILE", default=str(TREE / "build/tuned/holdfast"),
         help="measure this holdfast instead of building a tuned one")
     add("--tools", metavar="DIR", default=str(TREE / "build/release/bench"),
@@ -79,7 +79,7 @@ def measure(options: argparse.Namespace) -> page.Result:
         sys.exit("bench: the temporary folder is in memory, where a sync costs nothing; set TMPDIR to one on a disk")
     systems = {"holdfast", "peer"}
     if not options.against:
-        systems |= {"lease", "waitaof", "etcd"}
+        systems |= {"alone", "lease", "waitaof", "etcd"}
         for name, lacks, reason in (("etcd", not etcd, "it is not installed"),
                                     ("waitaof", re.match(r"Redis ([0-6]|7\.0)\.", theirs), f"{theirs} lacks it")):
             if lacks and "throughput" in options.loads:

@@ -22,8 +22,10 @@ from workloads import SHAPES, WORKLOADS, Failed, Generator, Load, Workload
 
 # The seconds of a round and of a turn, by part. Each turn makes new connections, whose buffers must grow at first, so
 # large values get longer turns.
-THROUGHPUT_SECONDS, WORKLOAD_SECONDS = 3.0, 2.0
+THROUGHPUT_SECONDS, WORKLOAD_SECONDS = 3.0, 1.5
 THROUGHPUT_TURN, WORKLOAD_TURN, LARGE_VALUE_TURN = 0.125, 0.25, 0.5
+# While the rounds of a load differ by this share, they are made longer, up to so many times their length.
+SPREAD_MAX, STRETCH_MAX = 0.1, 4
 KEYS = 100_000
 BULLMQ, BULLMQ_PACKAGE = "job queue: BullMQ, 50 jobs at a time", "bullmq@5.58.5"
 HERE = pathlib.Path(__file__).resolve().parent
@@ -48,6 +50,7 @@ class Case:
 
 
 BOTH = ("holdfast", "peer")
+ALONE = "alone"  # a Holdfast without peers, which shows what replication costs
 CASES = {case.name: case for case in (
     Case("SET", 1, 1, BOTH),
     Case("SET", 50, 1, (*BOTH, "waitaof", "etcd")),
@@ -86,6 +89,11 @@ def round_of(turns: list[Figures]) -> Figures:
     return {name: round(value, 3) for name, value in figures.items()}
 
 
+def spread_of(rounds: list[Figures], figure: str) -> float:
+    values = [each[figure] for each in rounds]
+    return (max(values) - min(values)) / statistics.median(values)
+
+
 def settle(system: System) -> None:
     """Waits a little for followers that lag and for snapshots, which would disturb the next turn."""
     step_s, busy_share = 0.01, 0.2
@@ -96,9 +104,9 @@ def settle(system: System) -> None:
             return
 
 
-def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: float) -> dict[str, Rounds]:
-    """Returns the rounds by load. A turn is charged with the CPU time until its system's next turn, so that late work
-    such as the expiry of keys counts."""
+def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: float, figure: str) -> dict[str, Rounds]:
+    """Returns the rounds by load, which go on until they agree on `figure`. A turn is charged with the CPU time until
+    its system's next turn, so that late work such as the expiry of keys counts."""
     count = max(1, round(seconds / turn_seconds))
     terms = [cell.system.term() for cell in cells]
     uncharged: dict[int, tuple[Figures, list[float]]] = {}
@@ -109,21 +117,32 @@ def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: flo
             leader, *followers = (end - begin for end, begin in zip(system.cpu_s(), before))
             turn.update(leader=leader, follower=statistics.mean(followers or [0]))
 
-    # The first turn of each cell only warms it up. The systems of a load follow each other, so that they meet the same
-    # speed of the machine. Their order is random, since a turn may slow down the next one.
-    for _ in range(1 + rounds * count):
-        for cell in sorted(cells, key=lambda cell: (cell.load, random.random())):
+    # The systems of a load follow each other, so that they meet the same speed of the machine. Their order is random,
+    # since a turn may slow down the next one.
+    def work(turns: int, chosen: list[Cell]) -> None:
+        for _ in range(turns):
+            for cell in sorted(chosen, key=lambda cell: (cell.load, random.random())):
+                charge(cell.system)
+                before = cell.system.cpu_s()
+                cell.turns.append(cell.work(seconds / count))
+                uncharged[id(cell.system)] = cell.turns[-1], before
+                settle(cell.system)
+        for cell in chosen:
             charge(cell.system)
-            before = cell.system.cpu_s()
-            cell.turns.append(cell.work(seconds / count))
-            uncharged[id(cell.system)] = cell.turns[-1], before
-            settle(cell.system)
-    found: dict[str, Rounds] = {}
-    for cell in cells:
-        charge(cell.system)
-        found.setdefault(cell.load, {})[cell.name] = [round_of(cell.turns[1 + n::rounds]) for n in range(rounds)]
+
+    def rounds_of(cell: Cell) -> list[Figures]:
+        return [round_of(cell.turns[1 + n::rounds]) for n in range(rounds)]
+
+    work(1 + rounds * count, cells)  # The first turn of each cell only warms it up.
+    for _ in range(STRETCH_MAX - 1):
+        unsteady = {cell.load for cell in cells
+                    if cell.name != ALONE and spread_of(rounds_of(cell), figure) >= SPREAD_MAX}
+        work(rounds * count, [cell for cell in cells if cell.load in unsteady])
     if terms != [cell.system.term() for cell in cells]:
         raise Failed("there was an election")
+    found: dict[str, Rounds] = {}
+    for cell in cells:
+        found.setdefault(cell.load, {})[cell.name] = rounds_of(cell)
     return found
 
 
@@ -188,22 +207,25 @@ class Measuring:
                     load = Load("", KEYS, case.clients, case.pipeline, (reads,))
                     cells.append(Cell(case.name, name, running[key], self.work_of(running[key], load)))
             seconds = self.seconds or THROUGHPUT_SECONDS
-            self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN)
+            self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN, "rate")
 
     def workloads(self, names: list[str]) -> None:
-        with self.programs.start("holdfast") as ours, self.programs.start("peer") as theirs:
+        with contextlib.ExitStack() as started:
+            running = {name: started.enter_context(self.programs.start(name))
+                       for name in (*BOTH, ALONE) if name in self.systems}
             for load in names:
                 with self.step(load) as stack:
                     cells = []
                     workload = WORKLOADS.get(load, Workload(Load()))
-                    for name, system in zip(BOTH, (ours, theirs)):
+                    for name, system in running.items():
                         self.generator.prepare(system.servers[0], workload)
                         stack.enter_context(self.generator.beside(system.servers[0], workload.beside))
                         work = (stack.enter_context(bullmq(system)) if load == BULLMQ else
                                 self.work_of(system, workload.load))
                         cells.append(Cell(load, name, system, work))
                     turn = LARGE_VALUE_TURN if workload.has_large_values else WORKLOAD_TURN
-                    self.found["workloads"] |= take_turns(cells, self.rounds, self.seconds or WORKLOAD_SECONDS, turn)
+                    seconds = self.seconds or WORKLOAD_SECONDS
+                    self.found["workloads"] |= take_turns(cells, self.rounds, seconds, turn, "leader")
 
     def memory(self, names: list[str]) -> None:
         for shape in names:

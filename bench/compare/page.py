@@ -7,9 +7,7 @@ import statistics
 import string
 from collections.abc import Iterable
 
-from measuring import Rounds
-
-SPREAD_MAX = 0.1
+from measuring import ALONE, SPREAD_MAX, Rounds, spread_of
 
 
 @dataclasses.dataclass
@@ -35,17 +33,12 @@ def median(rounds: Rounds, system: str, figure: str) -> float:
     return float(statistics.median(each[figure] for each in rounds[system]))
 
 
-def ratio(rounds: Rounds, figure: str) -> float:
-    return median(rounds, "holdfast", figure) / median(rounds, "peer", figure)
-
-
-def spread(rounds: Rounds, system: str, figure: str) -> float:
-    values = [each[figure] for each in rounds[system]]
-    return float(max(values) - min(values)) / median(rounds, system, figure)
+def ratio(rounds: Rounds, figure: str, system: str = "holdfast") -> float:
+    return median(rounds, system, figure) / median(rounds, "peer", figure)
 
 
 def largest_spread(rounds: Rounds, figure: str) -> float:
-    return max(spread(rounds, system, figure) for system in rounds)
+    return float(max(spread_of(rounds[system], figure) for system in rounds if system != ALONE))
 
 
 def percent(share: float) -> str:
@@ -60,13 +53,14 @@ def table(headings: Iterable[str], lines: list[list[str]]) -> str:
     return "\n".join([head, "|---|" + "--:|" * (len(columns) - 1), *rows]) if rows else head
 
 
-def mean_of(found: dict[str, Rounds], figure: str) -> str:
-    return f"{statistics.geometric_mean(ratio(rounds, figure) for rounds in found.values()):.2f}"
+def mean_of(found: dict[str, Rounds], figure: str, system: str = "holdfast") -> str:
+    ratios = [ratio(rounds, figure, system) for rounds in found.values() if system in rounds]
+    return f"{statistics.geometric_mean(ratios):.2f}" if ratios else ""
 
 
 def throughput(found: dict[str, Rounds], peer: str) -> str:
     def rate(rounds: Rounds, system: str) -> str:
-        return (f"{number(median(rounds, system, 'rate'))} ({percent(spread(rounds, system, 'rate'))})"
+        return (f"{number(median(rounds, system, 'rate'))} ({percent(spread_of(rounds[system], 'rate'))})"
                 if system in rounds else "")
 
     return table(("operations/s (spread)", "Holdfast", peer, "ratio", "Holdfast by lease", "`WAITAOF`", "etcd"), [
@@ -78,11 +72,14 @@ def throughput(found: dict[str, Rounds], peer: str) -> str:
 def workloads(found: dict[str, Rounds], peer: str) -> str:
     lines = [[load, number(median(rounds, "holdfast", "leader")), number(median(rounds, "peer", "leader")),
               f"**{ratio(rounds, 'leader'):.2f}**", percent(largest_spread(rounds, "leader")),
-              number(median(rounds, "holdfast", "follower")), f"{ratio(rounds, 'rate'):.2f}"]
+              mean_of({load: rounds}, "leader", ALONE), number(median(rounds, "holdfast", "follower")),
+              f"{ratio(rounds, 'rate'):.2f}"]
              for load, rounds in found.items()]
     if found:
-        lines.append(["**geometric mean**", "", "", f"**{mean_of(found, 'leader')}**", "", "", mean_of(found, "rate")])
-    return table(("µs per operation", "leader", peer, "ratio", "spread", "follower", "ratio of rates"), lines)
+        lines.append(["**geometric mean**", "", "", f"**{mean_of(found, 'leader')}**", "",
+                      mean_of(found, "leader", ALONE), "", mean_of(found, "rate")])
+    return table(("µs per operation", "leader", peer, "ratio", "spread", "ratio of one node", "follower",
+                  "ratio of rates"), lines)
 
 
 def memory(found: dict[str, Rounds], peer: str) -> str:

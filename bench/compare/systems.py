@@ -8,8 +8,7 @@ import tempfile
 import urllib.request
 from collections.abc import Iterator
 
-from servers import (Server, background, encode, free_port, holdfast, holdfast_cluster, redis_server,
-                     wait_until)
+from servers import PATIENT, Server, background, encode, free_port, holdfast, holdfast_cluster, redis_server, wait_until
 
 # The file is never rewritten, because that would slow the server down.
 SYNCING = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
@@ -49,6 +48,8 @@ class Programs:
 
             if name == "etcd":
                 yield System(start_etcd(stack), ("--etcd",))
+            elif name == "alone":
+                yield System([stack.enter_context(holdfast(self.holdfast, "--io-threads=0", *PATIENT))])
             elif name in ("holdfast", "lease") or self.is_peer_holdfast:
                 # The nodes share the machine, so threads for sockets would only take each other's cores.
                 settings = ["--io-threads=0", *["--read-mode=lease"] * (name == "lease")]

@@ -50,21 +50,28 @@ class FakeSystem:
 class Turns(unittest.TestCase):
     def test_rounds_take_alternate_turns_after_the_first_and_share_a_drift(self):
         system = FakeSystem(1, 100, 200, 300, 200)
-        found = take_turns([Cell("load", "holdfast", system, system.work)], 2, 2, 1)
+        found = take_turns([Cell("load", "holdfast", system, system.work)], 2, 2, 1, "rate")
         expected = {"rate": 200, "leader": 8, "follower": 3, "p50": 1, "p99": 2}
         self.assertEqual(found, {"load": {"holdfast": [expected, expected]}})
+
+    def test_rounds_that_differ_go_on_until_they_agree_or_are_four_times_as_long(self):
+        for answered, rates in (([100, 200, 200, 100], [150, 150]), ([100, 200] * 4, [100, 200])):
+            system = FakeSystem(1, *answered, 7)
+            found = take_turns([Cell("load", "holdfast", system, system.work)], 2, 1, 1, "rate")
+            self.assertEqual([each["rate"] for each in found["load"]["holdfast"]], rates)
+            self.assertEqual(system.answered, [7])
 
     def test_an_election_or_a_round_without_answers_fails(self):
         system = FakeSystem(1, 0, 1, 1)
         with self.assertRaisesRegex(Failed, "no operation"):
-            take_turns([Cell("load", "holdfast", system, system.work)], 1, 1, 1)
+            take_turns([Cell("load", "holdfast", system, system.work)], 1, 1, 1, "rate")
 
         def elect(seconds):
             system.elections += 1
             return system.work(seconds)
 
         with self.assertRaisesRegex(Failed, "election"):
-            take_turns([Cell("load", "holdfast", system, elect)], 1, 1, 1)
+            take_turns([Cell("load", "holdfast", system, elect)], 1, 1, 1, "rate")
 
 
 class Page(unittest.TestCase):
@@ -73,6 +80,11 @@ class Page(unittest.TestCase):
         self.assertIn("| a | 40.0 | 10.0 | **4.00** | 5% | 1.00 | 0.50 |", text)
         self.assertIn("| **geometric mean** |  |  | **2.00** |  |  | 0.50 |", text)
         self.assertIn("Every spread is below a tenth.", text)
+
+    def test_one_node_has_a_ratio_of_its_own_and_no_part_in_the_spread(self):
+        found = workload([12] * 3, [10] * 3) | {"alone": rounds(leader=[5, 9, 20])}
+        text = page.text_of(result(workloads={"a": found}))
+        self.assertIn("| a | 12.0 | 10.0 | **1.20** | 0% | 0.90 | 1.00 | 0.50 |", text)
 
     def test_a_spread_of_a_tenth_is_marked_and_absent_systems_have_no_column(self):
         found = result(throughput={"a": {"holdfast": rounds(rate=[1000, 1099, 1000]),
