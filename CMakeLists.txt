@@ -114,7 +114,8 @@ holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica fron
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
 holdfast_module(scenarios LAB DEPENDS base raft kv storage resp lincheck sim)
-holdfast_module(toolsim  LAB DEPENDS base raft kv storage resp client tools sim LINK fmt::fmt)
+holdfast_module(toolsim  LAB DEPENDS base raft kv storage resp client tools lincheck sim
+                         LINK fmt::fmt)
 holdfast_module(commands LAB DEPENDS base lincheck explore sim scenarios toolsim
                          LINK fmt::fmt CLI11::CLI11)
 target_compile_definitions(holdfast_commands PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")

@@ -86,12 +86,12 @@ class Server:
     def launch(self):
         self.process = subprocess.Popen(self.words, stdout=subprocess.DEVNULL)
 
-    def connect(self):
-        """Waits until the server answers reads."""
+    def connect(self, *words):
+        """Waits until the server answers this command, or else reads."""
         while self.process.poll() is None:
             with contextlib.suppress(OSError, Refused):
                 self.execute = Connection(self.port).execute
-                return self.execute(encode("DBSIZE"))
+                return self.execute(encode(*words or ["DBSIZE"]))
             time.sleep(0.05)
         raise RuntimeError(f"{self.words[0]} has ended")
 
@@ -142,7 +142,7 @@ def leader_first(nodes):
 
 
 @contextlib.contextmanager
-def holdfast_cluster(binary, *settings, route=lambda port: port):
+def holdfast_cluster(binary, *settings, route=lambda port: port, is_shard=False):
     """Yields three nodes, the leader first. `route` returns the port at which the others reach a node's `peer_port`."""
     peer_ports = dict(enumerate(free_ports(3), 1))
     members = ",".join(f"{number}=127.0.0.1:{route(port)}" for number, port in peer_ports.items())
@@ -152,11 +152,11 @@ def holdfast_cluster(binary, *settings, route=lambda port: port):
             port = free_port()
             node = Server([binary, "server", f"--id={number}", f"--data={folder}/{number}", f"--cluster={members}",
                            f"--listen=127.0.0.1:{port}", f"--peer-listen=127.0.0.1:{peer_port}", "--log-level=error",
-                           *PATIENT, *settings], port)
+                           *PATIENT, *settings, *[f"--shard-listen=127.0.0.1:{free_port()}"] * is_shard], port)
             node.peer_port = peer_port
             node.launch()
             stack.callback(lambda node=node: (node.process.kill(), node.process.wait()))
             nodes.append(node)
         for node in nodes:
-            node.connect()
+            node.connect("PING" if is_shard else "DBSIZE")  # a shard serves no data until it is added
         yield leader_first(nodes)

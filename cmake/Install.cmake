@@ -27,7 +27,16 @@ install(TARGETS holdfast-lab COMPONENT lab OPTIONAL)
 holdfast_install_step(server "install_output(manual ${CMAKE_INSTALL_MANDIR}/man1/holdfast.1)")
 holdfast_install_step(server
   "install_output(completion ${CMAKE_INSTALL_DATADIR}/bash-completion/completions/holdfast)")
-install(FILES packaging/holdfast.service packaging/holdfast-archive.service
+# The unit for further shards is the node's own, with another instance and its folder.
+file(READ packaging/holdfast.service unit)
+string(REPLACE "holdfast.toml\n" "holdfast.toml --instance %i\n" unit "${unit}")
+string(REPLACE "key/value store\n" "key/value store, shard %i\n" unit "${unit}")
+string(REPLACE "StateDirectory=holdfast\n" "StateDirectory=holdfast-%i\n" unit "${unit}")
+string(REPLACE "/var/lib/holdfast." "/var/lib/holdfast-%i." unit "${unit}")
+file(WRITE ${CMAKE_BINARY_DIR}/holdfast@.service "${unit}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS packaging/holdfast.service)
+install(FILES packaging/holdfast.service ${CMAKE_BINARY_DIR}/holdfast@.service
+              packaging/holdfast-archive.service
               packaging/holdfast-backup.service packaging/holdfast-backup.timer
         DESTINATION lib/systemd/system COMPONENT server)
 install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml

@@ -169,7 +169,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-3e776eca
+  name: holdfast-members-c69c5d78
 spec:
   ttlSecondsAfterFinished: 0
   backoffLimit: 1000

@@ -77,6 +77,10 @@ set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
 add_test(NAME admin/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admin/run $<TARGET_FILE:holdfast>)
 set_tests_properties(admin/all PROPERTIES LABELS e2e TIMEOUT 600)
 
+# Tests of stores with several shards: their clients, and all tools.
+add_test(NAME shards/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/shards/run $<TARGET_FILE:holdfast>)
+set_tests_properties(shards/all PROPERTIES LABELS shards TIMEOUT 900)
+
 # Tests of settings: their sources, CONFIG, --check, the Unix socket, and the package's file.
 add_test(NAME settings/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/settings/run $<TARGET_FILE:holdfast>)
 set_tests_properties(settings/all PROPERTIES LABELS e2e TIMEOUT 600)

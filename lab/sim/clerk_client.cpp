@@ -20,7 +20,7 @@ constexpr std::uint64_t kThink = std::uint64_t{11} << 56;
 
 std::vector<Address> endpoints(const Cluster& cluster) {
   std::vector<Address> addresses;
-  for (const NodeId node : cluster.nodes()) addresses.push_back(address_of(node));
+  for (const NodeId node : cluster.nodes()) addresses.push_back(address_of(node, cluster.shard()));
   return addresses;
 }
 
@@ -31,7 +31,7 @@ ClerkDriver::ClerkDriver(Cluster& cluster, std::uint64_t client, client::ClerkOp
 
 ClerkDriver::~ClerkDriver() {
   *alive_ = false;
-  drop_stream();
+  for (auto& [link, line] : lines_) line.drop();
 }
 
 void ClerkDriver::start(ClerkCore::Kind kind, std::vector<std::string> args, Callback callback) {
@@ -53,21 +53,23 @@ void ClerkDriver::drive(ClerkCore::Action action) {
 }
 
 void ClerkDriver::carry_out(const ClerkCore::Connect& connect) {
-  drop_stream();
+  Line& next = line();
+  next.drop();
   const auto node = node_at(connect.address);
   CHECK_MSG(node.has_value(),
             "a client was redirected to an unknown address: " + connect.address.to_string());
-  node_ = *node;
-  StreamEnd& end = *this;
-  stream_ = cluster_.streams().connect(end, client_, node_);
+  next.node = *node;
+  next.streams = &cluster_.serving(connect.address).streams();
+  next.stream = next.streams->connect(next, client_, *node);
   wait(connect.until);
 }
 
 void ClerkDriver::carry_out(const ClerkCore::Send& send) {
-  if (stream_ == 0) return drive(core_.disconnected(cluster_.now(), "the connection was closed"));
+  if (line().stream == 0)
+    return drive(core_.disconnected(cluster_.now(), "the connection was closed"));
   std::string bytes;
   resp::write_request(send.args, bytes);
-  cluster_.streams().send_to_node(stream_, bytes);
+  line().streams->send_to_node(line().stream, bytes);
   wait(send.until);
 }
 
@@ -77,37 +79,42 @@ void ClerkDriver::wait(Instant until) {
   });
 }
 
-void ClerkDriver::drop_stream() {
-  if (stream_ != 0) cluster_.streams().close_by_client(std::exchange(stream_, 0));
-  parser_ = resp::ReplyParser();
+void ClerkDriver::Line::drop() {
+  if (stream != 0) streams->close_by_client(std::exchange(stream, 0));
+  parser = resp::ReplyParser();
 }
 
-void ClerkDriver::stream_connected(StreamId id) {
-  if (id == stream_ && callback_) drive(core_.connected(cluster_.now()));
+void ClerkDriver::Line::stream_connected(StreamId id) {
+  if (id == stream && this == &driver.line() && driver.callback_)
+    driver.drive(driver.core_.connected(driver.cluster_.now()));
 }
 
-void ClerkDriver::stream_received(StreamId id, std::string_view bytes) {
+void ClerkDriver::Line::stream_received(StreamId id, std::string_view bytes) {
   // A late reply is ignored if the core is waiting or is connecting to another node.
-  if (id != stream_ || !awaits_reply_) return;
-  parser_.feed(bytes);
-  while (awaits_reply_ && id == stream_) {
-    switch (parser_.next()) {
+  const auto is_awaited = [&] {
+    return driver.awaits_reply_ && id == stream && this == &driver.line();
+  };
+  if (!is_awaited()) return;
+  parser.feed(bytes);
+  while (is_awaited()) {
+    switch (parser.next()) {
       case resp::ReplyParser::Event::kNeedMore:
         return;
       case resp::ReplyParser::Event::kReply:
-        drive(core_.received(cluster_.now(), parser_.take()));
+        driver.drive(driver.core_.received(driver.cluster_.now(), parser.take()));
         break;
       case resp::ReplyParser::Event::kError:
-        throw Monitor::Violation("a node sent an invalid reply: " + parser_.error());
+        throw Monitor::Violation("a node sent an invalid reply: " + parser.error());
     }
   }
 }
 
-void ClerkDriver::stream_closed(StreamId id) {
-  if (id != stream_) return;
-  stream_ = 0;
-  parser_ = resp::ReplyParser();
-  if (callback_) drive(core_.disconnected(cluster_.now(), "the connection was closed"));
+void ClerkDriver::Line::stream_closed(StreamId id) {
+  if (id != stream) return;
+  stream = 0;
+  parser = resp::ReplyParser();
+  if (driver.callback_ && this == &driver.line())
+    driver.drive(driver.core_.disconnected(driver.cluster_.now(), "the connection was closed"));
 }
 
 ClerkClient::ClerkClient(Cluster& cluster, Recorder& recorder, Workload workload,

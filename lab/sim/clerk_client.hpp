@@ -1,8 +1,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 
-#include "client/clerk_core.hpp"
+#include "client/shard_router.hpp"
 #include "resp/reply_parser.hpp"
 #include "sim/client.hpp"
 #include "sim/recorder.hpp"
@@ -10,37 +11,46 @@
 
 namespace holdfast::sim {
 
-// Runs the logic of the production client over a simulated connection, one command at a time.
-class ClerkDriver final : private StreamEnd {
+// Runs the logic of the production client over simulated connections, one command at a time.
+class ClerkDriver {
  public:
   using Callback = std::function<void(client::ClerkResult)>;
 
   // `client` is the client's id, with which Streams::cut() can cut it off from a node.
   ClerkDriver(Cluster& cluster, std::uint64_t client, client::ClerkOptions options);
-  ~ClerkDriver() override;
+  ~ClerkDriver();
 
   void start(client::ClerkCore::Kind kind, std::vector<std::string> args, Callback callback);
   bool is_idle() const { return !callback_; }
-  NodeId node() const { return node_; }  // of the last connection
+  NodeId node() { return line().node; }  // of the last connection
 
  private:
+  // The connection with one number of ShardRouter::link().
+  struct Line final : StreamEnd {
+    explicit Line(ClerkDriver& owner) : driver(owner) {}
+    void drop();
+    void stream_connected(StreamId id) override;
+    void stream_received(StreamId id, std::string_view bytes) override;
+    void stream_closed(StreamId id) override;
+
+    ClerkDriver& driver;
+    Streams* streams = nullptr;
+    StreamId stream = 0;  // 0: none
+    NodeId node;
+    resp::ReplyParser parser;
+  };
+
+  Line& line() { return lines_.try_emplace(core_.link(), *this).first->second; }
   void drive(client::ClerkCore::Action action);
   void carry_out(const client::ClerkCore::Connect& connect);
   void carry_out(const client::ClerkCore::Send& send);
   void wait(Instant until);
-  void drop_stream();
-
-  void stream_connected(StreamId id) override;
-  void stream_received(StreamId id, std::string_view bytes) override;
-  void stream_closed(StreamId id) override;
 
   Cluster& cluster_;
   std::uint64_t client_;
-  client::ClerkCore core_;
-  resp::ReplyParser parser_;
+  client::ShardRouter core_;
+  std::map<std::uint64_t, Line> lines_;
   Callback callback_;
-  NodeId node_;
-  StreamId stream_ = 0;  // 0: none
   bool awaits_reply_ = false;
   std::uint64_t step_ = 0;  // number of the current action; timers of earlier ones are ignored
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

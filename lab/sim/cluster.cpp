@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/backbone.hpp"
+
 namespace holdfast::sim {
 
 namespace {
@@ -52,6 +54,10 @@ Cluster::Cluster(ClusterOptions options)
 
 Cluster::~Cluster() = default;
 
+Cluster& Cluster::serving(const Address& address) {
+  return shard() ? backbone()->cluster_at(address) : *this;
+}
+
 void Cluster::start_all() {
   for (const NodeId id : nodes_) start(id);
 }
@@ -83,6 +89,7 @@ void Cluster::crash(NodeId id, bool power_lost) {
 // be called when the machine loses power.
 void Cluster::close_peer_connections(NodeId id) {
   for (const NodeId other : others(id)) network_.process_ended(id, other);
+  if (shard()) backbone()->close_connections(far_node(shard(), id));
 }
 
 void Cluster::start(NodeId id) {
@@ -131,6 +138,7 @@ void Cluster::reset_links(NodeId id) {
   for (const NodeId other : nodes_) {
     if (other != id) network_.reset_link(id, other);
   }
+  if (shard()) backbone()->reset_links(far_node(shard(), id));
 }
 
 void Cluster::partition(const std::vector<std::vector<NodeId>>& groups) {
@@ -220,6 +228,10 @@ void Cluster::made_durable(Process& process, const std::vector<raft::Persist>& b
 }
 
 void Cluster::send(Process& process, std::vector<replica::Outgoing> messages) {
+  std::erase_if(messages, [&](const replica::Outgoing& outgoing) {
+    if (shard_of(outgoing.to)) backbone()->send(far_node(shard(), process.id()), outgoing);
+    return static_cast<bool>(shard_of(outgoing.to));
+  });
   monitor_.sent(process.true_time(), process.program()->core(), messages);
   // If the program is the Raft core alone, it has no connections, and each message is sent.
   const bool has_links = process.program()->node() != nullptr;
@@ -230,10 +242,13 @@ void Cluster::send(Process& process, std::vector<replica::Outgoing> messages) {
 }
 
 void Cluster::connect_to(Process& process, const std::map<NodeId, std::vector<Address>>& peers) {
-  links_.connect_to(process.id(), peers);
+  const auto far = peers.lower_bound(far_node(kHomeShard, NodeId()));
+  links_.connect_to(process.id(), {peers.begin(), far});
+  if (shard()) backbone()->links().connect_to(far_node(shard(), process.id()), {far, peers.end()});
 }
 
 bool Cluster::is_connected(const Process& process, NodeId peer) const {
+  if (shard_of(peer)) return backbone()->links().is_up(far_node(shard(), process.id()), peer);
   return links_.is_up(process.id(), peer);
 }
 
@@ -290,6 +305,8 @@ void Cluster::ended(Process& process, node::Exit exit, const std::string& reason
 
 void Cluster::frame_refused(Process& process, NodeId from) {
   counters_.add("network: damaged frames refused");
+  if (shard_of(from))
+    return backbone()->network().reset_link(far_node(shard(), process.id()), from);
   network_.reset_link(process.id(), from);
 }
 

@@ -18,6 +18,15 @@
 
 namespace holdfast::sim {
 
+class Backbone;
+
+// The place of a cluster in a store with several shards.
+struct ShardPlace {
+  ShardId shard = {};  // zero: the cluster is alone, and has its own queue of events
+  Events* events = nullptr;
+  Backbone* backbone = nullptr;
+};
+
 struct ClusterOptions {
   std::size_t nodes = 3;   // their ids are 1 to `nodes`
   std::size_t spares = 0;  // the last `spares` nodes wait to be added to the cluster
@@ -31,6 +40,7 @@ struct ClusterOptions {
   std::int64_t skew_ppm_max = 0;  // how much the speed of each node's clock may be off
   std::size_t pending_bytes_max = SIZE_MAX;
   Observer* observer = nullptr;
+  ShardPlace place;
 };
 
 // A simulated cluster in one thread: nodes, their disks and clocks, the network between them and to
@@ -122,6 +132,9 @@ class Cluster final : private Process::Surroundings,
   // The last entry that all running members have applied.
   Index least_applied();
 
+  ShardId shard() const { return options_.place.shard; }
+  // This cluster, or the shard of its store that has this client address.
+  Cluster& serving(const Address& address);
   Events& events() { return events_; }
   Network& network() { return network_; }
   Streams& streams() override { return streams_; }
@@ -154,6 +167,7 @@ class Cluster final : private Process::Surroundings,
   bool is_outside(const raft::Member& member, std::uint64_t cluster) const;
   bool survives_putting_back(NodeId id, const raft::HardState& copied) const;
   void reset_links(NodeId id);
+  Backbone* backbone() const { return options_.place.backbone; }
 
   // Process::Surroundings
   void restored(Process& process, const raft::Restored& restored) override;
@@ -180,7 +194,8 @@ class Cluster final : private Process::Surroundings,
 
   ClusterOptions options_;
   Counters counters_;
-  Events events_;
+  Events own_events_;
+  Events& events_ = options_.place.events != nullptr ? *options_.place.events : own_events_;
   Network network_;
   Streams streams_;
   Monitor monitor_;

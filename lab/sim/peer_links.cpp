@@ -68,7 +68,7 @@ void PeerLinks::dial(Key key) {
   const auto [from, to] = key;
   const auto node = node_at(links_.at(key).address);
   const bool is_cut = network_.is_cut(from, to) || network_.is_cut(to, from);
-  if (is_cut || node != to || !introduce(from, to)) return dial_later(key);
+  if (is_cut || node != node_in_shard(to) || !introduce(from, to)) return dial_later(key);
   // The hellos may have changed whom `from` connects to, so the link may be gone.
   const auto link = links_.find(key);
   if (link == links_.end()) return;

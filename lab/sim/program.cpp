@@ -8,6 +8,7 @@ namespace holdfast::sim {
 namespace {
 
 constexpr std::uint16_t kPort = 7000;
+constexpr std::uint16_t kPortsOfShard = 100;
 constexpr std::uint64_t kSegmentBytes = 32 << 10;   // small, so that a run makes many segments
 constexpr std::uint64_t kReserveBytes = 128 << 10;  // room for a few segments
 
@@ -16,13 +17,14 @@ class NodeProgram final : public Program {
   NodeProgram(node::Options options, const Boot& boot, node::Recovered& recovered)
       : options_(std::move(options)),
         node_(options_,
-              {.client_address = address_of(boot.id),
+              {.client_address = options_.shard_listen.value_or(address_of(boot.id)),
                .peer_address = address_of(boot.id),
                .directory = recovered.folder.identity().directory,
                .may_begin_cluster = recovered.may_begin_cluster,
                .restored = std::move(recovered.stored.restored),
                .initial = std::move(recovered.stored.initial),
-               .seed = boot.seed},
+               .seed = boot.seed,
+               .shard_address = options_.shard_listen},
               boot.environment) {}
 
   void receive(NodeId from, wire::PeerMessage message) override {
@@ -95,8 +97,13 @@ StartProgram start_node(std::function<node::Options(NodeId)> options) {
   return [options = std::move(options)](const Boot& boot) { return start(options(boot.id), boot); };
 }
 
-Address address_of(NodeId node) {
-  return {"n" + std::to_string(node.value()), kPort};
+Address address_of(NodeId node, ShardId shard) {
+  return {"n" + std::to_string(node.value()),
+          static_cast<std::uint16_t>(kPort + kPortsOfShard * shard.value())};
+}
+
+ShardId shard_at(const Address& address) {
+  return ShardId(static_cast<std::uint64_t>(address.port - kPort) / kPortsOfShard);
 }
 
 std::optional<NodeId> node_at(const Address& address) {

@@ -68,8 +68,10 @@ using StartProgram = std::function<std::expected<StartedProgram, node::StartErro
 // folder and addresses are filled in here.
 StartProgram start_node(std::function<node::Options(NodeId)> options);
 
-// The address of a simulated node, for clients and for peers.
-Address address_of(NodeId node);
+// The address of a simulated node, for clients and for peers. Each shard has another port for
+// clients. Peers of other shards are reached by their ids.
+Address address_of(NodeId node, ShardId shard = {});
+ShardId shard_at(const Address& address);
 std::optional<NodeId> node_at(const Address& address);
 
 inline const std::string kFolder = "/data";

@@ -32,7 +32,8 @@ constexpr std::size_t kPendingSlack = 1 << 20;
 
 }  // namespace
 
-ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDrift* drift) {
+ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDrift* drift,
+                               ShardPlace place) {
   ClusterOptions options;
   options.nodes = plan.nodes + plan.spares;
   options.spares = plan.spares;
@@ -45,12 +46,17 @@ ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDri
   options.skew_ppm_max = plan.skew_ppm_max;
   options.pending_bytes_max = plan.replica.pending_bytes_max + kPendingSlack;
   options.observer = observer;
-  options.start = start_node([&plan, drift](NodeId id) {
+  options.place = place;
+  options.start = start_node([&plan, drift, shard = place.shard](NodeId id) {
     node::Options command_line;
     command_line.replica = plan.replica;
     command_line.id_is_given = true;
     if (plan.has_low_limits) command_line.maxmemory = RefusedClient::kMaxmemory;
     if (plan.has_small_memory) command_line.maxmemory = MemoryClient::maxmemory_of(id);
+    if (shard) {
+      command_line.shard = shard.value();
+      command_line.shard_listen = address_of(id, shard);
+    }
     if (drift != nullptr) drift->choose(id, command_line);
     if (id.value() > plan.nodes) return command_line;
     for (std::uint64_t n = 1; n <= plan.nodes; ++n) {

@@ -38,8 +38,8 @@ struct RunResult {
 RunResult run(const Plan& plan, Observer* observer = nullptr);
 
 // REQUIRES: `plan` lives as long as the cluster.
-ClusterOptions cluster_options(const Plan& plan, Observer* observer,
-                               SettingsDrift* drift = nullptr);
+ClusterOptions cluster_options(const Plan& plan, Observer* observer, SettingsDrift* drift = nullptr,
+                               ShardPlace place = {});
 
 // Longer than the 15 s after which a Clerk gives up.
 inline constexpr Duration kAnswerTime = std::chrono::seconds(40);

@@ -25,6 +25,8 @@ constexpr auto kTrials = std::to_array<Trial>({
     {"import", try_import},
 });
 
+constexpr std::string_view kShardTool = "shard";
+
 constexpr auto kRareForTools = std::to_array<std::string_view>({
     "tools: a node hangs for good",
     "tools: connections to the other cluster",
@@ -71,6 +73,8 @@ bool confuses(std::string_view tool, FaultKind kind) {
   if (kind == FaultKind::kWallClock || kind == FaultKind::kClockJump) return true;
   // A node with the disk of another cluster may be the first one that answers a client.
   if (kind == FaultKind::kWrongDisk) return true;
+  // A store with shards has the newest rules.
+  if (tool == kShardTool && kind == FaultKind::kOtherVersion) return true;
   // These need the clients or the versions of a plan without a tool.
   if (static_cast<std::size_t>(kind) >= kFaultKinds) return true;
   return tool == "member" && (kind > FaultKind::kSnapshotRequested || kind == FaultKind::kBitRot);
@@ -90,20 +94,22 @@ void add_faults(Plan& plan, Rng& rng, FaultKind kind, std::uint64_t most, Durati
 
 std::vector<std::string> tool_names() {
   std::vector<std::string> names;
-  names.reserve(kTrials.size());
+  names.reserve(kTrials.size() + 1);
   for (const Trial& trial : kTrials) names.emplace_back(trial.tool);
+  names.emplace_back(kShardTool);
   return names;
 }
 
 std::string_view tool_of_seed(std::uint64_t seed) {
+  if (seed % 10 == 9) return kShardTool;
   if (seed % 10 != 3 && seed % 10 != 6) return {};
   return kTrials[seed / 5 % kTrials.size()].tool;
 }
 
 void add_tool(Plan& plan, std::string_view name) {
   Rng rng(plan.seed ^ 0x546f6f6c);
-  plan.tool = trial_of(name).tool;
-  plan.run_tool = run_trial;
+  plan.tool = name == kShardTool ? kShardTool : trial_of(name).tool;
+  plan.run_tool = name == kShardTool ? try_shards : run_trial;
   plan.nodes = rng.pick(std::vector<std::size_t>{1, 3, 3, 3, 3, 4, 5});
   if (name == "member") plan.spares = 3;
   plan.restored = false;
@@ -115,9 +121,11 @@ void add_tool(Plan& plan, std::string_view name) {
   plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
 
   // The tools wait for seconds where a clerk waits for one, so the run lasts longer.
-  plan.duration = kTimeForBirth + 2 * plan.duration;
+  const int stretch = name == kShardTool ? 1 : 2;
+  plan.duration = kTimeForBirth + stretch * plan.duration;
   std::erase_if(plan.faults, [&](const Fault& fault) { return confuses(name, fault.kind); });
-  for (Fault& fault : plan.faults) fault.at = kTimeForBirth + 2 * fault.at;
+  for (Fault& fault : plan.faults) fault.at = kTimeForBirth + stretch * fault.at;
+  if (name == kShardTool) return;
   add_faults(plan, rng, FaultKind::kToolKilled, 6, {});
   add_faults(plan, rng, FaultKind::kAddressReused, 2, 10s);
   add_faults(plan, rng, FaultKind::kPause, 2, 8s);

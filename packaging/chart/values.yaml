@@ -3,6 +3,9 @@
 # The number of nodes, from 3 to 9. A change adds or removes members. 0 stops all and keeps their data.
 replicas: 3
 
+# The number of shards, each with that many nodes; see docs/shards.md. Set it before the store has data.
+shards: 1
+
 image:
   repository: holdfast  # build it from the Dockerfile, and name your registry here
   tag: ""               # the default is the chart's version

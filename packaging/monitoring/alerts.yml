@@ -1,35 +1,41 @@
 # Alerts for Prometheus. docs/monitoring.md says what each one means, and what to do.
 #
-# Scrape all nodes of a cluster in one job, at least every 15 seconds.
+# Scrape all nodes of a store in one job, at least every 15 seconds.
 groups:
   - name: holdfast
     rules:
       - alert: HoldfastNoMajority
-        expr: max by (job, namespace) (holdfast_raft_has_majority) == 0
+        expr: max by (job, namespace, shard) (holdfast_raft_has_majority) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has lost its majority, and answers no reads or writes."
+          summary: "{{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} has lost its majority, and answers no reads or writes."
+      - alert: HoldfastShardDown
+        expr: max by (job, namespace, of) (holdfast_shard_up) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.of }} of {{ $labels.job }} is down, and with it its slots."
       - alert: HoldfastNodeDown
         expr: >
-          max by (job, namespace, peer) (holdfast_peer_up) == 0
-          and max by (job, namespace, peer) (holdfast_peer_connected) == 0
+          max by (job, namespace, shard, peer) (holdfast_peer_up) == 0
+          and max by (job, namespace, shard, peer) (holdfast_peer_connected) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is down."
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} is down."
       - alert: HoldfastNodeFrozen
         expr: >
-          max by (job, namespace, peer) (holdfast_peer_up) == 0
-          and max by (job, namespace, peer) (holdfast_peer_connected) == 1
+          max by (job, namespace, shard, peer) (holdfast_peer_up) == 0
+          and max by (job, namespace, shard, peer) (holdfast_peer_connected) == 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is frozen: it is connected, but silent."
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} is frozen: it is connected, but silent."
       - alert: HoldfastNodeCutOff
         expr: >
           holdfast_raft_has_majority == 0
-          and on (job, namespace) max by (job, namespace) (holdfast_raft_has_majority) == 1
+          and on (job, namespace, shard) max by (job, namespace, shard) (holdfast_raft_has_majority) == 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -54,7 +60,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} is scraped any more."
+          summary: "No node of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} is scraped any more."
       - alert: HoldfastNothingScraped
         expr: absent(holdfast_starting)
         for: 10m
@@ -82,21 +88,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes."
       - alert: HoldfastWritesBlocked
-        expr: max by (job, namespace, check) (holdfast_problems{check=~"import_stalled|paused"}) > 0
+        expr: max by (job, namespace, shard, check) (holdfast_problems{check=~"import_stalled|paused"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Clients of {{ $labels.job }} can't write: {{ $labels.check }}. Run `holdfast doctor`."
       - alert: HoldfastBackupOverdue
-        expr: max by (job, namespace, check) (holdfast_problems{check=~"backup|archive"}) > 0
+        expr: max by (job, namespace, shard, check) (holdfast_problems{check=~"backup|archive"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.check }} of {{ $labels.job }} is out of date."
+          summary: "The {{ $labels.check }} of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} is out of date."
       - alert: HoldfastNoBackup
         expr: >
-          max by (job, namespace) (holdfast_backup_timestamp_seconds) == 0
-          and max by (job, namespace) (holdfast_backup_max_age_seconds) > 0
+          max by (job, namespace, shard) (holdfast_backup_timestamp_seconds) == 0
+          and max by (job, namespace, shard) (holdfast_backup_max_age_seconds) > 0
         for: 36h
         labels: {severity: warning}
         annotations:
@@ -108,7 +114,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is behind the leader."
       - alert: HoldfastFrequentElections
-        expr: max by (job, namespace) (increase(holdfast_raft_leader_changes_total[15m])) > 5
+        expr: max by (job, namespace, shard) (increase(holdfast_raft_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "The leader of {{ $labels.job }} has changed more than five times in 15 minutes."
@@ -168,8 +174,9 @@ groups:
             The certificate {{ $labels.name }} of {{ $labels.instance }} ends in {{ printf "%.0f" $value }} days.
       - alert: HoldfastNeedsDoctor
         expr: >
-          max by (job, namespace, check)
+          max by (job, namespace, shard, check)
           (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
+          or max by (job, namespace, check) (holdfast_problems{check=~"catalog_behind|shard_clock"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -74,6 +74,10 @@ enum class Bug : std::uint8_t {
   kRemovedLineIgnored,
   kFeedCountsAsEvictable,
   kFeedEntriesUncounted,
+  kOwnerOnlyAtArrival,
+  kSessionValidForAllSlots,
+  kHintMakesOwner,
+  kSlotsTakenBeforeGift,
   // replica
   kReadBeforeApplied,
   kUnknownCalledFailed,
@@ -93,6 +97,7 @@ enum class Bug : std::uint8_t {
   kMissedMessagesIgnored,
   kCachesOutliveSnapshot,
   kDeadSubscribersCounted,
+  kMessageFromEachNode,
   // client
   kRetryUnderNewNumber,
   kForeignNodeAccepted,
@@ -100,6 +105,7 @@ enum class Bug : std::uint8_t {
   // tools
   kBackupOfStaleNode,
   kArchiveClaimsTooMuch,
+  kBackupIgnoresMaps,
   kSwitchOverBeforeLastWrite,
   kReplaceAfterSwitchOver,
   kWatchIgnoresGap,

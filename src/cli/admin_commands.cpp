@@ -59,6 +59,7 @@ void add_watch_command(CLI::App& app, int& exit_code) {
       *command, exit_code,
       {30, "Give up if no node serves within this time after\nthe start: seconds, or with a unit"},
       [options](Environment& environment, Cluster& cluster, Duration timeout) {
+        cluster.accept_shards(false);
         return tools::watch_prefix(environment, cluster, *options, timeout);
       },
       tools::Signals::kInterrupt);

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
@@ -102,6 +103,7 @@ void complete_node(const CLI::App& command, node::Options& options) {
     if (!file) throw CLI::RequiredError(flag);
     config::find_setting(name)->copy(file->read({name}), options);
   }
+  if (command.count("--shard") == 0) options.shard = file ? file->read({"shard"}).shard : 0;
 }
 
 void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
@@ -120,6 +122,10 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
   as_number(command.add_option_function<std::uint64_t>("--id", set_id,
                                                        "The id of the node in the new cluster"),
             1, node::kNodeIdMax)
+      ->type_name("N");
+  as_number(command.add_option("--shard", options.shard,
+                               "For a store with several shards: the node's shard"),
+            1, kShardsMax)
       ->type_name("N");
   as_path(command.add_option(
               "--config", options.config_file,
@@ -235,6 +241,7 @@ void add_restore_command(CLI::App& app, int& exit_code) {
   add_restore_options(*command, *settings, *server);
   command->callback([command, settings, server, &exit_code] {
     complete_node(*command, *server);
+    settings->shard = ShardId(std::exchange(server->shard, 1));
     if (const auto error = node::check(*server)) throw CLI::ValidationError(*error);
     settings->data = server->data;
     settings->id = server->id;

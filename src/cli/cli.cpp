@@ -108,6 +108,7 @@ int run(int argc, char** argv) {
   add_local_command(app, exit_code);
   add_clerk_commands(app, exit_code);
   add_admin_commands(app, exit_code);
+  add_shard_command(app, exit_code);
   add_demo_command(app, exit_code);
   add_backup_command(app, exit_code);
   add_verify_command(app, exit_code);

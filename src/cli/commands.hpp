@@ -16,6 +16,7 @@ void add_server_command(CLI::App& app, int& exit_code);
 void add_local_command(CLI::App& app, int& exit_code);
 void add_clerk_commands(CLI::App& app, int& exit_code);  // put, append, get
 void add_admin_commands(CLI::App& app, int& exit_code);  // also watch
+void add_shard_command(CLI::App& app, int& exit_code);
 void add_demo_command(CLI::App& app, int& exit_code);
 void add_backup_command(CLI::App& app, int& exit_code);
 void add_verify_command(CLI::App& app, int& exit_code);

@@ -178,6 +178,7 @@ void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& ti
   add_timeout(command, *seconds, timeout.help);
   const auto run = [endpoints, seconds, tool = std::move(tool)](tools::Environment& environment) {
     client::Cluster cluster(environment, *endpoints);
+    cluster.accept_shards();
     return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
   };
   set_tool(command, exit_code, run, signals);

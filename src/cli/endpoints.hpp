@@ -27,7 +27,8 @@ struct TimeoutOption {
 };
 using ClusterTool = std::function<int(tools::Environment&, client::Cluster&, Duration timeout)>;
 
-// Adds these options and --timeout, and makes the command run the tool.
+// Adds these options and --timeout, and makes the command run the tool. The tool may be pointed at
+// a shard; see Cluster::accept_shards().
 void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout,
                       ClusterTool tool, tools::Signals signals = tools::Signals::kEndProcess);
 

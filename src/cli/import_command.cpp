@@ -77,6 +77,10 @@ struct ImportSettings {
 client::Link connect_before_sending(client::Cluster& cluster) {
   try {
     return importing::connect(cluster);
+  } catch (const client::HasShards&) {
+    throw client::Failure(
+        "--follow, --switch-over, --end and --only-missing do not work on a store with several "
+        "shards; nothing was sent");
   } catch (const client::Failure& failure) {
     throw client::Failure(std::string(failure.what()) + "; nothing was sent");
   }
@@ -84,6 +88,8 @@ client::Link connect_before_sending(client::Cluster& cluster) {
 
 int run_import(tools::Environment& environment, ImportSettings& settings) {
   client::Cluster cluster(environment, *settings.endpoints);
+  cluster.accept_shards(
+      !(settings.follows || settings.switches || settings.ends || settings.options.only_missing));
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
   if (settings.options.only_missing && (settings.follows || settings.switches)) {
     throw CLI::ValidationError("--only-missing excludes --follow and --switch-over");
@@ -132,6 +138,7 @@ void add_compare_command(CLI::App& app, int& exit_code) {
   settings->endpoints = add_endpoints(*command);
   set_tool(*command, exit_code, [settings](tools::Environment& environment) {
     client::Cluster cluster(environment, *settings->endpoints);
+    cluster.accept_shards();
     const auto source = settings->source->read(settings->input, settings->options.sentinel_master);
     return importing::compare(environment, source, cluster, settings->options);
   });

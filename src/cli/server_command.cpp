@@ -114,6 +114,31 @@ void guard_against_empty_store(Settings& settings, const Options& options) {
   }
 }
 
+// Lets the nodes of several shards on one machine share a configuration file.
+void become_instance(std::uint64_t shard, Options& options) {
+  constexpr std::uint64_t kPortDistance = 10;
+  options.shard = shard;
+  if (shard == 1) return;
+  const auto shift = [&](Address& address) {
+    if (address.port != 0)
+      address.port = static_cast<std::uint16_t>(address.port + kPortDistance * (shard - 1));
+  };
+  shift(options.listen);
+  shift(options.peer_listen);
+  for (auto* address :
+       {&options.advertise, &options.advertise_peer, &options.sentinel_listen,
+        &options.advertise_sentinel, &options.replica_listen, &options.advertise_replica,
+        &options.shard_listen, &options.advertise_shard, &options.http_listen}) {
+    if (*address) shift(**address);
+  }
+  for (auto& [id, address] : options.cluster) shift(address);
+  for (Address& address : options.join) shift(address);
+  for (std::string* path : {&options.data, &options.unix_socket}) {
+    while (path->ends_with('/')) path->pop_back();
+    if (!path->empty()) *path += "-" + std::to_string(shard);
+  }
+}
+
 // The log is written by a thread of its own. If nobody reads it, the oldest waiting lines are lost,
 // and the server goes on.
 void start_logging(const Options& options) {
@@ -152,6 +177,12 @@ void add_cluster_option(CLI::App& command, node::Options& options, const std::st
 }
 
 ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {
+  as_number(command.add_option(
+                "--instance", instance_,
+                "Run shard N with the settings of shard 1: all ports\nare 10 higher for each "
+                "shard, and the names of the\ndata folder and the Unix socket end with -N"),
+            1, kShardsMax)
+      ->type_name("N");
   add_rows(settings_, options_, members_);
 }
 
@@ -168,6 +199,7 @@ void ServerSettings::read_values() {
     return settings_.source_of(name) != Source::kDefault;
   });
   take_members(members_, settings_, options_);
+  if (instance_ != 0) become_instance(instance_, options_);
   keep_openness_of_first_release(settings_, options_);
   const std::uint64_t client_bytes = options_.client_bytes_max();
   if (client_bytes != 0 && client_bytes < 2 * options_.value_bytes_max) {

@@ -32,7 +32,8 @@ class ServerSettings {
   void read_values();
 
   node::Options options_;
-  ServerList members_;  // of --join
+  ServerList members_;
+  std::uint64_t instance_ = 0;  // of --join
   Settings settings_;
 };
 

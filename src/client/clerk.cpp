@@ -35,9 +35,12 @@ Clerk::Clerk(std::vector<Address> endpoints, ClerkOptions options, Report report
       report_(std::move(report)) {}
 
 Clerk::~Clerk() {
-  if (!connection_ || !core_.session()) return;
-  const std::vector<std::string> close{"SESSION", "CLOSE", std::to_string(*core_.session())};
-  static_cast<void>(connection_->call(close, kCloseTimeout));
+  for (auto& [link, connection] : connections_) {
+    const auto session = core_.session_of(link);
+    if (!session) continue;
+    const std::vector<std::string> close{"SESSION", "CLOSE", std::to_string(*session)};
+    static_cast<void>(connection.call(close, kCloseTimeout));
+  }
 }
 
 Clerk::Result<void> Clerk::put(const std::string& key, const std::string& value) {
@@ -87,19 +90,20 @@ Action Clerk::disconnected(const std::string& reason) {
 }
 
 Action Clerk::carry_out(const ClerkCore::Connect& connect) {
-  connection_.reset();
+  connections_.erase(core_.link());
   address_ = connect.address;
   auto connection = Connection::connect(connect.address, time_point_of(connect.until), tls_.get());
   if (!connection) return disconnected(connection.error());
-  connection_ = std::move(*connection);
+  connections_.emplace(core_.link(), std::move(*connection));
   return core_.connected(now());
 }
 
 Action Clerk::carry_out(const ClerkCore::Send& send) {
   const auto until = time_point_of(send.until);
-  const auto sent = connection_->send(send.args, until);
+  Connection& connection = connections_.at(core_.link());
+  const auto sent = connection.send(send.args, until);
   if (!sent) return disconnected(sent.error());
-  auto reply = connection_->receive(until);
+  auto reply = connection.receive(until);
   if (!reply) return disconnected(reply.error());
   return core_.received(now(), std::move(*reply));
 }

@@ -3,17 +3,19 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "client/clerk_core.hpp"
 #include "client/connection.hpp"
+#include "client/shard_router.hpp"
 
 namespace holdfast::client {
 
 // A blocking client of a Holdfast cluster. It finds the leader, and repeats a command when a node
-// dies, the leader changes or a reply is lost. A repeated write is still executed only once.
+// dies, the leader changes or a reply is lost. A repeated write is still executed only once. In a
+// store with several shards, it sends each command to the shard of its key.
 //
 // Each call takes at most `options.deadline`. Not thread-safe: give every thread its own Clerk.
 //
@@ -54,10 +56,10 @@ class Clerk {
   ClerkCore::Action disconnected(const std::string& reason);
 
   std::shared_ptr<const tls::Context> tls_;
-  ClerkCore core_;
+  ShardRouter core_;
   Report report_;
   Address address_;
-  std::optional<Connection> connection_;
+  std::map<std::uint64_t, Connection> connections_;  // by ShardRouter::link()
 };
 
 }  // namespace holdfast::client

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/integer.hpp"
 #include "base/planted.hpp"
 
 namespace holdfast::client {
@@ -28,11 +29,19 @@ ClerkCore::ClerkCore(std::vector<Address> endpoints, ClerkOptions options)
   if (options_.access.password.empty()) options_.access.password = options_.password;
 }
 
-ClerkCore::Action ClerkCore::start(Instant now, Kind kind, std::vector<std::string> args) {
+void ClerkCore::follow(Route& route, const ShardMap::Shard* shard) {
+  route_ = &route;
+  if (shard == nullptr) return;
+  if (!std::exchange(shard_, shard->id)) group_.pin(shard->cluster);
+  if (!is_connected_) group_.learn_members(shard->nodes);
+}
+
+ClerkCore::Action ClerkCore::start(Instant now, Kind kind, std::vector<std::string> args,
+                                   std::optional<Instant> deadline) {
   CHECK(stage_ == Stage::kIdle);
   kind_ = kind;
   args_ = std::move(args);
-  deadline_ = now + options_.deadline;
+  deadline_ = deadline.value_or(now + options_.deadline);
   group_.begin_request();
   ++request_;
   return next(now);
@@ -47,13 +56,33 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   if (!is_authenticated_ && !options_.access.password.empty()) {
     return send(now, Stage::kAuth, options_.access.auth_command());
   }
+  if (is_at_shard_) {
+    if (route_->is_map_stale) return send(now, Stage::kShardStatus, {"SHARD", "STATUS"});
+    const ShardMap::Shard* wanted = route_->shard();
+    if (wanted == nullptr || wanted->id != shard_) return leave_to_other_shard();
+  }
   if (!has_selected_ && options_.database != 0)
     return send(now, Stage::kSelect, {"SELECT", std::to_string(options_.database)});
   if (!has_sent_slots_ && now >= avoid_redirects_until_)
     return send(now, Stage::kClusterSlots, {"CLUSTER", "SLOTS"});
-  if (kind_ == Kind::kWrite && !session_)
-    return send(now, Stage::kSessionOpen, {"SESSION", "OPEN"});
+  if (kind_ == Kind::kWrite && !session_) return send(now, Stage::kSessionOpen, opening_words());
   return send_request(now);
+}
+
+// With one of its keys, a shard keeps the session to itself.
+std::vector<std::string> ClerkCore::opening_words() const {
+  constexpr int kKeysTried = 1000;
+  for (int number = 0; is_at_shard_ && number < kKeysTried; ++number) {
+    const std::string key = std::to_string(number);
+    if (route_->map.owner_of(key_slot(key)) == route_->shard()) return {"SESSION", "OPEN", key};
+  }
+  return {"SESSION", "OPEN"};
+}
+
+// The other shard does not know this core's session, and so can't tell a repetition.
+ClerkCore::Action ClerkCore::leave_to_other_shard() {
+  route_->is_elsewhere = !may_be_executed();
+  return fail(ClerkError::Kind::kUnknown, "the key belongs to another shard now");
 }
 
 ClerkCore::Action ClerkCore::send(Instant now, Stage stage, std::vector<std::string> args) {
@@ -86,6 +115,7 @@ ClerkCore::Action ClerkCore::identified(Instant now, const resp::Value& reply) {
   const Group::Verdict verdict = group_.admit(group_.target(), cluster_id_in(reply));
   if (verdict != Group::Verdict::kMember) return try_next_node(now, Group::describe(verdict));
   is_connected_ = true;
+  is_at_shard_ = route_ != nullptr && shard_in(reply);
   const std::uint64_t before = std::exchange(session_cluster_, group_.cluster());
   if (!session_ || before == 0 || before == group_.cluster()) return next(now);
   return session_gone(now, "another cluster has taken the place of the one with the session");
@@ -105,6 +135,8 @@ ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
   const std::string* error = error_in(reply);
   if (error != nullptr) {
     const resp::ErrorRow& row = resp::classify_error(*error);
+    if (is_at_shard_ && stage_ == Stage::kSessionOpen && row.code == ErrorCode::kMoved)
+      route_->is_map_stale = true;
     if (stage_ == Stage::kRequest) return request_error(now, row, *error);
     // If a session was opened all the same, it stays unused and expires.
     if (row.is_passing()) return try_next_node(now, *error);
@@ -115,6 +147,11 @@ ClerkCore::Action ClerkCore::received(Instant now, resp::Value reply) {
     case Stage::kAuth:
       if (error != nullptr) return fail_before_request(*error);
       is_authenticated_ = true;
+      return next(now);
+    case Stage::kShardStatus:
+      if (error != nullptr) return fail_before_request(*error);
+      route_->map = ShardMap::of(reply);
+      route_->is_map_stale = false;
       return next(now);
     case Stage::kSelect:
       if (error != nullptr) return fail_before_request(*error);
@@ -175,6 +212,17 @@ ClerkCore::Action ClerkCore::fail_before_request(const std::string& text) {
 ClerkCore::Action ClerkCore::follow_redirect(Instant now, const std::string& moved) {
   const auto address = Address::parse(resp::error_detail(moved, 1));
   if (!address) return fail(ClerkError::Kind::kProtocol, moved);
+  if (is_at_shard_) {
+    const ShardMap::Shard* owner = route_->map.shard_at(*address);
+    if (owner == nullptr) route_->is_map_stale = true;
+    if (owner != nullptr && owner->id != shard_) {
+      // The map is wrong, unless the guess at the key was.
+      route_->is_map_stale =
+          parse_unsigned<std::uint16_t>(resp::error_detail(moved, 0)) == route_->slot;
+      route_->redirected_to = owner->id;
+      return leave_to_other_shard();
+    }
+  }
   is_connected_ = false;
   // Nodes that redirect us in a circle do not know the new leader yet. Treat this as a failure, so
   // that the clerk pauses.

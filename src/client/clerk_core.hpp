@@ -11,6 +11,7 @@
 #include "base/time.hpp"
 #include "client/access.hpp"
 #include "client/group.hpp"
+#include "client/route.hpp"
 #include "resp/value.hpp"
 
 namespace holdfast::client {
@@ -85,7 +86,8 @@ class ClerkCore {
   // REQUIRES: `endpoints` is not empty.
   ClerkCore(std::vector<Address> endpoints, ClerkOptions options);
 
-  Action start(Instant now, Kind kind, std::vector<std::string> args);
+  Action start(Instant now, Kind kind, std::vector<std::string> args,
+               std::optional<Instant> deadline = {});
   Action connected(Instant now);
   Action disconnected(Instant now, const std::string& reason);
   Action received(Instant now, resp::Value reply);
@@ -94,6 +96,12 @@ class ClerkCore {
   // The session of the writes, if one is open.
   std::optional<std::int64_t> session() const { return session_; }
 
+  // For ShardRouter: in a store with shards, this core executes only the commands for `shard`, or
+  // none if that is null. It gives the others up; see Route::is_elsewhere.
+  // REQUIRES: the route outlives this object.
+  void follow(Route& route, const ShardMap::Shard* shard);
+  std::vector<std::string> take_command() { return std::move(args_); }
+
  private:
   enum class Stage : std::uint8_t {
     kIdle,
@@ -101,6 +109,7 @@ class ClerkCore {
     kConnecting,
     kRaftId,
     kAuth,
+    kShardStatus,
     kSelect,
     kClusterSlots,
     kSessionOpen,
@@ -115,6 +124,8 @@ class ClerkCore {
   Action session_gone(Instant now, const std::string& text);
   // Handles the reply to SESSION OPEN.
   Action session_opened(Instant now, const resp::Value& reply);
+  std::vector<std::string> opening_words() const;
+  Action leave_to_other_shard();
   Action fail_before_request(const std::string& text);
   Action follow_redirect(Instant now, const std::string& moved);
   Action try_next_node(Instant now, const std::string& reason);
@@ -125,6 +136,9 @@ class ClerkCore {
 
   ClerkOptions options_;
   Group group_;
+  Route* route_ = nullptr;
+  ShardId shard_;             // see follow()
+  bool is_at_shard_ = false;  // there is a route, and the node belongs to a store with shards
 
   Stage stage_ = Stage::kIdle;
   bool is_connected_ = false;

@@ -51,9 +51,16 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   if (is_error(reply, ErrorCode::kTooManyClients)) node.link.throw_if_error(reply, "RAFT ID");
   std::optional<std::uint64_t> cluster = cluster_id_in(reply);
   if (cluster) admit(node, cluster);
+  const ShardId shard = shard_in(reply);
+  if (shard && !group_.accepts_shards) {
+    throw HasShards(node.link.name() +
+                    " belongs to a store with several shards, on which this command does not work");
+  }
+  if (shard) group_.shard = shard;
   node.link.notice_hangs(hang_time_, {});
   try {
     node.link.log_in(access_);
+    if (shard) node.link.call({"SHARD", "ONLY"});
     if (asks || !cluster) ask_about_cluster(node);
   } catch (const Failure& failure) {
     const bool may_be_foreign = !cluster && !group_.is_given(address);

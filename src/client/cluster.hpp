@@ -88,6 +88,12 @@ class Cluster {
     while_waiting_ = std::move(callback);
   }
 
+  // A shard is only a part of its store, and a tool must not take it for the whole. So without
+  // this call, each node of a store with shards causes HasShards. Copies of group() inherit it.
+  void accept_shards(bool accepts = true) { group_.accepts_shards = accepts; }
+  // Zero unless a node has called this cluster a shard.
+  ShardId shard() const { return group_.shard; }
+
   Group& group() { return group_; }
   const Access& access() const { return access_; }
 

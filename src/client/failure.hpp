@@ -44,6 +44,11 @@ struct LinkLost : Failure {
   bool is_silence = false;  // the server did not answer in time
 };
 
+// The server is of a store with several shards; see Cluster::accept_shards().
+struct HasShards : Failure {
+  using Failure::Failure;
+};
+
 // The user, or the owner of this task, wants the work to end.
 struct Interrupted : Failure {
   Interrupted() : Failure("it was interrupted") {}

@@ -92,6 +92,10 @@ class Group {
   void answered(const resp::ErrorRow& error);
   bool may_be_executed() const { return open_attempts_ > 0; }
 
+  // See Cluster::accept_shards() and Cluster::shard().
+  bool accepts_shards = false;
+  ShardId shard;
+
  private:
   struct Node {
     enum class Origin : std::uint8_t { kGiven, kMember, kRedirect };

@@ -37,7 +37,14 @@ const std::vector<resp::Value>& items_in(const resp::Value& reply) {
 }
 
 std::optional<std::uint64_t> cluster_id_in(const resp::Value& reply) {
-  return parse_unsigned<std::uint64_t>(text_in(reply), 16);
+  const std::string text = text_in(reply);
+  return parse_unsigned<std::uint64_t>(text.substr(0, text.find('/')), 16);
+}
+
+ShardId shard_in(const resp::Value& reply) {
+  const std::string text = text_in(reply);
+  if (!text.contains('/')) return {};
+  return ShardId(parse_unsigned<std::uint64_t>(text.substr(text.find('/') + 1)).value_or(0));
 }
 
 NodeStatus NodeStatus::of_pairs(const resp::Value& reply) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/slot.hpp"
 #include "resp/errors.hpp"
 #include "resp/value.hpp"
 
@@ -22,6 +23,8 @@ std::optional<std::uint64_t> number_in(const resp::Value& reply);
 const std::vector<resp::Value>& items_in(const resp::Value& reply);
 // The reply to RAFT ID, or the field `cluster` of RAFT STATUS.
 std::optional<std::uint64_t> cluster_id_in(const resp::Value& reply);
+// The number that follows the id in the reply to RAFT ID. Zero if the store has no shards.
+ShardId shard_in(const resp::Value& reply);
 
 // Named fields from a server's reply, such as those of RAFT STATUS, of one member in RAFT MEMBERS,
 // or of INFO.

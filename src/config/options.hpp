@@ -79,6 +79,9 @@ struct Options {
   std::string sentinel_password;
   std::optional<Address> replica_listen;
   std::optional<Address> advertise_replica;
+  std::uint64_t shard{};
+  std::optional<Address> shard_listen;
+  std::optional<Address> advertise_shard;
   bool is_standalone{};
   bool announces_moves{};
 

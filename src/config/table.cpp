@@ -182,6 +182,16 @@ constexpr Setting kFailoverRows[] = {
     {.name = "advertise-replica", .type = kAddress, .field = at<&Options::advertise_replica>,
      .help = "Address at which clients reach --replica-listen. By default, it has the host of "
              "--advertise"},
+    {.name = "shard", .type = kNumber, .field = at<&Options::shard>, .initial = "1",
+     .min = 1, .max = kShardsMax, .is_shared = true,
+     .help = "Number of this cluster in a store with several shards. From 2 on, it serves no data "
+             "until `holdfast shard add` has added it", .see = "shards.md"},
+    {.name = "shard-listen", .type = kAddress, .field = at<&Options::shard_listen>,
+     .help = "Address to listen on for clients of Redis Cluster. Each node of a store with several "
+             "shards needs one", .see = "shards.md#clients"},
+    {.name = "advertise-shard", .type = kAddress, .field = at<&Options::advertise_shard>,
+     .help = "Address at which clients reach --shard-listen. By default, it has the host of "
+             "--advertise"},
     {.name = "redis-mode", .type = kChoice, .field = at<&Options::is_standalone>,
      .initial = "cluster", .choices = kRedisModes, .is_shared = true,
      .help = "The mode that INFO, HELLO and CLUSTER show. Choose standalone for libraries that "

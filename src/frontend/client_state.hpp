@@ -42,13 +42,15 @@ struct ClientState {
   int wrong_passwords = 0;
   // At the sentinel port: the user of the data whose password the client has sent, and its hash.
   std::optional<std::pair<std::string, std::string>> data_login;
-  bool is_peer = false;         // stands for a client of another node; see answer_peer()
-  bool is_operator = false;     // has sent a RAFT command
-  bool sees_true_role = false;  // a follower tells it that it is a replica; see master_of()
-  bool cluster_aware = false;   // has asked for the cluster's nodes, so it understands -MOVED
-  bool can_redirect = false;    // CLIENT CAPA redirect
-  bool read_only = false;       // READONLY: this node serves its reads even if it does not lead
-  Duration max_stale{};         // READONLY MAXSTALE: maximum age of its reads; zero: linearizable
+  bool is_peer = false;           // stands for a client of another node; see answer_peer()
+  bool is_operator = false;       // has sent a RAFT command
+  bool sees_true_role = false;    // a follower tells it that it is a replica; see master_of()
+  bool cluster_aware = false;     // has asked for the cluster's nodes, so it understands -MOVED
+  bool is_at_shard_port = false;  // so it is cluster_aware from the beginning
+  bool wants_one_shard = false;   // SHARD ONLY
+  bool can_redirect = false;      // CLIENT CAPA redirect
+  bool read_only = false;         // READONLY: this node serves its reads even if it does not lead
+  Duration max_stale{};           // READONLY MAXSTALE: maximum age of its reads; zero: linearizable
 
   // CLIENT MAINT_NOTIFICATIONS: gets a MOVING message when it should connect to another node.
   bool wants_moves = false;

@@ -6,12 +6,27 @@
 
 namespace holdfast::frontend {
 
+namespace {
+
+// Once there are several shards, cluster clients are sent to the shard ports, because only there a
+// node can tell that a connection is one of theirs.
+std::optional<Address> address_for(const ClientState& client, const NodeServices& services,
+                                   NodeId node) {
+  const bool wants_shard_port =
+      client.is_at_shard_port || (client.cluster_aware && services.machine.shards().is_sharded());
+  const auto address =
+      wants_shard_port ? services.cluster.state_of(node).shard_address : std::nullopt;
+  return address ? address : services.cluster.client_address(node);
+}
+
+}  // namespace
+
 std::optional<Address> master_elsewhere(const ClientState& client, const NodeServices& services,
                                         const Settings& settings) {
   if (!client.cluster_aware) return std::nullopt;
   const NodeId leader = services.cluster.leader();
   if (!leader || leader == settings.node) return std::nullopt;
-  return services.cluster.client_address(leader);
+  return address_for(client, services, leader);
 }
 
 NodeId master_of(const ClientState& client, const NodeServices& services,
@@ -28,7 +43,7 @@ ClusterView view_cluster(const ClientState& client, const NodeServices& services
   view.status = services.replica.status();
   const NodeId master = master_of(client, services, settings);
   for (const NodeId id : view.status.voters) {
-    const auto address = services.cluster.client_address(id);
+    const auto address = address_for(client, services, id);
     if (!address) continue;
     view.nodes.push_back(
         {id, *address, id == master, id == settings.node, services.cluster.state_of(id)});
@@ -37,9 +52,50 @@ ClusterView view_cluster(const ClientState& client, const NodeServices& services
   return view;
 }
 
+ShardView view_far_shard(ShardId shard, const NodeServices& services) {
+  const ShardStatus status = services.cluster.shard_status(shard);
+  ShardView view{shard, status.term, status.applied, {}};
+  for (const kv::ShardNode& node : status.group.nodes) {
+    const auto address =
+        Address::parse(node.shard_address.empty() ? node.client_address : node.shard_address);
+    const bool is_up = status.up.contains(node.id);
+    if (address) view.nodes.push_back({node.id, *address, false, false, {is_up, is_up}});
+  }
+  std::ranges::stable_partition(view.nodes,
+                                [&](const ClusterNode& node) { return node.id == status.contact; });
+  if (!view.nodes.empty()) view.nodes.front().is_master = true;
+  return view;
+}
+
+std::vector<ShardView> view_shards(const ClientState& client, const NodeServices& services,
+                                   const Settings& settings) {
+  const kv::ShardState& state = services.machine.shards();
+  ClusterView own = view_cluster(client, services, settings);
+  std::vector<ShardView> views{{own_shard(services, settings), own.status.term,
+                                own.status.commit_index, std::move(own.nodes)}};
+  for (const auto& [shard, group] : state.groups) {
+    if (shard != state.own && group.cluster != 0) views.push_back(view_far_shard(shard, services));
+  }
+  std::ranges::sort(views, {}, &ShardView::shard);
+  return views;
+}
+
+// Redis joins neighbours, which here may differ in their epochs.
+kv::Reply::Array slot_bounds(const kv::SlotMap& slots, ShardId shard) {
+  kv::Reply::Array bounds;
+  for (bool continues = false; const kv::SlotRange& range : slots.ranges()) {
+    if (range.owner == shard) {
+      continues ? bounds.pop_back() : bounds.push_back(kv::Reply::integer(range.first));
+      bounds.push_back(kv::Reply::integer(range.last));
+    }
+    continues = range.owner == shard;
+  }
+  return bounds;
+}
+
 // The node's number is in the first eight digits, because redis-cli shows only those.
-std::string node_name(NodeId id) {
-  return fmt::format("{:08x}{:032}", id.value(), 0);
+std::string node_name(NodeId id, ShardId shard) {
+  return fmt::format("{:08x}{:032}", (shard == kHomeShard ? id : far_node(shard, id)).value(), 0);
 }
 
 }  // namespace holdfast::frontend

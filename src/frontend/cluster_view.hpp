@@ -27,7 +27,7 @@ std::optional<Address> master_elsewhere(const ClientState& client, const NodeSer
 // ClientState::sees_true_role names the leader, although this node serves those clients, too.
 NodeId master_of(const ClientState& client, const NodeServices& services, const Settings& settings);
 
-// The cluster as a client sees it: one shard that owns all slots.
+// This node's cluster as a client sees it.
 struct ClusterNode {
   NodeId id;
   Address address;
@@ -43,7 +43,28 @@ struct ClusterView {
 ClusterView view_cluster(const ClientState& client, const NodeServices& services,
                          const Settings& settings);
 
+// The number of this node's shard, also before it was added.
+inline ShardId own_shard(const NodeServices& services, const Settings& settings) {
+  const ShardId own = services.machine.shards().own;
+  return own ? own : ShardId(std::max<std::uint64_t>(settings.shard, 1));
+}
+
+// A shard as a cluster client sees it. A store without shards has one, which owns all slots.
+struct ShardView {
+  ShardId shard;
+  Term term;
+  Index applied;
+  std::vector<ClusterNode> nodes;  // as in ClusterView
+};
+std::vector<ShardView> view_shards(const ClientState& client, const NodeServices& services,
+                                   const Settings& settings);
+// A shard that is down still has a master, because clients refuse to start unless all slots have
+// one. It is also meant for this node's own shard, if that has got a slot just now.
+ShardView view_far_shard(ShardId shard, const NodeServices& services);
+// The first and the last slot of each range that the shard owns.
+kv::Reply::Array slot_bounds(const kv::SlotMap& slots, ShardId shard);
+
 // Returns a node id of 40 hexadecimal digits, as long as those of Redis.
-std::string node_name(NodeId id);
+std::string node_name(NodeId id, ShardId shard = kHomeShard);
 
 }  // namespace holdfast::frontend

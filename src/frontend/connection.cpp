@@ -8,6 +8,7 @@
 #include "frontend/login.hpp"
 #include "frontend/multi_exec.hpp"
 #include "frontend/reporting.hpp"
+#include "frontend/shard_checks.hpp"
 #include "frontend/text.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
@@ -119,6 +120,7 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
   ReplyQueue& replies = c_.out.replies;
   c_.now = now;
   if (c_.out.overflowed) return;
+  if (reply.is_error()) add_address(c_, reply);
   if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(completion))
     return;
   const auto special = replies.take_purpose(request);
@@ -366,6 +368,11 @@ Hold Connection::run_command(ClientCall& call) {
   // The command must wait for the replies to SELECT and SUBSCRIBE. The first one chooses the
   // database for it, and the second one may forbid it.
   if (c_.changes_context) return Hold::kUntilAllAnswered;
+  // A request for other shards does not keep its place in this shard's log.
+  const bool is_for_shards = involves_other_shards(c_, call) && !c_.client.transaction.is_open();
+  if ((is_for_shards || c_.awaits_shards) && !c_.out.replies.empty())
+    return Hold::kUntilAllAnswered;
+  c_.awaits_shards = is_for_shards;
   subscriber_.forget_changes();
   if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
     return c_.fail(resp::error_text(resp::ErrorCode::kTooManyClients)), Hold::kNone;

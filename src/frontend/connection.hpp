@@ -42,6 +42,7 @@ class Connection {
   void log_in(std::string_view user);
   void set_local_address(std::string address) { c_.client.local_address = std::move(address); }
   void show_true_role() { c_.client.sees_true_role = true; }
+  void serve_at_shard_port() { c_.client.is_at_shard_port = c_.client.cluster_aware = true; }
   // The client got a place that is kept free for operators. They need no data, so the client is
   // refused with resp::ErrorCode::kTooManyClients when it wants any.
   void serve_operator_only() { is_for_operator_ = true; }

@@ -89,6 +89,7 @@ struct ConnectionContext {
   bool is_blocked = false;            // see BlockedCommand
   bool has_pipelined = false;         // several requests were pending at once
   bool changes_context = false;       // a pending request may select a database or subscribe
+  bool awaits_shards = false;         // the last request may wait for other shards
   bool is_caching_announced = false;  // the last command was CLIENT CACHING
 };
 

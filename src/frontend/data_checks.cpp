@@ -4,6 +4,7 @@
 
 #include "frontend/cluster_view.hpp"
 #include "frontend/redis_commands.hpp"
+#include "frontend/shard_checks.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
 #include "kv/request/rights.hpp"
@@ -109,7 +110,8 @@ std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& c
   return kv::no_permission(*denial, c.client.user);
 }
 
-std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& call) {
+std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& call,
+                                 bool checks_slot) {
   if (auto refusal = refuse_any(c, call)) return refusal;
   if (call.row == nullptr) {
     // Names that begin with '|' are for the nodes' own commands (kv/request/transaction.hpp).
@@ -131,6 +133,9 @@ std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& c
     if (!first_key) first_key = call.args[at];
   });
   if (too_long) return longer_than("key", c.settings.key_bytes_max);
+  if (is_of_shards(c)) {
+    if (auto refusal = refuse_data_on_shards(c, call, checks_slot)) return refusal;
+  }
   const bool stays_here = c.client.read_only && !call.outer()->is_write();
   if (stays_here || !first_key) return std::nullopt;
   return moved(*first_key, c.client, c.settings, c.services);
@@ -138,8 +143,10 @@ std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& c
 
 std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& call) {
   const kv::Args args = call.args;
-  if (call.local != nullptr)
-    return refuse_any(c, {.words = args, .row = &call.local->spec, .args = args});
+  if (call.local != nullptr) {
+    auto refusal = refuse_any(c, {.words = args, .row = &call.local->spec, .args = args});
+    return refusal || !is_of_shards(c) ? refusal : refuse_local_on_shards(c, call);
+  }
   if (call.first == nullptr) {
     const std::string_view name = find_redis_command(args[0]);
     report_missing(c, name);

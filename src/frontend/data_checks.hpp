@@ -11,7 +11,8 @@ namespace holdfast::frontend {
 
 // Checks the arity, the login, the rights, the sizes of the keys and, for a cluster client, whether
 // this node leads. REQUIRES: call.is_on_data().
-std::optional<kv::Reply> refuse_data(const ConnectionContext& c, const ClientCall& call);
+std::optional<kv::Reply> refuse_data(const ConnectionContext& c, const ClientCall& call,
+                                     bool checks_slot = true);  // see refuse_data_on_shards()
 // The same for any other call, which may be of an unknown command.
 std::optional<kv::Reply> refuse_local(const ConnectionContext& c, const ClientCall& call);
 // Checks only the rights of the client's user.

@@ -5,6 +5,7 @@
 
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
+#include "frontend/shard_checks.hpp"
 #include "frontend/subscriber.hpp"
 #include "frontend/text.hpp"
 #include "kv/core/common_replies.hpp"
@@ -27,6 +28,13 @@ bool changes_subscriptions(const Transaction::Queued& queued) {
   return queued.local != nullptr && queued.local->kind == LocalCommand::Kind::kSubscribe;
 }
 
+// After these commands, only the state machine can tell whether the keys of the next ones are
+// allowed.
+bool changes_slots(const Transaction::Queued& queued) {
+  return queued.local != nullptr ? queued.local->spec.name == "select"
+                                 : queued.row->reach == kv::Reach::kOwnSlots;
+}
+
 bool needs_earlier_replies(const Transaction::Queued& queued) {
   return queued.local != nullptr && queued.local->needs_earlier_replies();
 }
@@ -41,7 +49,9 @@ std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const 
 }
 
 std::optional<Reply> refuse_queued(const ConnectionContext& c, const ClientCall& call) {
-  if (auto refusal = call.is_on_data() ? refuse_data(c, call) : refuse_local(c, call))
+  const bool checks_slot =
+      is_of_shards(c) && std::ranges::none_of(c.client.transaction.commands(), changes_slots);
+  if (auto refusal = call.is_on_data() ? refuse_data(c, call, checks_slot) : refuse_local(c, call))
     return refusal;
   bool is_refused = call.spec()->has(kv::flag::kAlone);
   if (!call.is_on_data()) {
@@ -75,7 +85,7 @@ std::optional<Reply> refuse_exec(const ConnectionContext& c, const Transaction& 
   for (const Transaction::Queued& queued : transaction.commands()) {
     words.assign(queued.words.begin(), queued.words.end());
     const ClientCall call = call_of(queued, words);
-    auto refusal = call.is_on_data() ? refuse_data(c, call) : refuse_local(c, call);
+    auto refusal = call.is_on_data() ? refuse_data(c, call, false) : refuse_local(c, call);
     if (!refusal && !is_answered) refusal = refuse_for_memory_in(transaction, call, c);
     if (refusal) return kv::discarded_because_of(std::get<Reply::Error>(refusal->value).text);
   }

@@ -87,6 +87,22 @@ struct NodeState {
   Duration silence = {};        // since its last message
   std::optional<Address> sentinel_address = {};
   std::optional<Address> replica_address = {};  // see ClientState::sees_true_role
+  std::optional<Address> shard_address = {};
+};
+
+// A shard as this node knows it.
+struct ShardStatus {
+  kv::ShardGroup group;
+  std::set<NodeId> up;
+  NodeId leader;
+  NodeId contact;  // takes its requests, also during an election; zero if the shard is down
+  Term term;
+  Index applied;
+  std::uint64_t keys = 0;  // in the sharded database
+  std::uint64_t memory_bytes = 0;
+  bool agrees = false;  // it is up, and its nodes have the same slots and catalog as this one
+  Duration disagrees_for = {};
+  std::int64_t clock_ahead_ms = 0;  // of this node's wall clock
 };
 
 // The nodes of the cluster, as this one knows them.
@@ -100,6 +116,7 @@ class Cluster {
   virtual std::optional<Address> client_address(NodeId node) const = 0;
   virtual NodeState state_of(NodeId node) const = 0;
   virtual Link link() const = 0;
+  virtual ShardStatus shard_status(ShardId /*shard*/) const { return {}; }
   virtual health::View health_view() = 0;
   // A client has saved a whole backup of the cluster.
   virtual void note_backup() {}

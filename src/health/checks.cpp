@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "health/service_checks.hpp"
+#include "health/store_checks.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -80,6 +81,7 @@ class Examination {
     std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
     builds();
     std::ranges::move(examine_service(view_), std::back_inserter(problems_));
+    std::ranges::move(examine_store(view_), std::back_inserter(problems_));
     std::ranges::stable_sort(problems_, {}, &Problem::severity);
     return std::move(problems_);
   }

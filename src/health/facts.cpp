@@ -34,6 +34,10 @@ struct FieldWriter {
       out.put(static_cast<std::uint8_t>(drift.is_problem));
     }
   }
+  void operator()(const char*, const std::vector<ShardFacts>& all) const {
+    out.put(static_cast<std::uint32_t>(all.size()));
+    for (const ShardFacts& shard : all) for_each_shard_field(shard, *this);
+  }
 
   Writer& out;
 };
@@ -58,6 +62,10 @@ struct FieldReader {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u8() != 0});
     }
+  }
+  void operator()(const char*, std::vector<ShardFacts>& all) const {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+      for_each_shard_field(all.emplace_back(), *this);
   }
 
   Reader& in;

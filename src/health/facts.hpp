@@ -110,6 +110,33 @@ struct PortFacts {
   std::string replica = {};
 };
 
+// A shard of the node's store, as the node sees it.
+struct ShardFacts {
+  std::uint64_t shard = 0;
+  std::string address = {};  // for clients: its leader's, or else that of any node
+  std::uint64_t slots = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t nodes = 0;  // zero: it was restored, and not added again
+  std::uint64_t nodes_up = 0;
+  bool is_up = false;
+  std::uint64_t behind_ms = 0;  // how long its slots or its catalog have differed from this node's
+  std::int64_t clock_ahead_ms = 0;
+};
+template <class AnyShardFacts, class Visit>
+void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
+  visit("shard", facts.shard);
+  visit("address", facts.address);
+  visit("slots", facts.slots);
+  visit("keys", facts.keys);
+  visit("memory_used_bytes", facts.memory_bytes);
+  visit("nodes", facts.nodes);
+  visit("nodes_up", facts.nodes_up);
+  visit("up", facts.is_up);
+  visit("behind_ms", facts.behind_ms);
+  visit("clock_ahead_ms", facts.clock_ahead_ms);
+}
+
 using Settings = std::map<std::string, std::string>;
 // For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
 using LinkFailures = std::map<std::string, std::string>;
@@ -141,7 +168,9 @@ struct Facts {
   BackupFacts backups = {};
   PortFacts ports = {};
   LinkFailures link_failures = {};
-  bool waits_to_stop = false;  // see awaited_before_stop()
+  bool waits_to_stop = false;           // see awaited_before_stop()
+  std::uint64_t shard = 0;              // zero: the store has no shards
+  std::vector<ShardFacts> shards = {};  // empty until this shard was added
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -210,6 +239,8 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("link_failures", facts.link_failures);
   visit("waits_to_stop", facts.waits_to_stop);
   visit("memory_buffer_bytes", facts.memory.buffer_bytes);
+  visit("shard", facts.shard);
+  visit("shards", facts.shards);
 }
 
 struct Member {

@@ -47,10 +47,12 @@ class Exposition {
                          name.ends_with("_total") ? "counter" : type);
   }
   void add(const std::string& labels, Number number, std::string_view suffix = "") {
-    const char* open = labels.empty() ? "" : "{";
-    const char* close = labels.empty() ? "" : "}";
-    text_ += fmt::format("{}{}{}{}{} {}\n", name_, suffix, open, labels, close, number.value);
+    const std::string all = common_ + (common_.empty() || labels.empty() ? "" : ",") + labels;
+    const char* open = all.empty() ? "" : "{";
+    const char* close = all.empty() ? "" : "}";
+    text_ += fmt::format("{}{}{}{}{} {}\n", name_, suffix, open, all, close, number.value);
   }
+  void label_the_rest(std::string label) { common_ = std::move(label); }
   void add_buckets(const std::string& labels, const Buckets& buckets) {
     const std::string before = labels.empty() ? "" : labels + ",";
     for (std::size_t i = 0; i < Buckets::kCount; ++i) {
@@ -69,6 +71,7 @@ class Exposition {
 
  private:
   std::string name_;
+  std::string common_;
   std::string text_;
 };
 
@@ -143,6 +146,18 @@ void write_peers(Exposition& out, const View& view) {
          return Number(std::max(view.own().raft.commit_index, raft.applied_index) -
                        raft.applied_index);
        });
+}
+
+void write_shards(Exposition& out, const std::vector<ShardFacts>& shards) {
+  if (shards.empty()) return;
+  const auto each = [&](const char* name, const char* help, auto ShardFacts::*field) {
+    out.begin(name, help);
+    for (const ShardFacts& shard : shards)
+      out.add(label("of", std::to_string(shard.shard)), shard.*field);
+  };
+  each("shard_up", "1 if this node reaches a working majority of that shard.", &ShardFacts::is_up);
+  each("shard_slots", "The number of slots that the shard owns.", &ShardFacts::slots);
+  each("shard_keys", "The shard's keys in database 0.", &ShardFacts::keys);
 }
 
 void write_storage(Exposition& out, const Sample& sample) {
@@ -244,7 +259,10 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
   out.one("busy_seconds", "How long the node's thread has not answered. Other values are as old.",
           seconds_of_us(busy.count()));
   if (sample == nullptr) return out.take();
+  if (const std::uint64_t shard = sample->view.own().shard; shard != 0)
+    out.label_the_rest(label("shard", std::to_string(shard)));
   write_state(out, *sample);
+  write_shards(out, sample->view.own().shards);
   write_raft(out, *sample);
   write_peers(out, sample->view);
   write_storage(out, *sample);

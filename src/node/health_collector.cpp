@@ -133,6 +133,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .backups = backups_.facts(),
                       .ports = port_facts(),
                       .link_failures = host.link_failures};
+  add_shard_facts(facts);
   facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.is_full = status.storage_stalled;
   facts.caches.evicted_keys = status.keys_evicted;
@@ -235,6 +236,28 @@ health::Settings HealthCollector::shared_settings() const {
         row.secret == config::Secret::kNo ? text : is_set(!text.empty());
   }
   return values;
+}
+
+void HealthCollector::add_shard_facts(health::Facts& facts) const {
+  const kv::ShardState& state = node_.replica.machine().shards();
+  facts.shard = state.own || node_.options.shard <= 1 ? state.own.value() : node_.options.shard;
+  if (state.catalog_version == 0) return;
+  for (const auto& [id, listed] : state.groups) {
+    const frontend::ShardStatus status = services_.cluster.shard_status(id);
+    health::ShardFacts& shard =
+        facts.shards.emplace_back(health::ShardFacts{.shard = id.value(),
+                                                     .slots = state.slots.count_of(id),
+                                                     .keys = status.keys,
+                                                     .memory_bytes = status.memory_bytes,
+                                                     .nodes = status.group.nodes.size(),
+                                                     .nodes_up = status.up.size(),
+                                                     .is_up = static_cast<bool>(status.contact),
+                                                     .behind_ms = whole_ms(status.disagrees_for),
+                                                     .clock_ahead_ms = status.clock_ahead_ms});
+    for (const kv::ShardNode& node : status.group.nodes) {
+      if (shard.address.empty() || node.id == status.contact) shard.address = node.client_address;
+    }
+  }
 }
 
 health::PortFacts HealthCollector::port_facts() const {

@@ -31,6 +31,7 @@ class HealthCollector {
   health::ObstacleFacts obstacle_facts(Instant now);
   health::Settings shared_settings() const;
   health::PortFacts port_facts() const;
+  void add_shard_facts(health::Facts& facts) const;
   std::int64_t clock_ahead_ms(Instant now) const;
   health::View view_with(health::Facts own) const;
 

@@ -29,7 +29,7 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 Node::Node(Options& options, Start start, Environment& environment)
     : options_(options),
       node_(options, start, environment),
-      services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, start),
+      services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_, start),
       identity_(node_, shutdown_, start),
       founder_(node_, identity_, start),
       declared_settings_(node_, start.initial.log_changes_users) {
@@ -56,6 +56,7 @@ Client* Node::accept(std::string address, ClientStream& stream,
   const bool is_for_replicas =
       node_.options.replica_listen ? port == Port::kReplica : sentinel_ && port == Port::kData;
   if (client != nullptr && is_for_replicas) client->show_true_role();
+  if (client != nullptr && port == Port::kShard) client->serve_at_shard_port();
   if (refused == 0 && clients_.refused() == 1) {
     node_.log(LogLevel::kWarning,
               "refused a client: {} clients are connected, the limit that --max-clients sets",
@@ -150,6 +151,7 @@ void Node::process() {
   follow_presence(now);
   cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
+  shards_.end_turn(now);
   tell_peers(now);
   // A busy leader starts the disk write before it answers clients, so that both happen at once.
   const bool is_busy_leader = node_.raft().is_leader() && !node_.replica.is_free();
@@ -225,6 +227,7 @@ void Node::distribute(replica::Output output) {
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   node_.own_writes.completed(output.completions);
+  shards_.take_output(output);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
   node_.environment.end_work();
@@ -236,6 +239,7 @@ Instant Node::next_deadline() const {
                    clients_.next_deadline(), delivery_.next_deadline(), shutdown_.next_deadline(),
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
                    cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
+                   shards_.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
@@ -303,6 +307,7 @@ void Node::report_leader() {
 
 void Node::peer_introduced(const wire::Hello& hello) {
   if (node_.exit) return;
+  if (shard_of(hello.from)) return shards_.introduced(hello);
   if (node_.peers.add(hello)) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
@@ -310,10 +315,11 @@ void Node::peer_introduced(const wire::Hello& hello) {
   peer_monitor_.introduced(hello);
   cross_node_.waiters.link_reset(hello.from);
   node_.replica.peer_connected(hello.from, hello.directory);
-  node_.environment.connect_to(node_.peers.addresses());
+  node_.connect_to_peers();
 }
 
 void Node::peer_message(NodeId from, wire::PeerMessage message) {
+  if (shard_of(from) && !node_.exit) return shards_.receive(from, message);
   // The first entry of a cluster has arrived in this turn. Two nodes may have begun a cluster each,
   // and their first entries have the same index and term, so Raft would take one for the other.
   // Until Peers knows the cluster and can tell them apart, all messages are dropped.
@@ -337,22 +343,24 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
 }
 
 void Node::peer_link_reset(NodeId peer) {
+  if (shard_of(peer)) return;
   node_.replica.link_reset(node_.now(), peer);
   cross_node_.waiters.link_reset(peer);
 }
 
 void Node::peer_is_sending(NodeId from) {
-  if (!node_.peers.accepts_messages_of(from)) return;
+  if (shard_of(from) || !node_.peers.accepts_messages_of(from)) return;
   peer_monitor_.heard(from, node_.now());
   node_.replica.peer_is_sending(node_.now(), from);
 }
 
 void Node::peer_lost(NodeId peer) {
+  if (shard_of(peer)) return shards_.links().lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
   node_.replica.peer_lost(node_.now(), peer);
   // The peer may have connected again already.
   if (node_.environment.is_connected(peer) || !node_.peers.lost(peer)) return;
-  node_.environment.connect_to(node_.peers.addresses());
+  node_.connect_to_peers();
 }
 
 void Node::disk_room_changed(storage::DiskRoom room, const std::string& reason) {

@@ -12,7 +12,7 @@
 namespace holdfast::node {
 
 // The ports at which clients connect; see Options.
-enum class Port : std::uint8_t { kData, kReplica, kSentinel, kUnixSocket };
+enum class Port : std::uint8_t { kData, kReplica, kSentinel, kUnixSocket, kShard };
 
 // A whole Holdfast node without sockets, threads and clocks: the replica, its connections to
 // clients and peers, and how the node starts, logs and stops. The server and the simulator run the
@@ -39,9 +39,12 @@ class Node final : public PeerEvents {
                  std::optional<std::string> certificate_name = {}, Port port = Port::kData);
 
   // PeerEvents
-  wire::Hello hello_to(NodeId peer) const override { return identity_.hello_to(peer); }
+  wire::Hello hello_to(NodeId peer) const override {
+    return shard_of(peer) ? shards_.links().hello_to(peer) : identity_.hello_to(peer);
+  }
   std::optional<std::string> objection_to(const wire::Hello& hello,
                                           const wire::Hello* connected) override {
+    if (shard_of(hello.from)) return shards_.links().objection_to(hello);
     return identity_.objection_to(hello, connected);
   }
   bool is_member(NodeId peer) const override { return node_.raft().membership().contains(peer); }
@@ -125,6 +128,7 @@ class Node final : public PeerEvents {
   Shutdown shutdown_{node_, clients_};
   CrossNodeClients cross_node_{node_, shared_, settings_, for_clients_};
   HealthCollector health_{node_, shutdown_, settings_, for_clients_};
+  Shards shards_{node_, clients_};
   Services services_;
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_};

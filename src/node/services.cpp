@@ -21,6 +21,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             cross_node_.subscribers.submit_changes();
             kv::Call call = write.call;
             call.sender = sender_of(key.client);
+            if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
             cross_node_.waiters.write_submitted(call);
           },
@@ -58,6 +59,7 @@ frontend::NodeState Services::state_of(NodeId node) const {
   const auto take_addresses = [&](const wire::Hello& hello) {
     state.sentinel_address = node_.reachable(node, Address::parse(hello.sentinel_address));
     state.replica_address = node_.reachable(node, Address::parse(hello.replica_address));
+    state.shard_address = node_.reachable(node, Address::parse(hello.shard_address));
   };
   if (node == node_.options.id) {
     take_addresses(node_.peers.hello_to(node, 0));

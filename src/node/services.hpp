@@ -5,6 +5,7 @@
 #include "node/exchange/cross_node_clients.hpp"
 #include "node/health_collector.hpp"
 #include "node/lifecycle/shutdown.hpp"
+#include "node/shards/shards.hpp"
 
 namespace holdfast::node {
 
@@ -14,13 +15,15 @@ class Services final : public frontend::LocalReplica,
                        public frontend::Process {
  public:
   Services(Context& node, Clients& clients, Delivery& delivery, Shutdown& shutdown,
-           CrossNodeClients& cross_node, HealthCollector& health, const Start& start)
+           CrossNodeClients& cross_node, HealthCollector& health, Shards& shards,
+           const Start& start)
       : node_(node),
         clients_(clients),
         delivery_(delivery),
         shutdown_(shutdown),
         cross_node_(cross_node),
         health_(health),
+        shards_(shards),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users),
         run_id_(run_id_of(start.seed)) {}
@@ -40,6 +43,9 @@ class Services final : public frontend::LocalReplica,
   }
   frontend::NodeState state_of(NodeId node) const override;
   frontend::Link link() const override { return node_.link; }
+  frontend::ShardStatus shard_status(ShardId shard) const override {
+    return shards_.links().status_of(shard);
+  }
   health::View health_view() override { return health_.view(); }
   void note_backup() override { health_.backups().backup_saved(); }
   kv::Reply transfer_leadership(NodeId target) override;
@@ -65,6 +71,7 @@ class Services final : public frontend::LocalReplica,
   Shutdown& shutdown_;
   CrossNodeClients& cross_node_;
   HealthCollector& health_;
+  Shards& shards_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the log that the node has found at its start
   const std::string run_id_;

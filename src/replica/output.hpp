@@ -31,6 +31,7 @@ struct Notice {
     bool is_sharded = false;   // by SPUBLISH
     std::uint64_t client = 0;  // published it; zero: no client of this node
     std::size_t position = 0;  // see kv::Notifier::position
+    std::uint64_t number = 0;  // see kv::Message::number
   };
   struct Changed {
     std::optional<std::string> key;  // nullopt: all keys may have changed

@@ -65,7 +65,7 @@ class OwnResults final : public kv::ApplyEvents {
   void published(const kv::Origin& origin, const kv::Message& message) override {
     add(client_of(origin),
         Notice::Published{std::string(message.channel), std::string(message.text),
-                          message.is_sharded, client_of(origin), message.position});
+                          message.is_sharded, client_of(origin), message.position, message.number});
   }
   void changed(const kv::Origin& origin, std::optional<std::string_view> key) override {
     add(client_of(origin), Notice::Changed{std::optional<std::string>(key), client_of(origin)});

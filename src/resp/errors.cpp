@@ -39,6 +39,8 @@ constexpr auto kErrorRows = [] {
       {kNotABitOffset, "ERR bit offset is not an integer or out of range"},
       {kNoSuchDatabase, "ERR DB index is out of range"},
       {kMoved, "MOVED {} {}", kNo, kLater},
+      {kCrossSlot, "CROSSSLOT Keys in request don't hash to the same slot"},
+      {kNotOnShards, "ERR '{}' does not work on a store with several shards"},
       {kNotLeader, "ERR this node is not the leader; {}", kNo, kLater},
       {kLosesQuorum,
        "ERR no majority answers among the {} voters after this change; the membership was not "

@@ -27,6 +27,8 @@ enum class ErrorCode : std::uint8_t {
   kNotABitOffset,
   kNoSuchDatabase,
   kMoved,
+  kCrossSlot,
+  kNotOnShards,
   kNotLeader,
   kLosesQuorum,
   kTransferInProgress,

@@ -48,7 +48,8 @@ void examine_addresses(const node::Options& options, bool is_running, Remarks& r
                                       {"--listen", options.listen},
                                       {"--peer-listen", options.peer_listen},
                                       {"--sentinel-listen", options.sentinel_listen},
-                                      {"--replica-listen", options.replica_listen}}) {
+                                      {"--replica-listen", options.replica_listen},
+                                      {"--shard-listen", options.shard_listen}}) {
     if (!address || (is_running && is_in_use(*address))) continue;
     const auto socket = bind_to(io.get_executor(), *address, flag);
     if (!socket) remarks.push_back({socket.error(), node::Exit::kFailed});

@@ -35,12 +35,16 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
                     .seed = random_number()};
   if (options.sentinel_listen) start.replica_address = start.client_address;
   for (const Machine::ExtraPort& further : parts.further_ports) {
-    if (further.port == node::Port::kUnixSocket) continue;
-    const bool is_sentinel = further.port == node::Port::kSentinel;
-    const auto& listen = is_sentinel ? options.sentinel_listen : options.replica_listen;
-    (is_sentinel ? start.sentinel_address : start.replica_address) = node::advertised_port(
-        options, is_sentinel ? options.advertise_sentinel : options.advertise_replica,
-        bound_address(further.acceptor, listen->host), start.client_address);
+    const auto advertised = [&](const std::optional<Address>& given, const Address& listen) {
+      return node::advertised_port(options, given, bound_address(further.acceptor, listen.host),
+                                   start.client_address);
+    };
+    if (further.port == node::Port::kSentinel)
+      start.sentinel_address = advertised(options.advertise_sentinel, *options.sentinel_listen);
+    if (further.port == node::Port::kReplica)
+      start.replica_address = advertised(options.advertise_replica, *options.replica_listen);
+    if (further.port == node::Port::kShard)
+      start.shard_address = advertised(options.advertise_shard, *options.shard_listen);
   }
   return start;
 }

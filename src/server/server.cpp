@@ -47,13 +47,14 @@ void warn_of_memory_limits() {
   }
 }
 
-// Opens --sentinel-listen, --replica-listen and --unixsocket, if they are set.
+// Opens --sentinel-listen, --replica-listen, --shard-listen and --unixsocket, if they are set.
 std::expected<std::vector<Machine::ExtraPort>, std::string> open_further_ports(
     EventLoop& loop, const node::Options& options, UnixSocket& unix_socket) {
   std::vector<Machine::ExtraPort> ports;
   for (const auto& [port, address, flag] :
        {std::tuple(node::Port::kSentinel, options.sentinel_listen, "--sentinel-listen"),
-        std::tuple(node::Port::kReplica, options.replica_listen, "--replica-listen")}) {
+        std::tuple(node::Port::kReplica, options.replica_listen, "--replica-listen"),
+        std::tuple(node::Port::kShard, options.shard_listen, "--shard-listen")}) {
     if (!address) continue;
     auto acceptor = listen_on(loop.executor(), *address, flag);
     if (!acceptor) return std::unexpected(acceptor.error());

@@ -129,6 +129,8 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(8, m.waiters);
   visit(9, m.snapshot_place);
   visit(10, m.cluster_ms);
+  visit(11, m.shard);
+  visit(12, m.published);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

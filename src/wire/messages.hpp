@@ -20,7 +20,7 @@ inline constexpr std::uint16_t kVersion = 6;
 // The first message in each direction of a peer connection. With it the receiver decides whether
 // the two nodes belong together (see node::Peers); if not, it closes the connection and logs why.
 // To answer a non-member peer, the node connects to `peer_address`: this is how it reaches a node
-// that joins the cluster.
+// that joins the cluster. Between shards, `from` and `to` have the shards' numbers; see far_node().
 struct Hello {
   std::uint16_t version = kVersion;
   NodeId from;
@@ -56,6 +56,7 @@ struct Hello {
   // An address is empty if the node has no such port.
   std::string sentinel_address = {};
   std::string replica_address = {};
+  std::string shard_address = {};  // the same for its shard port
 
   bool operator==(const Hello&) const = default;
 };
@@ -158,6 +159,9 @@ struct Report {
   std::optional<Waiters> waiters = {};
   std::optional<std::uint64_t> snapshot_place = {};  // see replica::SnapshotTurns
   std::optional<std::uint64_t> cluster_ms = {};  // only from a leader; see replica::ClusterClock
+  // Only these two go to the nodes of other shards; see node::ShardReport and node::ShardMessages.
+  std::optional<Payload> shard = {};
+  std::optional<Payload> published = {};
 
   bool operator==(const Report&) const = default;
 };

@@ -53,6 +53,14 @@ struct Fault {
   std::string words;
 };
 
+auto beside(const ShardFacts& other) {
+  return [other](Member&, Facts& facts) {
+    facts.raft.role = "leader";
+    facts.shard = 1;
+    facts.shards = {other};
+  };
+}
+
 std::vector<Fault> faults_of_one_node() {
   return {
       {"node_down", [](Member& m, Facts&) { take_down(m); }, "is down"},
@@ -130,6 +138,19 @@ std::vector<Fault> faults_of_one_node() {
              .archived_unix_ms = 1, .archived_index = 7, .lag_seconds = 61, .lag_max_seconds = 60};
        },
        "entry 7"},
+      {"shard_not_added",
+       [](Member&, Facts& f) {
+         f.raft.role = "leader";
+         f.shard = 2;
+       },
+       "Shard 2 serves no data"},
+      {"shard_not_added", beside({.shard = 2}), "Shard 2 serves no data"},
+      {"shard_down", beside({.shard = 2, .slots = 9, .nodes = 3, .nodes_up = 1}),
+       "9 slots. 1 of its 3"},
+      {"catalog_behind", beside({.shard = 2, .nodes = 1, .is_up = true, .behind_ms = 7000}),
+       "For 7 s"},
+      {"shard_clock", beside({.shard = 2, .nodes = 1, .is_up = true, .clock_ahead_ms = -6000}),
+       "6 s behind"},
   };
 }
 

@@ -65,6 +65,18 @@ class Output(unittest.TestCase):
         (volume,) = objects["StatefulSet", "db"]["spec"]["template"]["spec"]["volumes"]
         self.assertEqual(volume["secret"]["secretName"], certificate["secretName"])
 
+    def test_each_shard_has_its_own_pods(self):
+        output = run("helm", "template", "db", CHART, "--namespace=shop", "--set=shards=3,tls.issuerRef.name=ca")
+        objects = {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(output) if one}
+        for shard, name in enumerate(("db", "db-s2", "db-s3"), 1):
+            pod = objects["StatefulSet", name]["spec"]["template"]
+            self.assertIn({"name": "HOLDFAST_SHARD", "value": str(shard)}, pod["spec"]["containers"][0]["env"])
+            self.assertEqual(objects["Service", f"{name}-nodes"]["spec"]["selector"], pod["metadata"]["labels"])
+            self.assertEqual(objects["PodDisruptionBudget", name]["spec"]["selector"]["matchLabels"],
+                             pod["metadata"]["labels"])
+            self.assertIn(f"*.{name}-nodes.shop.svc", objects["Certificate", "db"]["spec"]["dnsNames"])
+        self.assertEqual(output.count("holdfast shard add"), 2)
+
     def test_wrong_values_are_refused(self):
         for value, named in (("replicas=2", "/replicas"), ("replica=5", "'replica'"), ("tls.secret=mine", "'secret'"),
                              ("settings.password=mine", "settings.password")):

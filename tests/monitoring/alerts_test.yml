@@ -14,6 +14,26 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast}
             exp_annotations: {summary: "holdfast has lost its majority, and answers no reads or writes."}
+  - name: ShardDown_FiresWhileTheOtherShardsHaveAMajority
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_shard_up{job="holdfast", instance="a", shard="1", of="2"}', values: 0x20}
+      - {series: 'holdfast_shard_up{job="holdfast", instance="b", shard="2", of="2"}', values: 1x9 0x10}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="a", shard="1"}', values: 1x20}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="b", shard="2"}', values: 1x9 0x10}
+    alert_rule_test:
+      - {alertname: HoldfastShardDown, eval_time: 9m}
+      - {alertname: HoldfastNodeCutOff, eval_time: 12m}
+      - alertname: HoldfastShardDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, of: "2"}
+            exp_annotations: {summary: "Shard 2 of holdfast is down, and with it its slots."}
+      - alertname: HoldfastNoMajority
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, shard: "2"}
+            exp_annotations: {summary: "holdfast, shard 2, has lost its majority, and answers no reads or writes."}
   - name: NodeDown_QuietWhileOneNodeStillHearsIt_ThenFires
     interval: 1m
     input_series:

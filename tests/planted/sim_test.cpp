@@ -100,6 +100,12 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kSwitchOverBeforeLastWrite, 30, "import"},
     {Bug::kReplaceAfterSwitchOver, 20, "import"},
     {Bug::kWatchIgnoresGap, 30, "watch"},
+    {Bug::kOwnerOnlyAtArrival, 100, "shard"},
+    {Bug::kSessionValidForAllSlots, 30, "shard"},
+    {Bug::kHintMakesOwner, 20, "shard"},
+    {Bug::kSlotsTakenBeforeGift, 100, "shard"},
+    {Bug::kBackupIgnoresMaps, 100, "shard"},
+    {Bug::kMessageFromEachNode, 20, "shard"},
 });
 
 INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTools),

@@ -51,7 +51,8 @@ class Table(NodeTest):
             self.connect().config_set(name, value)
         self.assertEqual(self.connect().config_get("*"), shown)
         flags = set(re.findall(r"^  --([a-z-]+)", holdfast("server", "--help").stdout, re.MULTILINE))
-        self.assertEqual({name for name in flags - set(shown) if not re.search("password|secret", name)}, {"check"})
+        self.assertEqual({name for name in flags - set(shown) if not re.search("password|secret", name)},
+                         {"check", "instance"})
         self.configure({name: shown[name] for name in flags - {"config"} if shown.get(name)})
         self.expect(self.server("--check", "--cluster", f"1={HOST}:{self.peer_port}"), 0, "can start")
 

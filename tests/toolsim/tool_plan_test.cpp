@@ -36,10 +36,11 @@ TEST_P(Tool, SameSeed_SameRunWithAndWithoutAnObserver) {
 INSTANTIATE_TEST_SUITE_P(Of, Tool, testing::ValuesIn(tool_names()),
                          [](const auto& tool) { return tool.param; });
 
-TEST(ToolOfSeed, HundredSeeds_TryEachToolFourTimes) {
+TEST(ToolOfSeed, HundredSeeds_TryEachTool) {
   std::map<std::string_view, int> times;
   for (std::uint64_t seed = 1; seed <= 100; ++seed) ++times[tool_of_seed(seed)];
-  for (const std::string& tool : tool_names()) EXPECT_EQ(times[tool], 4) << tool;
+  for (const std::string& tool : tool_names())
+    EXPECT_EQ(times[tool], tool == "shard" ? 10 : 4) << tool;
 }
 
 }  // namespace

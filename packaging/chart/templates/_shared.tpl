@@ -5,6 +5,11 @@
 {{- end }}
 {{- end }}
 
+{{/* The names of the shards' stateful sets, with blanks between them. */}}
+{{- define "holdfast.shards" -}}
+{{ .Release.Name }}{{ range untilStep 2 (int (add1 .Values.shards)) 1 }} {{ $.Release.Name }}-s{{ . }}{{ end }}
+{{- end }}
+
 {{- define "holdfast.backupClaim" -}}
 {{ .Values.backup.claimName | default (print .Release.Name "-backups") }}
 {{- end }}

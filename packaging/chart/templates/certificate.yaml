@@ -10,7 +10,9 @@ spec:
   # With tls-auth-clients, the nodes and the jobs log in as this user.
   commonName: default
   dnsNames:
-    - "*.{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc"
+    {{- range splitList " " (include "holdfast.shards" .) }}
+    - "*.{{ . }}-nodes.{{ $.Release.Namespace }}.svc"
+    {{- end }}
     - {{ .Release.Name }}
     - {{ .Release.Name }}.{{ .Release.Namespace }}
     - {{ .Release.Name }}.{{ .Release.Namespace }}.svc

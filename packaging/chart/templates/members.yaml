@@ -19,11 +19,23 @@ spec:
             - /bin/sh
             - -ec
             - |
+              {{- $names := splitList " " (include "holdfast.shards" .) }}
+              {{- range $name := rest $names }}
+              holdfast shard add --no-rebalance "{{ $name }}-0.{{ $name }}-nodes.$POD_NAMESPACE.svc:6379"
+              {{- end }}
+              {{- if rest $names }}
+              holdfast shard rebalance
+              {{- end }}
+              {{- range $at, $name := $names }}
+              {{- if $at }}
+              export HOLDFAST_ENDPOINTS="{{ $name }}-0.{{ $name }}-nodes.$POD_NAMESPACE.svc:6379"
+              {{- end }}
               members=$(holdfast member list)
-              of_pods=$(echo "$members" | sed -n 's/^ *\([0-9][0-9]*\) .* {{ .Release.Name }}-[0-9]*\.{{ .Release.Name }}-nodes\..*/\1/p')
+              of_pods=$(echo "$members" | sed -n 's/^ *\([0-9][0-9]*\) .* {{ $name }}-[0-9]*\.{{ $name }}-nodes\..*/\1/p')
               for id in $(echo "$of_pods" | sort -rn); do
                 if [ "$id" -gt "$REPLICAS" ]; then holdfast member remove "$id"; fi
               done
+              {{- end }}
           env:
             {{- include "holdfast.client" . | nindent 12 }}
             - name: REPLICAS  # is read at each attempt, so that a late one undoes no later change

@@ -2,7 +2,12 @@
 {{- $tls := include "holdfast.tlsSecret" . }}
 {{- if or (gt (len $name) 36) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) }}
 {{- fail "the name of the release must begin with a letter, and have at most 36 letters, digits and dashes" }}
+{{- end }}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-s%d" $name (add1 .Values.shards)) }}
+{{- fail "the store has more shards than the value shards, and none can be removed" }}
 {{- end -}}
+{{- range $at, $name := splitList " " (include "holdfast.shards" .) }}{{ with $ }}
+---
 # A node is ready only when it has applied its log. So no eviction takes a second node before the
 # first one is back.
 apiVersion: policy/v1
@@ -14,6 +19,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
 ---
+{{- if eq $at 0 }}
 # The number of nodes is not part of the pods' template, so that a change restarts none of them.
 apiVersion: v1
 kind: ConfigMap
@@ -22,6 +28,7 @@ metadata:
 data:
   replicas: "{{ max 3 .Values.replicas }}"
 ---
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -95,22 +102,26 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- include "holdfast.login" . | nindent 12 }}
             - name: HOLDFAST_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default $name }}, key: cluster-secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default .Release.Name }}, key: cluster-secret, optional: true}}
             - name: HOLDFAST_OTHER_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default $name }}, key: other-cluster-secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default .Release.Name }}, key: other-cluster-secret, optional: true}}
             - name: REPLICAS
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: replicas}}
+              valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-size, key: replicas}}
             {{- if $tls }}
             - name: HOLDFAST_ENDPOINTS  # for `kubectl exec`, because the certificate has no IP address
               value: $(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:6379
+            {{- end }}
+            {{- if gt (int .Values.shards) 1 }}
+            - {name: HOLDFAST_SHARD, value: "{{ add1 $at }}"}
+            - {name: HOLDFAST_SHARD_LISTEN, value: "0.0.0.0:7379"}
             {{- end }}
             - {name: HOLDFAST_MEMORY_LIMIT, value: auto}
             {{- with .Values.memory.maxmemory }}
             - {name: HOLDFAST_MAXMEMORY, value: {{ . }}}
             {{- end }}
             {{- range $key, $value := merge (deepCopy .Values.settings) (dict "log-format" "json") }}
-            {{- if regexMatch "^(maxmemory|memory-limit|password|.*cluster-secret|tls-.*-file)$" $key }}
-            {{- fail (print "settings." $key " is set by the values memory, secretName or tls") }}
+            {{- if regexMatch "^(maxmemory|memory-limit|shard|password|.*cluster-secret|tls-.*-file)$" $key }}
+            {{- fail (print "settings." $key " is set by the values memory, shards, secretName or tls") }}
             {{- else if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}
             {{- else if kindIs "float64" $value }}{{ $value = int64 $value }}
             {{- end }}
@@ -148,3 +159,4 @@ spec:
         name: data
       spec:
         {{- include "holdfast.claim" .Values.storage | nindent 8 }}
+{{- end }}{{ end }}

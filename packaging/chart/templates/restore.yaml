@@ -2,18 +2,20 @@
 {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 }}
 {{- fail "a backup is restored to a new cluster, but this one runs: uninstall it, or choose another name" }}
 {{- end }}
+{{- range $at, $name := splitList " " (include "holdfast.shards" .) }}{{ with $ }}
 {{- range untilStep 1 9 1 }}
-{{- $claim := printf "data-%s-%d" $.Release.Name . }}
+{{- $claim := printf "data-%s-%d" $name . }}
 {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
 {{- fail (print "the claim " $claim " has the data of an earlier cluster: delete it, or choose another name") }}
 {{- end }}
-{{- end -}}
+{{- end }}
+---
 # The volume of node 1. The other nodes begin empty, and get the data from this one.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-{{ .Release.Name }}-0
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}}
+  name: data-{{ $name }}-0
+  labels: {app.kubernetes.io/name: {{ $name }}}
   annotations: {helm.sh/resource-policy: keep}
 spec:
   {{- include "holdfast.claim" .Values.storage | nindent 2 }}
@@ -21,7 +23,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-restore-{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
+  name: {{ $name }}-restore-{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
 spec:
   backoffLimit: 0
   template:
@@ -36,6 +38,7 @@ spec:
             - restore
             - {{ print "/var/lib/holdfast-backups/" .Values.restore.file | quote }}
             - --id=1
+            - --shard={{ add1 $at }}
             - --data=/var/lib/holdfast/data
           resources:
             requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.request }}}
@@ -44,6 +47,7 @@ spec:
             - {name: data, mountPath: /var/lib/holdfast}
             - {name: backups, mountPath: /var/lib/holdfast-backups, readOnly: true}
       volumes:
-        - {name: data, persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-0}}
+        - {name: data, persistentVolumeClaim: {claimName: data-{{ $name }}-0}}
         - {name: backups, persistentVolumeClaim: {claimName: {{ include "holdfast.backupClaim" . }}}}
 {{- end }}
+{{- end }}{{ end }}

@@ -89,9 +89,14 @@ ChildServers::ChildServers(int count, const Home& home, std::vector<std::string>
   for (char** next = environ; *next != nullptr; ++next) {
     if (!std::string_view(*next).starts_with("HOLDFAST_")) environment_.emplace_back(*next);
   }
-  for (int id = 1; id <= count; ++id) {
-    nodes_[id] = make_node(id);
-    cluster_ += (id == 1 ? "" : ",") + std::to_string(id) + "=" + nodes_[id].peer.to_string();
+  clusters_.resize(static_cast<std::size_t>(home.shards));
+  for (int id = 1; id <= count * home.shards; ++id) {
+    Node& node = nodes_[id] = make_node(id);
+    node.shard = (id - 1) / count + 1;
+    node.id_in_shard = (id - 1) % count + 1;
+    std::string& cluster = clusters_[static_cast<std::size_t>(node.shard - 1)];
+    cluster += (cluster.empty() ? "" : ",") + std::to_string(node.id_in_shard) + "=" +
+               node.peer.to_string();
   }
   folder_ = is_temporary_ ? make_folder() : home.folder;
 }
@@ -107,6 +112,8 @@ ChildServers::Node ChildServers::make_node(int id) {
     node.replica = reserve(id - 1 + kReplicaPortDistance);
     node.http = reserve(id - 1 + kHttpPortDistance);
   }
+  if (shards() > 1) node.shard_port = reserve(id - 1 + kShardPortDistance);
+  node.id_in_shard = id;
   return node;
 }
 
@@ -127,7 +134,7 @@ void ChildServers::remove_temporary_folder() {
 }
 
 void ChildServers::start(int id) {
-  start(id, {"--cluster=" + cluster_});
+  start(id, {"--cluster=" + clusters_[static_cast<std::size_t>(shard_of(id) - 1)]});
 }
 
 void ChildServers::start(int id, const std::vector<std::string>& cluster_options) {
@@ -135,7 +142,7 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
   Node& node = nodes_.at(id);
   std::vector<std::string> args = {"holdfast",
                                    "server",
-                                   "--id=" + std::to_string(id),
+                                   "--id=" + std::to_string(node.id_in_shard),
                                    "--data=" + data_folder(id).string(),
                                    "--listen=" + node.client.to_string(),
                                    "--peer-listen=" + node.peer.to_string()};
@@ -143,6 +150,10 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
     args.push_back("--sentinel-listen=" + node.sentinel.to_string());
     args.push_back("--replica-listen=" + node.replica.to_string());
     args.push_back("--http-listen=" + node.http.to_string());
+  }
+  if (shards() > 1) {
+    args.push_back("--shard=" + std::to_string(node.shard));
+    args.push_back("--shard-listen=" + node.shard_port.to_string());
   }
   args.insert(args.end(), cluster_options.begin(), cluster_options.end());
   args.insert(args.end(), args_.begin(), args_.end());
@@ -223,6 +234,12 @@ std::vector<Address> ChildServers::endpoints() const {
   std::vector<Address> endpoints;
   for (const auto& [id, node] : nodes_) endpoints.push_back(node.client);
   return endpoints;
+}
+
+std::string ChildServers::name_of(int id) const {
+  const Node& node = nodes_.at(id);
+  return std::to_string(node.id_in_shard) +
+         (shards() > 1 ? " of shard " + std::to_string(node.shard) : "");
 }
 
 std::filesystem::path ChildServers::data_folder(int id) const {

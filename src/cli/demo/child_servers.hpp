@@ -28,11 +28,15 @@ class ChildServers {
     std::uint16_t first_port = 0;
     bool has_sentinels =
         false;  // the nodes get --sentinel-listen, --replica-listen and --http-listen
+    // With several shards, the servers 1 to `count` are the first one, the next as many the second,
+    // and so on. They get --shard and --shard-listen.
+    int shards = 1;
   };
   static constexpr int kPeerPortDistance = 100;
   static constexpr int kSentinelPortDistance = 200;
   static constexpr int kReplicaPortDistance = 300;
   static constexpr int kHttpPortDistance = 400;
+  static constexpr int kShardPortDistance = 500;
 
   // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
   // line of every server. `program` is the holdfast binary, by default the one that is running.
@@ -67,6 +71,9 @@ class ChildServers {
   void abandon();
 
   int count() const { return static_cast<int>(nodes_.size()); }
+  int shards() const { return static_cast<int>(clusters_.size()); }
+  int shard_of(int id) const { return nodes_.at(id).shard; }
+  std::string name_of(int id) const;  // for example "2", or "2 of shard 3"
   Address client_address(int id) const { return nodes_.at(id).client; }
   Address peer_address(int id) const { return nodes_.at(id).peer; }
   Address sentinel_address(int id) const { return nodes_.at(id).sentinel; }
@@ -86,6 +93,9 @@ class ChildServers {
     Address sentinel = {};
     Address replica = {};
     Address http = {};
+    Address shard_port = {};
+    int shard = 1;
+    int id_in_shard = 0;
     pid_t pid = 0;
     int end_status = 0;
     std::uintmax_t log_bytes_at_start = 0;
@@ -104,7 +114,7 @@ class ChildServers {
   bool has_sentinels_;
   std::filesystem::path folder_;
   std::map<int, Node> nodes_;
-  std::string cluster_;
+  std::vector<std::string> clusters_;  // the value of --cluster for each shard
   std::vector<std::unique_ptr<ReservedPort>> ports_;
   std::mutex mutex_;  // held while a server is started and while its exit status is collected
 };

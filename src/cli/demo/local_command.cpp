@@ -22,6 +22,7 @@
 #include "client/access.hpp"
 #include "client/node_status.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "tools/admin/shards.hpp"
 
 namespace holdfast::cli {
 
@@ -68,6 +69,8 @@ class Supervisor {
         break;
       }
       if (std::ranges::all_of(running_, [this](int id) { return serves(id); })) {
+        has_failed_ |= !join_shards();
+        if (has_failed_ && servers_.shards() > 1) break;
         print_welcome(has_data);
         watch();
         break;
@@ -98,6 +101,29 @@ class Supervisor {
            status.error().contains("TLS");
   }
 
+  // At a later start, this only tells the shards each other's ports, which may have changed.
+  bool join_shards() const {
+    if (servers_.shards() == 1) return true;
+    const auto addresses_of = [this](int shard) {
+      std::vector<Address> addresses;
+      for (const int id : running_) {
+        if (servers_.shard_of(id) == shard) addresses.push_back(servers_.client_address(id));
+      }
+      return addresses;
+    };
+    const auto join = [&](tools::Environment& environment) {
+      constexpr std::chrono::minutes kTimeout(1);
+      client::Cluster store(environment, {addresses_of(1), access_});
+      store.accept_shards();
+      for (int shard = 2; shard <= servers_.shards(); ++shard)
+        tools::add_shard(environment, store, addresses_of(shard), false, kTimeout);
+      const auto has_slots = [](const auto& shard) { return shard.slot_count() > 0; };
+      if (std::ranges::all_of(client::Store(environment, store).map().shards, has_slots)) return 0;
+      return tools::rebalance_shards(environment, store, kTimeout);
+    };
+    return tools::run_in_process(join) == 0;
+  }
+
   void start(int id) {
     servers_.start(id);
     running_.insert(id);
@@ -109,15 +135,20 @@ class Supervisor {
       if (servers_.is_running(id) || running_.erase(id) == 0) continue;
       const int status = servers_.end_status(id);
       if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) {
-        tell(
-            fmt::format("Node {} was killed. It starts again in {} s.", id, kRestartPause.count()));
+        tell(fmt::format("Node {} was killed. It starts again in {} s.", servers_.name_of(id),
+                         kRestartPause.count()));
         restart_at_[id] = Clock::now() + kRestartPause;
       } else if (status == 0) {
-        tell(fmt::format("Node {} has stopped, until the next start of `holdfast local`.", id));
+        tell(fmt::format("Node {} has stopped, until the next start of `holdfast local`.",
+                         servers_.name_of(id)));
       } else {
         report_failure(id);
       }
-      if (2 * std::ssize(running_) == servers_.count() - 1) {
+      const int in_shard = servers_.count() / servers_.shards();
+      const auto is_beside = [&](int other) {
+        return servers_.shard_of(other) == servers_.shard_of(id);
+      };
+      if (2 * std::ranges::count_if(running_, is_beside) == in_shard - 1) {
         tell("Without a majority of its nodes, the cluster serves no requests.");
       }
     }
@@ -126,7 +157,8 @@ class Supervisor {
   void report_failure(int id) {
     const int status = servers_.end_status(id);
     has_failed_ = true;
-    std::cerr << fmt::format("holdfast: node {} has failed ({}). The end of {}:\n{}", id,
+    std::cerr << fmt::format("holdfast: node {} has failed ({}). The end of {}:\n{}",
+                             servers_.name_of(id),
                              WIFSIGNALED(status) ? ::strsignal(WTERMSIG(status))
                                                  : fmt::format("exit code {}", WEXITSTATUS(status)),
                              servers_.log_file(id).string(), servers_.log_tail(id));
@@ -138,12 +170,24 @@ class Supervisor {
     std::string sentinels;
     for (const int id : running_) {
       const std::string address = servers_.client_address(id).to_string();
-      nodes += fmt::format("  node {}   {}   process {}   log {}\n", id, address,
+      nodes += fmt::format("  node {}   {}   process {}   log {}\n", servers_.name_of(id), address,
                            servers_.process_id(id), servers_.log_file(id).filename().string());
+      if (servers_.shard_of(id) != 1) continue;
       endpoints += (endpoints.empty() ? "" : ",") + address;
       sentinels += (sentinels.empty() ? "" : ",") + servers_.sentinel_address(id).to_string();
     }
     const Address first = servers_.client_address(*running_.begin());
+    if (servers_.shards() > 1) {
+      return tell(fmt::format(
+          "Holdfast is ready, with {} shards in {}\n\n{}\n"
+          "Connect to any node with a client in cluster mode:\n\n"
+          "  redis-cli -c -p {}{}\n"
+          "  export HOLDFAST_ENDPOINTS={}\n"
+          "  {} shard status\n\n"
+          "Ctrl-C stops the nodes. Their data stays.",
+          servers_.shards(), servers_.folder().string(), nodes, first.port,
+          access_.password.empty() ? "" : " --askpass", endpoints, program_invocation_name));
+    }
     tell(fmt::format(
         "Holdfast is ready, with {} {}\n\n{}\n"
         "Connect to any node{}:\n\n"
@@ -167,7 +211,7 @@ class Supervisor {
           restart_at_, [](const auto& restart) { return restart.second <= Clock::now(); });
       if (due != restart_at_.end()) {
         start(due->first);
-        tell(fmt::format("Node {} runs again, as process {}.", due->first,
+        tell(fmt::format("Node {} runs again, as process {}.", servers_.name_of(due->first),
                          servers_.process_id(due->first)));
         restart_at_.erase(due);
       }
@@ -208,6 +252,7 @@ struct LocalSettings {
   Settings settings;
   std::string folder = "holdfast-data";
   std::uint16_t port = 7001;
+  int shards = 0;  // zero: as many as the folder has, or one
   std::string password = {};
   std::vector<std::string> server_args = {};
 };
@@ -236,8 +281,9 @@ std::unique_ptr<ChildServers> reserve_servers(const LocalSettings& local,
   std::vector<std::string> variables;
   if (!local.password.empty()) variables.push_back("HOLDFAST_PASSWORD=" + local.password);
   try {
-    return std::make_unique<ChildServers>(kLocalNodes, ChildServers::Home{folder, local.port, true},
-                                          local.server_args, std::move(variables));
+    return std::make_unique<ChildServers>(
+        kLocalNodes, ChildServers::Home{folder, local.port, true, local.shards}, local.server_args,
+        std::move(variables));
   } catch (const std::system_error& error) {
     throw std::runtime_error(std::string(error.what()) + "; choose other ports with --port");
   }
@@ -254,6 +300,15 @@ int run_local(LocalSettings& local) {
   // folder is only made when the ports are free.
   std::error_code unknown;
   auto lock = std::filesystem::exists(folder, unknown) ? lock_local_folder(folder) : nullptr;
+  int stored = 0;
+  while (std::filesystem::exists(folder / fmt::format("node{}", stored * kLocalNodes + 1), unknown))
+    ++stored;
+  if (local.shards == 0) local.shards = std::max(stored, 1);
+  if (stored != 0 && local.shards != stored) {
+    throw std::runtime_error(fmt::format(
+        "the store in {} has --shards {}; for another number, name a new folder with --data",
+        folder.string(), stored));
+  }
   const auto servers = reserve_servers(local, folder);
   if (!lock) lock = lock_local_folder(folder);
   return Supervisor(*servers, local.password).run();
@@ -278,6 +333,12 @@ void add_local_command(CLI::App& app, int& exit_code) {
             0, 65'536 - kLocalNodes - ChildServers::kHttpPortDistance)
       ->type_name("PORT")
       ->capture_default_str();
+  as_number(command->add_option("--shards", local->shards,
+                                "Number of shards, with three nodes each. Their shard\n"
+                                "ports are 500 above those for clients. By default,\n"
+                                "as many as the folder has, or one"),
+            1, kShardsMax)
+      ->type_name("N");
   local->settings.add_secret("password", SecretKind::kPassword, "Password that clients must send",
                              "File that contains the password", local->password);
   command

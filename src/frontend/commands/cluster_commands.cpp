@@ -1,3 +1,8 @@
+#include <fmt/format.h>
+
+#include <map>
+#include <utility>
+
 #include "base/integer.hpp"
 #include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
@@ -7,24 +12,26 @@
 namespace holdfast::frontend {
 namespace {
 
-constexpr std::int64_t kLastSlot = 16383;
 constexpr std::int64_t kMaxStaleMs = 24 * 60 * 60 * 1000;
 
 // Only a cluster client asks for the nodes. From now on it gets -MOVED if another node leads.
-ClusterView view_for_aware_client(LocalCall& call) {
+std::vector<ShardView> view_for_aware_client(LocalCall& call) {
   call.client.cluster_aware = true;
-  return view_cluster(call.client, call.services, call.settings);
+  return view_shards(call.client, call.services, call.settings);
 }
 
-Reply shard_node(const ClusterNode& node, const replica::Status& status) {
+Reply::Array bounds_of(const ShardView& view, const LocalCall& call) {
+  return slot_bounds(call.services.machine.shards().slots, view.shard);
+}
+
+Reply shard_node(const ClusterNode& node, const ShardView& view) {
   Fields fields;
-  fields.add("id", node_name(node.id));
+  fields.add("id", node_name(node.id, view.shard));
   fields.add("port", Reply::integer(node.address.port));
   fields.add("ip", node.address.host);
   fields.add("endpoint", node.address.host);
   fields.add("role", node.is_master ? "master" : "replica");
-  fields.add("replication-offset",
-             Reply::integer(static_cast<std::int64_t>(status.commit_index.value())));
+  fields.add("replication-offset", view.applied.value());
   const bool is_loading = !node.state.is_current && node.state.unapplied > 0;
   fields.add("health", !node.state.is_up ? "fail" : is_loading ? "loading" : "online");
   return fields.take();
@@ -33,67 +40,118 @@ Reply shard_node(const ClusterNode& node, const replica::Status& status) {
 // [[first slot, last slot, [host, port, id, metadata] of the master and of each replica that is
 // up]]
 Reply do_cluster_slots(LocalCall& call) {
-  const ClusterView view = view_for_aware_client(call);
+  const std::vector<ShardView> views = view_for_aware_client(call);
   // After an error, clients ask another node.
   if (call.services.cluster.link() == Link::kCutOff) {
     return Reply::error(resp::ErrorCode::kClusterDown, {"this node is cut off from the majority"});
   }
-  if (view.nodes.empty()) return Reply::array({});
-  Reply::Array range = {Reply::integer(0), Reply::integer(kLastSlot)};
-  for (const ClusterNode& node : view.nodes) {
-    if (!node.state.is_up && !node.is_master) continue;
-    range.push_back(Reply::array({Reply::bulk(node.address.host), Reply::integer(node.address.port),
-                                  Reply::bulk(node_name(node.id)), Reply::array({})}));
+  std::map<std::int64_t, Reply::Array> by_first_slot;
+  for (const ShardView& view : views) {
+    const Reply::Array bounds = bounds_of(view, call);
+    for (std::size_t at = 0; at < bounds.size() && !view.nodes.empty(); at += 2) {
+      Reply::Array& range = by_first_slot[std::get<std::int64_t>(bounds[at].value)];
+      range = {bounds[at], bounds[at + 1]};
+      for (const ClusterNode& node : view.nodes) {
+        if (!node.state.is_up && !node.is_master) continue;
+        range.push_back(
+            Reply::array({Reply::bulk(node.address.host), Reply::integer(node.address.port),
+                          Reply::bulk(node_name(node.id, view.shard)), Reply::array({})}));
+      }
+    }
   }
-  return Reply::array({Reply::array(std::move(range))});
+  Reply::Array ranges;
+  for (auto& [first, range] : by_first_slot) ranges.push_back(Reply::array(std::move(range)));
+  return Reply::array(std::move(ranges));
 }
 
 Reply do_cluster_shards(LocalCall& call) {
-  const ClusterView view = view_for_aware_client(call);
-  Reply::Array nodes;
-  for (const ClusterNode& node : view.nodes) nodes.push_back(shard_node(node, view.status));
-  return Reply::array({Reply::map({Reply::bulk("slots"),
-                                   Reply::array({Reply::integer(0), Reply::integer(kLastSlot)}),
-                                   Reply::bulk("nodes"), Reply::array(std::move(nodes))})});
+  Reply::Array shards;
+  for (const ShardView& view : view_for_aware_client(call)) {
+    Reply::Array nodes;
+    for (const ClusterNode& node : view.nodes) nodes.push_back(shard_node(node, view));
+    shards.push_back(Reply::map({Reply::bulk("slots"), Reply::array(bounds_of(view, call)),
+                                 Reply::bulk("nodes"), Reply::array(std::move(nodes))}));
+  }
+  return Reply::array(std::move(shards));
 }
 
-// One line for each node. Holdfast has no cluster bus, so the port of the bus is 0.
+// Holdfast has no cluster bus, so the port of the bus is 0.
+std::string node_line(const ClusterNode& node, const ShardView& view, const LocalCall& call) {
+  const ClusterNode& first = view.nodes.front();
+  std::string text = node_name(node.id, view.shard) + " " + node.address.to_string() + "@0 ";
+  if (node.is_self) text += "myself,";
+  text += node.is_master ? "master" : "slave";
+  text += node.state.is_up ? " " : ",fail ";
+  text += node.is_master || !first.is_master ? "-" : node_name(first.id, view.shard);
+  text += " 0 0 " + std::to_string(view.term.value());
+  text += node.state.is_up ? " connected" : " disconnected";
+  const Reply::Array bounds = node.is_master ? bounds_of(view, call) : Reply::Array();
+  for (std::size_t at = 0; at < bounds.size(); at += 2) {
+    const auto low = std::get<std::int64_t>(bounds[at].value);
+    const auto high = std::get<std::int64_t>(bounds[at + 1].value);
+    text += " " + std::to_string(low) + (low == high ? "" : "-" + std::to_string(high));
+  }
+  return text;
+}
+
 Reply do_cluster_nodes(LocalCall& call) {
-  const ClusterView view = view_for_aware_client(call);
   std::string text;
-  std::string master = "-";
-  const std::string epoch = std::to_string(view.status.term.value());
-  for (const ClusterNode& node : view.nodes) {
-    if (node.is_master) master = node_name(node.id);
-    text += node_name(node.id) + " " + node.address.to_string() + "@0 ";
-    if (node.is_self) text += "myself,";
-    text += node.is_master ? "master" : "slave";
-    text += node.state.is_up ? " " : ",fail ";
-    text += node.is_master ? "-" : master;
-    text += " 0 0 " + epoch + (node.state.is_up ? " connected" : " disconnected");
-    if (node.is_master) text += " 0-" + std::to_string(kLastSlot);
-    text += "\n";
+  for (const ShardView& view : view_for_aware_client(call)) {
+    for (const ClusterNode& node : view.nodes) text += node_line(node, view, call) + "\n";
   }
   return Reply::verbatim(std::move(text));
 }
 
+// CLUSTER REPLICAS name
+Reply do_cluster_replicas(LocalCall& call) {
+  for (const ShardView& view : view_for_aware_client(call)) {
+    const auto named = std::ranges::find(view.nodes, call.args[2], [&](const ClusterNode& node) {
+      return node_name(node.id, view.shard);
+    });
+    if (named == view.nodes.end()) continue;
+    if (!named->is_master) return Reply::error("ERR The specified node is not a master");
+    Reply::Array lines;
+    for (const ClusterNode& node : view.nodes) {
+      if (!node.is_master) lines.push_back(Reply::bulk(node_line(node, view, call)));
+    }
+    return Reply::array(std::move(lines));
+  }
+  return Reply::error("ERR Unknown node " + kv::printable(call.args[2], 128));
+}
+
+// The state is that of this node's shard, as with cluster-require-full-coverage off in Redis.
+// Otherwise clients would give up all slots for one shard that is down.
 Reply do_cluster_info(LocalCall& call) {
   const replica::Status status = call.services.replica.status();
+  const kv::ShardState& shards = call.services.machine.shards();
   const bool has_leader =
       call.services.cluster.leader() && call.services.cluster.link() != Link::kCutOff;
-  const std::string term = std::to_string(status.term.value());
-  std::string text = has_leader ? "cluster_state:ok\r\n" : "cluster_state:fail\r\n";
-  text +=
-      "cluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\ncluster_slots_pfail:0\r\n"
-      "cluster_slots_fail:0\r\n";
-  text += "cluster_known_nodes:" + std::to_string(status.voters.size()) + "\r\n";
-  text +=
-      "cluster_size:1\r\ncluster_current_epoch:" + term + "\r\ncluster_my_epoch:" + term + "\r\n";
-  return Reply::verbatim(std::move(text));
+  std::size_t nodes = status.voters.size(), masters = shards.is_sharded() ? 0 : 1, failed = 0;
+  Term newest = status.term;
+  for (const auto& [shard, group] : shards.groups) {
+    const std::size_t slots = shards.slots.count_of(shard);
+    if (slots > 0) ++masters;
+    if (shard == shards.own) continue;
+    const ShardStatus other = call.services.cluster.shard_status(shard);
+    nodes += other.group.nodes.size();
+    newest = std::max(newest, other.term);
+    if (!other.contact) failed += slots;
+  }
+  return Reply::verbatim(
+      fmt::format("cluster_state:{}\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:{}\r\n"
+                  "cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
+                  "cluster_size:{}\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n",
+                  has_leader ? "ok" : "fail", kSlotCount - failed, failed, nodes, masters,
+                  newest.value(), status.term.value()));
 }
 
 Reply do_cluster_myid(LocalCall& call) {
-  return Reply::bulk(node_name(call.settings.node));
+  return Reply::bulk(node_name(call.settings.node, own_shard(call.services, call.settings)));
+}
+
+Reply do_cluster_myshardid(LocalCall& call) {
+  return Reply::bulk(
+      fmt::format("{:016x}{:024}", call.services.replica.status().membership.cluster, 0));
 }
 
 Reply do_cluster_keyslot(LocalCall& call) {
@@ -123,7 +181,7 @@ Reply do_readwrite(LocalCall& call) {
   return Reply::ok();
 }
 
-// Slots never migrate, so no node sends -ASK redirects and there is nothing to do.
+// A slot has one owner at a time, so no node sends -ASK redirects and there is nothing to do.
 Reply do_asking(LocalCall&) {
   return Reply::ok();
 }
@@ -140,7 +198,7 @@ Reply in_cluster_mode(LocalCall& call) {
 constexpr LocalCommand kClusterTable[] = {
     {.spec = {.name = "asking", .arity = 1, .flags = kFast,
      .categories = categories({"connection"}), .since = "3.0.0",
-     .summary = "Accepted, but has no effect: slots never migrate."},
+     .summary = "Accepted, but has no effect: no node replies with ASK."},
      .run = in_cluster_mode<do_asking>},
     {.spec = {.name = "cluster", .arity = -2, .since = "3.0.0",
      .summary = "Holdfast as clients of Redis Cluster see it."}, .kind = Kind::kContainer},
@@ -154,14 +212,20 @@ constexpr LocalCommand kClusterTable[] = {
     {.spec = {.name = "cluster|myid", .arity = 2, .since = "3.0.0",
      .summary = "Tells the name that this node has in CLUSTER NODES."},
      .run = in_cluster_mode<do_cluster_myid>},
+    {.spec = {.name = "cluster|myshardid", .arity = 2, .since = "7.2.0",
+     .summary = "Tells a name that all nodes of this shard share."},
+     .run = in_cluster_mode<do_cluster_myshardid>},
     {.spec = {.name = "cluster|nodes", .arity = 2, .since = "3.0.0",
      .summary = "Shows one line for each member, as Redis Cluster does."},
      .run = in_cluster_mode<do_cluster_nodes>},
+    {.spec = {.name = "cluster|replicas", .arity = 3, .flags = kAdmin, .since = "5.0.0",
+     .syntax = "node-id", .summary = "Shows the lines of CLUSTER NODES for a master's replicas."},
+     .run = in_cluster_mode<do_cluster_replicas>},
     {.spec = {.name = "cluster|shards", .arity = 2, .since = "7.0.0",
-     .summary = "Shows the single shard, which has all slots and all nodes."},
+     .summary = "Shows each shard with its slots and nodes."},
      .run = in_cluster_mode<do_cluster_shards>},
     {.spec = {.name = "cluster|slots", .arity = 2, .since = "3.0.0",
-     .summary = "Shows the single range of slots, and who serves it."},
+     .summary = "Shows each range of slots, and who serves it."},
      .run = in_cluster_mode<do_cluster_slots>},
     {.spec = {.name = "readonly", .arity = -1, .flags = kFast,
      .categories = categories({"connection"}), .since = "3.0.0",

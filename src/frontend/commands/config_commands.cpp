@@ -198,6 +198,7 @@ constexpr LocalCommand kConfigTable[] = {
     {.spec = {.name = "config|rewrite", .arity = 2, .flags = kAdmin, .since = "2.8.0",
      .summary = "Refused: Holdfast never changes its configuration file."}, .run = do_config_rewrite},
     {.spec = {.name = "config|set", .arity = -4, .flags = kAdmin | kLogged,
+     .reach = kv::Reach::kCatalog,
      .is_secret = is_secret_of_setting, .since = "2.0.0",
      .syntax = "parameter value [parameter value ...]",
      .summary = "Changes settings of this node, or replicated ones of all nodes."},

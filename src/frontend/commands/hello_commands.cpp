@@ -173,6 +173,7 @@ Reply do_reset(LocalCall& call) {
   fresh.address = call.client.address;
   fresh.local_address = call.client.local_address;
   fresh.sees_true_role = call.client.sees_true_role;
+  fresh.is_at_shard_port = fresh.cluster_aware = call.client.is_at_shard_port;
   fresh.can_redirect = call.client.can_redirect;
   fresh.certificate_user = call.client.certificate_user;
   fresh.lib_name = call.client.lib_name;
@@ -193,6 +194,8 @@ Reply do_reset(LocalCall& call) {
 Reply do_select(LocalCall& call) {
   const auto database = kv::parse_database(call.args[1], call.settings.databases);
   if (!database) return database.error();
+  if (*database != 0 && call.services.machine.shards().has_copy_of_catalog())
+    return Reply::error("ERR only database 0 is sharded; the others are at the nodes of shard 1");
   call.client.database = *database;
   return Reply::ok();
 }

@@ -101,7 +101,10 @@ Reply do_raft_status(LocalCall& call) {
 // A client asks this before it sends its password, to be sure that it has reached the right
 // cluster.
 Reply do_raft_id(LocalCall& call) {
-  return Reply::bulk(fmt::format("{:016x}", call.services.replica.status().membership.cluster));
+  std::string id = fmt::format("{:016x}", call.services.replica.status().membership.cluster);
+  if (const ShardId shard = call.services.machine.shards().own)
+    id += fmt::format("/{}", shard.value());
+  return Reply::bulk(std::move(id));
 }
 
 // RAFT TRANSFER [id]

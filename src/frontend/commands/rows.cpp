@@ -40,7 +40,7 @@ std::span<const LocalCommand> local_commands() {
   static const std::vector<LocalCommand> kSorted =
       sorted_with({}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
                        kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows,
-                       kSlowlogRows, kTrackingRows, kTransactionRows});
+                       kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows});
   return kSorted;
 }
 

@@ -16,7 +16,7 @@ struct LocalRows {
 };
 extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
     kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSentinelRows, kServerRows,
-    kSlowlogRows, kTrackingRows, kTransactionRows;
+    kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows;
 
 Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
 

@@ -21,6 +21,8 @@ class Journal;
 class Libraries;
 class Scripts;
 class Sessions;
+struct ShardState;
+class SlotGuard;
 class Subscribers;
 
 // The data that a write command may read and change, and properties of the log entry that has it.
@@ -38,6 +40,7 @@ struct Execution {
   Journal& journal;
   Feeds& feeds;
   Declarations& declarations;
+  ShardState& shards;
   Index index;                    // of the log entry
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
   std::uint32_t value_bytes_max;  // longest value that a command of the batch may make
@@ -60,6 +63,7 @@ struct Execution {
   // and undoes a transaction. The second one becomes `import` if the transaction is committed.
   bool aborts_at_error = false;
   std::optional<ImportState> import_after = {};
+  SlotGuard* slots = nullptr;  // of the request; null if the store has no shards
 
   Keyspace& keyspace() const { return databases[database]; }
   // A command tells here of the work that work_of() can't know in advance.
@@ -82,7 +86,9 @@ struct Reading {
   std::uint32_t database;
   ScriptLimits limits;
   ReadContext context;
-  RequestBudget* budget = nullptr;  // as in Execution
+  // These are as in Execution.
+  RequestBudget* budget = nullptr;
+  SlotGuard* slots = nullptr;
 };
 inline Reading reading_of(const Execution& execution, const ReadContext& context) {
   return {.executor = execution.executor,
@@ -97,7 +103,8 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
           .database = execution.database,
           .limits = execution.limits,
           .context = context,
-          .budget = execution.budget};
+          .budget = execution.budget,
+          .slots = execution.slots};
 }
 
 // Must be called if --max-value-bytes refuses a string that Redis accepts by default.

@@ -188,12 +188,15 @@ constexpr Work kOnSomeKeys{.on_data =
 
 // clang-format off
 constexpr Command kScanCommands[] = {
-    {.name = "keys", .arity = 2, .run = do_keys, .work = kOnAllKeys,
+    {.name = "keys", .arity = 2,
+     .reach = Reach::kAllKeys, .run = do_keys, .work = kOnAllKeys,
      .categories = categories({"keyspace", "read", "dangerous"}), .since = "1.0.0",
      .syntax = "pattern", .summary = "Names every key that fits a pattern, in one reply."},
-    {.name = "randomkey", .arity = 1, .run = do_randomkey, .work = kOnSomeKeys, .since = "1.0.0",
+    {.name = "randomkey", .arity = 1,
+     .reach = Reach::kAllKeys, .run = do_randomkey, .work = kOnSomeKeys, .since = "1.0.0",
      .summary = "Picks any key of the selected database."},
-    {.name = "scan", .arity = -2, .run = do_scan, .work = kOnSomeKeys, .since = "2.8.0",
+    {.name = "scan", .arity = -2,
+     .reach = Reach::kAllKeys, .run = do_scan, .work = kOnSomeKeys, .since = "2.8.0",
      .syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
      .summary = "Walks through the keys, a few with each call."},
 };

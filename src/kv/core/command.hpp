@@ -9,6 +9,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/slot.hpp"
 #include "kv/core/batch.hpp"
 #include "kv/core/categories.hpp"
 #include "kv/core/key_positions.hpp"
@@ -84,6 +85,18 @@ inline constexpr Group kTransactions{"transactions", categories({"transaction"})
 // The arguments that are channels, for the rights of users.
 enum class Channels : std::uint8_t { kNone, kFirst, kAll, kAllArePatterns };
 
+// The part of a sharded store that a command concerns, besides its keys; see SlotGuard.
+enum class Reach : std::uint8_t {
+  kKeys,
+  kAllKeys,    // all keys of a database, or all subscribers, of which a shard has only some
+  kChannels,   // channels that have slots, as keys do
+  kCatalog,    // it changes the catalog; see ShardState
+  kScripts,    // it loads a script, which all shards must get
+  kSessions,   // it opens or closes a session, which all shards must know
+  kOwnSlots,   // the rest of its transaction may use all slots of this shard
+  kUnsharded,  // it is refused
+};
+
 using KeyNames = std::set<std::string, std::less<>>;
 
 // The information that a read command may use besides the keys.
@@ -134,6 +147,7 @@ struct Command {
   std::string_view name;
   int arity = 0;  // number of words with the name; negative: at least as many
   Flags flags = 0;
+  Reach reach = Reach::kKeys;
   Keys keys = {};
   Channels channels = Channels::kNone;
   std::variant<std::monostate, ReadHandler, ContextReadHandler, RulesReadHandler, WriteHandler,
@@ -177,7 +191,8 @@ Categories categories_of(const Command& row);
 // their hashes are replaced by "(redacted)". `row` is null for an unknown command.
 std::vector<std::string_view> without_passwords(const Command* row, Args args);
 
-inline constexpr std::size_t kSlotCount = 16384;
+using holdfast::key_slot;
+using holdfast::kSlotCount;
 // One call of prefetch() uses at most this many keys and ignores the rest.
 inline constexpr std::size_t kPrefetchMax = 32;
 // Fewer keys than this stay in the processor's caches, so they need not be prefetched.
@@ -189,9 +204,5 @@ Reply unknown_command(Args args);
 // The error for a command that needs newer rules than those in force; see kRules. The text depends
 // on the client's words only, because versions of Holdfast without the command give it as well.
 Reply not_in_force(std::string_view first_word);
-
-// The hash slot of a key in Redis Cluster, 0 to 16,383: the CRC16 of the key, or of its {hash tag}
-// if it has one.
-std::uint16_t key_slot(std::string_view key);
 
 }  // namespace holdfast::kv

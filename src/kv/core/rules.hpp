@@ -73,6 +73,7 @@ inline constexpr Feature kLongListpackEntries{6}; // DUMP writes their back poin
 inline constexpr Feature kRequestMemory{6};       // a batch can have MemoryBudget::request_bytes_max
 inline constexpr Feature kFeedMemory{6};          // entries of feeds count for maxmemory at once; MAXBYTES
 inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due ones
+inline constexpr Feature kShards{6};              // see ShardState
 
 }  // namespace feature
 // clang-format on

@@ -54,6 +54,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
     out.put(databases.revision_floor());
   }
   bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
+  bytes += shards.encoded();
   if (has(rules, feature::kWatchOfMissingKeys)) out.put(databases.digest_of_removed_keys());
   for (const auto& [id, source] : sources) {
     out.put(id);

@@ -37,6 +37,8 @@ struct State {
   void apply(const Evict& batch, ApplyEvents& events);
   void apply(const Renumber& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
+  Reply execute(const Call& call, Execution& execution);
+  Reply execute_in_slot(const Call& call, Execution& execution);
   // Appends the changes of a request or of advance() to the feeds, and prepares for the next ones.
   void update_feeds();
   // Prefetches the keys of the next commands, at most `count` of them.
@@ -60,6 +62,7 @@ struct State {
   Subscribers subscribers;
   RequestLimits request_limits;
   Declarations declarations;
+  ShardState shards;
   ImportState import;
   Feeds feeds;
   FeedWriter feed_writer{feeds, databases};

@@ -46,6 +46,7 @@ bool StateBuilder::load(StateHeader header) {
   if (!state_->subscribers.restore(header.subscribers)) return false;
   if (!state_->feeds.restore(header.feeds)) return false;
   if (!state_->declarations.restore(header.declarations)) return false;
+  if (!state_->shards.restore(header.shards)) return false;
   state_->import = header.import;
   state_->databases.declare(header.caches);
   state_->databases.hold_expiry(header.import.is_active());

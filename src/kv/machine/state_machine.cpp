@@ -13,7 +13,9 @@
 #include "kv/compat/first_release.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/rights.hpp"
+#include "kv/request/slot_guard.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/state/catalog.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -69,10 +71,27 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
     }
   }
   const ReplyLimit reply_limit(execution.memory);
-  Reply reply =
-      call.once ? execute_once(call, execution) : execute_request(*call.row, execution, call.args);
+  Reply reply = shards.is_sharded() ? execute_in_slot(call, execution) : execute(call, execution);
   update_feeds();
   return reply;
+}
+
+Reply State::execute(const Call& call, Execution& execution) {
+  return call.once ? execute_once(call, execution)
+                   : execute_request(*call.row, execution, call.args);
+}
+
+// The request may have waited while its slot was given away. A session never records that refusal.
+Reply State::execute_in_slot(const Call& call, Execution& execution) {
+  SlotGuard guard(shards);
+  if (!planted(Bug::kOwnerOnlyAtArrival) && !guard.admits(call)) return *guard.refusal();
+  if (guard.changes_catalog()) ++shards.catalog_version;
+  execution.slots = &guard;
+  notifier.published_count = &shards.published;
+  Reply reply = execute(call, execution);
+  execution.slots = nullptr;
+  notifier.published_count = nullptr;
+  return guard.refusal().value_or(std::move(reply));
 }
 
 void State::update_feeds() {
@@ -107,6 +126,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .journal = journal,
                       .feeds = feeds,
                       .declarations = declarations,
+                      .shards = shards,
                       .index = applied_index,
                       .session_time_ms = session_time_ms,
                       .value_bytes_max = batch.value_bytes_max,
@@ -237,6 +257,7 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   if (!has(rules, feature::kRenumbering)) return;
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
   declarations = {};  // they are those of the nodes of another cluster
+  shards.forget_nodes();
   const std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
   databases.set_revision_floor(floor);
   sessions.restore_last_id(std::max(sessions.last_id(), floor));
@@ -287,6 +308,9 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
     const std::string read_only = std::string(command->name) + "_ro";
     command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
+  std::optional<SlotGuard> guard;
+  if (state_->shards.is_sharded() && !guard.emplace(state_->shards).admits(call))
+    return *guard->refusal();
   const ReplyLimit reply_limit(context.memory);
   const Reading reading{.executor = executor_for(state_->rules),
                         .databases = state_->databases,
@@ -299,12 +323,16 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .rules = state_->rules,
                         .database = call.database,
                         .limits = call.limits,
-                        .context = context};
+                        .context = context,
+                        .slots = guard ? &*guard : nullptr};
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
   if (detached && context.counts_as_use(command->flags)) {
     reading.databases[call.database].note_use(*command, args, true);
   }
-  return detached ? Reply::null() : reading.executor.read(*command, reading, args);
+  if (detached) return Reply::null();
+  Reply reply = reading.executor.read(*command, reading, args);
+  if (guard && guard->refusal()) reply = *guard->refusal();
+  return reply;
 }
 
 bool StateMachine::is_read(const Call& call) const {
@@ -410,6 +438,28 @@ const Users& StateMachine::users() const {
 
 const Declarations& StateMachine::declarations() const {
   return state_->declarations;
+}
+
+const ShardState& StateMachine::shards() const {
+  return state_->shards;
+}
+
+std::string StateMachine::catalog() const {
+  const State& state = *state_;
+  Catalog catalog{
+      .version = state.shards.catalog_version,
+      .script_flushes = state.shards.script_flushes,
+      .last_session_id = state.sessions.last_id(),
+      .groups = state.shards.groups,
+      .users = state.users,
+      .settings = {state.request_limits, key_events(), state.databases.cache_settings()}};
+  for (const auto& [name, library] : state.libraries.all())
+    catalog.libraries.push_back(library->source);
+  return catalog.encoded();
+}
+
+const Scripts& StateMachine::kept_scripts() const {
+  return state_->scripts;
 }
 
 const Subscribers& StateMachine::subscribers() const {

@@ -14,6 +14,7 @@
 #include "kv/core/request_limits.hpp"
 #include "kv/request/command_table.hpp"
 #include "kv/request/detached_read.hpp"
+#include "kv/state/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 #include "kv/store/apply_events.hpp"
 #include "kv/store/session.hpp"
@@ -23,6 +24,7 @@ namespace holdfast::kv {
 class Declarations;
 class Eviction;
 class Keyspace;
+class Scripts;
 struct State;
 
 // The numbers that INFO shows for a database.
@@ -132,6 +134,9 @@ class StateMachine {
   const Users& users() const;
   const Subscribers& subscribers() const;
   const Declarations& declarations() const;
+  const ShardState& shards() const;
+  std::string catalog() const;  // see Catalog::encoded()
+  const Scripts& kept_scripts() const;
   std::uint64_t cluster_time_ms() const;
   // A digest of the whole state, equal on two replicas with the same applied index. The run time
   // depends on the number of sessions and on the keys of the slots that have changed since the last

@@ -95,7 +95,8 @@ void StateMachine::begin_snapshot() {
               .caches = state.databases.cache_settings(),
               .declarations = state.declarations.encoded(),
               .renumbered_cluster = state.renumbered_cluster,
-              .revision_floor = state.databases.revision_floor()},
+              .revision_floor = state.databases.revision_floor(),
+              .shards = state.shards.encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

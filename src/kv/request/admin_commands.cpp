@@ -8,6 +8,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/declarations.hpp"
+#include "kv/state/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 
 namespace holdfast::kv {
@@ -61,6 +62,20 @@ bool is_valid_line(std::string_view name, std::string_view value) {
   return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
 }
 
+// Lets `change` apply the members' declarations to the settings and users. A shard with a copy of
+// the catalog only records the declarations, because those of the home shard count.
+template <class Change>
+Reply follow_declarations(Execution& execution, const Change& change) {
+  ClusterSettings settings = settings_in(execution);
+  if (execution.shards.has_copy_of_catalog()) {
+    Users unused = execution.users;
+    return change(settings, unused), Reply::ok();
+  }
+  if (execution.shards.is_sharded()) ++execution.shards.catalog_version;
+  change(settings, execution.users);
+  return store_settings(std::move(settings), execution);
+}
+
 // |declare NODE HAS-STARTED MEMBERS [name value …]
 Reply do_declare(Execution& execution, Args args) {
   const auto node = parse_unsigned<std::uint64_t>(args[1]);
@@ -71,20 +86,19 @@ Reply do_declare(Execution& execution, Args args) {
     if (!is_valid_line(args[at], args[at + 1])) return syntax_error();
     lines.emplace(args[at], args[at + 1]);
   }
-  ClusterSettings settings = settings_in(execution);
-  execution.declarations.declare(NodeId(*node), args[2] == "1", lines, members,
-                                 {settings, execution.users, execution.index});
-  return store_settings(std::move(settings), execution);
+  return follow_declarations(execution, [&](ClusterSettings& settings, Users& users) {
+    execution.declarations.declare(NodeId(*node), args[2] == "1", lines, members,
+                                   {settings, users, execution.index});
+  });
 }
 
 // |members MEMBERS
 Reply do_set_members(Execution& execution, Args args) {
   std::set<NodeId> members = parse_member_ids(args[1]);
   if (members.empty()) return syntax_error();
-  ClusterSettings settings = settings_in(execution);
-  execution.declarations.set_members(std::move(members),
-                                     {settings, execution.users, execution.index});
-  return store_settings(std::move(settings), execution);
+  return follow_declarations(execution, [&](ClusterSettings& settings, Users& users) {
+    execution.declarations.set_members(members, {settings, users, execution.index});
+  });
 }
 
 // |set-user NAME DEFAULT-PASSWORD [rule …]
@@ -135,19 +149,23 @@ constexpr Command kAclDeluser = operators_command("acl|deluser");
 
 // clang-format off
 constexpr Command kAdminCommands[] = {
-    {.name = kSetKeyEvents, .arity = 2, .flags = flag::kAlone, .run = do_set_key_events,
+    {.name = kSetKeyEvents, .arity = 2, .flags = flag::kAlone,
+     .reach = Reach::kCatalog, .run = do_set_key_events,
      .checked_as = &kConfigSet},
-    {.name = kConfigure, .arity = -3, .flags = flag::kAlone, .run = do_configure,
+    {.name = kConfigure, .arity = -3, .flags = flag::kAlone,
+     .reach = Reach::kCatalog, .run = do_configure,
      .checked_as = &kConfigSet, .feature = feature::kLimitSettings},
     {.name = kDeclare, .arity = -4, .flags = flag::kAlone | kFrees, .run = do_declare,
      .is_secret = [](Args args, std::size_t at) { return args[at - 1] == kPasswordSetting; },
      .feature = feature::kDeclaredSettings},
     {.name = kSetMembers, .arity = 2, .flags = flag::kAlone | kFrees, .run = do_set_members,
      .feature = feature::kDeclaredSettings},
-    {.name = kSetUser, .arity = -3, .flags = flag::kAlone, .run = do_set_user,
+    {.name = kSetUser, .arity = -3, .flags = flag::kAlone,
+     .reach = Reach::kCatalog, .run = do_set_user,
      .is_secret = [](Args args, std::size_t at) { return is_secret_rule(args[at]); },
      .checked_as = &kAclSetuser},
-    {.name = kDeleteUsers, .arity = -2, .flags = flag::kAlone, .run = do_delete_users,
+    {.name = kDeleteUsers, .arity = -2, .flags = flag::kAlone,
+     .reach = Reach::kCatalog, .run = do_delete_users,
      .checked_as = &kAclDeluser},
     {.name = kSetSubscribers, .arity = -2, .flags = flag::kAlone | kFrees,
      .run = do_set_subscribers, .feature = feature::kSubscriberCounts},

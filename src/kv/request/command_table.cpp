@@ -13,7 +13,7 @@ namespace holdfast::kv {
 extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFeedRows,
     kFunctionRows, kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows,
     kImportValueRows, kKeyRows, kLcsRows, kListRows, kMessageRows, kNumberRows, kObjectRows,
-    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kSortRows,
+    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows, kSortRows,
     kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
     kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows, kStreamRows,
     kStringRows, kTransactionRows, kWaitingRows;
@@ -98,6 +98,7 @@ struct CommandTable {
                              &kStreamRows,
                              &kStringRows,
                              &kTransactionRows,
+                             &kShardRows,
                              &kWaitingRows}) {
       for (const Command& row : file->rows) {
         CHECK(row.run.index() != 0);

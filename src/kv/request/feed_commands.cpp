@@ -133,7 +133,7 @@ constexpr Command kFeedCommands[] = {
      .run = do_feed_drop, .since = "0.3.0", .syntax = "key",
      .summary = "Ends a feed, and deletes its stream."},
     {.name = "feed|list", .arity = 2, .flags = kOfFeeds | kFrees | flag::kOnlyCaches,
-     .run = do_feed_list, .categories = kReadsFeeds, .since = "0.3.0",
+     .reach = Reach::kAllKeys, .run = do_feed_list, .categories = kReadsFeeds, .since = "0.3.0",
      .summary = "Describes the feeds of all databases."},
 };
 // clang-format on

@@ -15,6 +15,11 @@ namespace {
 
 using Policy = Libraries::Policy;
 
+// A cluster client sends each change to all shards, and the home shard executes them all.
+bool is_loaded_already(const Execution& execution, std::string_view source) {
+  return execution.slots != nullptr && execution.libraries.find_source(source) != nullptr;
+}
+
 // While a library is loaded, its source can only write to the log.
 std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
                                                            std::string_view source) {
@@ -70,14 +75,16 @@ Reply do_function_load(Execution& execution, Args args) {
   const auto library = load_library(execution, args.back());
   if (!library) return Reply::error(library.error());
   execution.journal.before_change_of_code();
+  const bool replaces = !options.empty() || is_loaded_already(execution, args.back());
   const auto added =
-      execution.libraries.add({*library}, options.empty() ? Policy::kAppend : Policy::kReplace);
+      execution.libraries.add({*library}, replaces ? Policy::kReplace : Policy::kAppend);
   return added ? Reply::bulk((*library)->code.name()) : Reply::error(added.error());
 }
 
 Reply do_function_delete(Execution& execution, Args args) {
   execution.journal.before_change_of_code();
-  return execution.libraries.remove(args[2]) ? Reply::ok() : Reply::error("ERR Library not found");
+  const bool is_gone = execution.libraries.remove(args[2]) || execution.slots != nullptr;
+  return is_gone ? Reply::ok() : Reply::error("ERR Library not found");
 }
 
 Reply do_function_flush(Execution& execution, Args args) {
@@ -113,6 +120,7 @@ Reply do_function_restore(Execution& execution, Args args) {
   if (!sources) return Reply::error("ERR failed loading the given functions payload");
   std::vector<Libraries::Loaded> libraries;
   for (const std::string& source : *sources) {
+    if (!flushes && is_loaded_already(execution, source)) continue;
     const auto library = load_library(execution, source);
     if (!library) return Reply::error(library.error());
     // Each library has an interpreter of its own, however short its source is.
@@ -164,22 +172,26 @@ Reply do_function_stats(const Reading& reading, Execution*, Args) {
 
 // clang-format off
 constexpr Command kFunctionCommands[] = {
-    {.name = "function|delete", .arity = 3, .flags = kNoScript, .run = do_function_delete,
+    {.name = "function|delete", .arity = 3, .flags = kNoScript,
+     .reach = Reach::kCatalog, .run = do_function_delete,
      .since = "7.0.0", .syntax = "library-name", .summary = "Unloads one library on all nodes."},
     {.name = "function|dump", .arity = 2, .flags = kNoScript, .run = do_function_dump,
      .categories = kOnlyScripting, .since = "7.0.0",
      .summary = "Packs every library, for FUNCTION RESTORE."},
-    {.name = "function|flush", .arity = -2, .flags = kNoScript, .run = do_function_flush,
+    {.name = "function|flush", .arity = -2, .flags = kNoScript,
+     .reach = Reach::kCatalog, .run = do_function_flush,
      .since = "7.0.0", .syntax = "[ASYNC | SYNC]",
      .summary = "Unloads every library on all nodes."},
     {.name = "function|list", .arity = -2, .flags = kNoScript, .run = do_function_list,
      .categories = kOnlyScripting, .since = "7.0.0",
      .syntax = "[LIBRARYNAME library-name-pattern] [WITHCODE]",
      .summary = "Describes the loaded libraries and their functions."},
-    {.name = "function|load", .arity = -3, .flags = kGrows | kNoScript, .run = do_function_load,
+    {.name = "function|load", .arity = -3, .flags = kGrows | kNoScript,
+     .reach = Reach::kCatalog, .run = do_function_load,
      .since = "7.0.0", .syntax = "[REPLACE] function-code",
      .summary = "Compiles a Lua library, and stores it on all nodes."},
     {.name = "function|restore", .arity = -3, .flags = kGrows | kNoScript,
+     .reach = Reach::kCatalog,
      .run = do_function_restore, .since = "7.0.0",
      .syntax = "serialized-value [FLUSH | APPEND | REPLACE]",
      .summary = "Loads the libraries that FUNCTION DUMP has packed."},

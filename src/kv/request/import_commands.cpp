@@ -166,6 +166,11 @@ Reply do_import_end(Execution& execution, Args args) {
   return Reply::integer(1);
 }
 
+// It has its effect in SlotGuard.
+Reply do_import_span(Execution& /*execution*/, Args /*args*/) {
+  return Reply::ok();
+}
+
 Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*args*/) {
   return describe_import(reading.import, reading.rules);
 }
@@ -190,13 +195,18 @@ Reply import_refusal(const ImportState& state) {
 // clang-format off
 constexpr Command kImportCommands[] = {
     {.name = "import|begin", .arity = -3,
-     .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript, .run = do_import_begin,
+     .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript,
+     .reach = Reach::kUnsharded, .run = do_import_begin,
      .since = "0.3.0", .syntax = "url [REPLACE] [IF phase owner]",
      .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
     {.name = "import|end", .arity = -2,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,
      .run = do_import_end, .since = "0.3.0", .syntax = "[replication-id offset]",
      .summary = "Stops following a Redis server, and accepts writes again."},
+    {.name = "import|span", .arity = 2, .flags = kNoScript | kFrees, .reach = Reach::kOwnSlots,
+     .run = do_import_span, .feature = feature::kShards,
+     .categories = categories({"keyspace", "write", "dangerous"}), .since = "0.4.0",
+     .summary = "For `holdfast import`: lets a transaction use all slots of one shard."},
     {.name = "import|status", .arity = 2, .flags = flag::kAdmin | kNoScript,
      .run = do_import_status, .since = "0.3.0",
      .summary = "Tells whether the cluster follows a Redis server, and how far it has got."},

@@ -10,6 +10,7 @@
 #include "kv/request/command_table.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/script_replies.hpp"
+#include "kv/request/slot_guard.hpp"
 #include "kv/state/libraries.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/state/subscribers.hpp"
@@ -200,6 +201,11 @@ Reply ScriptCalls::run(const Command& command, Args args) {
     return arg.size() > execution_->value_bytes_max;
   };
   if (execution_ != nullptr && std::ranges::any_of(args, is_long)) return too_long(*execution_);
+  if (SlotGuard* slots = reading_.slots;
+      slots != nullptr && !slots->admits(command, args, reading_.database)) {
+    reading_.budget->stop(Limit::kOfCommand);  // the guard has the reply
+    throw script::LimitReached::kSteps;
+  }
   if (auto refusal = admit(command, args)) return std::move(*refusal);
   if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.is_write()) {
     for_each_key(command.keys, args, [&](std::size_t at) { keys->emplace(args[at]); });

@@ -8,6 +8,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/executor.hpp"
+#include "kv/state/shard_state.hpp"
 #include "resp/errors.hpp"
 #include "script/sha1.hpp"
 
@@ -150,6 +151,7 @@ Reply do_script_flush(Execution& execution, Args args) {
   }
   execution.journal.before_change_of_code();
   execution.scripts.flush();
+  if (execution.shards.is_sharded()) ++execution.shards.script_flushes;
   return Reply::ok();
 }
 
@@ -231,9 +233,11 @@ constexpr Command kScriptCommands[] = {
      .categories = kOnlyScripting, .since = "2.6.0", .syntax = "sha1 [sha1 ...]",
      .summary = "Tells for each hash whether its script is known."},
     {.name = "script|flush", .arity = -2, .flags = kNoScript | flag::kOnlyCaches,
+     .reach = Reach::kCatalog,
      .run = do_script_flush, .categories = kOnlyScripting, .since = "2.6.0",
      .syntax = "[ASYNC | SYNC]", .summary = "Makes all nodes forget their scripts."},
     {.name = "script|load", .arity = 3, .flags = kNoScript | flag::kOnlyCaches,
+     .reach = Reach::kScripts,
      .run = do_script_load, .categories = kOnlyScripting, .since = "2.6.0", .syntax = "script",
      .summary = "Stores a script on all nodes, and replies with its hash."},
     {.name = "script|show", .arity = 3, .flags = kNoScript, .run = do_script_show,

@@ -7,6 +7,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/request.hpp"
+#include "kv/request/slot_guard.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/sessions.hpp"
 #include "resp/errors.hpp"
@@ -95,6 +96,7 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   // The same request may be sent again when there is memory. A node whose memory is full must also
   // not fill it further with these replies.
   if (execution.is_refused_for_memory) return reply;
+  if (execution.slots != nullptr && execution.slots->refusal()) return reply;
   // The command may have closed or changed the session.
   session = execution.sessions.find(once.session);
   const bool is_open = session != nullptr && once.request >= session->lowest_awaited &&
@@ -125,9 +127,10 @@ Reply do_once(Execution&, Args args) {
 
 Reply do_session(Execution& execution, Args args) {
   if (same_word(args[1], "open")) {
-    if (args.size() != 2) return wrong_arity("session|open");
+    const ShardId shard = execution.shards.own;
+    if (args.size() > (shard ? 3 : 2)) return wrong_arity("session|open");
     return Reply::integer(static_cast<std::int64_t>(
-        execution.sessions.open(execution.index, execution.session_time_ms)));
+        execution.sessions.open(execution.index, execution.session_time_ms, shard)));
   }
   const bool close = same_word(args[1], "close");
   if (!close && !same_word(args[1], "info")) {
@@ -166,8 +169,9 @@ constexpr Command kSessionCommands[] = {
      .since = "0.1.0", .syntax = "session request [ACK lowest] command [argument ...]",
      .summary = "Executes a command at most once, however often it is sent."},
     // A client that uses ONCE needs a session before it can delete keys.
-    {.name = "session", .arity = -2, .flags = kFrees | kNoScript | flag::kAlone, .run = do_session,
-     .since = "0.1.0", .syntax = "OPEN | CLOSE session | INFO session",
+    {.name = "session", .arity = -2, .flags = kFrees | kNoScript | flag::kAlone,
+     .reach = Reach::kSessions, .run = do_session,
+     .since = "0.1.0", .syntax = "OPEN [key] | CLOSE session | INFO session",
      .summary = "Opens, closes or describes a session for ONCE."},
 };
 // clang-format on

@@ -90,4 +90,23 @@ bool Libraries::restore(std::string_view source) {
                      Policy::kAppend);
 }
 
+Libraries::Loaded Libraries::find_source(std::string_view source) const {
+  for (const auto& [name, library] : libraries_) {
+    if (library->source == source) return library;
+  }
+  return nullptr;
+}
+
+bool Libraries::replace_all(std::span<const std::string_view> sources) {
+  Libraries next;
+  next.rules_ = rules_;
+  for (const std::string_view source : sources) {
+    const Loaded known = find_source(source);
+    if (!(known ? next.add({known}, Policy::kAppend).has_value() : next.restore(source)))
+      return false;
+  }
+  *this = std::move(next);
+  return true;
+}
+
 }  // namespace holdfast::kv

@@ -5,6 +5,7 @@
 #include <expected>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +57,10 @@ class Libraries {
   std::uint64_t digest() const;
   // Adds a library from a snapshot. Returns false if it is there already or is not a valid one.
   bool restore(std::string_view source);
+  // Makes these the only libraries. Returns false, and changes nothing, if one is not valid.
+  bool replace_all(std::span<const std::string_view> sources);
+  // Returns null if no library has this source.
+  Loaded find_source(std::string_view source) const;
 
  private:
   script::Rules rules_ = script::Rules::kInstructions;

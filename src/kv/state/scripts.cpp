@@ -95,6 +95,7 @@ void Scripts::insert(Kept kept) {
   if (compiled_ == kCompiledMax) kept.compiled = nullptr;
   if (kept.compiled != nullptr) ++compiled_;
   const script::Sha1Hex hash(kept.source);
+  if (!kept.used) loaded_digest_ += checksum(hash.view());
   scripts_.emplace(hash.view(), std::move(kept));
 }
 
@@ -106,6 +107,7 @@ void Scripts::erase(ByHash::iterator at) {
     evaluated_bytes_ -= kept.source.size();
   }
   if (kept.compiled != nullptr) --compiled_;
+  if (!kept.used) loaded_digest_ -= checksum(at->first);
   scripts_.erase(at);
 }
 

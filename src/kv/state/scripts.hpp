@@ -54,6 +54,7 @@ class Scripts {
   std::size_t size() const { return scripts_.size(); }
   std::size_t bytes() const { return bytes_; }  // about the size of all in a snapshot
   std::uint64_t digest() const;
+  std::uint64_t digest_of_loaded() const { return loaded_digest_; }  // by SCRIPT LOAD
 
   struct Kept {
     std::string source;
@@ -75,6 +76,7 @@ class Scripts {
   script::Rules rules_ = script::Rules::kInstructions;
   ByHash scripts_;
   std::size_t bytes_ = 0;
+  std::uint64_t loaded_digest_ = 0;
   std::size_t evaluated_ = 0;  // scripts that EVAL keeps, and the length of their sources
   std::size_t evaluated_bytes_ = 0;
   mutable std::size_t compiled_ = 0;  // scripts whose compiled form is kept as well

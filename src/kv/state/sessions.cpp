@@ -20,12 +20,23 @@ std::uint64_t digest_of(const RecordedReply& reply) {
 
 }  // namespace
 
-std::uint64_t Sessions::open(Index index, std::uint64_t now_ms) {
+std::uint64_t Sessions::open(Index index, std::uint64_t now_ms, ShardId shard) {
+  std::uint64_t id = std::max(index.value() * kIdsPerIndex, last_id_ + 1);
+  if (shard) id += (shard.value() + kShardsMax - id % kShardsMax) % kShardsMax;
+  add(id, now_ms);
+  return id;
+}
+
+void Sessions::add(std::uint64_t id, std::uint64_t now_ms) {
+  if (by_id_.contains(id)) return;
   while (!by_use_.empty() && by_use_.size() >= limits_.sessions_max) drop(by_use_.begin());
-  last_id_ = std::max(index.value() * kIdsPerIndex, last_id_ + 1);
-  by_use_.push_back(Session{.id = last_id_, .used_ms = now_ms});
-  by_id_.emplace(last_id_, std::prev(by_use_.end()));
-  return last_id_;
+  last_id_ = std::max(last_id_, id);
+  by_use_.push_back(Session{.id = id, .used_ms = now_ms});
+  by_id_.emplace(id, std::prev(by_use_.end()));
+}
+
+void Sessions::close_all() {
+  while (!by_use_.empty()) drop(by_use_.begin());
 }
 
 bool Sessions::close(std::uint64_t id) {

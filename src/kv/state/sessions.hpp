@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ids.hpp"
+#include "base/slot.hpp"
 #include "kv/core/reply.hpp"
 #include "kv/state/sessions_snapshot.hpp"
 #include "kv/store/session.hpp"
@@ -24,9 +24,12 @@ class Sessions {
  public:
   explicit Sessions(const Limits& limits) : limits_(limits) {}
 
-  // Returns the id of the new session, which is above all earlier ids.
-  std::uint64_t open(Index index, std::uint64_t now_ms);
+  // Returns the id of the new session, which is above all earlier ids. No two shards give the same.
+  std::uint64_t open(Index index, std::uint64_t now_ms, ShardId shard = {});
+  // Opens a session with the id that another shard has given it, unless it is open.
+  void add(std::uint64_t id, std::uint64_t now_ms);
   bool close(std::uint64_t id);
+  void close_all();
   // Drops the sessions that have been idle for session_ttl_ms. Takes time only for these.
   void expire(std::uint64_t now_ms);
 

@@ -15,6 +15,9 @@ struct Message {
   std::string_view text;
   bool is_sharded = false;   // by SPUBLISH
   std::size_t position = 0;  // see Notifier::position
+  // If the other shards must get it, too: its number among such messages of this shard, from one.
+  // It is then reported even without Interest::messages.
+  std::uint64_t number = 0;
 };
 
 // Receives the results of applied batches, in the order of the commands.

@@ -45,12 +45,14 @@ bool EventSetting::has(char letter) const {
 
 void Notifier::published(std::string_view channel, std::string_view text, bool is_sharded) const {
   if (held != nullptr) held->count_message(channel.size() + text.size());
-  if (events->interest.messages) deliver(channel, text, is_sharded);
+  if (events->interest.messages || published_count != nullptr) deliver(channel, text, is_sharded);
 }
 
 void Notifier::deliver(std::string_view channel, std::string_view text, bool is_sharded) const {
   if (held != nullptr) return held->add_message(channel, text, is_sharded, position);
-  events->published(origin, {channel, text, is_sharded, position});
+  const bool is_for_all = published_count != nullptr && !is_sharded && !is_event_channel(channel);
+  events->published(origin,
+                    {channel, text, is_sharded, position, is_for_all ? ++*published_count : 0});
 }
 
 void Notifier::logged(script::LogLevel level, std::string_view text) const {

@@ -54,6 +54,12 @@ class EventSetting {
   std::uint32_t bits_ = 0;  // bit n: has the letter n of kLetters
 };
 
+// Whether this is a channel of keyspace events, or a pattern for some. Events stay in their shard.
+inline bool is_event_channel(std::string_view channel) {
+  return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
+         channel.starts_with("__key*");
+}
+
 // The node whose client sent a command, and the epoch of this node to which it belongs; see
 // CommandBatch. Zero if no command caused an event, because a key has expired.
 struct Origin {
@@ -95,6 +101,8 @@ class Notifier {
   std::size_t position = 0;
   HeldNotices* held = nullptr;        // takes messages and changes while a request may be undone
   FeedWriter* feed_writer = nullptr;  // null if there are no feeds
+  // Numbers the messages that go to all shards; see Message::number. Null without shards.
+  std::uint64_t* published_count = nullptr;
 
  private:
   void feed_change(std::uint32_t database, std::optional<std::string_view> key,

@@ -135,6 +135,7 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put_bytes(header.declarations);
   if (!has(header.rules, feature::kWatchOfMissingKeys)) return;
   for (const Revisions& revisions : header.databases) revisions.removed_keys.encode(out);
+  if (!header.shards.empty()) out.put_bytes(header.shards);
 }
 
 StateHeader get_header(Reader& in) {
@@ -185,6 +186,7 @@ StateHeader get_header(Reader& in) {
   for (Revisions& revisions : header.databases) {
     revisions.removed_keys = RemovedKeys::decode(revisions.last, in);
   }
+  if (!in.at_end()) header.shards = in.bytes();
   return header;
 }
 

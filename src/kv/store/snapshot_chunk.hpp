@@ -64,6 +64,7 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)
 //               for each database (see RemovedKeys): u64 highest revision of the removed keys that
 //               are not named, u32 number of the others, and for each: u64 hash, u64 revision
+//               only in a store with shards: bytes ShardState
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -122,6 +123,7 @@ struct StateHeader {
   std::string declarations = {};  // see Declarations::encoded()
   std::uint64_t renumbered_cluster = 0;
   std::uint64_t revision_floor = 0;
+  std::string shards = {};  // see ShardState::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -28,6 +28,7 @@ class Client {
   void closed();
   // See frontend::ClientState::sees_true_role.
   void show_true_role() { connection_.show_true_role(); }
+  void serve_at_shard_port() { connection_.serve_at_shard_port(); }
 
  private:
   friend class Clients;

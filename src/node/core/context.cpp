@@ -55,7 +55,8 @@ Peers::Self make_self(const Options& options, const Start& start) {
           .is_joining = is_joining,
           .rules = options.replica.rules,
           .sentinel_address = start.sentinel_address ? start.sentinel_address->to_string() : "",
-          .replica_address = start.replica_address ? start.replica_address->to_string() : ""};
+          .replica_address = start.replica_address ? start.replica_address->to_string() : "",
+          .shard_address = start.shard_address ? start.shard_address->to_string() : ""};
 }
 
 }  // namespace
@@ -111,6 +112,12 @@ void Context::add_report(std::vector<replica::Outgoing>& messages, NodeId peer,
   for (wire::OlderReport& part : wire::split_for(as_older_peer(peer), report)) {
     messages.push_back({peer, std::move(part)});
   }
+}
+
+void Context::connect_to_peers() {
+  auto all = peers.addresses();
+  all.insert(far_peers.begin(), far_peers.end());
+  environment.connect_to(all);
 }
 
 void Context::send_later(std::vector<replica::Outgoing> messages) {

@@ -28,6 +28,7 @@ struct Start {
   // See wire::Hello.
   std::optional<Address> sentinel_address = {};
   std::optional<Address> replica_address = {};
+  std::optional<Address> shard_address = {};
 };
 
 // The state that all parts of a Node work on. A test of one part needs only this and an
@@ -61,6 +62,11 @@ struct Context {
   Instant submission_time(std::optional<Instant> known = {}) {
     return submitted_at = std::max(submitted_at, known ? *known : now());
   }
+  // No request of this node's clients takes longer, even behind long commands.
+  Duration work_time_max() const {
+    return replica.work_patience() + 2 * options.replica.request_timeout;
+  }
+  void connect_to_peers();  // those of this cluster, and `far_peers`
   // Sends the messages at the end of the turn, because that is not allowed at every moment.
   void send_later(std::vector<replica::Outgoing> messages);
   template <class... Args>
@@ -76,6 +82,7 @@ struct Context {
   Environment& environment;
   const Instant started;
   Peers peers;
+  std::map<NodeId, std::vector<Address>> far_peers;  // see ShardLinks
   replica::Replica replica;
   OwnWrites own_writes{*this};
   PeerReports reports;

@@ -74,6 +74,16 @@ std::optional<std::string> check_advertised(const Options& options) {
   if (unusable(options.advertise_replica)) {
     return "--advertise-replica needs a host and a port to connect to";
   }
+  if (unusable(options.advertise_shard)) {
+    return "--advertise-shard needs a host and a port to connect to";
+  }
+  if (!options.shard_listen && (options.advertise_shard || options.shard > 1)) {
+    return std::string(options.shard > 1 ? "--shard" : "--advertise-shard") +
+           " needs --shard-listen";
+  }
+  if (options.shard_listen && options.is_standalone) {
+    return "--shard-listen and --redis-mode standalone can't be used together";
+  }
   const auto own = options.cluster.find(options.id);
   if (options.advertise_peer && own != options.cluster.end() &&
       own->second != *options.advertise_peer) {
@@ -141,9 +151,10 @@ std::optional<std::string> check_security(const Options& options) {
 
 std::optional<std::string> check_hosts(const Options& options) {
   std::vector<Address> addresses{options.listen, options.peer_listen};
-  for (const auto& address : {options.advertise, options.advertise_peer, options.sentinel_listen,
-                              options.advertise_sentinel, options.replica_listen,
-                              options.advertise_replica, options.http_listen}) {
+  for (const auto& address :
+       {options.advertise, options.advertise_peer, options.sentinel_listen,
+        options.advertise_sentinel, options.replica_listen, options.advertise_replica,
+        options.shard_listen, options.advertise_shard, options.http_listen}) {
     if (address) addresses.push_back(*address);
   }
   for (const auto& [id, address] : options.cluster) addresses.push_back(address);

@@ -36,7 +36,7 @@ bool OwnWrites::end_turn(Instant now) {
   for (TopicState& state : topics_) {
     Topic& topic = state.topic;
     if (std::exchange(topic.begins_at_once, false)) topic.write_missing();
-    if (state.under_way > 0 || now < state.paused_until) continue;
+    if (!topic.write_missing || state.under_way > 0 || now < state.paused_until) continue;
     if (!kv::has(node_.rules(), topic.needs) || !node_.replica.is_current()) continue;
     topic.write_missing();
     if (state.under_way > 0) state.paused_until = now + kOwnWritePause;

@@ -25,8 +25,9 @@ class OwnWrites {
     kv::Feature needs;
     // Calls submit() if the log lacks something. It is called in each turn in which this node is
     // current, the feature is in force, and no write of the topic is under way. After a call that
-    // has submitted a write, it is not called for a second.
-    std::function<void()> write_missing;
+    // has submitted a write, it is not called for a second. It is empty if the topic's owner
+    // decides by itself when to write.
+    std::function<void()> write_missing = {};
     bool begins_at_once = false;  // it is also called in the first turn, whatever the node's state
   };
   enum class TopicId : std::size_t {};

@@ -71,6 +71,7 @@ wire::Hello Peers::hello_to(NodeId peer, std::uint64_t unix_ms) const {
   hello.rules_in_force = rules_in_force_;
   hello.sentinel_address = self_.sentinel_address;
   hello.replica_address = self_.replica_address;
+  hello.shard_address = self_.shard_address;
   if (cluster() != 0) return hello;
   hello.first_nodes = self_.first_nodes;
   hello.backup = self_.backup;

@@ -48,6 +48,7 @@ class Peers {
     std::uint32_t rules = kv::kRules;   // see wire::Hello
     std::string sentinel_address = {};  // see wire::Hello
     std::string replica_address = {};   // see wire::Hello
+    std::string shard_address = {};     // see wire::Hello
   };
 
   explicit Peers(Self self) : self_(std::move(self)) {}

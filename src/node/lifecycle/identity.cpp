@@ -29,7 +29,7 @@ void Identity::follow(const raft::Membership& membership) {
   // The peers must learn that this node belongs to the cluster now. They get a hello only at the
   // beginning of a connection, so all connections are opened again.
   if (!was_in_cluster && node_.peers.cluster() != 0) node_.environment.connect_to({});
-  node_.environment.connect_to(node_.peers.addresses());
+  node_.connect_to_peers();
 }
 
 // Whether this node's cluster has committed its first entry, and this node has it on disk. That

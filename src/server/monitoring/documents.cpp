@@ -38,6 +38,14 @@ json::object facts_json(const health::Facts& facts) {
                  json::array& texts = object[name].emplace_array();
                  for (const health::Drift& drift : all) texts.emplace_back(as_text(drift.text));
                },
+               [&](const char* name, const std::vector<health::ShardFacts>& all) {
+                 json::array& rows = object[name].emplace_array();
+                 for (const health::ShardFacts& shard : all) {
+                   json::object& row = rows.emplace_back(nullptr).emplace_object();
+                   health::for_each_shard_field(
+                       shard, [&](const char* key, const auto& value) { row[key] = value; });
+                 }
+               },
                [&](const char* name, std::integral auto number) { object[name] = number; }});
   return object;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/slot.hpp"
 #include "server/net/peer_socket.hpp"
 
 namespace holdfast::server {
@@ -118,7 +119,7 @@ void PeerInbox::handle(wire::FrameReader::Item item) {
 
 void PeerInbox::handle_hello(const wire::Hello& hello) {
   hello_timer_.cancel();
-  if (certified_ && hello.from != certified_) {
+  if (certified_ && node_in_shard(hello.from) != certified_) {
     return close("its certificate belongs to node " + std::to_string(certified_.value()) +
                  ", but it says that it is node " + std::to_string(hello.from.value()));
   }

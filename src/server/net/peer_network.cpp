@@ -53,22 +53,23 @@ void PeerNetwork::connect_to(const std::map<NodeId, std::vector<Address>>& peers
     }
     peer = Peer{.address = addresses.front(),
                 .control = make_link(id, addresses),
-                .bulk = make_link(id, addresses),
+                .bulk = nullptr,
                 .reported_failure = {}};
+    peer.bulk = shard_of(id) ? peer.control : make_link(id, addresses);
     node_.peer_link_reset(id);
   }
 }
 
 std::unique_ptr<PeerLink> PeerNetwork::make_link(NodeId id, const std::vector<Address>& addresses) {
   PeerLink::Events& events = *this;
-  return std::make_unique<PeerLink>(
-      loop_.executor(),
-      PeerLink::Config{.peer = id,
-                       .addresses = addresses,
-                       .seed = prng_.next(),
-                       .transport = &transport_,
-                       .certificate_name = node::certificate_name(id, cluster_name_)},
-      events);
+  return std::make_unique<PeerLink>(loop_.executor(),
+                                    PeerLink::Config{.peer = id,
+                                                     .addresses = addresses,
+                                                     .seed = prng_.next(),
+                                                     .transport = &transport_,
+                                                     .certificate_name = node::certificate_name(
+                                                         node_in_shard(id), cluster_name_)},
+                                    events);
 }
 
 const PeerInbox* PeerNetwork::inbox_of(NodeId peer) const {
@@ -92,7 +93,7 @@ void PeerNetwork::send(std::vector<replica::Outgoing> messages) {
 
 void PeerNetwork::send_to_all(const wire::Alive& alive) {
   for (const auto& [id, peer] : peers_) {
-    if (cut_.contains(id) || peer.control->is_sending()) continue;
+    if (shard_of(id) || cut_.contains(id) || peer.control->is_sending()) continue;
     peer.control->send(alive);
     peer.control->flush();
   }
@@ -123,7 +124,7 @@ bool PeerNetwork::is_connected(NodeId peer) const {
 health::LinkFailures PeerNetwork::failures() const {
   health::LinkFailures all;
   for (const auto& [id, peer] : peers_) {
-    if (peer.control->is_up() || peer.reported_failure.empty()) continue;
+    if (shard_of(id) || peer.control->is_up() || peer.reported_failure.empty()) continue;
     all[std::to_string(id.value())] =
         "at " + peer.failed_at.to_string() + ": " + peer.reported_failure;
   }
@@ -174,7 +175,7 @@ void PeerNetwork::link_up(NodeId id, const wire::Hello& hello) {
   const auto found = peers_.find(id);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
-  if (!peer.is_reported_connected) spdlog::info("peer {}: connected", id.value());
+  if (!peer.is_reported_connected) spdlog::info("peer {}: connected", peer_name(id));
   peer.is_reported_connected = true;
   peer.reported_failure.clear();
   node_.peer_link_reset(id);
@@ -183,7 +184,7 @@ void PeerNetwork::link_up(NodeId id, const wire::Hello& hello) {
 void PeerNetwork::link_down(NodeId id, const PeerLink::Failure& failure) {
   Peer& peer = peers_.at(id);
   if (peer.reported_failure != failure.reason) {
-    spdlog::warn("peer {} at {}: {}; trying again", id.value(), failure.address.to_string(),
+    spdlog::warn("peer {} at {}: {}; trying again", peer_name(id), failure.address.to_string(),
                  failure.reason);
   }
   peer.is_reported_connected = false;
@@ -195,7 +196,7 @@ void PeerNetwork::link_down(NodeId id, const PeerLink::Failure& failure) {
 
 void PeerNetwork::link_overflowed(NodeId id) {
   spdlog::warn("peer {}: it receives messages too slowly, so the waiting ones were dropped",
-               id.value());
+               peer_name(id));
   node_.peer_link_reset(id);
 }
 

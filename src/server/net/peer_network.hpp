@@ -41,8 +41,8 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
  private:
   struct Peer {
     Address address;  // the first of its addresses
-    std::unique_ptr<PeerLink> control;
-    std::unique_ptr<PeerLink> bulk;
+    std::shared_ptr<PeerLink> control;
+    std::shared_ptr<PeerLink> bulk;  // the same link for a node of another shard, which has no Raft
     // The state that was last written to the log, so that each change is logged once.
     bool is_reported_connected = false;
     std::string reported_failure;

@@ -38,6 +38,9 @@ struct Diagnosis {
   health::View view;  // has no members if no node has answered
   std::vector<health::Problem> problems;
   std::vector<std::string> notes;  // about what may be intended, or could not be examined
+  // In a store with shards, `view` is of the one that the user has named. The problems and the
+  // notes are of all, and this has a line for each.
+  std::string shards = {};
 
   std::string text() const;
   int exit_code() const;

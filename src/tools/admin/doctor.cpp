@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "health/service_checks.hpp"
+#include "health/store_checks.hpp"
 #include "health/text.hpp"
 #include "tools/admin/visit.hpp"
 
@@ -91,6 +92,7 @@ class Round {
     for (std::size_t i = 0; i < addresses.size(); ++i) {
       tasks[i] = environment.spawn([&, i](Environment& own) {
         Cluster cluster(own, group_, endpoints_.access);
+        cluster.accept_shards();
         answers[i] = ask_for_view(cluster, addresses[i]);
       });
     }
@@ -192,10 +194,46 @@ std::string labelled(std::string_view label, const std::string& text) {
   return lines + line + "\n";
 }
 
+std::string verdict_on(const health::View& view) {
+  return view.members.empty() ? "No node answers." : health::survival(view);
+}
+
+Diagnosis diagnose_cluster(Environment& environment, const Endpoints& endpoints,
+                           const std::string& sentinel_password) {
+  const auto round = settled_round(environment, endpoints, sentinel_password);
+  Diagnosis diagnosis{round->view(), round->problems(), round->findings().notes};
+  for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
+    diagnosis.notes.push_back(remark.text + " " + remark.advice);
+  }
+  note_learners(diagnosis.view, diagnosis.notes);
+  note_fragmentation(diagnosis.view, diagnosis.notes);
+  const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
+    return problem.check == "backup" || problem.check == "archive";
+  });
+  if (!is_told && health::serves(diagnosis.view))
+    diagnosis.notes.push_back(backup_note(diagnosis.view));
+  return diagnosis;
+}
+
+// All shards see the same problems of the store, so only those of the named one are kept.
+void add_to_store(Diagnosis part, std::uint64_t shard, bool is_named, Diagnosis& all) {
+  const std::string name = fmt::format("Shard {}: ", shard);
+  all.shards += name + verdict_on(part.view) + "\n";
+  const std::vector<Problem> of_store = health::examine_store(part.view);
+  for (Problem& problem : part.problems) {
+    const bool is_of_store = std::ranges::count(of_store, problem.check, &Problem::check) > 0;
+    if (is_of_store && !is_named) continue;
+    if (!is_of_store) problem.text.insert(0, name);
+    if (!is_named) problem.node = {};
+    all.problems.push_back(std::move(problem));
+  }
+  for (const std::string& note : part.notes) all.notes.push_back(name + note);
+}
+
 }  // namespace
 
 std::string Diagnosis::text() const {
-  std::string all = (view.members.empty() ? "No node answers." : health::survival(view)) + "\n";
+  std::string all = shards.empty() ? verdict_on(view) + "\n" : shards;
   for (const Problem& problem : problems) {
     all +=
         "\n" + labelled(problem.severity_name(), problem.text) + labelled("to do", problem.advice);
@@ -214,19 +252,22 @@ int Diagnosis::exit_code() const {
 
 Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
                    const std::string& sentinel_password) {
-  const auto round = settled_round(environment, endpoints, sentinel_password);
-  Diagnosis diagnosis{round->view(), round->problems(), round->findings().notes};
-  for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
-    diagnosis.notes.push_back(remark.text + " " + remark.advice);
+  Diagnosis all = diagnose_cluster(environment, endpoints, sentinel_password);
+  const health::Facts* witness = health::witness_of_store(all.view);
+  if (witness == nullptr || witness->shards.empty()) return all;
+  const Diagnosis named = std::exchange(all, {all.view, {}, {}});
+  for (const health::ShardFacts& shard : health::witness_of_store(named.view)->shards) {
+    const auto address = Address::parse(shard.address);
+    const bool is_named = shard.shard == health::witness_of_store(named.view)->shard;
+    if (is_named || !address) {
+      add_to_store(is_named ? named : Diagnosis(), shard.shard, is_named, all);
+    } else {
+      add_to_store(diagnose_cluster(environment, {{*address}, endpoints.access}, sentinel_password),
+                   shard.shard, false, all);
+    }
   }
-  note_learners(diagnosis.view, diagnosis.notes);
-  note_fragmentation(diagnosis.view, diagnosis.notes);
-  const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
-    return problem.check == "backup" || problem.check == "archive";
-  });
-  if (!is_told && health::serves(diagnosis.view))
-    diagnosis.notes.push_back(backup_note(diagnosis.view));
-  return diagnosis;
+  std::ranges::stable_sort(all.problems, {}, &Problem::severity);
+  return all;
 }
 
 }  // namespace holdfast::tools

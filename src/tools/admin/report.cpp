@@ -82,6 +82,7 @@ std::string describe_node(Link& link) {
 std::string describe_members(Environment& environment, const Endpoints& endpoints,
                              const health::View& view) {
   Cluster cluster(environment, endpoints);
+  cluster.accept_shards();
   if (view.cluster != 0) cluster.group().pin(view.cluster);
   for (const health::Member& member : view.members) {
     const auto address = dialed_address(member.address, endpoints);

@@ -9,6 +9,7 @@
 
 #include "health/text.hpp"
 #include "tools/admin/admin.hpp"
+#include "tools/admin/shards.hpp"
 
 namespace holdfast::tools {
 
@@ -56,6 +57,7 @@ void print_json(Environment& environment, const std::vector<Fields>& members) {
 struct Row {
   Address address;
   std::expected<Fields, std::string> status;
+  ShardId shard = {};
 };
 
 constexpr std::array kNumbers{"id",
@@ -135,6 +137,7 @@ void print_json(Environment& environment, const std::vector<Row>& rows) {
       for (const char* name : kTexts) node[name] = row.status->text(name);
       for (const char* name : kNumbers) node[name] = row.status->number(name);
     }
+    if (row.shard) node["shard"] = row.shard.value();
     nodes.push_back(std::move(node));
   }
   environment.print(boost::json::serialize(nodes) + "\n");
@@ -147,8 +150,9 @@ std::vector<Row> ask_all(Environment& environment, const Endpoints& endpoints, b
   for (const Address& address : endpoints.addresses) {
     try {
       Cluster cluster(environment, {{address}, endpoints.access});
-      rows.push_back(
-          {address, Fields::of_pairs(cluster.open(address, false).link.demand(question))});
+      cluster.accept_shards();
+      rows.push_back({address, Fields::of_pairs(cluster.open(address, false).link.demand(question)),
+                      cluster.shard()});
     } catch (const Failure& failure) {
       rows.push_back({address, std::unexpected(failure.cause_at(address))});
     }
@@ -194,9 +198,18 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
     if (row.status && row.status->number("last_index") != 0)
       clusters.insert(row.status->text("cluster"));
   }
-  if (clusters.size() > 1) environment.notice("these nodes belong to different clusters");
+  const auto in_store = std::ranges::find_if(rows, [](const Row& row) { return !!row.shard; });
+  int exit_code = 0;
+  if (in_store != rows.end() && !json) {
+    Cluster store(environment, {{in_store->address}, endpoints.access});
+    store.accept_shards();
+    environment.print("\n");
+    exit_code = show_shards(environment, store, false, kPatience);
+  }
+  if (clusters.size() > 1 && in_store == rows.end())
+    environment.notice("these nodes belong to different clusters");
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });
-  return all_answer && std::ranges::any_of(rows, knows_leader) ? 0 : 1;
+  return all_answer && std::ranges::any_of(rows, knows_leader) ? exit_code : 1;
 }
 
 }  // namespace holdfast::tools

@@ -222,6 +222,7 @@ Findings visit_members(Environment& environment, const client::Group& group,
     if (!view.members[i].is_up) continue;
     tasks.push_back(environment.spawn([&, i](Environment& own) {
       Cluster cluster(own, group, endpoints.access);
+      cluster.accept_shards();
       const Member& member = view.members[i];
       each[i] =
           visit_member({own, cluster, view, member}, endpoints, view, member, sentinel_password);

@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "base/integer.hpp"
 #include "storage/data_folder.hpp"
-#include "tools/backup/backup_fetch.hpp"
+#include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/replay.hpp"
+#include "tools/backup/shard_archives.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -25,21 +28,55 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
       .save(draft, environment.random());
 }
 
+DraftedBackup save_shards(Environment& environment, const BackupOptions& options,
+                          const DraftMaker& make_draft) {
+  const std::vector<ShardId> shards = shards_of_archive(environment.disk(), options.data);
+  const ReplayOptions replay = for_all_shards(environment, options.data, options.replay);
+  PartsWriter writer(make_draft(), shards.size());
+  for (const ShardId shard : shards | std::views::reverse) {
+    storage::SnapshotDraft spool = make_spool(environment, storage::parent_dir(options.file));
+    save_moment(environment, archive_of_shard(options.data, shard), replay, spool);
+    BackupSummary summary = or_throw(read_backup(spool.file(), spool.path()));
+    if (shards_in(summary).own != shard)
+      throw Failure(
+          fmt::format("at that moment the store had no shards; restore it with --shard 1"));
+    writer.add({{}, std::move(summary), std::move(spool)});
+  }
+  return std::move(writer).finish(fmt::format("{} shards in {}", shards.size(), options.data));
+}
+
 DraftedBackup draft_backup(Environment& environment, Cluster& cluster, const BackupOptions& options,
                            const DraftMaker& make_draft) {
-  if (options.data.empty()) return fetch_backup(environment, cluster, make_draft);
+  if (options.data.empty())
+    return fetch_store(environment, cluster, make_draft,
+                       options.file == "-" ? "" : storage::parent_dir(options.file));
+  if (shards_of_archive(environment.disk(), options.data).size() > 1)
+    return save_shards(environment, options, make_draft);
   storage::SnapshotDraft draft = make_draft();
   if (is_archive(environment.disk(), options.data)) {
     save_moment(environment, options.data, options.replay, draft);
   } else {
     save_stopped_node(environment, options, draft);
   }
-  return {options.data, or_throw(read_backup(draft.file(), draft.path())), std::move(draft)};
+  BackupSummary summary = or_throw(read_backup(draft.file(), draft.path()));
+  if (const std::string shard = name_of_shard(summary); !shard.empty())
+    environment.notice(
+        fmt::format("{} has only {}; each shard needs its own backup", options.data, shard));
+  return {options.data, std::move(summary), std::move(draft)};
+}
+
+void report_to_store(Environment& environment, Cluster& cluster) {
+  if (!cluster.shard()) return report_saved(environment, cluster);
+  Store store(environment, cluster);
+  for (const client::ShardMap::Shard& shard : store.map().shards)
+    report_saved(environment, store.at(shard.id));
 }
 
 std::string describe_backup(const std::string& name, const std::string& source,
                             const BackupSummary& summary) {
   const auto& [file, state, bytes] = summary;
+  if (!state.shards.empty())
+    return fmt::format("{}: {} keys, {} bytes, from {}\n", name, state.keys, bytes, source);
   return fmt::format(
       "{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}, from {}\n", name,
       state.keys, state.sessions, bytes, file.meta.last.index.value(), file.meta.last.term.value(),
@@ -86,9 +123,10 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
     make_draft();  // no node needs to make a snapshot if this fails
     DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
     output.deliver(backup.draft);
-    if (options.data.empty()) report_saved(environment, cluster);
+    if (options.data.empty()) report_to_store(environment, cluster);
     return describe_backup(output.name(), backup.source, backup.summary);
   } catch (const DiskFull&) {
+    if (cluster.shard()) throw;
     environment.notice(
         "no temporary folder takes the backup, so it is verified while it is written");
   }
@@ -119,7 +157,7 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
   Cluster cluster(environment, endpoints);
   DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
   or_throw(backup.draft.publish(path));
-  if (options.data.empty()) report_saved(environment, cluster);
+  if (options.data.empty()) report_to_store(environment, cluster);
   environment.print(describe_backup(path, backup.source, backup.summary));
   return 0;
 }

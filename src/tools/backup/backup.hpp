@@ -44,6 +44,7 @@ struct RestoreOptions {
   std::string data;
   NodeId id;
   ReplayOptions replay = {};
+  ShardId shard = {};  // is needed if the store has shards
 };
 
 struct LogOptions {

@@ -173,8 +173,9 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
   // acknowledged before. The snapshot must reach at least as far.
   if (!planted(Bug::kBackupOfStaleNode)) ask_source(link, {"DBSIZE"});
   const Fields status = Fields::of_pairs(ask_source(link, {"RAFT", "STATUS"}));
-  environment.notice(fmt::format("fetching a snapshot from node {} at {} ({})", status.number("id"),
-                                 link.name(), status.text("role")));
+  environment.notice(label_of(cluster) + fmt::format("fetching a snapshot from node {} at {} ({})",
+                                                     status.number("id"), link.name(),
+                                                     status.text("role")));
   const Duration snapshot_time = is_first_round ? usual_snapshot_time(link) : kSnapshotTime;
   for (int tried = 0; tried < kSnapshotsTried; ++tried) {
     ask_source(link, {"RAFT", "SNAPSHOT"}, snapshot_time);
@@ -219,7 +220,7 @@ BackupSummary verify_arrival(storage::File& file, const std::string& name) {
 
 // A download as a file that is read once from front to back. What its reader has left behind is
 // verified, and is passed on.
-class PassingFile final : public storage::File {
+class PassingFile final : public ReadOnlyFile {
  public:
   PassingFile(SnapshotDownload& download, const std::function<void(std::string_view)>& out)
       : download_(download), out_(out) {}
@@ -233,9 +234,6 @@ class PassingFile final : public storage::File {
     return held_.substr(offset - passed_, size);
   }
   storage::IoResult<std::uint64_t> size() override { return download_.size(); }
-  storage::IoResult<void> write_at(std::uint64_t, std::string_view) override { return refuse(); }
-  storage::IoResult<void> allocate(std::uint64_t) override { return refuse(); }
-  storage::IoResult<void> sync() override { return refuse(); }
 
   void pass_up_to(std::uint64_t offset) {
     download_.insist();
@@ -246,11 +244,6 @@ class PassingFile final : public storage::File {
   bool has_passed_any() const { return passed_ > 0; }
 
  private:
-  static storage::IoResult<void> refuse() {
-    return std::unexpected(storage::IoError{storage::IoError::Kind::kPermission, "the snapshot",
-                                            "write", "it can only be read"});
-  }
-
   SnapshotDownload& download_;
   const std::function<void(std::string_view)>& out_;
   std::uint64_t passed_ = 0;

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/backup/backup_file.hpp"
+#include "tools/backup/backup_parts.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -173,7 +173,7 @@ void BackupInput::fill_spool(int stream) {
     or_throw(spool_->append(std::string_view(buffer).substr(0, static_cast<std::size_t>(size))));
     // A stream that is no backup must not fill the disk.
     if (has_header || spool_->size() < storage::kSnapshotHeaderBytesMax) continue;
-    or_throw(storage::read_snapshot_header(spool_->file(), name_));
+    if (!has_parts(spool_->file())) or_throw(storage::read_snapshot_header(spool_->file(), name_));
     has_header = true;
   }
 }

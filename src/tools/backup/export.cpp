@@ -12,7 +12,7 @@
 #include "kv/store/feeds.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/backup/backup.hpp"
-#include "tools/backup/backup_fetch.hpp"
+#include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/rdb_export.hpp"
 #include "tools/common/terminal.hpp"
@@ -34,33 +34,53 @@ class Export {
 
   // The first pass finds all reasons to refuse, so nothing is written of a damaged backup.
   void run(storage::File& backup, const std::string& name) {
-    const BackupSummary summary =
-        or_throw(read_backup(backup, name, [&](std::uint32_t database, const kv::Pair& pair) {
-          show_progress("reading", pair);
-          if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(database, pair);
-        }));
-    if (!feeds_.restore(summary.state.feeds)) throw Damage(name + " has malformed feeds");
+    const std::vector<BackupPart> parts = parts_of(backup, name);
+    std::vector<BackupSummary> summaries;
+    summaries.reserve(parts.size());
+    for (const BackupPart& part : parts) summaries.push_back(survey(part));
     if (rdb_) rdb_->put_header(buffer_);
     if (!destination_.is_stream()) {
       const std::string path = destination_.name() + ".part";
       draft_.emplace(or_throw(storage::SnapshotDraft::create(environment_.disk(), path)));
     }
     total_bytes_ = std::exchange(done_bytes_, 0);
-    or_throw(read_backup(
-        backup, name, [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
-        [&](const kv::ScriptSource& script) { add(script); }));
+    for (std::size_t at = 0; at < parts.size(); ++at) {
+      feeds_ = {};
+      feeds_.restore(summaries[at].state.feeds);
+      // All shards have the same functions and loaded scripts.
+      or_throw(read_backup(
+          *parts[at].file, parts[at].name,
+          [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
+          [&](const kv::ScriptSource& script) {
+            if (at == 0) add(script);
+          }));
+    }
     if (rdb_) {
       buffer_ += static_cast<char>(kv::rdb::kEndOfSnapshot);
       kv::put_little(kv::rdb_checksum(buffer_, checksum_), 8, buffer_);
     }
     write_buffer();
     draft_ ? destination_.deliver(*draft_) : destination_.finish();
-    name_what_is_left_out(summary.state);
-    environment_.notice(fmt::format("exported {} keys, up to log entry {}", keys_,
-                                    summary.file.meta.last.index.value()));
+    name_what_is_left_out(summaries[0].state);
+    environment_.notice(parts.size() > 1
+                            ? fmt::format("exported {} keys of {} shards", keys_, parts.size())
+                            : fmt::format("exported {} keys, up to log entry {}", keys_,
+                                          summaries[0].file.meta.last.index.value()));
   }
 
  private:
+  BackupSummary survey(const BackupPart& part) {
+    BackupSummary summary = or_throw(
+        read_backup(*part.file, part.name, [&](std::uint32_t database, const kv::Pair& pair) {
+          show_progress("reading", pair);
+          if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(database, pair);
+        }));
+    if (!kv::Feeds().restore(summary.state.feeds)) throw Damage(part.name + " has malformed feeds");
+    if (const std::string shard = name_of_shard(summary); !part.shard && !shard.empty())
+      environment_.notice(fmt::format("{} has only the keys of {}", part.name, shard));
+    return summary;
+  }
+
   bool is_chosen(std::uint32_t database, std::string_view key) const {
     if (options_.database.value_or(database) != database) return false;
     const auto begins_key = [&](const std::string& prefix) { return key.starts_with(prefix); };
@@ -189,7 +209,7 @@ int export_data(Environment& environment, const Endpoints& endpoints, ExportOpti
   if (options.file.empty()) {
     Cluster cluster(environment, endpoints);
     DraftedBackup fetched =
-        fetch_backup(environment, cluster, [&] { return make_spool(environment); });
+        fetch_store(environment, cluster, [&] { return make_spool(environment); });
     Export(environment, options, destination).run(fetched.draft.file(), fetched.draft.path());
   } else {
     BackupInput input(environment, options.file);

@@ -8,6 +8,8 @@
 #include "tools/backup/backup.hpp"
 #include "tools/backup/backup_fetch.hpp"
 #include "tools/backup/entry_source.hpp"
+#include "tools/backup/shard_archives.hpp"
+#include "tools/common/terminal.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -68,7 +70,8 @@ class BaseFetcher {
         throw Failure("the snapshot belongs to another cluster");
       }
     } catch (const Failure& failure) {
-      environment_.notice(fmt::format("no base backup was made (next attempt in {}): {}",
+      environment_.notice(label_of(cluster_) +
+                          fmt::format("no base backup was made (next attempt in {}): {}",
                                       time_as_text(retry_pause_), failure.what()));
       put_off();
     }
@@ -80,7 +83,8 @@ class BaseFetcher {
     const Index last = backup.file.meta.last.index;
     if (last > archive_.head().last) return false;
     archive_.add_base(fetched_->draft, backup);
-    environment_.notice(fmt::format("made a base backup of {} keys, {} bytes, up to entry {}",
+    environment_.notice(label_of(cluster_) +
+                        fmt::format("made a base backup of {} keys, {} bytes, up to entry {}",
                                     backup.state.keys, backup.file_bytes, last.value()));
     fetched_.reset();
     retry_pause_ = kBaseRetryMin;
@@ -99,21 +103,33 @@ class BaseFetcher {
 
 class Archiver {
  public:
-  Archiver(Environment& environment, const Endpoints& endpoints, const ArchiveOptions& options)
+  Archiver(Environment& environment, Cluster& cluster, const ArchiveOptions& options)
       : environment_(environment),
-        cluster_(environment, endpoints),
+        cluster_(cluster),
         archive_(environment.disk(), options.dir, options.keep, options.bytes_max),
         source_(environment, cluster_),
         bases_(environment, cluster_, archive_),
+        is_subfolder_(cluster.shard() > kHomeShard),
         stall_max_(options.stall_max),
         when_working_(options.when_working) {}
 
+  // `beside` is called between its steps. Returns the exit code after an interruption.
+  int run(const std::function<void()>& beside = [] {}) {
+    try {
+      follow(beside);
+    } catch (const Interrupted&) {
+      environment_.forget_interruption();
+    }
+    return stop();
+  }
+
+ private:
   // It ends only by an exception.
-  void follow() {
+  void follow(const std::function<void()>& beside) {
     const std::uint64_t limit = archive_.head().bytes_max;
     environment_.notice(fmt::format("{} keeps the last {}{}", archive_.dir(), time_as_text(keep()),
                                     limit == 0 ? "" : ", in at most " + size_as_text(limit)));
-    for (prune();;) {
+    for (prune();; beside()) {
       try {
         const bool has_new_base = !is_disk_full_ && bases_.step();
         if (has_new_base || archive_.needs_pruning() || environment_.now() >= prune_due_) prune();
@@ -123,7 +139,8 @@ class Archiver {
         await_room(full);
       }
       if (stall_max_ && environment_.now() - advanced_at_ > *stall_max_) {
-        throw Failure(fmt::format("the archive has not advanced for {} (--max-stall)",
+        throw Failure(label_of(cluster_) +
+                      fmt::format("the archive has not advanced for {} (--max-stall)",
                                   time_as_text(*stall_max_)));
       }
     }
@@ -140,12 +157,11 @@ class Archiver {
     }
     if (!is_confirmed) environment_.notice("the cluster may have later entries");
     environment_.notice(
-        "stopped; " +
+        label_of(cluster_) + "stopped; " +
         Archive(environment_.disk(), archive_.dir(), environment_.unix_ms()).describe());
     return archive_.has_base() ? 0 : 1;
   }
 
- private:
   struct Copied {
     bool is_much = false;
     bool is_confirmed = false;  // the archive has all that was acknowledged before the call
@@ -204,9 +220,12 @@ class Archiver {
   Copied copy_entries(bool confirms) {
     const EntrySource::Delivery delivery = source_.poll(archive_.head(), confirms);
     if (delivery.skip_to) {
+      if (cluster_.shard() > kHomeShard && !is_subfolder_)
+        throw Failure("the archive of a store needs nodes of shard 1 in --endpoints");
       const ArchiveLogHeader gap = archive_.skip_to(delivery.skip_to, delivery.cluster);
       if (!gap.previous) return {};
       environment_.notice(
+          label_of(cluster_) +
           fmt::format("gap in the archive: {}, because the nodes have dropped them. No moment "
                       "between then and the next base backup can be restored",
                       describe_gap(gap)));
@@ -228,10 +247,11 @@ class Archiver {
   }
 
   Environment& environment_;
-  Cluster cluster_;
+  Cluster& cluster_;
   ArchiveWriter archive_;
   EntrySource source_;
   BaseFetcher bases_;
+  bool is_subfolder_;  // see ShardArchivers
   std::optional<Duration> stall_max_;
   std::function<void()> when_working_;
   Instant advanced_at_ = environment_.now();
@@ -246,13 +266,15 @@ class Archiver {
 int keep_archive(Environment& environment, const Endpoints& endpoints,
                  const ArchiveOptions& options) {
   if (options.dir == "-") throw BadValue("--follow needs a folder");
-  Archiver archiver(environment, endpoints, options);
-  try {
-    archiver.follow();
-  } catch (const Interrupted&) {
-    environment.forget_interruption();
-  }
-  return archiver.stop();
+  Cluster cluster(environment, endpoints);
+  cluster.accept_shards();
+  Archiver home(environment, cluster, options);
+  ShardArchivers others(environment, cluster, options,
+                        [](Environment& own, Cluster& shard, const ArchiveOptions& its_options) {
+                          return Archiver(own, shard, its_options).run();
+                        });
+  const int exit_code = home.run([&] { others.step(); });
+  return std::max(exit_code, others.stop());
 }
 
 }  // namespace holdfast::tools

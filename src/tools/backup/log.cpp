@@ -19,6 +19,7 @@
 #include "tools/backup/backup.hpp"
 #include "tools/backup/log_printer.hpp"
 #include "tools/backup/log_search.hpp"
+#include "tools/backup/shard_archives.hpp"
 
 namespace holdfast::tools {
 
@@ -261,6 +262,9 @@ int print_log(Environment& environment, const LogOptions& options) {
     lines += text;
     if (lines.size() >= kPrintedAtOnce) environment.print(std::exchange(lines, {}));
   };
+  if (shards_of_archive(environment.disk(), options.dir).size() > 1)
+    environment.notice("this is the log of shard 1; each other shard has its own in " +
+                       options.dir + "/shard-N");
   LogSearch search(options.commands, options.keys);
   const auto find =
       is_archive(environment.disk(), options.dir) ? search_archive : search_data_folder;

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster.hpp"
+#include "client/store.hpp"
 #include "storage/disk/disk.hpp"
 
 namespace holdfast::tools {
@@ -19,12 +19,14 @@ using client::Endpoints;
 using client::error_in;
 using client::Failure;
 using client::Fields;
+using client::HasShards;
 using client::Interrupted;
 using client::is_error;
 using client::items_in;
 using client::Link;
 using client::LinkLost;
 using client::number_in;
+using client::Store;
 using client::text_in;
 using client::Words;
 

@@ -35,4 +35,9 @@ class StatusLine {
   bool is_shown_ = false;
 };
 
+// Returns "shard N: " to begin a line with, or nothing in a store without shards.
+inline std::string label_of(const Cluster& cluster) {
+  return cluster.shard() ? "shard " + std::to_string(cluster.shard().value()) + ": " : "";
+}
+
 }  // namespace holdfast::tools

@@ -26,13 +26,15 @@ class Comparison {
         node_(connect(cluster)) {}
 
   int run(std::optional<std::uint32_t> only_database) {
-    node_.demand({"DBSIZE"});  // INFO does not wait until the node is up to date
-    std::set<std::uint32_t> databases;
-    for (Link* link : {&source_, &node_}) {
-      for (const std::uint32_t database : databases_of(*link)) databases.insert(database);
-    }
-    for (const std::uint32_t database : databases) {
-      if (database == only_database.value_or(database)) compare_database(database);
+    if (cluster_.shard()) {
+      store_.emplace(environment_, cluster_);
+      for (const client::ShardMap::Shard& shard : store_->map().shards) {
+        shard_ = shard.id;
+        node_ = connect(store_->at(shard_));
+        compare_databases(only_database);
+      }
+    } else {
+      compare_databases(only_database);
     }
     compare_functions();
     if (elsewhere_ > 0) {
@@ -50,6 +52,18 @@ class Comparison {
   }
 
  private:
+  void compare_databases(std::optional<std::uint32_t> only) {
+    node_.demand({"DBSIZE"});  // INFO does not wait until the node is up to date
+    std::set<std::uint32_t> databases;
+    for (Link* link : {&source_, &node_}) {
+      for (const std::uint32_t database : databases_of(*link)) databases.insert(database);
+    }
+    for (const std::uint32_t database : databases) {
+      if (database == only.value_or(database) && (database == 0 || shard_ == kHomeShard))
+        compare_database(database);
+    }
+  }
+
   void compare_database(std::uint32_t database) {
     database_ = database;
     const Words select{"SELECT", std::to_string(database)};
@@ -60,7 +74,10 @@ class Comparison {
     scan(node_, database, [this](const Words& keys) { find_extra_keys(keys); });
   }
 
-  void compare_keys(const Words& keys) {
+  void compare_keys(Words keys) {
+    std::erase_if(keys, [this](const std::string& key) {
+      return store_ && store_->owner_of(key, database_) != shard_;
+    });
     from_source_.request(keys);
     from_node_.request(keys);
     Words suspects;
@@ -164,6 +181,8 @@ class Comparison {
 
   Environment& environment_;
   Cluster& cluster_;
+  std::optional<Store> store_;  // if the cluster is a shard
+  ShardId shard_ = kHomeShard;  // of `node_`
   Link source_;
   Link node_;
   KeyReader from_source_{source_};

@@ -10,8 +10,8 @@
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/import.hpp"
-#include "tools/import/importer.hpp"
 #include "tools/import/input.hpp"
+#include "tools/import/store_importer.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -230,7 +230,7 @@ class FileImport {
   int send(Cluster& cluster);
 
  private:
-  void send_file(const InputFile& file, Importer& importer, Translator& translator);
+  void send_file(const InputFile& file, StoreImporter& importer, Translator& translator);
   // The length of an argument in a pipe can't be verified before it is held in memory.
   CommandFormat format() const {
     if (!is_typed_ && !pipe_) return {};
@@ -301,7 +301,7 @@ void FileImport::check(Cluster& cluster) {
   has_commands_ = is_typed_ || survey.has_commands();
 }
 
-void FileImport::send_file(const InputFile& file, Importer& importer, Translator& translator) {
+void FileImport::send_file(const InputFile& file, StoreImporter& importer, Translator& translator) {
   std::optional<Pass> own;
   Input& input = (pipe_ ? *pipe_ : own.emplace(environment_, file.file, "importing")).input();
   // Redis reads the commands of each file with a new client.
@@ -326,7 +326,7 @@ void FileImport::send_file(const InputFile& file, Importer& importer, Translator
 }
 
 int FileImport::send(Cluster& cluster) {
-  Importer importer(environment_, cluster);
+  StoreImporter importer(environment_, cluster);
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;

@@ -59,8 +59,8 @@ int Importer::run(const std::function<void()>& produce) {
   } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the session expires by itself
   }
   const std::chrono::duration<double> taken = environment_.now() - begin;
-  environment_.print(fmt::format("{} commands answered in {:.1f} s, {} errors\n", answered_,
-                                 taken.count(), errors_));
+  environment_.print(fmt::format("{}{} commands answered in {:.1f} s, {} errors\n",
+                                 label_of(pipeline_.cluster()), answered_, taken.count(), errors_));
   if (failure) environment_.notice("import stopped: " + *failure);
   if (!doubtful.empty()) return std::to_underlying(Failure::Kind::kUnknown);
   return failure || errors_ > 0 ? 1 : 0;

@@ -124,6 +124,7 @@ void Pipeline::encode(Step& step, std::size_t first, std::string& out) {
   };
   if (!step.is_bare) {
     put_own({"MULTI"}, step, out);
+    if (cluster_.shard()) put_own({"IMPORT", "SPAN"}, step, out);
     const Words check = guard_.first_command(confirmed_ + first + 1, writes);
     is_ordered_ = !check.empty();
     if (is_ordered_) put_own(check, step, out);

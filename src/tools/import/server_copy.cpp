@@ -3,8 +3,8 @@
 #include "tools/import/dumped_key.hpp"
 #include "tools/import/evidence.hpp"
 #include "tools/import/import.hpp"
-#include "tools/import/importer.hpp"
 #include "tools/import/source.hpp"
+#include "tools/import/store_importer.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -86,7 +86,7 @@ int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
   Link node = connect(cluster);
   const Target target = examine_target(environment, node);
   const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
-  Importer importer(environment, cluster);
+  StoreImporter importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   OnlyMissing missing(importer, environment.random());
   Translator translator(environment,

@@ -73,7 +73,8 @@ bool Nodes::try_call(const Words& words) {
 
 FeedReader::FeedReader(Environment& environment, Nodes& node, const WatchOptions& options)
     : environment_(environment), node_(node), options_(options), key_(options.feed) {
-  if (key_.empty()) key_ = fmt::format("{}{:016x}", kOwnFeeds, environment.random());
+  if (key_.empty())
+    key_ = fmt::format("{}{:016x}{}", kOwnFeeds, environment.random(), options.feed_suffix);
 }
 
 FeedReader::~FeedReader() {

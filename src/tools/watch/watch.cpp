@@ -284,5 +284,16 @@ int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,
     return 0;
   } catch (const OutputClosed&) {
     return 0;
+  } catch (const HasShards&) {
+    WatchOptions in_slot = options;
+    in_slot.feed_suffix = hash_tag_of(options.prefix);
+    if (options.database == 0 && in_slot.feed_suffix.empty()) {
+      throw Failure(
+          "the store has several shards, so in database 0 the prefix needs a hash tag, such as "
+          "'{config}'");
+    }
+    Store store(environment, cluster, {.patience = timeout});
+    return watch_prefix(environment, store.at(store.owner_of(options.prefix, options.database)),
+                        in_slot, timeout);
   }
 }

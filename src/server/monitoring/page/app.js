@@ -1,5 +1,5 @@
 /* global element, fill, withCode, count, size, time, Chart, memberCard, Login, slowPart, keysPart,
-   Events, backupParts, kRateScale, kTimeScale */
+   Events, backupParts, showShards, kRateScale, kTimeScale */
 /* exported ask */
 "use strict";
 
@@ -56,6 +56,7 @@ function show(status) {
   fill(byId("observer"), `as node ${status.seen_by} sees it · ${own.build} · term ${own.term} · ` +
       `${count(own.keys)} ${own.keys === 1 ? "key" : "keys"}, ${size(own.data_bytes)}`);
   for (const label of document.querySelectorAll(".of-node")) fill(label, `of node ${status.seen_by}`);
+  showShards(own);
   fill(byId("backups"), ...backupParts(status));
   fill(byId("problems"), ...status.problems.map(problemItem));
   fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));

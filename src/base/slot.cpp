@@ -1,8 +1,8 @@
+#include "base/slot.hpp"
+
 #include <array>
 
-#include "kv/core/command.hpp"
-
-namespace holdfast::kv {
+namespace holdfast {
 namespace {
 
 // CRC-16/XMODEM with the polynomial 0x1021, as in the Redis Cluster specification. It is computed
@@ -39,19 +39,20 @@ unsigned crc16(std::string_view bytes) {
   return crc;
 }
 
-// Returns the text between the first '{' and the next '}'. Without such text it is the whole key.
-std::string_view hashed_part(std::string_view key) {
-  const auto open = key.find('{');
-  if (open == std::string_view::npos) return key;
-  const auto close = key.find('}', open + 1);
-  if (close == std::string_view::npos || close == open + 1) return key;
-  return key.substr(open + 1, close - open - 1);
-}
-
 }  // namespace
 
-std::uint16_t key_slot(std::string_view key) {
-  return static_cast<std::uint16_t>(crc16(hashed_part(key)) % kSlotCount);
+std::string_view hash_tag_of(std::string_view key) {
+  const auto open = key.find('{');
+  if (open == std::string_view::npos) return {};
+  const auto close = key.find('}', open + 1);
+  if (close == std::string_view::npos || close == open + 1) return {};
+  return key.substr(open, close - open + 1);
 }
 
-}  // namespace holdfast::kv
+std::uint16_t key_slot(std::string_view key) {
+  const std::string_view tag = hash_tag_of(key);
+  return static_cast<std::uint16_t>(crc16(tag.empty() ? key : tag.substr(1, tag.size() - 2)) %
+                                    kSlotCount);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,229 @@
+#include <algorithm>
+#include <ranges>
+
+#include "kv/state/scripts.hpp"
+#include "kv/store/keyspace.hpp"
+#include "lincheck/check.hpp"
+#include "tools/admin/shards.hpp"
+#include "toolsim/far_subscriber.hpp"
+#include "toolsim/store_copies.hpp"
+#include "toolsim/trials.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+constexpr Duration kShardToolTime = std::chrono::seconds(20);
+
+class ShardTrial {
+ public:
+  ShardTrial(const Plan& plan, Observer* observer, Counters& counters)
+      : plan_(plan),
+        counters_(counters),
+        world_(plan, plan.clerks + 2, observer, counters),
+        recorder_(world_.cluster(kHomeShard)) {}
+
+  void carry_out() {
+    world_.begin();
+    for (const ShardId shard : world_.shards() | std::views::drop(1)) add(shard);
+    start_clerks();
+    FarSubscriber subscriber(world_, plan_.clerks + 2, counters_);
+    if (world_.rng().chance(0.3)) copies_.emplace(world_, counters_);
+    do {
+      if (copies_ && world_.rng().chance(0.2)) copies_->back_up();
+      switch (world_.rng().below(4)) {
+        case 0:
+          change_catalog();
+          break;
+        case 1:
+          repeat_across_hand_over();
+          break;
+        default:
+          hand_over("k" + std::to_string(world_.rng().below(plan_.mix.keys)));
+      }
+      world_.run_for(world_.rng().between(Duration(), std::chrono::milliseconds(100)));
+    } while (world_.has_faults());
+    add_lost_shards();
+    subscriber.await_message();
+    subscriber.stop();
+    for (const auto& clerk : clerks_) clerk->stop();
+    world_.await([&] { return std::ranges::all_of(clerks_, &ClerkClient::is_idle); },
+                 "a client got no answer");
+    world_.settle();
+    check_agreement();
+    check_history();
+    if (copies_) copies_->finish();
+  }
+
+  ShardedWorld& world() { return world_; }
+  const Recorder& recorder() const { return recorder_; }
+
+ private:
+  using Violation = Monitor::Violation;
+
+  // It may fail only while faults last.
+  bool try_to_add(ShardId shard, bool rebalances) {
+    const bool must_succeed = !world_.has_faults();
+    const ToolProcess& tool = world_.run(
+        "shard", [nodes = world_.addresses_of(shard), rebalances](auto& own, auto& store) {
+          return tools::add_shard(own, store, nodes, rebalances, kShardToolTime);
+        });
+    if (tool.has_succeeded() || !must_succeed) return tool.has_succeeded();
+    throw Violation("shard add has failed after the faults:\n" + tool.errors() + world_.describe());
+  }
+
+  void add(ShardId shard) {
+    do {
+      world_.run_for(std::chrono::milliseconds(100));
+      if (!world_.has_faults()) add_lost_shards();
+    } while (!try_to_add(shard, true));
+  }
+
+  // Two shards lose each other if both replace all their members while they are apart.
+  void add_lost_shards() {
+    world_.settle();
+    for (const auto& [shard, group] :
+         kv::ShardGroups(world_.newest_state(kHomeShard)->shards().groups)) {
+      const auto is_member = [&, id = shard](const kv::ShardNode& node) {
+        return world_.is_voter(id, node.id);
+      };
+      if (shard == kHomeShard || std::ranges::any_of(group.nodes, is_member)) continue;
+      counters_.add("shards: added again");
+      try_to_add(shard, false);
+    }
+  }
+
+  // Each request has one key, because the keys of a family are in different slots.
+  void start_clerks() {
+    Mix mix = plan_.mix;
+    mix.mset = mix.mget = mix.list = 0;
+    mix.del += mix.put + mix.append_any + 1;  // so that slots are often empty
+    for (std::uint64_t number = 1; number <= plan_.clerks; ++number) {
+      Rng rng = world_.rng().fork();
+      const client::ClerkOptions options{.deadline = std::chrono::seconds(15),
+                                         .try_timeout = std::chrono::seconds(1),
+                                         .seed = rng.seed() | 1};
+      const Workload workload(mix, number, rng.fork());
+      clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(world_.any_shard()), recorder_,
+                                                      workload, number, options, plan_.pace,
+                                                      rng.fork()));
+      clerks_.back()->start();
+    }
+  }
+
+  ShardId owner_of(const std::string& key) {
+    const kv::StateMachine* state = world_.newest_state(world_.any_shard());
+    return state == nullptr ? kHomeShard : state->shards().slots.range_of(key_slot(key)).owner;
+  }
+
+  // This succeeds if the key is missing when the entry is applied. Writes may be on their way.
+  void hand_over(const std::string& key) {
+    const std::string slot = std::to_string(key_slot(key));
+    const ShardId from = owner_of(key), to = world_.any_shard();
+    const auto reply = world_.ask(from, {"SHARD", "GIVE", slot, slot, std::to_string(to.value())});
+    if (!reply || reply->is_error() || from == to) return;
+    counters_.add("shards: slots handed over");
+    if (const kv::StateMachine* giver = world_.newest_state(from); copies_ && giver != nullptr)
+      copies_->note_gift(giver->shards().slots.last_gift().time_ms);
+  }
+
+  // The request leaves its slot empty, and its reply tells when it was executed.
+  void repeat_across_hand_over() {
+    const std::string key = "probe" + std::to_string(++probes_);
+    const auto session = world_.ask(world_.any_shard(), {"SESSION", "OPEN"});
+    if (!session || session->is_error()) return;
+    const std::string clock = "return redis.call('time')[1] .. redis.call('time')[2]";
+    const client::Words request{"ONCE", client::text_in(*session), "1", "EVAL", clock, "1", key};
+    const auto first = world_.ask(owner_of(key), request);
+    if (!first || first->is_error()) return;
+    hand_over(key);
+    world_.run_for(std::chrono::milliseconds(100));
+    const auto second = world_.ask(owner_of(key), request);
+    if (!second || second->is_error()) return counters_.add("shards: repetitions refused");
+    if (client::text_in(*second) != client::text_in(*first))
+      throw Violation("a request in a session was executed at two shards");
+  }
+
+  // After a change was acknowledged at any shard, no shard has an earlier version.
+  void change_catalog() {
+    const std::string version = std::to_string(++library_version_);
+    world_.ask(world_.any_shard(), {"SCRIPT", "LOAD", "return " + version});
+    const auto loaded =
+        world_.ask(world_.any_shard(), {"FUNCTION", "LOAD",
+                                        "#!lua name=v" + version + "\nredis.register_function('f" +
+                                            version + "', function() return 1 end)"});
+    if (!loaded || loaded->is_error()) return;
+    counters_.add("shards: changes of the catalog");
+    const auto called = world_.ask(world_.any_shard(), {"FCALL", "f" + version, "0"});
+    const std::string* error = called ? client::error_in(*called) : nullptr;
+    if (error != nullptr && error->contains("Function not found"))
+      throw Violation("a shard lacks a function whose loading was acknowledged");
+  }
+
+  void check_agreement() {
+    const auto summary_of = [&](ShardId shard) {
+      const kv::StateMachine& state = *world_.newest_state(shard);
+      return std::tuple(state.shards().slots, state.shards().groups, state.shards().catalog_version,
+                        state.scripts().libraries, state.kept_scripts().digest_of_loaded());
+    };
+    world_.await(
+        [&] {
+          return std::ranges::all_of(world_.shards(), [&](ShardId shard) {
+            return world_.newest_state(shard) != nullptr &&
+                   summary_of(shard) == summary_of(kHomeShard);
+          });
+        },
+        "the shards did not agree on their slots, catalog and scripts in time");
+    for (const ShardId shard : world_.shards()) {
+      const kv::StateMachine& state = *world_.newest_state(shard);
+      for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+        if (state.keyspace(0).size_of_slot(slot) == 0) continue;
+        if (state.shards().slots.range_of(slot).owner != shard)
+          throw Violation("a shard has a key in slot " + std::to_string(slot) + " of another one");
+      }
+    }
+  }
+
+  void check_history() {
+    lincheck::Options options;
+    options.steps_max = 20'000'000;
+    options.memory_bytes_max = 128 << 20;
+    const lincheck::History history = recorder_.history();
+    const lincheck::Result checked = lincheck::check_kv(history, options);
+    if (checked.verdict == lincheck::Verdict::kNotLinearizable)
+      throw Violation("the history is not linearizable:\n" + checked.text(history));
+    counters_.add("shards: operations answered", recorder_.acknowledged());
+  }
+
+  const Plan& plan_;
+  Counters& counters_;
+  ShardedWorld world_;
+  Recorder recorder_;
+  std::vector<std::unique_ptr<ClerkClient>> clerks_;
+  std::optional<StoreCopies> copies_;
+  std::uint64_t probes_ = 0;
+  std::uint64_t library_version_ = 0;
+};
+
+}  // namespace
+
+RunResult try_shards(const Plan& plan, Observer* observer) {
+  const ChecksThrow checks_throw;
+  RunResult result;
+  ShardTrial trial(plan, observer, result.counters);
+  try {
+    trial.carry_out();
+  } catch (const std::exception& broken) {
+    result.violation = broken.what();
+  }
+  const Events& events = trial.world().events();
+  result.history = trial.recorder().history();
+  result.events = events.executed();
+  result.hash = events.hash();
+  result.ended_at = events.now();
+  result.virtual_time = events.now() - Events::kStart;
+  result.counters.merge(trial.world().all_counters());
+  return result;
+}
+
+}  // namespace holdfast::sim

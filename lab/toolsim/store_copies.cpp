@@ -1,0 +1,99 @@
+#include "toolsim/store_copies.hpp"
+
+#include <ranges>
+
+#include "tools/backup/backup_parts.hpp"
+#include "tools/backup/replay.hpp"
+#include "tools/backup/shard_archives.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+constexpr const char* kStoreBackup = "/backup";
+constexpr const char* kStoreArchive = "/archive";
+
+// Returns an empty text unless two of the shards call a slot their own.
+std::string find_two_owners(const std::vector<kv::ShardState>& shards) {
+  std::vector<bool> is_owned(kSlotCount);
+  for (const kv::ShardState& shard : shards) {
+    for (const kv::SlotRange& range : shard.slots.ranges()) {
+      for (std::size_t slot = range.first; range.owner == shard.own && slot <= range.last; ++slot) {
+        if (is_owned[slot]) return "slot " + std::to_string(slot) + " has two owners";
+        is_owned[slot] = true;
+      }
+    }
+  }
+  return {};
+}
+
+// Returns the states of the shards whose archives have this moment.
+std::vector<kv::ShardState> shards_at(tools::Environment& environment,
+                                      const tools::Moment& moment) {
+  std::vector<kv::ShardState> states;
+  for (const ShardId shard : tools::shards_of_archive(environment.disk(), kStoreArchive)) {
+    const tools::Archive archive(environment.disk(), tools::archive_of_shard(kStoreArchive, shard));
+    if (std::ranges::any_of(archive.spans(),
+                            [&](const auto& span) { return span.contains(moment); }))
+      states.push_back(tools::replay_archive(environment, archive, moment).state().shards());
+  }
+  return states;
+}
+
+}  // namespace
+
+StoreCopies::StoreCopies(ShardedWorld& world, Counters& counters)
+    : world_(world),
+      counters_(counters),
+      archiver_(world.start([home = world.addresses_of(kHomeShard)](tools::Environment& own) {
+        return tools::keep_archive(own, {.addresses = home}, {.dir = kStoreArchive});
+      })) {}
+
+void StoreCopies::back_up() {
+  if (backup_ != nullptr && !backup_->has_ended()) return;
+  check_backup();
+  backup_ =
+      &world_.start([nodes = world_.addresses_of(world_.any_shard())](tools::Environment& own) {
+        return tools::back_up_to_file(own, {.addresses = nodes}, {.file = kStoreBackup});
+      });
+}
+
+void StoreCopies::check_backup() {
+  if (backup_ == nullptr || !backup_->has_succeeded()) return;
+  const auto disk = backup_->disk_after_power_loss();
+  const auto file = tools::or_throw(disk->open(kStoreBackup, storage::OpenMode::kRead));
+  std::vector<kv::ShardState> states;
+  for (const tools::BackupPart& part : tools::parts_of(*file, kStoreBackup))
+    states.push_back(tools::load_backup(*part.file, part.name).state().shards());
+  if (states.size() != world_.shards().size()) throw Monitor::Violation("a backup lacks a shard");
+  if (const std::string fault = find_two_owners(states); !fault.empty())
+    throw Monitor::Violation("in a backup, " + fault);
+  counters_.add("shards: backups checked");
+}
+
+void StoreCopies::finish() {
+  constexpr std::size_t kMomentsMax = 6;
+  world_.await([&] { return backup_ == nullptr || backup_->has_ended(); }, "a backup did not end");
+  check_backup();
+  if (archiver_.has_ended())
+    throw Monitor::Violation("the archiver has ended by itself:\n" + archiver_.errors());
+  archiver_.strike(ToolProcess::Blow::kInterrupt);
+  world_.await([&] { return archiver_.has_ended(); }, "the archiver did not end");
+  gift_times_ms_.resize(std::min(gift_times_ms_.size(), kMomentsMax));
+  const ToolProcess& check = world_.start(
+      [times_ms = gift_times_ms_, &counters = counters_](tools::Environment& own) {
+        for (const std::uint64_t time_ms : times_ms) {
+          const auto states = shards_at(own, {.index = {}, .unix_ms = time_ms});
+          if (const std::string fault = find_two_owners(states); !fault.empty())
+            throw tools::Failure(fault);
+          if (states.size() > 1) counters.add("shards: moments of an archive checked");
+        }
+        return 0;
+      },
+      archiver_.copy_of_disk());
+  world_.await([&] { return check.has_ended(); }, "a restore did not end");
+  if (!check.has_succeeded())
+    throw Monitor::Violation("at a moment of the archive:\n" + check.errors());
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+
+namespace holdfast {
+
+inline constexpr std::size_t kSlotCount = 16384;
+
+// The hash slot of a key in Redis Cluster, 0 to 16,383: the CRC16 of the key, or of its {hash tag}
+// if it has one.
+std::uint16_t key_slot(std::string_view key);
+
+// Returns the hash tag with its braces. If a prefix has one, all keys with it are in one slot.
+std::string_view hash_tag_of(std::string_view key);
+
+// Shards are numbered from one. The first is the home shard, which keeps what they all share.
+using ShardId = Strong<struct ShardIdTag>;
+inline constexpr ShardId kHomeShard{1};
+inline constexpr std::uint64_t kShardsMax = 32;
+
+// A node of another shard is a peer whose id has that shard's number above the node's own id.
+inline constexpr int kNodeIdBits = 16;
+constexpr NodeId far_node(ShardId shard, NodeId node) {
+  return NodeId(shard.value() << kNodeIdBits | node.value());
+}
+// Returns zero for a peer of the same shard.
+constexpr ShardId shard_of(NodeId peer) {
+  return ShardId(peer.value() >> kNodeIdBits);
+}
+constexpr NodeId node_in_shard(NodeId peer) {
+  return NodeId(peer.value() % (1U << kNodeIdBits));
+}
+// For example "3", or "3 of shard 2".
+inline std::string peer_name(NodeId peer) {
+  const std::string id = std::to_string(node_in_shard(peer).value());
+  return shard_of(peer) ? id + " of shard " + std::to_string(shard_of(peer).value()) : id;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string>
+
+#include "client/shard_map.hpp"
+
+namespace holdfast::client {
+
+// The way of a command to its shard. A ShardRouter shares it with its cores.
+struct Route {
+  ShardMap map;
+  bool is_map_stale = true;  // so the core asks its node for a new one
+  // The slot of the command's probable key, unless its database is not sharded.
+  std::optional<std::uint16_t> slot;
+  ShardId redirected_to;      // by the last MOVED, which knows better
+  bool is_elsewhere = false;  // the core has given the command up, because it is for another shard
+
+  const ShardMap::Shard* shard() const {
+    if (redirected_to) return map.find(redirected_to);
+    return slot ? map.owner_of(*slot) : map.find(kHomeShard);
+  }
+};
+
+}  // namespace holdfast::client

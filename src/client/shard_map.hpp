@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/address.hpp"
+#include "base/slot.hpp"
+#include "client/replies.hpp"
+
+namespace holdfast::client {
+
+// The shards of a store, as a node has described them in its reply to SHARD STATUS.
+struct ShardMap {
+  struct Shard {
+    ShardId id;
+    std::uint64_t cluster = 0;
+    std::vector<std::pair<std::uint16_t, std::uint16_t>> ranges;  // first and last slots
+    std::vector<Fields> nodes;
+    Fields fields;
+
+    std::size_t slot_count() const;
+    bool has_any(std::uint16_t first, std::uint16_t last) const;
+    bool is_restored_shard() const { return fields.text("origin") != fields.text("cluster"); }
+    std::vector<Address> client_addresses() const;
+  };
+
+  // Has no shards if the reply is another one.
+  static ShardMap of(const resp::Value& reply);
+
+  // These return null if there is no such shard.
+  const Shard* find(ShardId id) const;
+  const Shard* owner_of(std::uint16_t slot) const;
+  const Shard* shard_at(const Address& address) const;  // a client port or a shard port
+
+  std::vector<Shard> shards;
+};
+
+}  // namespace holdfast::client

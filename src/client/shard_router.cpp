@@ -1,0 +1,73 @@
+#include "client/shard_router.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+namespace holdfast::client {
+
+namespace {
+
+// The client has no table of commands. A wrong guess costs a redirect.
+std::string_view probable_key(const std::vector<std::string>& args) {
+  std::string name = args.front();
+  std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::tolower(c); });
+  const bool runs_script = name.starts_with("eval") || name.starts_with("fcall");
+  return args[std::min<std::size_t>(runs_script ? 3 : 1, args.size() - 1)];
+}
+
+}  // namespace
+
+ShardRouter::ShardRouter(std::vector<Address> endpoints, ClerkOptions options)
+    : options_(std::move(options)) {
+  cores_.try_emplace(0, std::move(endpoints), options_).first->second.follow(route_, nullptr);
+}
+
+ShardRouter::Action ShardRouter::start(Instant now, ClerkCore::Kind kind,
+                                       std::vector<std::string> args) {
+  kind_ = kind;
+  deadline_ = now + options_.deadline;
+  detours_ = 0;
+  route_.redirected_to = {};
+  if (options_.database == 0 && !args.empty()) route_.slot = key_slot(probable_key(args));
+  return begin_at_shard(now, std::move(args));
+}
+
+ShardRouter::Action ShardRouter::begin_at_shard(Instant now, std::vector<std::string> args) {
+  const ShardMap::Shard* shard = route_.shard();
+  const auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
+  link_ = addresses.empty() ? 0 : shard->id.value();
+  if (link_ == silent_link_) link_ = silent_link_ = 0;
+  if (link_ != 0)
+    cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
+  return go_on(now, core().start(now, kind_, std::move(args), deadline_));
+}
+
+// Two shards send a command to each other while one of them has not yet learned that it has a slot.
+ShardRouter::Action ShardRouter::go_on(Instant now, Action action) {
+  constexpr std::size_t kDetoursAtOnce = 3;
+  const auto* done = std::get_if<ClerkCore::Done>(&action);
+  if (done == nullptr) return action;
+  if (!std::exchange(route_.is_elsewhere, false)) {
+    if (!done->result && done->result.error().kind != ClerkError::Kind::kRefused) {
+      route_.is_map_stale = true;
+      silent_link_ = link_;
+    }
+    return action;
+  }
+  if (++detours_ <= kDetoursAtOnce) return begin_at_shard(now, core().take_command());
+  is_pausing_ = true;
+  return ClerkCore::Pause{std::min(deadline_, now + options_.pause_max / 10)};
+}
+
+ShardRouter::Action ShardRouter::disconnected(Instant now, const std::string& reason) {
+  return is_pausing_ ? timed_out(now) : go_on(now, core().disconnected(now, reason));
+}
+
+ShardRouter::Action ShardRouter::timed_out(Instant now) {
+  if (!std::exchange(is_pausing_, false)) return go_on(now, core().timed_out(now));
+  route_.is_map_stale = true;
+  return begin_at_shard(now, core().take_command());
+}
+
+}  // namespace holdfast::client

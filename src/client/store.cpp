@@ -1,0 +1,31 @@
+#include "client/store.hpp"
+
+namespace holdfast::client {
+
+Store::Store(Environment& environment, Cluster& entry, Attempts attempts) {
+  entry.accept_shards();
+  map_ = ShardMap::of(entry.demand({"SHARD", "STATUS"}, attempts));
+  std::size_t slots = 0;
+  for (const ShardMap::Shard& shard : map_.shards) {
+    slots += shard.slot_count();
+    const std::vector<Address> addresses = shard.client_addresses();
+    // The addresses that the user has named are known to work from this machine.
+    const bool is_entry = shard.cluster == entry.group().cluster();
+    if (!is_entry && addresses.empty()) continue;
+    Group group = is_entry ? entry.group() : Group(addresses);
+    group.pin(shard.cluster);
+    group.accepts_shards = true;
+    group.shard = shard.id;
+    clusters_.try_emplace(shard.id, environment, std::move(group), entry.access());
+  }
+  if (slots != kSlotCount || map_.find(kHomeShard) == nullptr)
+    throw Failure("--endpoints leads to a shard that was not added yet; name nodes of the store");
+}
+
+Cluster& Store::at(ShardId shard) {
+  const auto found = clusters_.find(shard);
+  if (found != clusters_.end()) return found->second;
+  throw Failure("shard " + std::to_string(shard.value()) + " waits for `holdfast shard add`");
+}
+
+}  // namespace holdfast::client

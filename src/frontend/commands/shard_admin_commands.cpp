@@ -1,0 +1,130 @@
+// SHARD, with which `holdfast shard` looks at a store and makes it; see docs/shards.md.
+
+#include <fmt/format.h>
+
+#include <ranges>
+
+#include "base/integer.hpp"
+#include "frontend/cluster_view.hpp"
+#include "frontend/commands/rows.hpp"
+#include "frontend/text.hpp"
+#include "kv/request/shard_commands.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+Reply describe_shard(const LocalCall& call, ShardId shard) {
+  const kv::ShardState& state = call.services.machine.shards();
+  const ShardStatus status = call.services.cluster.shard_status(shard);
+  Reply::Array nodes;
+  for (const kv::ShardNode& node : status.group.nodes) {
+    Fields fields;
+    fields.add("id", node.id.value());
+    fields.add("peer_address", node.peer_address);
+    fields.add("client_address", node.client_address);
+    fields.add("shard_address", node.shard_address);
+    fields.add("connected", status.up.count(node.id));
+    nodes.push_back(fields.take());
+  }
+  Fields fields;
+  fields.add("shard", shard.value());
+  fields.add("cluster", fmt::format("{:016x}", status.group.cluster));
+  fields.add("origin", fmt::format("{:016x}", status.group.origin));
+  fields.add("slots", Reply::array(slot_bounds(state.slots, shard)));
+  fields.add("leader", status.leader.value());
+  fields.add("agrees", status.agrees ? 1 : 0);
+  fields.add("keys", status.keys);
+  fields.add("used_memory", status.memory_bytes);
+  fields.add("nodes", Reply::array(std::move(nodes)));
+  return fields.take();
+}
+
+Reply do_shard_status(LocalCall& call) {
+  const kv::ShardState& state = call.services.machine.shards();
+  Reply::Array shards;
+  if (!state.is_sharded())
+    shards.push_back(describe_shard(call, own_shard(call.services, call.settings)));
+  for (const ShardId shard : state.groups | std::views::keys)
+    shards.push_back(describe_shard(call, shard));
+  return Reply::array(std::move(shards));
+}
+
+Reply do_shard_only(LocalCall& call) {
+  call.client.wants_one_shard = true;
+  return Reply::ok();
+}
+
+std::optional<Reply> refuse_unreachable(const kv::ShardGroup& group, std::string_view shard) {
+  for (const kv::ShardNode& node : group.nodes) {
+    const auto is_usable = [](const std::string& text) {
+      return is_plain_name(text) && Address::parse(text).has_value();
+    };
+    if (is_usable(node.peer_address) && is_usable(node.client_address) &&
+        is_usable(node.shard_address)) {
+      continue;
+    }
+    return Reply::error(fmt::format("ERR node {} of shard {} is down, or has no --shard-listen",
+                                    node.id.value(), shard));
+  }
+  return std::nullopt;
+}
+
+// SHARD MEET shard cluster origin id peer-address client-address shard-address [id …]
+std::optional<Reply> submit_shard_meet(LocalCall& call, std::uint64_t request) {
+  const auto shard = parse_unsigned<std::uint64_t>(call.args[2]);
+  kv::ShardGroup other{.cluster = parse_unsigned<std::uint64_t>(call.args[3], 16).value_or(0),
+                       .origin = parse_unsigned<std::uint64_t>(call.args[4], 16).value_or(0)};
+  if (!shard || other.cluster == 0 || call.args.size() % 4 != 1) return syntax_error();
+  for (kv::Args node = call.args.subspan(5); !node.empty(); node = node.subspan(4)) {
+    const auto id = parse_node(node[0]);
+    if (!id) return syntax_error();
+    other.nodes.push_back({*id, std::string(node[1]), std::string(node[2]), std::string(node[3])});
+  }
+  const std::string own_number = std::to_string(own_shard(call.services, call.settings).value());
+  const kv::ShardGroup own =
+      call.services.cluster.shard_status(own_shard(call.services, call.settings)).group;
+  if (auto refusal = refuse_unreachable(own, own_number)) return refusal;
+  if (auto refusal = refuse_unreachable(other, call.args[2])) return refusal;
+  const std::vector<std::string> write{std::string(kv::kMeetShard), own_number, own.encoded(),
+                                       std::string(call.args[2]), other.encoded()};
+  const auto words = views(write);
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});
+  return std::nullopt;
+}
+
+// SHARD GIVE first last shard
+std::optional<Reply> submit_shard_give(LocalCall& call, std::uint64_t request) {
+  const std::array words{kv::kGiveSlots, call.args[2], call.args[3], call.args[4]};
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});
+  return std::nullopt;
+}
+
+}  // namespace
+
+// clang-format off
+constexpr LocalCommand kShardAdminTable[] = {
+    {.spec = {.name = "shard", .arity = -2, .since = "0.4.0",
+     .summary = "The shards of a store, as `holdfast shard` sees and changes them."},
+     .kind = Kind::kContainer},
+    help_of("shard|help", group::kCluster, "0.4.0"),
+    {.spec = {.name = "shard|give", .arity = 5, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .syntax = "first-slot last-slot shard",
+     .summary = "Gives this shard's slots in a range to another one, if they are empty."},
+     .submit = submit_shard_give},
+    {.spec = {.name = "shard|meet", .arity = -9, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .syntax = "shard cluster origin id peer-address client-address shard-address "
+               "[id peer-address client-address shard-address ...]",
+     .summary = "Introduces shard 1 to a new shard, or a new shard to shard 1."},
+     .submit = submit_shard_meet},
+    {.spec = {.name = "shard|only", .arity = 2, .categories = categories({"connection"}),
+     .since = "0.4.0",
+     .summary = "Lets this connection's SCAN, DBSIZE and the like cover only this shard."},
+     .run = do_shard_only},
+    {.spec = {.name = "shard|status", .arity = 2, .categories = categories({"connection"}),
+     .since = "0.4.0", .summary = "Describes each shard: its slots, nodes, leader and size."},
+     .run = do_shard_status},
+};
+// clang-format on
+constexpr LocalRows kShardAdminRows{group::kCluster, kShardAdminTable};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,85 @@
+#include "health/store_checks.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+#include "health/text.hpp"
+
+namespace holdfast::health {
+
+namespace {
+
+constexpr std::uint64_t kSecondsToConnect = 5;
+constexpr std::int64_t kShardClockMsMax = 5000;
+
+Problem not_added(std::uint64_t shard, Problem::Severity severity) {
+  return {"shard_not_added",
+          severity,
+          {},
+          fmt::format("Shard {} serves no data, because it was not added to its store.", shard),
+          "Run `holdfast shard add` with the address of one of its nodes, and with nodes of shard "
+          "1 in --endpoints."};
+}
+
+void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
+  if (!shard.is_up) {
+    found.push_back({"shard_down",
+                     Problem::Severity::kCritical,
+                     {},
+                     fmt::format("Shard {} is down or can't be reached, and with it {} slots. {} "
+                                 "of its {} nodes answer.",
+                                 shard.shard, shard.slots, shard.nodes_up, shard.nodes),
+                     fmt::format("Run `holdfast doctor --endpoints {}`. If it is well, check the "
+                                 "network between the shards' peer ports.",
+                                 as_text(shard.address))});
+  } else if (shard.behind_ms >= kBehindMsMax) {
+    found.push_back({"catalog_behind",
+                     Problem::Severity::kWarning,
+                     {},
+                     fmt::format("For {}, shard {} has had other users, functions, settings or "
+                                 "owners of slots than this one.",
+                                 time_text(shard.behind_ms), shard.shard),
+                     "Read the logs of both leaders. The shard that is behind may have a full "
+                     "disk, or a clock that is behind."});
+  }
+  if (!shard.is_up || std::abs(shard.clock_ahead_ms) < kShardClockMsMax) return;
+  found.push_back(
+      {"shard_clock",
+       Problem::Severity::kWarning,
+       {},
+       fmt::format(
+           "The clock of shard {} is {} {} this one's, so a moment of the archive is that inexact.",
+           shard.shard, time_text(static_cast<std::uint64_t>(std::abs(shard.clock_ahead_ms))),
+           shard.clock_ahead_ms > 0 ? "ahead of" : "behind"),
+       "Check NTP on the machines of both shards."});
+}
+
+}  // namespace
+
+const Facts* witness_of_store(const View& view) {
+  const Facts* best = nullptr;
+  for (const Member& member : view.members) {
+    const Facts* facts = member.current();
+    if (facts == nullptr || !facts->raft.is_caught_up) continue;
+    if (best == nullptr || facts->raft.role == "leader") best = facts;
+  }
+  return best;
+}
+
+std::vector<Problem> examine_store(const View& view) {
+  const Facts* own = witness_of_store(view);
+  if (own == nullptr || own->shard == 0) return {};
+  if (own->shards.empty()) return {not_added(own->shard, Problem::Severity::kWarning)};
+  std::vector<Problem> found;
+  for (const ShardFacts& shard : own->shards) {
+    if (shard.nodes == 0) {
+      found.push_back(not_added(shard.shard, Problem::Severity::kCritical));
+    } else if (shard.shard != own->shard && own->uptime_seconds >= kSecondsToConnect) {
+      examine_shard(shard, found);
+    }
+  }
+  return found;
+}
+
+}  // namespace holdfast::health

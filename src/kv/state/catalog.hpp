@@ -1,0 +1,29 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/acl/users.hpp"
+#include "kv/state/cluster_settings.hpp"
+#include "kv/state/shard_state.hpp"
+
+namespace holdfast::kv {
+
+// One version of all that the shards of a store share, on its way from one shard to another.
+struct Catalog {
+  std::uint64_t version = 0;
+  std::uint64_t script_flushes = 0;
+  // Sessions from before the store had shards may have any ids up to this one.
+  std::uint64_t last_session_id = 0;
+  ShardGroups groups = {};
+  Users users = {};
+  ClusterSettings settings = {};
+  std::vector<std::string_view> libraries = {};  // their sources
+
+  std::string encoded() const;
+  // The result has views into `bytes`. Returns nullopt if they are malformed.
+  static std::optional<Catalog> decode(std::string_view bytes);
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,76 @@
+#include "kv/state/shard_state.hpp"
+
+namespace holdfast::kv {
+
+std::string ShardGroup::encoded() const {
+  std::string bytes;
+  Writer out(bytes);
+  out.put(cluster);
+  out.put(origin);
+  out.put(static_cast<std::uint32_t>(nodes.size()));
+  for (const ShardNode& node : nodes) {
+    out.put(node.id);
+    out.put_bytes(node.peer_address);
+    out.put_bytes(node.client_address);
+    out.put_bytes(node.shard_address);
+  }
+  return bytes;
+}
+
+ShardGroup ShardGroup::decode(Reader& in) {
+  ShardGroup group{.cluster = in.u64(), .origin = in.u64()};
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const ShardNode& node =
+        group.nodes.emplace_back(ShardNode{in.id<NodeId>(), std::string(in.bytes()),
+                                           std::string(in.bytes()), std::string(in.bytes())});
+    if (!node.id || shard_of(node.id)) in.fail();
+  }
+  if (group.origin == 0 || (group.cluster == 0) != group.nodes.empty()) in.fail();
+  return group;
+}
+
+void put_groups(const ShardGroups& groups, Writer& out) {
+  out.put(static_cast<std::uint32_t>(groups.size()));
+  for (const auto& [shard, group] : groups) {
+    out.put(shard);
+    out.put_raw(group.encoded());
+  }
+}
+
+ShardGroups get_groups(Reader& in) {
+  ShardGroups groups;
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const auto shard = in.id<ShardId>();
+    const bool is_new = groups.emplace(shard, ShardGroup::decode(in)).second;
+    if (!is_new || !shard || shard.value() > kShardsMax) in.fail();
+  }
+  return groups;
+}
+
+// The home shard may have been saved before or after this one, so its catalog is copied anew.
+void ShardState::forget_nodes() {
+  for (auto& [shard, group] : groups) group = {.origin = group.origin};
+  if (has_copy_of_catalog()) catalog_version = 0;
+}
+
+std::string ShardState::encoded() const {
+  std::string bytes;
+  if (!is_sharded()) return bytes;
+  Writer out(bytes);
+  out.put(own);
+  put_groups(groups, out);
+  slots.encode(out);
+  out.put(catalog_version);
+  out.put(script_flushes);
+  out.put(published);
+  return bytes;
+}
+
+bool ShardState::restore(std::string_view encoded) {
+  if (encoded.empty()) return true;
+  Reader in(encoded);
+  *this = {in.id<ShardId>(), get_groups(in), SlotMap::decode(in), in.u64(), in.u64(), in.u64()};
+  return in.finished() && groups.contains(own) && groups.contains(kHomeShard);
+}
+
+}  // namespace holdfast::kv

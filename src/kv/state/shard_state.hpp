@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/state/slot_map.hpp"
+
+namespace holdfast::kv {
+
+// A member of a shard. The addresses are HOST:PORT, or empty if they are not known.
+struct ShardNode {
+  NodeId id;
+  std::string peer_address;
+  std::string client_address;
+  std::string shard_address;  // of its --shard-listen
+
+  bool operator==(const ShardNode&) const = default;
+};
+
+// The Raft group that is a shard.
+struct ShardGroup {
+  // After a restore, the cluster is zero and there are no nodes until the shard is added again.
+  std::uint64_t cluster = 0;
+  std::uint64_t origin = 0;  // the cluster that has first been this shard
+  std::vector<ShardNode> nodes = {};
+
+  std::string encoded() const;
+  static ShardGroup decode(Reader& in);  // fails `in` if the bytes are malformed
+  bool operator==(const ShardGroup&) const = default;
+};
+using ShardGroups = std::map<ShardId, ShardGroup>;
+void put_groups(const ShardGroups& groups, Writer& out);
+ShardGroups get_groups(Reader& in);
+
+// A shard's replicated knowledge of its store; see docs/internals/shards.md.
+//
+// The catalog is all that the shards share: the list of groups, the users, the functions and the
+// replicated settings. Only the home shard changes it, and the others copy its versions.
+struct ShardState {
+  ShardId own;  // zero: the store has no shards, and all other fields have their defaults
+  ShardGroups groups = {};
+  SlotMap slots = {};
+  std::uint64_t catalog_version = 0;  // zero: this shard has no copy yet
+  std::uint64_t script_flushes = 0;   // the number of SCRIPT FLUSH; a part of the catalog
+  std::uint64_t published = 0;        // the number of this shard's messages for all shards
+
+  bool is_sharded() const { return static_cast<bool>(own); }
+  bool has_copy_of_catalog() const { return own > kHomeShard; }
+
+  // For a restored cluster, which must have nothing to do with the nodes of the old store.
+  void forget_nodes();
+
+  // For snapshots and digests. The bytes are empty without shards.
+  std::string encoded() const;
+  bool restore(std::string_view encoded);  // returns false if the bytes are malformed
+};
+
+}  // namespace holdfast::kv

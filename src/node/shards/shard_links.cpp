@@ -1,0 +1,237 @@
+#include "node/shards/shard_links.hpp"
+
+#include <algorithm>
+
+#include "kv/state/scripts.hpp"
+#include "kv/store/keyspace.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Duration kShardReportInterval = std::chrono::milliseconds(500);
+
+}  // namespace
+
+wire::Hello ShardLinks::hello_to(NodeId peer) const {
+  wire::Hello hello = node_.peers.hello_to(peer, node_.unix_ms());
+  hello.from = far_node(state().own ? state().own : ShardId(node_.options.shard), hello.from);
+  return hello;
+}
+
+// A restored cluster still has the addresses of the old store until it has applied kv::Renumber.
+bool ShardLinks::is_listed() const {
+  return state().groups.at(state().own).cluster == node_.raft().membership().cluster;
+}
+
+std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) const {
+  const ShardId shard = shard_of(hello.from);
+  const auto known = state().groups.find(shard);
+  if (known == state().groups.end() || known->second.cluster == 0 || !is_listed())
+    return fmt::format("this node does not know a shard {} yet", shard.value());
+  if (known->second.cluster != hello.cluster || shard == state().own)
+    return fmt::format("it says that it is shard {}, which is another cluster", shard.value());
+  const NodeId self = far_node(state().own, node_.options.id);
+  if (hello.to == self) return std::nullopt;
+  return fmt::format("it reached node {} at the address that it has for node {}", peer_name(self),
+                     peer_name(hello.to));
+}
+
+// The peer may be a new process, whose reports begin again with the number one.
+void ShardLinks::introduced(const wire::Hello& hello) {
+  FarNode& far = nodes_[hello.from];
+  if (far.report) far.report->number = 0;
+  const auto address = Address::parse(hello.peer_address);
+  if (address && !address->is_wildcard()) far.address = address;
+  report_due_ = {};
+}
+
+void ShardLinks::lost(NodeId peer) {
+  if (!node_.environment.is_connected(peer)) nodes_.erase(peer);
+}
+
+const ShardReport* ShardLinks::receive(NodeId from, std::string_view encoded) {
+  auto report = ShardReport::decode(encoded);
+  FarNode& far = nodes_[from];
+  if (!report || (far.report && report->number <= far.report->number)) return nullptr;
+  if (!far.report || agrees(*report)) far.agreed_at = node_.now();
+  far.clock_ahead_ms = static_cast<std::int64_t>(report->unix_ms - node_.unix_ms());
+  far.report = std::move(report);
+  far.heard_at = node_.now();
+  if (far.report->standing.leads && contact_of(shard_of(from)) == from)
+    groups_[shard_of(from)] = far.report->group;
+  return &*far.report;
+}
+
+ShardReport::Standing ShardLinks::standing() const {
+  return {.term = node_.raft().term(),
+          .leads = node_.raft().is_leader(),
+          .is_cut_off = node_.link == frontend::Link::kCutOff,
+          .catalog_version = state().catalog_version,
+          .script_flushes = state().script_flushes,
+          .loaded_scripts = node_.replica.machine().kept_scripts().digest_of_loaded()};
+}
+
+ShardReport ShardLinks::own_report() const {
+  const kv::StateMachine& machine = node_.replica.machine();
+  return {.number = told_.number + 1,
+          .standing = standing(),
+          .slots = state().slots,
+          .group = own_group(),
+          .published = state().published,
+          .keys = machine.keyspace(0).size(),
+          .memory_bytes = node_.environment.allocated_bytes(),
+          .applied = machine.applied_index(),
+          .unix_ms = node_.unix_ms()};
+}
+
+bool ShardLinks::agrees(const ShardReport& report) const {
+  return report.slots == state().slots &&
+         report.standing.catalog_version == state().catalog_version;
+}
+
+// A member that has been down since this node started keeps the addresses in the catalog.
+kv::ShardGroup ShardLinks::own_group() const {
+  const raft::Membership& membership = node_.raft().membership();
+  const auto listed = state().groups.find(state().own);
+  const wire::Hello own_hello = node_.peers.hello_to(NodeId(), 0);
+  kv::ShardGroup group{
+      .cluster = membership.cluster,
+      .origin = listed == state().groups.end() ? membership.cluster : listed->second.origin};
+  for (const raft::Member& member : membership.members) {
+    if (!member.votes) continue;
+    kv::ShardNode& node = group.nodes.emplace_back(kv::ShardNode{member.id, "", "", ""});
+    if (listed != state().groups.end()) {
+      const auto known = std::ranges::find(listed->second.nodes, member.id, &kv::ShardNode::id);
+      if (known != listed->second.nodes.end()) node = *known;
+    }
+    node.peer_address = member.address;
+    const wire::Hello* hello =
+        member.id == node_.options.id ? &own_hello : node_.peers.hello_of(member.id);
+    if (hello == nullptr) continue;
+    if (const auto peer = Address::parse(hello->peer_address); peer && !peer->is_wildcard())
+      node.peer_address = hello->peer_address;
+    // The clients of other shards may be on other machines, even if all members share one.
+    const auto reachable = [&](const std::string& text) {
+      auto address = Address::parse(text);
+      if (address && address->is_wildcard())
+        address->host = Address::parse(node.peer_address).value_or(*address).host;
+      return address ? address->to_string() : "";
+    };
+    node.client_address = reachable(hello->client_address);
+    node.shard_address = reachable(hello->shard_address);
+  }
+  return group;
+}
+
+void ShardLinks::connect() {
+  // If a shard is out of reach, `holdfast shard add` may have told the catalog of its new members.
+  std::erase_if(groups_, [this](const auto& reported) {
+    const auto before = listed_.find(reported.first);
+    const auto now = state().groups.find(reported.first);
+    const bool is_same =
+        before != listed_.end() && now != state().groups.end() && before->second == now->second;
+    return !is_same && nodes_up(reported.first).empty();
+  });
+  listed_ = state().groups;
+  std::map<NodeId, std::vector<Address>> peers;
+  const auto add = [&](NodeId peer, const std::optional<Address>& address) {
+    if (address && std::ranges::count(peers[peer], *address) == 0) peers[peer].push_back(*address);
+  };
+  for (const auto& [peer, far] : nodes_) add(peer, far.address);
+  for (const auto& [shard, listed] : state().groups) {
+    if (shard == state().own || !is_listed()) continue;
+    const auto reported = groups_.find(shard);
+    for (const kv::ShardNode& node : (reported == groups_.end() ? listed : reported->second).nodes)
+      add(far_node(shard, node.id), Address::parse(node.peer_address));
+  }
+  if (peers == node_.far_peers) return;
+  node_.far_peers = std::move(peers);
+  node_.connect_to_peers();
+}
+
+void ShardLinks::end_turn(Instant now) {
+  if (now < report_due_ && told_.standing == standing() && told_.slots == state().slots) return;
+  report_due_ = now + kShardReportInterval;
+  connect();
+  told_ = own_report();
+  send_to_all({.shard = Payload(told_.encoded())});
+}
+
+void ShardLinks::send_to_all(const wire::Report& report) {
+  for (const NodeId peer : node_.far_peers | std::views::keys)
+    node_.outbox.push_back({peer, report});
+}
+
+const ShardReport* ShardLinks::report_of(NodeId peer) const {
+  const auto found = nodes_.find(peer);
+  const bool is_up = found != nodes_.end() && found->second.report &&
+                     node_.now() - found->second.heard_at < config::down_after(node_.options) &&
+                     node_.environment.is_connected(peer);
+  return is_up ? &*found->second.report : nullptr;
+}
+
+std::vector<NodeId> ShardLinks::nodes_up(ShardId shard) const {
+  std::vector<NodeId> up;
+  for (const NodeId peer : nodes_ | std::views::keys) {
+    if ((!shard || shard_of(peer) == shard) && report_of(peer) != nullptr) up.push_back(peer);
+  }
+  return up;
+}
+
+// A leader that hangs still seems to be up when the others have elected its successor.
+NodeId ShardLinks::contact_of(ShardId shard) const {
+  NodeId best;
+  std::pair<Term, bool> best_rank;
+  for (const NodeId peer : nodes_up(shard)) {
+    const ShardReport::Standing& standing = nodes_.at(peer).report->standing;
+    const std::pair rank(standing.term, standing.leads);
+    if (standing.is_cut_off || (best && rank <= best_rank)) continue;
+    best = peer;
+    best_rank = rank;
+  }
+  return best;
+}
+
+frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
+  frontend::ShardStatus status;
+  const auto take = [&](const ShardReport& report) {
+    status.term = report.standing.term;
+    status.applied = report.applied;
+    status.keys = report.keys;
+    status.memory_bytes = report.memory_bytes;
+  };
+  if (!state().is_sharded() || shard == state().own) {
+    take(own_report());
+    status.group = own_group();
+    status.leader = node_.raft().leader();
+    if (node_.link != frontend::Link::kCutOff)
+      status.contact = status.leader ? status.leader : node_.options.id;
+    for (const kv::ShardNode& node : status.group.nodes) {
+      if (node_.is_up(node.id)) status.up.insert(node.id);
+    }
+    status.agrees = static_cast<bool>(status.leader);
+    return status;
+  }
+  if (const auto listed = state().groups.find(shard); listed != state().groups.end()) {
+    status.group = groups_.contains(shard) ? groups_.at(shard) : listed->second;
+    if (!is_listed()) status.group = {.origin = listed->second.origin};
+  }
+  const NodeId contact = contact_of(shard);
+  status.contact = node_in_shard(contact);
+  status.agrees = static_cast<bool>(contact);
+  for (const NodeId peer : nodes_up(shard)) {
+    const ShardReport& report = *nodes_.at(peer).report;
+    status.up.insert(node_in_shard(peer));
+    if (peer == contact) {
+      take(report);
+      status.disagrees_for = node_.now() - nodes_.at(peer).agreed_at;
+      status.clock_ahead_ms = nodes_.at(peer).clock_ahead_ms;
+    }
+    if (peer == contact && report.standing.leads) status.leader = status.contact;
+    if (!report.standing.is_cut_off) status.agrees &= agrees(report);
+  }
+  return status;
+}
+
+}  // namespace holdfast::node

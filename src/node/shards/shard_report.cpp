@@ -1,0 +1,40 @@
+#include "node/shards/shard_report.hpp"
+
+namespace holdfast::node {
+
+std::string ShardReport::encoded() const {
+  std::string bytes;
+  Writer out(bytes);
+  out.put(number);
+  out.put(standing.term);
+  out.put(std::uint8_t{standing.leads});
+  out.put(std::uint8_t{standing.is_cut_off});
+  out.put(standing.catalog_version);
+  out.put(standing.script_flushes);
+  out.put(standing.loaded_scripts);
+  slots.encode(out);
+  out.put_raw(group.encoded());
+  out.put(published);
+  out.put(keys);
+  out.put(memory_bytes);
+  out.put(applied);
+  out.put(unix_ms);
+  return bytes;
+}
+
+std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
+  Reader in(bytes);
+  ShardReport report{
+      .number = in.u64(),
+      .standing = {in.id<Term>(), in.u8() != 0, in.u8() != 0, in.u64(), in.u64(), in.u64()},
+      .slots = kv::SlotMap::decode(in),
+      .group = kv::ShardGroup::decode(in),
+      .published = in.u64(),
+      .keys = in.u64(),
+      .memory_bytes = in.u64(),
+      .applied = in.id<Index>(),
+      .unix_ms = in.u64()};
+  return in.ok() ? std::optional(std::move(report)) : std::nullopt;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "kv/state/shard_state.hpp"
+
+namespace holdfast::node {
+
+// What a node tells the nodes of all other shards, twice a second and whenever it has news. The
+// facts about its shard's state are committed, so those of a follower count like the leader's.
+struct ShardReport {
+  // A change of these is news.
+  struct Standing {
+    Term term;
+    bool leads = false;
+    bool is_cut_off = false;  // from its shard's majority
+    std::uint64_t catalog_version = 0;
+    std::uint64_t script_flushes = 0;
+    std::uint64_t loaded_scripts = 0;  // their digest
+
+    bool operator==(const Standing&) const = default;
+  };
+
+  std::uint64_t number = 0;  // rises with each report of a process
+  Standing standing = {};
+  kv::SlotMap slots = {};
+  kv::ShardGroup group = {};    // the voters
+  std::uint64_t published = 0;  // see kv::ShardState
+  std::uint64_t keys = 0;       // in the sharded database
+  std::uint64_t memory_bytes = 0;
+  Index applied = {};
+  std::uint64_t unix_ms = 0;
+
+  std::string encoded() const;
+  // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.
+  static std::optional<ShardReport> decode(std::string_view bytes);
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <set>
+
+#include "node/clients/clients.hpp"
+#include "node/shards/shard_calls.hpp"
+
+namespace holdfast::node {
+
+// Carries out the clients' writes that concern all shards; see kv::Reach.
+//
+// A change of the catalog is executed by the home shard. Its reply waits until all shards have that
+// version, and is UNKNOWN otherwise. A script or a session is made at this shard, and then passed
+// on to the others that are up. A shard that is down must not make these fail: it copies the script
+// later, and never knows the session.
+class ShardRequests {
+ public:
+  ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)
+      : node_(node), clients_(clients), links_(links), calls_(calls) {}
+
+  // Returns true if the write has gone to the home shard. Otherwise the caller submits it here.
+  bool take_write(replica::RequestKey key, const kv::Call& call);
+  // Takes the completions that must wait for other shards, and leaves them without a client.
+  void take_completions(std::span<replica::Completion> completions);
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  using Key = std::pair<std::uint64_t, std::uint64_t>;  // the client and its request
+  struct Open {
+    kv::Reach reach;
+    std::string argument;  // the script, or the session that is closed
+    Instant deadline;
+    std::optional<replica::Completion> completion = {};
+    std::uint64_t catalog_version = 0;  // that all shards must have
+    std::size_t calls = 0;              // that are not answered yet
+  };
+  using WordsFor = std::function<std::vector<std::string>(ShardId)>;
+
+  void send_home(Key key, const kv::Call& call);
+  void pass_on(Key key, Open& open);
+  // Returns the number of calls.
+  std::size_t call_all(const WordsFor& words_for, const std::function<void()>& done);
+  // Returns a shard that is not known to have this version of the catalog, or zero.
+  ShardId find_shard_below(std::uint64_t version) const;
+  void keep_sessions_alive(Instant now);
+  const kv::ShardState& state() const { return node_.replica.machine().shards(); }
+
+  Context& node_;
+  Clients& clients_;
+  const ShardLinks& links_;
+  ShardCalls& calls_;
+  std::map<Key, Open> open_;
+  std::set<std::uint64_t> used_sessions_;  // since the other shards were told
+  Instant sessions_due_;
+};
+
+}  // namespace holdfast::node

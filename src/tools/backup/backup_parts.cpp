@@ -1,0 +1,154 @@
+#include "tools/backup/backup_parts.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/checksum.hpp"
+#include "base/planted.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+constexpr std::string_view kPartMagic = "HFSHARD1";
+constexpr std::size_t kPartHeadBytes = 32;
+
+std::string part_head(std::uint64_t shard, std::uint64_t parts, std::uint64_t bytes) {
+  std::string head(kPartMagic);
+  Writer out(head);
+  out.put(static_cast<std::uint32_t>(shard));
+  out.put(static_cast<std::uint32_t>(parts));
+  out.put(bytes);
+  out.put(checksum(head));
+  return head;
+}
+
+class FileSlice final : public ReadOnlyFile {
+ public:
+  FileSlice(storage::File& file, std::uint64_t begin, std::uint64_t size)
+      : file_(file), begin_(begin), size_(size) {}
+
+  storage::IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
+    offset = std::min(offset, size_);
+    return file_.read(begin_ + offset, std::min<std::uint64_t>(size, size_ - offset));
+  }
+  storage::IoResult<std::uint64_t> size() override { return size_; }
+
+ private:
+  storage::File& file_;
+  std::uint64_t begin_;
+  std::uint64_t size_;
+};
+
+// The home shard is the last one, so its catalog is the newest.
+std::optional<DraftedBackup> fetch_shards(Environment& environment, Store& store,
+                                          const DraftMaker& make_draft, const std::string& near) {
+  const auto& shards = store.map().shards;
+  PartsWriter writer(make_draft(), shards.size());
+  for (const client::ShardMap::Shard& shard : shards | std::views::reverse) {
+    try {
+      DraftedBackup part = fetch_backup(environment, store.at(shard.id),
+                                        [&] { return make_spool(environment, near); });
+      if (shard.id == kHomeShard && shards_in(part.summary).groups.size() != shards.size())
+        return std::nullopt;
+      writer.add(std::move(part));
+    } catch (const Interrupted&) {
+      throw;
+    } catch (const Failure& failure) {
+      throw Failure(fmt::format("shard {}: {}", shard.id.value(), failure.what()), failure.kind);
+    }
+  }
+  if (!writer.is_consistent() && !planted(Bug::kBackupIgnoresMaps)) return std::nullopt;
+  return std::move(writer).finish(fmt::format("{} shards", shards.size()));
+}
+
+}  // namespace
+
+bool has_parts(storage::File& file) {
+  return or_throw(file.read(0, kPartMagic.size())) == kPartMagic;
+}
+
+std::vector<BackupPart> parts_of(storage::File& file, const std::string& name) {
+  const std::uint64_t size = or_throw(file.size());
+  std::vector<BackupPart> parts;
+  if (!has_parts(file)) {
+    parts.push_back({{}, name, std::make_unique<FileSlice>(file, 0, size)});
+    return parts;
+  }
+  std::uint64_t offset = 0;
+  for (std::size_t count = 1; parts.size() < count;) {
+    const std::string head = or_throw(file.read(offset, kPartHeadBytes));
+    if (head.size() < kPartHeadBytes) throw Damage(name, offset, "it is cut off before a shard");
+    Reader in(std::string_view(head).substr(kPartMagic.size()));
+    const ShardId shard(in.u32());
+    count = in.u32();
+    const std::uint64_t bytes = in.u64();
+    if (head != part_head(shard.value(), count, bytes))
+      throw Damage(name, offset, "the head of a shard is damaged");
+    offset += kPartHeadBytes;
+    if (bytes > size - offset) throw Damage(name, size, "it is cut off within a shard");
+    parts.push_back({shard, fmt::format("{}, shard {}", name, shard.value()),
+                     std::make_unique<FileSlice>(file, offset, bytes)});
+    offset += bytes;
+  }
+  if (offset != size) throw Damage(name, offset, "there are bytes after the last shard");
+  std::ranges::sort(parts, {}, &BackupPart::shard);
+  return parts;
+}
+
+PartsWriter::PartsWriter(storage::SnapshotDraft draft, std::size_t parts)
+    : draft_(std::move(draft)), parts_(parts) {}
+
+void PartsWriter::add(DraftedBackup part) {
+  constexpr std::size_t kBytesAtOnce = 1 << 20;
+  const kv::ShardState shards = shards_in(part.summary);
+  or_throw(draft_.append(part_head(shards.own.value(), parts_, part.draft.size())));
+  for (std::uint64_t done = 0; done < part.draft.size(); done += kBytesAtOnce)
+    or_throw(draft_.append(or_throw(part.draft.file().read(done, kBytesAtOnce))));
+  if (summary_) {
+    is_consistent_ &=
+        std::ranges::equal(shards_in(*summary_).slots.ranges(), shards.slots.ranges());
+    part.summary.state.keys += summary_->state.keys;
+  }
+  summary_ = std::move(part.summary);
+  summary_->file_bytes = draft_.size();
+}
+
+DraftedBackup PartsWriter::finish(std::string source) && {
+  return {std::move(source), std::move(summary_).value(), std::move(draft_)};
+}
+
+kv::ShardState shards_in(const BackupSummary& backup) {
+  kv::ShardState shards;
+  if (!shards.restore(backup.state.shards))
+    throw Damage("the backup has a malformed list of shards");
+  return shards;
+}
+
+std::string name_of_shard(const BackupSummary& backup) {
+  const kv::ShardState shards = shards_in(backup);
+  if (!shards.is_sharded()) return {};
+  return fmt::format("shard {} of {}", shards.own.value(), shards.groups.size());
+}
+
+DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
+                          const std::string& spool_near) {
+  constexpr int kAttempts = 3;
+  try {
+    DraftedBackup backup = fetch_backup(environment, cluster, make_draft);
+    if (backup.summary.state.shards.empty()) return backup;
+  } catch (const HasShards&) {  // NOLINT(bugprone-empty-catch): each shard is fetched below
+  }
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    Store store(environment, cluster);
+    if (auto backup = fetch_shards(environment, store, make_draft, spool_near))
+      return std::move(*backup);
+    environment.notice("slots have changed their shard meanwhile");
+    environment.pause(std::chrono::seconds(1));
+  }
+  throw Failure("nothing was written; try again when `holdfast shard` has ended");
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "kv/state/shard_state.hpp"
+#include "tools/backup/backup_fetch.hpp"
+
+// The backup of a store with several shards is one file with an ordinary backup of each; see
+// docs/internals/snapshot-format.md. Errors are thrown as Failure.
+namespace holdfast::tools {
+
+struct BackupPart {
+  ShardId shard;     // zero: it is the whole file
+  std::string name;  // for messages
+  std::unique_ptr<storage::File> file;
+};
+// Returns the parts by the numbers of their shards. An ordinary backup has one. REQUIRES: `file`
+// outlives them.
+std::vector<BackupPart> parts_of(storage::File& file, const std::string& name);
+// Whether a file that begins with these bytes has parts.
+bool has_parts(storage::File& file);
+
+// Writes such a file.
+class PartsWriter {
+ public:
+  PartsWriter(storage::SnapshotDraft draft, std::size_t parts);
+
+  void add(DraftedBackup part);
+  // The summary is that of the last part, but with the sums of keys and bytes.
+  DraftedBackup finish(std::string source) &&;
+  // Whether all parts so far know the same owners of the slots.
+  bool is_consistent() const { return is_consistent_; }
+
+ private:
+  storage::SnapshotDraft draft_;
+  std::size_t parts_;
+  std::optional<BackupSummary> summary_;
+  bool is_consistent_ = true;
+};
+
+kv::ShardState shards_in(const BackupSummary& backup);
+// For example "shard 2 of 3". Empty for a backup of a store without shards.
+std::string name_of_shard(const BackupSummary& backup);
+
+// Like fetch_backup(), but for a store with any number of shards. The parts pass through
+// temporary files, if possible in the folder `spool_near`.
+DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
+                          const std::string& spool_near = {});
+
+}  // namespace holdfast::tools
