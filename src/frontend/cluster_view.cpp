@@ -8,14 +8,12 @@ namespace holdfast::frontend {
 
 namespace {
 
-// Once there are several shards, cluster clients are sent to the shard ports, because only there a
-// node can tell that a connection is one of theirs.
+// Cluster clients are sent to the shard ports, because only there a node can tell that a connection
+// is one of theirs. That matters with one shard, too: GLIDE learns of a new leader only from MOVED.
 std::optional<Address> address_for(const ClientState& client, const NodeServices& services,
                                    NodeId node) {
-  const bool wants_shard_port =
-      client.is_at_shard_port || (client.cluster_aware && services.machine.shards().is_sharded());
   const auto address =
-      wants_shard_port ? services.cluster.state_of(node).shard_address : std::nullopt;
+      client.cluster_aware ? services.cluster.state_of(node).shard_address : std::nullopt;
   return address ? address : services.cluster.client_address(node);
 }
 

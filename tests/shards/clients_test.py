@@ -131,6 +131,10 @@ class Failing(unittest.TestCase):
 
 
 class Adding(unittest.TestCase):
+    def test_OnlyShard_SendsClusterClientsToItsShardPort(self):
+        shard = self.enterContext(Store(1))[1]
+        self.assertEqual(shard.plain().execute_command("CLUSTER", "SLOTS")[0][2][1], shard.shard_ports[1])
+
     def test_Shard_ServesNothingUntilItIsAdded(self):
         store = self.enterContext(Store(2))
         self.assertIn(b"holdfast shard add", ask(store[2].ports[1], "SET", "k", "v"))
