@@ -113,9 +113,9 @@ holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
 holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
-holdfast_module(scenarios LAB DEPENDS base raft kv storage resp lincheck sim)
 holdfast_module(toolsim  LAB DEPENDS base raft kv storage resp client tools lincheck sim
                          LINK fmt::fmt)
+holdfast_module(scenarios LAB DEPENDS base raft kv storage resp client tools lincheck sim toolsim)
 holdfast_module(commands LAB DEPENDS base lincheck explore sim scenarios toolsim
                          LINK fmt::fmt CLI11::CLI11)
 target_compile_definitions(holdfast_commands PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")

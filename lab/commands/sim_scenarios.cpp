@@ -19,7 +19,7 @@ namespace {
 
 std::vector<sim::Scenario> all_scenarios() {
   std::vector<sim::Scenario> all;
-  for (const auto suite : {sim::raft_scenarios(), sim::kv_scenarios()}) {
+  for (const auto suite : {sim::raft_scenarios(), sim::kv_scenarios(), sim::shard_scenarios()}) {
     all.insert(all.end(), suite.begin(), suite.end());
   }
   return all;

@@ -33,13 +33,14 @@ struct ScenarioFailure : std::runtime_error {
 // the same names as there.
 struct Scenario {
   std::string_view name;
-  std::string_view suite;               // "raft" or "kv": from the course; others are our own
-  std::string_view about;               // one line
+  std::string_view suite;  // "raft", "kv" or "shard": from the course; others are our own
+  std::string_view about;  // one line
   void (*run)(ScenarioRun&) = nullptr;  // throws ScenarioFailure or Monitor::Violation
 };
 
 // The scenarios of a suite are in the files <suite>*.cpp.
 std::span<const Scenario> raft_scenarios();
 std::span<const Scenario> kv_scenarios();
+std::span<const Scenario> shard_scenarios();
 
 }  // namespace holdfast::sim

@@ -26,6 +26,11 @@ class Conversation final : private StreamEnd {
 
   // REQUIRES: the callback of the last call was called.
   void ask(const Commands& commands, Callback callback);
+  // The same for a message that no command has asked for.
+  void await_message(Callback callback) {
+    replies_awaited_ = 1;
+    callback_ = std::move(callback);
+  }
   bool is_open() const { return stream_ != 0; }
   // The first error among all replies so far; empty if there was none.
   const std::string& error() const { return error_; }

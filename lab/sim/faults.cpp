@@ -63,6 +63,16 @@ void Faults::schedule() {
   }
 }
 
+void Faults::strike(Fault fault) {
+  if (over_) return;
+  fault.at = cluster_.now() - Events::kStart;
+  begin(fault);
+  cluster_.events().after(fault.lasts, kFault | static_cast<std::uint64_t>(fault.kind),
+                          [this, fault] {
+                            if (!over_) end(fault);
+                          });
+}
+
 NodeId Faults::node_of(const Fault& fault) const {
   return cluster_.nodes()[fault.draw % cluster_.nodes().size()];
 }

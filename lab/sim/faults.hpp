@@ -19,6 +19,8 @@ class Faults {
   // Ends all faults, starts all nodes that have data, and restarts those that end later. To be
   // called at the end of a run.
   void end_all();
+  // Begins a further fault now, unless the faults are over. Its `at` is not read.
+  void strike(Fault fault);
   // Whether the operators have finished all membership changes.
   bool is_repaired() const { return members_.is_idle(); }
 

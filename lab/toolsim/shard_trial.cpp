@@ -6,6 +6,8 @@
 #include "lincheck/check.hpp"
 #include "tools/admin/shards.hpp"
 #include "toolsim/far_subscriber.hpp"
+#include "toolsim/move_probes.hpp"
+#include "toolsim/moving_pipeline.hpp"
 #include "toolsim/store_copies.hpp"
 #include "toolsim/trials.hpp"
 
@@ -13,46 +15,44 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr Duration kShardToolTime = std::chrono::seconds(20);
+constexpr tools::MoveOptions kShardToolOptions{.timeout = std::chrono::seconds(20)};
 
 class ShardTrial {
  public:
   ShardTrial(const Plan& plan, Observer* observer, Counters& counters)
       : plan_(plan),
         counters_(counters),
-        world_(plan, plan.clerks + 2, observer, counters),
+        world_(plan, plan.clerks + 3, observer, counters),
         recorder_(world_.cluster(kHomeShard)) {}
 
   void carry_out() {
     world_.begin();
-    for (const ShardId shard : world_.shards() | std::views::drop(1)) add(shard);
     start_clerks();
+    probes_.write_all_types();
+    for (const ShardId shard : world_.shards() | std::views::drop(1)) add(shard);
     FarSubscriber subscriber(world_, plan_.clerks + 2, counters_);
     if (world_.rng().chance(0.3)) copies_.emplace(world_, counters_);
-    do {
-      if (copies_ && world_.rng().chance(0.2)) copies_->back_up();
-      switch (world_.rng().below(4)) {
-        case 0:
-          change_catalog();
-          break;
-        case 1:
-          repeat_across_hand_over();
-          break;
-        default:
-          hand_over("k" + std::to_string(world_.rng().below(plan_.mix.keys)));
-      }
-      world_.run_for(world_.rng().between(Duration(), std::chrono::milliseconds(100)));
-    } while (world_.has_faults());
+    {
+      const MovingPipeline pipeline(world_, moves_, plan_.clerks + 3, counters_);
+      do {
+        if (copies_ && world_.rng().chance(0.1)) copies_->back_up();
+        act();
+        world_.run_for(world_.rng().between(Duration(), std::chrono::milliseconds(100)));
+      } while (world_.has_faults());
+    }
     add_lost_shards();
+    while (is_removing_) remove_last();
     subscriber.await_message();
     subscriber.stop();
     for (const auto& clerk : clerks_) clerk->stop();
     world_.await([&] { return std::ranges::all_of(clerks_, &ClerkClient::is_idle); },
                  "a client got no answer");
+    probes_.await_end_of_moves();
+    if (world_.shards().size() > 1) probes_.move_beside_listeners();
     world_.settle();
     check_agreement();
     check_history();
-    if (copies_) copies_->finish();
+    if (copies_) copies_->finish(moves_.releases());
   }
 
   ShardedWorld& world() { return world_; }
@@ -61,12 +61,47 @@ class ShardTrial {
  private:
   using Violation = Monitor::Violation;
 
+  void act() {
+    const std::uint64_t draw = world_.rng().below(40);
+    if (is_removing_ || (draw == 0 && world_.shards().size() > 1)) return remove_last();
+    if (draw < 3)
+      return run_tool("shard cancel", [](auto& own, auto& store) {
+        return tools::cancel_moves(own, store, kShardToolOptions.timeout);
+      });
+    if (draw < 5)
+      return run_tool("shard rebalance", [](auto& own, auto& store) {
+        return tools::rebalance_shards(own, store, kShardToolOptions);
+      });
+    if (draw < 11) return change_catalog();
+    if (draw < 19) return probes_.repeat_across_move();
+    probes_.move(draw < 29 ? std::string(MovingPipeline::kKey)
+                           : "k" + std::to_string(world_.rng().below(plan_.mix.keys)));
+  }
+
+  void run_tool(const std::string& name, const ShardedWorld::Command& command) {
+    world_.run(name, command);
+  }
+
+  void remove_last() {
+    const bool must_succeed = !world_.has_faults();
+    if (must_succeed) add_lost_shards();
+    const ToolProcess& tool =
+        world_.run("shard remove", [last = world_.shards().back()](auto& own, auto& store) {
+          return tools::remove_shard(own, store, last, kShardToolOptions);
+        });
+    is_removing_ = !tool.has_succeeded();
+    if (!is_removing_) return world_.retire_last();
+    if (must_succeed)
+      throw Violation("shard remove has failed after the faults:\n" + tool.errors() +
+                      world_.describe());
+  }
+
   // It may fail only while faults last.
   bool try_to_add(ShardId shard, bool rebalances) {
     const bool must_succeed = !world_.has_faults();
     const ToolProcess& tool = world_.run(
         "shard", [nodes = world_.addresses_of(shard), rebalances](auto& own, auto& store) {
-          return tools::add_shard(own, store, nodes, rebalances, kShardToolTime);
+          return tools::add_shard(own, store, {nodes, rebalances}, kShardToolOptions);
         });
     if (tool.has_succeeded() || !must_succeed) return tool.has_succeeded();
     throw Violation("shard add has failed after the faults:\n" + tool.errors() + world_.describe());
@@ -97,51 +132,18 @@ class ShardTrial {
   void start_clerks() {
     Mix mix = plan_.mix;
     mix.mset = mix.mget = mix.list = 0;
-    mix.del += mix.put + mix.append_any + 1;  // so that slots are often empty
+    mix.del += mix.put / 2 + 1;
     for (std::uint64_t number = 1; number <= plan_.clerks; ++number) {
       Rng rng = world_.rng().fork();
       const client::ClerkOptions options{.deadline = std::chrono::seconds(15),
                                          .try_timeout = std::chrono::seconds(1),
                                          .seed = rng.seed() | 1};
       const Workload workload(mix, number, rng.fork());
-      clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(world_.any_shard()), recorder_,
+      clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(kHomeShard), recorder_,
                                                       workload, number, options, plan_.pace,
                                                       rng.fork()));
       clerks_.back()->start();
     }
-  }
-
-  ShardId owner_of(const std::string& key) {
-    const kv::StateMachine* state = world_.newest_state(world_.any_shard());
-    return state == nullptr ? kHomeShard : state->shards().slots.range_of(key_slot(key)).owner;
-  }
-
-  // This succeeds if the key is missing when the entry is applied. Writes may be on their way.
-  void hand_over(const std::string& key) {
-    const std::string slot = std::to_string(key_slot(key));
-    const ShardId from = owner_of(key), to = world_.any_shard();
-    const auto reply = world_.ask(from, {"SHARD", "GIVE", slot, slot, std::to_string(to.value())});
-    if (!reply || reply->is_error() || from == to) return;
-    counters_.add("shards: slots handed over");
-    if (const kv::StateMachine* giver = world_.newest_state(from); copies_ && giver != nullptr)
-      copies_->note_gift(giver->shards().slots.last_gift().time_ms);
-  }
-
-  // The request leaves its slot empty, and its reply tells when it was executed.
-  void repeat_across_hand_over() {
-    const std::string key = "probe" + std::to_string(++probes_);
-    const auto session = world_.ask(world_.any_shard(), {"SESSION", "OPEN"});
-    if (!session || session->is_error()) return;
-    const std::string clock = "return redis.call('time')[1] .. redis.call('time')[2]";
-    const client::Words request{"ONCE", client::text_in(*session), "1", "EVAL", clock, "1", key};
-    const auto first = world_.ask(owner_of(key), request);
-    if (!first || first->is_error()) return;
-    hand_over(key);
-    world_.run_for(std::chrono::milliseconds(100));
-    const auto second = world_.ask(owner_of(key), request);
-    if (!second || second->is_error()) return counters_.add("shards: repetitions refused");
-    if (client::text_in(*second) != client::text_in(*first))
-      throw Violation("a request in a session was executed at two shards");
   }
 
   // After a change was acknowledged at any shard, no shard has an earlier version.
@@ -174,14 +176,6 @@ class ShardTrial {
           });
         },
         "the shards did not agree on their slots, catalog and scripts in time");
-    for (const ShardId shard : world_.shards()) {
-      const kv::StateMachine& state = *world_.newest_state(shard);
-      for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-        if (state.keyspace(0).size_of_slot(slot) == 0) continue;
-        if (state.shards().slots.range_of(slot).owner != shard)
-          throw Violation("a shard has a key in slot " + std::to_string(slot) + " of another one");
-      }
-    }
   }
 
   void check_history() {
@@ -199,9 +193,11 @@ class ShardTrial {
   Counters& counters_;
   ShardedWorld world_;
   Recorder recorder_;
+  MoveMonitor moves_{world_, counters_};
+  MoveProbes probes_{world_, moves_, counters_};
   std::vector<std::unique_ptr<ClerkClient>> clerks_;
   std::optional<StoreCopies> copies_;
-  std::uint64_t probes_ = 0;
+  bool is_removing_ = false;
   std::uint64_t library_version_ = 0;
 };
 

@@ -33,20 +33,20 @@ ShardedWorld::Shard::Shard(ShardedWorld& world, ShardId id, std::uint64_t client
 }
 
 ShardedWorld::ShardedWorld(const Plan& plan, std::uint64_t clients, Observer* observer,
-                           Counters& counters)
+                           Counters& counters, std::uint64_t count)
     : plan_(plan),
       counters_(counters),
       rng_(plan.seed ^ 0x536861726473),
       backbone_(events_, rng_.fork()) {
   backbone_.network().set_conditions(plan.conditions);
-  const std::uint64_t count = rng_.pick(std::vector<std::uint64_t>{2, 2, 3, 3, 4});
+  if (count == 0) count = rng_.pick(std::vector<std::uint64_t>{2, 2, 3, 3, 4});
   for (std::uint64_t number = 1; number <= count; ++number)
     shards_.emplace_back(*this, ShardId(number), clients, number == 1 ? observer : nullptr);
 }
 
 std::vector<ShardId> ShardedWorld::shards() const {
   std::vector<ShardId> ids;
-  while (ids.size() < shards_.size()) ids.emplace_back(ids.size() + 1);
+  while (ids.size() + retired_ < shards_.size()) ids.emplace_back(ids.size() + 1);
   return ids;
 }
 
@@ -66,6 +66,7 @@ void ShardedWorld::begin() {
                   [this] { cut_between_shards(); });
   }
   events_.at(Events::kStart + plan_.duration, kBackboneFault, [this] {
+    if (plan_.duration == Duration()) return;  // a scenario starts and stops the nodes by itself
     for (Shard& shard : shards_) shard.faults.end_all();
     backbone_.network().heal();
   });
@@ -93,9 +94,23 @@ void ShardedWorld::cut_between_shards() {
   events_.after(lasts, kBackboneFault, [this] { backbone_.network().heal(); });
 }
 
+void ShardedWorld::isolate(ShardId shard, Duration lasts) {
+  const std::vector<NodeId> nodes = backbone_.nodes();
+  for (const NodeId from : nodes) {
+    for (const NodeId to : nodes) {
+      if (shard_of(from) == shard && shard_of(to) != shard) backbone_.network().cut_both(from, to);
+    }
+  }
+  events_.after(lasts, kBackboneFault, [this] { backbone_.network().heal(); });
+}
+
+bool ShardedWorld::run_until(const Condition& condition, Duration at_most) {
+  return cluster(kHomeShard).run_until([&] { return look_(), condition(); }, at_most);
+}
+
 void ShardedWorld::await(const Condition& condition, const std::string& complaint) {
   const Instant calm = std::max(events_.now(), Events::kStart + plan_.duration);
-  if (!cluster(kHomeShard).run_until(condition, calm + std::chrono::seconds(90) - events_.now()))
+  if (!run_until(condition, calm + std::chrono::seconds(90) - events_.now()))
     throw Violation(complaint + "\n" + describe());
 }
 
@@ -143,7 +158,7 @@ std::optional<resp::Value> ShardedWorld::ask(ShardId shard, client::Words words)
     reply = std::move(answer);
     has_ended = true;
   });
-  asked.run_until([&] { return has_ended; }, std::chrono::seconds(3));
+  run_until([&] { return has_ended; }, std::chrono::seconds(3));
   return reply;
 }
 
@@ -168,6 +183,11 @@ std::string ShardedWorld::describe() {
     for (const NodeId node : cluster(shard).nodes()) {
       if (is_voter(shard, node)) text += fmt::format(" {}", node.value());
     }
+    if (const auto& step = state->shards().moves.outgoing)
+      text += fmt::format("; it sends {}, in phase {}", step->span.text(),
+                          std::to_underlying(step->phase));
+    if (const auto& step = state->shards().moves.incoming)
+      text += fmt::format("; it gets {}", step->span.text());
     text += "; it lists";
     for (const auto& [id, group] : state->shards().groups) {
       for (const kv::ShardNode& node : group.nodes)

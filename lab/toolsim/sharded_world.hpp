@@ -19,15 +19,26 @@ class ShardedWorld {
   using Condition = std::function<bool()>;
   using Command = std::function<int(tools::Environment&, client::Cluster&)>;
 
-  // Only the first shard is shown to the observer.
-  ShardedWorld(const Plan& plan, std::uint64_t clients, Observer* observer, Counters& counters);
+  // Only the first shard is shown to the observer. Without `count`, the seed decides.
+  ShardedWorld(const Plan& plan, std::uint64_t clients, Observer* observer, Counters& counters,
+               std::uint64_t count = 0);
 
   // Returns when all clusters have begun.
   void begin();
   bool has_faults() const { return events_.now() < Events::kStart + plan_.duration; }
   // Waits until the faults have ended and the members of each shard have equal states.
   void settle();
-  void run_for(Duration time) { events_.run_until(events_.now() + time); }
+  void run_for(Duration time) {
+    run_until([] { return false; }, time);
+  }
+  bool run_until(const Condition& condition, Duration at_most);
+  // `look` is called after each event from now on.
+  void watch(std::function<void()> look) { look_ = std::move(look); }
+  void strike(ShardId shard, const Fault& fault) {
+    shards_.at(shard.value() - 1).faults.strike(fault);
+  }
+  // Cuts the shard off from all others for this time.
+  void isolate(ShardId shard, Duration lasts);
   // Throws if the condition is still false long after the faults have ended.
   void await(const Condition& condition, const std::string& complaint);
 
@@ -41,6 +52,8 @@ class ShardedWorld {
   std::optional<resp::Value> ask(ShardId shard, client::Words words);
 
   std::vector<ShardId> shards() const;
+  // The last shard has left the store, so shards() leaves it out. Its nodes go on.
+  void retire_last() { ++retired_; }
   Cluster& cluster(ShardId shard) { return shards_.at(shard.value() - 1).cluster; }
   std::vector<Address> addresses_of(ShardId shard);
   // The state of the node that has applied the most; null if no node runs.
@@ -70,6 +83,8 @@ class ShardedWorld {
   Backbone backbone_;
   std::deque<Shard> shards_;
   std::list<ToolProcess> tools_;
+  std::size_t retired_ = 0;
+  std::function<void()> look_ = [] {};
 };
 
 }  // namespace holdfast::sim

@@ -13,8 +13,9 @@ namespace {
 constexpr const char* kStoreBackup = "/backup";
 constexpr const char* kStoreArchive = "/archive";
 
-// Returns an empty text unless two of the shards call a slot their own.
-std::string find_two_owners(const std::vector<kv::ShardState>& shards) {
+// Returns an empty text unless two of the shards call a slot their own, or one lacks what it was
+// given.
+std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
   std::vector<bool> is_owned(kSlotCount);
   for (const kv::ShardState& shard : shards) {
     for (const kv::SlotRange& range : shard.slots.ranges()) {
@@ -23,6 +24,14 @@ std::string find_two_owners(const std::vector<kv::ShardState>& shards) {
         is_owned[slot] = true;
       }
     }
+  }
+  kv::SlotMap newest;
+  for (const kv::ShardState& shard : shards) newest = newest.merged_with(shard.slots);
+  for (const kv::ShardState& shard : shards) {
+    SlotSet missing = newest.gained_since(shard.slots, shard.own);
+    if (const auto& step = shard.moves.incoming; step && step->is_sealed)
+      missing.remove(step->span);
+    if (!missing.empty()) return "no shard has the keys of the slots " + missing.text();
   }
   return {};
 }
@@ -38,6 +47,25 @@ std::vector<kv::ShardState> shards_at(tools::Environment& environment,
       states.push_back(tools::replay_archive(environment, archive, moment).state().shards());
   }
   return states;
+}
+
+// The first one is named as an operator would, by an entry of one shard.
+std::vector<tools::Moment> moments_around(tools::Environment& environment,
+                                          const std::vector<MoveMonitor::Release>& releases) {
+  std::vector<tools::Moment> moments;
+  for (const MoveMonitor::Release& release : releases) {
+    tools::ReplayOptions options;
+    options.until =
+        std::to_string(release.shard.value()) + "/" + std::to_string(release.index.next().value());
+    try {
+      options = tools::for_all_shards(environment, kStoreArchive, options);
+    } catch (const tools::Failure&) {
+      continue;  // the archive lacks that entry
+    }
+    moments.push_back(tools::read_moment(options.until, environment.unix_ms(), release.index));
+    moments.push_back({.index = {}, .unix_ms = release.time_ms});
+  }
+  return moments;
 }
 
 }  // namespace
@@ -65,26 +93,28 @@ void StoreCopies::check_backup() {
   std::vector<kv::ShardState> states;
   for (const tools::BackupPart& part : tools::parts_of(*file, kStoreBackup))
     states.push_back(tools::load_backup(*part.file, part.name).state().shards());
-  if (states.size() != world_.shards().size()) throw Monitor::Violation("a backup lacks a shard");
-  if (const std::string fault = find_two_owners(states); !fault.empty())
+  if (states.size() != states.front().groups.size())
+    throw Monitor::Violation("a backup lacks a shard");
+  if (const std::string fault = find_wrong_owner(states); !fault.empty())
     throw Monitor::Violation("in a backup, " + fault);
   counters_.add("shards: backups checked");
 }
 
-void StoreCopies::finish() {
-  constexpr std::size_t kMomentsMax = 6;
+void StoreCopies::finish(std::vector<MoveMonitor::Release> releases) {
+  constexpr std::size_t kReleasesMax = 3;
   world_.await([&] { return backup_ == nullptr || backup_->has_ended(); }, "a backup did not end");
   check_backup();
   if (archiver_.has_ended())
     throw Monitor::Violation("the archiver has ended by itself:\n" + archiver_.errors());
   archiver_.strike(ToolProcess::Blow::kInterrupt);
   world_.await([&] { return archiver_.has_ended(); }, "the archiver did not end");
-  gift_times_ms_.resize(std::min(gift_times_ms_.size(), kMomentsMax));
+  releases.erase(releases.begin(),
+                 releases.end() - std::min<std::ptrdiff_t>(std::ssize(releases), kReleasesMax));
   const ToolProcess& check = world_.start(
-      [times_ms = gift_times_ms_, &counters = counters_](tools::Environment& own) {
-        for (const std::uint64_t time_ms : times_ms) {
-          const auto states = shards_at(own, {.index = {}, .unix_ms = time_ms});
-          if (const std::string fault = find_two_owners(states); !fault.empty())
+      [releases, &counters = counters_](tools::Environment& own) {
+        for (const tools::Moment& moment : moments_around(own, releases)) {
+          const auto states = shards_at(own, moment);
+          if (const std::string fault = find_wrong_owner(states); !fault.empty())
             throw tools::Failure(fault);
           if (states.size() > 1) counters.add("shards: moments of an archive checked");
         }

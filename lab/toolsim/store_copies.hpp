@@ -1,20 +1,20 @@
 #pragma once
 
-#include "toolsim/sharded_world.hpp"
+#include "toolsim/move_monitor.hpp"
 
 namespace holdfast::sim {
 
 // Keeps an archive and makes backups of a store while its slots change their owners. In each
-// backup, and at the moments of the changes in the archive, no slot may have two owners.
+// backup, and at the moments of the changes in the archive, each slot must have one owner, or be
+// sealed at the shard that it was given to.
 class StoreCopies {
  public:
   StoreCopies(ShardedWorld& world, Counters& counters);
 
   // Begins a backup, unless the last one still runs.
   void back_up();
-  void note_gift(std::uint64_t time_ms) { gift_times_ms_.push_back(time_ms); }
   // Ends the tools, and checks what they have written.
-  void finish();
+  void finish(std::vector<MoveMonitor::Release> releases);
 
  private:
   void check_backup();
@@ -23,7 +23,6 @@ class StoreCopies {
   Counters& counters_;
   ToolProcess& archiver_;
   ToolProcess* backup_ = nullptr;
-  std::vector<std::uint64_t> gift_times_ms_;
 };
 
 }  // namespace holdfast::sim

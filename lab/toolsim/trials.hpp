@@ -21,7 +21,7 @@ void try_archive(World& world);
 // does not wipe the cluster.
 void try_import(World& world);
 // `holdfast shard add` makes a store of several clusters while they fail. Then clerks are
-// linearizable while empty slots change their owners, no request in a session is executed at two
+// linearizable while slots move and a shard leaves, no request in a session is executed at two
 // shards, an acknowledged change of the catalog holds in all, subscribers miss no message of
 // another shard, and in the end all shards agree. It has a world of its own.
 RunResult try_shards(const Plan& plan, Observer* observer);

@@ -3,7 +3,7 @@
 # The number of nodes, from 3 to 9. A change adds or removes members. 0 stops all and keeps their data.
 replicas: 3
 
-# The number of shards, each with that many nodes; see docs/shards.md. Set it before the store has data.
+# The number of shards, each with that many nodes; see docs/shards.md. A change moves slots.
 shards: 1
 
 image:

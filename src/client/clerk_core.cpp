@@ -65,7 +65,8 @@ ClerkCore::Action ClerkCore::next(Instant now) {
     return send(now, Stage::kSelect, {"SELECT", std::to_string(options_.database)});
   if (!has_sent_slots_ && now >= avoid_redirects_until_)
     return send(now, Stage::kClusterSlots, {"CLUSTER", "SLOTS"});
-  if (kind_ == Kind::kWrite && !session_) return send(now, Stage::kSessionOpen, opening_words());
+  if (kind_ == Kind::kWrite && !session_ && !repeats_for_other_shard())
+    return send(now, Stage::kSessionOpen, opening_words());
   return send_request(now);
 }
 
@@ -79,9 +80,9 @@ std::vector<std::string> ClerkCore::opening_words() const {
   return {"SESSION", "OPEN"};
 }
 
-// The other shard does not know this core's session, and so can't tell a repetition.
 ClerkCore::Action ClerkCore::leave_to_other_shard() {
-  route_->is_elsewhere = !may_be_executed();
+  if (may_be_executed() && !route_->earlier && session_) route_->earlier = {*session_, request_};
+  route_->is_elsewhere = !may_be_executed() || route_->earlier;
   return fail(ClerkError::Kind::kUnknown, "the key belongs to another shard now");
 }
 
@@ -97,8 +98,10 @@ ClerkCore::Action ClerkCore::send_request(Instant now) {
   group_.sent();
   std::vector<std::string> args;
   if (kind_ == Kind::kWrite) {
-    const std::string number = std::to_string(request_);
-    args = {"ONCE", std::to_string(*session_), number, "ACK", number};
+    const auto [session, request] =
+        repeats_for_other_shard() ? *route_->earlier : Route::Attempt{*session_, request_};
+    const std::string number = std::to_string(request);
+    args = {"ONCE", std::to_string(session), number, "ACK", number};
   }
   args.insert(args.end(), args_.begin(), args_.end());
   return send(now, Stage::kRequest, std::move(args));

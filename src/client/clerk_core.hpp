@@ -100,6 +100,7 @@ class ClerkCore {
   // none if that is null. It gives the others up; see Route::is_elsewhere.
   // REQUIRES: the route outlives this object.
   void follow(Route& route, const ShardMap::Shard* shard);
+  std::uint64_t cluster() const { return group_.cluster(); }
   std::vector<std::string> take_command() { return std::move(args_); }
 
  private:
@@ -132,7 +133,10 @@ class ClerkCore {
   Action give_up();
   Action finish(ClerkResult result);
   Action fail(ClerkError::Kind kind, std::string text);
-  bool may_be_executed() const { return kind_ == Kind::kWrite && group_.may_be_executed(); }
+  bool repeats_for_other_shard() const { return route_ != nullptr && route_->earlier; }
+  bool may_be_executed() const {
+    return kind_ == Kind::kWrite && (group_.may_be_executed() || repeats_for_other_shard());
+  }
 
   ClerkOptions options_;
   Group group_;

@@ -14,6 +14,13 @@ struct Route {
   std::optional<std::uint16_t> slot;
   ShardId redirected_to;      // by the last MOVED, which knows better
   bool is_elsewhere = false;  // the core has given the command up, because it is for another shard
+  // The command may have been executed under these numbers, at the shard that had its slot. The
+  // reply has moved with the slot, so the next core repeats it under the same ones.
+  struct Attempt {
+    std::int64_t session = 0;
+    std::uint64_t request = 0;
+  };
+  std::optional<Attempt> earlier;
 
   const ShardMap::Shard* shard() const {
     if (redirected_to) return map.find(redirected_to);

@@ -19,29 +19,24 @@ ShardMap ShardMap::of(const resp::Value& reply) {
   for (Fields& row : Fields::of_rows(reply)) {
     Shard shard{.id = ShardId(row.number("shard")),
                 .cluster = cluster_id_in(row.fields["cluster"]).value_or(0),
-                .ranges = {},
+                .slots = slots_in(row.fields["slots"]),
                 .nodes = Fields::of_rows(row.fields["nodes"]),
                 .fields = row};
-    const auto& bounds = items_in(row.fields["slots"]);
-    const auto slot_at = [&](std::size_t at) {
-      return static_cast<std::uint16_t>(number_in(bounds[at]).value_or(0) % kSlotCount);
-    };
-    for (std::size_t at = 0; at + 1 < bounds.size(); at += 2)
-      shard.ranges.emplace_back(slot_at(at), slot_at(at + 1));
     if (shard.id) map.shards.push_back(std::move(shard));
   }
   return map;
 }
 
-std::size_t ShardMap::Shard::slot_count() const {
-  std::size_t count = 0;
-  for (const auto& [first, last] : ranges) count += std::size_t{last} - first + 1;
-  return count;
-}
-
-bool ShardMap::Shard::has_any(std::uint16_t first, std::uint16_t last) const {
-  return std::ranges::any_of(
-      ranges, [&](const auto& range) { return range.first <= last && first <= range.second; });
+SlotSet slots_in(const resp::Value& bounds) {
+  SlotSet slots;
+  const auto& items = items_in(bounds);
+  const auto slot_at = [&](std::size_t at) {
+    return static_cast<std::uint16_t>(number_in(items[at]).value_or(0) % kSlotCount);
+  };
+  for (std::size_t at = 0; at + 1 < items.size(); at += 2) {
+    if (slot_at(at) <= slot_at(at + 1)) slots.add({slot_at(at), slot_at(at + 1)});
+  }
+  return slots;
 }
 
 std::vector<Address> ShardMap::Shard::client_addresses() const {
@@ -58,7 +53,7 @@ const ShardMap::Shard* ShardMap::find(ShardId id) const {
 }
 
 const ShardMap::Shard* ShardMap::owner_of(std::uint16_t slot) const {
-  return first_shard(*this, [&](const Shard& shard) { return shard.has_any(slot, slot); });
+  return first_shard(*this, [&](const Shard& shard) { return shard.slots.contains(slot); });
 }
 
 const ShardMap::Shard* ShardMap::shard_at(const Address& address) const {

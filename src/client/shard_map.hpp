@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/address.hpp"
-#include "base/slot.hpp"
+#include "base/slot_set.hpp"
 #include "client/replies.hpp"
 
 namespace holdfast::client {
@@ -16,12 +16,10 @@ struct ShardMap {
   struct Shard {
     ShardId id;
     std::uint64_t cluster = 0;
-    std::vector<std::pair<std::uint16_t, std::uint16_t>> ranges;  // first and last slots
+    SlotSet slots;
     std::vector<Fields> nodes;
     Fields fields;
 
-    std::size_t slot_count() const;
-    bool has_any(std::uint16_t first, std::uint16_t last) const;
     bool is_restored_shard() const { return fields.text("origin") != fields.text("cluster"); }
     std::vector<Address> client_addresses() const;
   };
@@ -36,5 +34,8 @@ struct ShardMap {
 
   std::vector<Shard> shards;
 };
+
+// Reads an array with the first and the last slot of each range.
+SlotSet slots_in(const resp::Value& bounds);
 
 }  // namespace holdfast::client

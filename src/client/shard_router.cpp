@@ -29,6 +29,7 @@ ShardRouter::Action ShardRouter::start(Instant now, ClerkCore::Kind kind,
   deadline_ = now + options_.deadline;
   detours_ = 0;
   route_.redirected_to = {};
+  route_.earlier.reset();
   if (options_.database == 0 && !args.empty()) route_.slot = key_slot(probable_key(args));
   return begin_at_shard(now, std::move(args));
 }
@@ -38,8 +39,11 @@ ShardRouter::Action ShardRouter::begin_at_shard(Instant now, std::vector<std::st
   const auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
   link_ = addresses.empty() ? 0 : shard->id.value();
   if (link_ == silent_link_) link_ = silent_link_ = 0;
-  if (link_ != 0)
+  if (link_ != 0) {
+    // Another cluster may have taken the number of a shard that was removed or lost.
+    if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
     cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
+  }
   return go_on(now, core().start(now, kind_, std::move(args), deadline_));
 }
 

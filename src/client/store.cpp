@@ -7,7 +7,7 @@ Store::Store(Environment& environment, Cluster& entry, Attempts attempts) {
   map_ = ShardMap::of(entry.demand({"SHARD", "STATUS"}, attempts));
   std::size_t slots = 0;
   for (const ShardMap::Shard& shard : map_.shards) {
-    slots += shard.slot_count();
+    slots += shard.slots.size();
     const std::vector<Address> addresses = shard.client_addresses();
     // The addresses that the user has named are known to work from this machine.
     const bool is_entry = shard.cluster == entry.group().cluster();

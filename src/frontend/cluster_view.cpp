@@ -78,15 +78,11 @@ std::vector<ShardView> view_shards(const ClientState& client, const NodeServices
   return views;
 }
 
-// Redis joins neighbours, which here may differ in their epochs.
-kv::Reply::Array slot_bounds(const kv::SlotMap& slots, ShardId shard) {
+kv::Reply::Array slot_bounds(const SlotSet& slots) {
   kv::Reply::Array bounds;
-  for (bool continues = false; const kv::SlotRange& range : slots.ranges()) {
-    if (range.owner == shard) {
-      continues ? bounds.pop_back() : bounds.push_back(kv::Reply::integer(range.first));
-      bounds.push_back(kv::Reply::integer(range.last));
-    }
-    continues = range.owner == shard;
+  for (const SlotSpan span : slots.spans()) {
+    bounds.push_back(kv::Reply::integer(span.first));
+    bounds.push_back(kv::Reply::integer(span.last));
   }
   return bounds;
 }

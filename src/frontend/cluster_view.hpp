@@ -61,8 +61,8 @@ std::vector<ShardView> view_shards(const ClientState& client, const NodeServices
 // A shard that is down still has a master, because clients refuse to start unless all slots have
 // one. It is also meant for this node's own shard, if that has got a slot just now.
 ShardView view_far_shard(ShardId shard, const NodeServices& services);
-// The first and the last slot of each range that the shard owns.
-kv::Reply::Array slot_bounds(const kv::SlotMap& slots, ShardId shard);
+// The first and the last slot of each range.
+kv::Reply::Array slot_bounds(const SlotSet& slots);
 
 // Returns a node id of 40 hexadecimal digits, as long as those of Redis.
 std::string node_name(NodeId id, ShardId shard = kHomeShard);

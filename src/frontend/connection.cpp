@@ -120,9 +120,9 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
   ReplyQueue& replies = c_.out.replies;
   c_.now = now;
   if (c_.out.overflowed) return;
-  if (reply.is_error()) add_address(c_, reply);
   if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(completion))
     return;
+  if (reply.is_error()) add_address(c_, reply);
   const auto special = replies.take_purpose(request);
   ReplyQueue::Purpose plain;
   ReplyQueue::Purpose& purpose = special ? *special : plain;
@@ -215,6 +215,11 @@ void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
   c_.now = now;
   subscriber_.invalidate(keys, is_redirected);
   if (!c_.client.closing) close_if_slow();
+}
+
+void Connection::leave_shard_channel(Instant now, std::string_view channel) {
+  c_.now = now;
+  subscriber_.leave_shard_channel(channel);
 }
 
 void Connection::redirect_broke(Instant now) {

@@ -73,6 +73,8 @@ class Connection {
   // Tells the client that these keys may have changed; none: that any key may have. The message is
   // meant for the cache of this client, or of one that has chosen it by CLIENT TRACKING REDIRECT.
   void invalidate(Instant now, kv::Args keys, bool is_redirected);
+  // The slot of this channel has moved, so the client must subscribe at another shard.
+  void leave_shard_channel(Instant now, std::string_view channel);
   // Users were created, changed or deleted. Closes the connection if its own user was deleted, or
   // has lost the right to MONITOR or to a channel from which the client gets messages.
   void users_changed(Instant now);

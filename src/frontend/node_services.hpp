@@ -103,6 +103,7 @@ struct ShardStatus {
   bool agrees = false;  // it is up, and its nodes have the same slots and catalog as this one
   Duration disagrees_for = {};
   std::int64_t clock_ahead_ms = 0;  // of this node's wall clock
+  kv::MoveStatus moves = {};
 };
 
 // The nodes of the cluster, as this one knows them.

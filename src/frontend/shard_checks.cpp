@@ -38,6 +38,7 @@ std::optional<kv::Reply> refuse_foreign(const ConnectionContext& c, const kv::Co
   kv::SlotGuard guard(c.services.machine.shards());
   if (guard.admits(command, args, database)) return std::nullopt;
   std::optional<kv::Reply> refusal = guard.refusal();
+  if (kv::moving_slot(*refusal)) return std::nullopt;  // the node holds it; see node::HeldRequests
   add_address(c, *refusal);
   return refusal;
 }

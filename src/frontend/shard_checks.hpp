@@ -10,7 +10,7 @@ namespace holdfast::frontend {
 
 // Whether the functions below have anything to check.
 inline bool is_of_shards(const ConnectionContext& c) {
-  return c.settings.shard > 1 || c.services.machine.shards().is_sharded();
+  return c.settings.shard > 1 || c.services.machine.shards().has_several();
 }
 
 // `checks_slot`: the call's database is known, so this node can tell which shard has its keys.

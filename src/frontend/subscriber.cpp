@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "frontend/reply_writer.hpp"
+#include "frontend/shard_checks.hpp"
 #include "frontend/text.hpp"
 #include "resp/errors.hpp"
 
@@ -46,10 +47,14 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
 }
 
 void Subscriber::finish(const ReplyQueue::Subscribe& subscribe, const Reply& reply) {
-  if (!reply.is_error())
-    return c_.send(change_subscriptions(*subscribe.command, views(subscribe.words)));
+  const auto words = views(subscribe.words);
+  // The slot of a channel may have moved during the read.
+  const auto refusal = reply.is_error()   ? std::optional(reply)
+                       : is_of_shards(c_) ? refuse_local_on_shards(c_, resolve(words))
+                                          : std::nullopt;
+  if (!refusal) return c_.send(change_subscriptions(*subscribe.command, words));
   std::string error;
-  write_reply(reply, c_.client.protocol, error);
+  write_reply(*refusal, c_.client.protocol, error);
   c_.send(error);
 }
 
@@ -128,6 +133,11 @@ void Subscriber::confirm(const LocalCommand& command, std::optional<std::string_
   writer.bulk(command.spec.name);
   name ? writer.bulk(*name) : writer.null();
   writer.integer(static_cast<std::int64_t>(is_sharded ? shard_channels : channels + patterns));
+}
+
+void Subscriber::leave_shard_channel(std::string_view channel) {
+  const std::array<std::string_view, 2> words{"sunsubscribe", channel};
+  c_.send(change_subscriptions(*resolve(words).local, words));
 }
 
 void Subscriber::invalidate(kv::Args keys, bool is_redirected) {

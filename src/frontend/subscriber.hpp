@@ -25,7 +25,8 @@ class Subscriber {
   const SubscriptionChanges* changes() const { return changes_.get(); }
   void forget_changes() { changes_.reset(); }
 
-  // See Connection for these three.
+  // See Connection for these four.
+  void leave_shard_channel(std::string_view channel);
   void invalidate(kv::Args keys, bool is_redirected);
   void redirect_broke();
   void remember_keys(const kv::KeyNames& keys);

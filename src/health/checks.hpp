@@ -21,11 +21,12 @@ inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
 
 // Programs rely on these names. docs/monitoring.md explains each.
 inline constexpr auto kCheckNames = std::to_array<std::string_view>(
-    {"no_cluster", "no_majority",     "cut_off",        "node_down",  "node_frozen", "broken_link",
-     "behind",     "snapshot_failed", "disk_full",      "disk_low",   "disk_slow",   "memory",
-     "clients",    "clock",           "certificate",    "open_port",  "settings",    "builds",
-     "import",     "import_stalled",  "paused",         "address",    "backup",      "archive",
-     "shard_down", "shard_not_added", "catalog_behind", "shard_clock"});
+    {"no_cluster",      "no_majority",    "cut_off",         "node_down",  "node_frozen",
+     "broken_link",     "behind",         "snapshot_failed", "disk_full",  "disk_low",
+     "disk_slow",       "memory",         "clients",         "clock",      "certificate",
+     "open_port",       "settings",       "builds",          "import",     "import_stalled",
+     "paused",          "address",        "backup",          "archive",    "shard_down",
+     "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved"});
 
 struct Problem {
   // Critical: clients are affected, or a voter is missing.

@@ -122,6 +122,9 @@ struct ShardFacts {
   bool is_up = false;
   std::uint64_t behind_ms = 0;  // how long its slots or its catalog have differed from this node's
   std::int64_t clock_ahead_ms = 0;
+  std::uint64_t moving_slots = 0;  // that it is still to give away
+  std::uint64_t lost_slots = 0;
+  std::string move_trouble = {};  // why these have not moved for some time
 };
 template <class AnyShardFacts, class Visit>
 void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
@@ -135,7 +138,18 @@ void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
   visit("up", facts.is_up);
   visit("behind_ms", facts.behind_ms);
   visit("clock_ahead_ms", facts.clock_ahead_ms);
+  visit("moving_slots", facts.moving_slots);
+  visit("lost_slots", facts.lost_slots);
+  visit("move_trouble", facts.move_trouble);
 }
+
+// The requests of a node's clients that a store with several shards would refuse. A node counts
+// them if it has --shard-listen, and begins again after a day without one.
+struct SpanFacts {
+  bool is_counted = false;
+  std::uint64_t requests = 0;
+  std::string examples = {};
+};
 
 using Settings = std::map<std::string, std::string>;
 // For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
@@ -171,6 +185,7 @@ struct Facts {
   bool waits_to_stop = false;           // see awaited_before_stop()
   std::uint64_t shard = 0;              // zero: the store has no shards
   std::vector<ShardFacts> shards = {};  // empty until this shard was added
+  SpanFacts spans = {};
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -241,6 +256,9 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("memory_buffer_bytes", facts.memory.buffer_bytes);
   visit("shard", facts.shard);
   visit("shards", facts.shards);
+  visit("counts_spanning", facts.spans.is_counted);
+  visit("spanning_requests", facts.spans.requests);
+  visit("spanning_examples", facts.spans.examples);
 }
 
 struct Member {

@@ -55,7 +55,42 @@ void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
        "Check NTP on the machines of both shards."});
 }
 
+void examine_moves(const ShardFacts& shard, std::vector<Problem>& found) {
+  if (shard.lost_slots > 0) {
+    found.push_back(
+        {"slots_unserved",
+         Problem::Severity::kCritical,
+         {},
+         fmt::format("Shard {} does not serve {} slots, whose keys are not in its backup.",
+                     shard.shard, shard.lost_slots),
+         "Restore all shards to one moment, or give these keys up with `holdfast shard replace "
+         "--accept-loss`."});
+  }
+  if (shard.move_trouble.empty()) return;
+  found.push_back({"move_stuck",
+                   Problem::Severity::kWarning,
+                   {},
+                   fmt::format("Shard {} can't give {} slots away: {}.", shard.shard,
+                               shard.moving_slots, shard.move_trouble),
+                   "Remove the cause, and the move goes on. `holdfast shard cancel` ends it."});
+}
+
 }  // namespace
+
+std::string spanning_requests(const View& view) {
+  SpanFacts all;
+  for (const Member& member : view.members) {
+    if (!member.facts) continue;
+    all.requests += member.facts->spans.requests;
+    if (member.facts->spans.examples.size() > all.examples.size())
+      all.examples = member.facts->spans.examples;
+  }
+  if (all.requests == 0) return {};
+  return fmt::format(
+      "{} requests have spanned slots, and would fail on several shards: {}. Give the keys of a "
+      "request one hash tag, or move the application to another database than 0.",
+      all.requests, as_text(all.examples));
+}
 
 const Facts* witness_of_store(const View& view) {
   const Facts* best = nullptr;
@@ -78,6 +113,7 @@ std::vector<Problem> examine_store(const View& view) {
     } else if (shard.shard != own->shard && own->uptime_seconds >= kSecondsToConnect) {
       examine_shard(shard, found);
     }
+    examine_moves(shard, found);
   }
   return found;
 }

@@ -238,10 +238,34 @@ health::Settings HealthCollector::shared_settings() const {
   return values;
 }
 
+namespace {
+
+void add_move_facts(const kv::ShardState& state, ShardId id, const kv::MoveStatus& moves,
+                    health::ShardFacts& shard) {
+  constexpr std::uint64_t kTroubleMsMax = 30'000;
+  SlotSet staying = state.slots.slots_of(id);
+  for (const auto& [to, slots] : state.moves.plan.slots) {
+    if (to != id) staying.remove(slots);
+  }
+  shard.moving_slots = shard.slots - staying.size();
+  shard.lost_slots = moves.lost_slots;
+  if (shard.moving_slots == 0) return;
+  if (!moves.stays.empty()) {
+    shard.move_trouble = fmt::format("a key in slot {} changes too much for --max-pause",
+                                     moves.stays.begin()->first);
+  }
+  if (moves.trouble_ms >= kTroubleMsMax) shard.move_trouble = moves.trouble;
+}
+
+}  // namespace
+
 void HealthCollector::add_shard_facts(health::Facts& facts) const {
   const kv::ShardState& state = node_.replica.machine().shards();
   facts.shard = state.own || node_.options.shard <= 1 ? state.own.value() : node_.options.shard;
-  if (state.catalog_version == 0) return;
+  facts.spans = node_.spans;
+  facts.spans.is_counted = node_.options.shard_listen && facts.shard <= 1 && !state.has_several();
+  if (facts.shard == 1 && !state.has_several()) facts.shard = 0;
+  if (state.catalog_version == 0 || facts.shard == 0) return;
   for (const auto& [id, listed] : state.groups) {
     const frontend::ShardStatus status = services_.cluster.shard_status(id);
     health::ShardFacts& shard =
@@ -254,6 +278,7 @@ void HealthCollector::add_shard_facts(health::Facts& facts) const {
                                                      .is_up = static_cast<bool>(status.contact),
                                                      .behind_ms = whole_ms(status.disagrees_for),
                                                      .clock_ahead_ms = status.clock_ahead_ms});
+    add_move_facts(state, id, status.moves, shard);
     for (const kv::ShardNode& node : status.group.nodes) {
       if (shard.address.empty() || node.id == status.contact) shard.address = node.client_address;
     }

@@ -26,6 +26,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             cross_node_.waiters.write_submitted(call);
           },
           [&](const frontend::Read& read) {
+            shards_.note_read(read.call);
             // The age of a stale read must be exact.
             const Instant at = read.max_stale > Duration() ? now() : now(read.at);
             node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);

@@ -29,7 +29,9 @@ class Services final : public frontend::LocalReplica,
         run_id_(run_id_of(start.seed)) {}
 
   void submit(replica::RequestKey key, const frontend::Request& request) override;
-  void cancel_write(replica::RequestKey key) override { node_.replica.cancel_write(key); }
+  void cancel_write(replica::RequestKey key) override {
+    if (!shards_.cancel_write(key)) node_.replica.cancel_write(key);
+  }
   replica::Status status() const override { return node_.replica.status(); }
   std::uint64_t state_digest() override { return node_.replica.digest(); }
   bool is_current() const override { return node_.replica.is_current(); }

@@ -106,6 +106,7 @@ struct Timings {
   Instant committed = {};    // a write was applied here; a read's index was confirmed
   Duration execution = {};   // of the command itself; zero for a read with the flag kFast
   std::string command = {};  // encoded by kv::put_command()
+  bool was_in_log = false;
 };
 
 // Appends a reply in the client's protocol. May be called on any thread.

@@ -218,6 +218,7 @@ void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&
     done->timings.sent = write.sent;
     done->timings.durable = durable;
     done->timings.committed = now;
+    done->timings.was_in_log = true;
     done->timings.command = std::move(write.command);
     if (!keys_read.empty()) done->keys_read = std::move(keys_read);
   }

@@ -34,6 +34,7 @@ enum class ErrorCode : std::uint8_t {
   kTransferInProgress,
   kClusterDown,
   kStillLearner,
+  kSlotMoving,
   kTryAgain,
   kDamaged,
   kLoading,

@@ -106,6 +106,18 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kSlotsTakenBeforeGift, 100, "shard"},
     {Bug::kBackupIgnoresMaps, 100, "shard"},
     {Bug::kMessageFromEachNode, 20, "shard"},
+    {Bug::kActiveBeforeRelease, 10, "shard"},
+    {Bug::kReleaseAfterAbort, 200, "shard"},
+    {Bug::kReadsAfterRelease, 50, "shard"},
+    {Bug::kSealedKeysTimeOut, 200, "shard"},
+    {Bug::kDeletionNotSent, 50, "shard"},
+    {Bug::kOldKeysRemain, 10, "shard"},
+    {Bug::kStagedKeysRaiseEvents, 10, "shard"},
+    {Bug::kRepliesStayBehind, 20, "shard"},
+    {Bug::kRevisionsNotRaised, 10, "shard"},
+    {Bug::kHeldWriteOvertaken, 100, "shard"},
+    {Bug::kWaiterNotWoken, 10, "shard"},
+    {Bug::kRestoreCutsByIndex, 100, "shard"},
 });
 
 INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTools),

@@ -142,24 +142,13 @@ class Adding(unittest.TestCase):
         store.must("shard", "add", store[2].address())
         self.assertEqual((before, store.must("shard", "status", "--json").count("[0,8191]")), (1, 1))
 
-    def test_StoreWithKeys_IsLeftAsItIs(self):
+    def test_StoreWhoseRequestsSpanSlots_IsLeftAsItIs(self):
         store = self.enterContext(Store(2))
         store[1].plain().mset({"a": 1, "b": 2})
         refused = store.tool("shard", "add", store[2].address())
         self.assertEqual(refused.returncode, 1)
-        self.assertIn("has keys", refused.stderr)
+        self.assertIn("MSET 'a' 'b'", refused.stderr)
         self.assertEqual(store[1].plain().mget("a", "b"), ["1", "2"])
-
-    def test_SlotWithAKey_Stays(self):
-        store = self.enterContext(Store(2)).join()
-        key, client = store.key_of(1), store.client()
-        client.set(key, "v")
-        self.assertIn("only empty slots", store.tool("shard", "move", client.keyslot(key), "--to", 2).stderr)
-        revision = store[1].direct().execute_command("REVISION", key)
-        client.delete(key)
-        store.must("shard", "move", client.keyslot(key), "--to", 2)
-        client.set(key, "w")
-        self.assertGreater(store[2].direct().execute_command("REVISION", key), revision)
 
     def test_EmptyClusterWithAKnownNumber_IsRefused(self):
         store, other = self.enterContext(Store(2)).join(), self.enterContext(Store(2))

@@ -5,12 +5,13 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import unittest
 
 import commands
 import corpus
 import load
-from cluster import Cluster, ask, wait_until
+from cluster import HOST, Cluster, ask, free_ports, wait_until
 from wire import Connection, parse
 
 first = second = new = None  # set by tests/upgrade/run; `first` and `second` are the programs of these releases
@@ -31,10 +32,10 @@ class Mixed(Cluster):
         process.send_signal(signal.SIGTERM)
         process.wait(timeout=30)
 
-    def change_version(self, node, binary):
+    def change_version(self, node, binary, *options):
         self.stop(node)
         self.binary = binary
-        self.start(node)
+        self.start(node, *options)
         self.wait_for(node)
 
     def serves(self, node):
@@ -58,6 +59,16 @@ class Mixed(Cluster):
     def wait_for_newest_rules(self):
         wait_until("the newest rules are in force",
                    lambda: self.rules() == self.rules("rules_known"), 60)
+
+
+class NewShard(Cluster):
+    """One node, which answers no read until it is added."""
+
+    def find_leader(self):
+        try:
+            return 1 if b"raft_role:leader" in ask(self.ports[1], "INFO", "raft") else None
+        except OSError:
+            return None
 
 
 @functools.cache
@@ -93,6 +104,22 @@ class Upgrade(unittest.TestCase):
                 cluster.wait_for_newest_rules()
             self.check(cluster, writers)
             self.assertEqual(writers.errors, [])
+
+    def test_upgraded_cluster_gets_a_second_shard(self):
+        keys = [f"key{number}" for number in range(200)]
+        *ports, shard_port = free_ports(4)
+        with Mixed(self.old) as cluster, NewShard(new, 1, ("--shard=2", f"--shard-listen={HOST}:{shard_port}")) as added:
+            for key in keys:
+                wait_until("it is written", lambda: ask(cluster.ports[1], "SET", key, key) == b"+OK\r\n")
+            for node, port in zip(cluster.ports, ports):
+                cluster.change_version(node, new, f"--shard-listen={HOST}:{port}")
+            cluster.wait_for_newest_rules()
+            subprocess.run([new, "shard", "add", f"{HOST}:{added.ports[1]}",
+                            "--endpoints", f"{HOST}:{cluster.ports[1]}"], check=True)
+            found = [[key for key in keys if key.encode() in ask(port, "GET", key)]
+                     for port in (cluster.ports[1], added.ports[1])]
+            self.assertCountEqual(found[0] + found[1], keys)
+            self.assertGreater(min(map(len, found)), 50)
 
     def test_downgrade_while_an_old_node_is_left_loses_no_write(self):
         with Mixed(self.old) as cluster:

@@ -3,9 +3,6 @@
 {{- if or (gt (len $name) 36) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) }}
 {{- fail "the name of the release must begin with a letter, and have at most 36 letters, digits and dashes" }}
 {{- end }}
-{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-s%d" $name (add1 .Values.shards)) }}
-{{- fail "the store has more shards than the value shards, and none can be removed" }}
-{{- end -}}
 {{- range $at, $name := splitList " " (include "holdfast.shards" .) }}{{ with $ }}
 ---
 # A node is ready only when it has applied its log. So no eviction takes a second node before the

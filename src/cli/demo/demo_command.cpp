@@ -9,6 +9,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/demo/local_cluster.hpp"
+#include "cli/demo/shard_step.hpp"
 
 namespace holdfast::cli {
 
@@ -225,21 +226,24 @@ void stop_cleanly(LocalCluster& cluster) {
 // behaves differently.
 struct DemoStep {
   const char* title;
-  void (*run)(LocalCluster&);
+  std::function<void(LocalCluster&)> run;
 };
 
-// Each step continues with the cluster that the steps before it left.
-std::vector<DemoStep> demo_steps() {
-  return {{"Leader election", elect_leader},
-          {"Put, get, append", put_get_append},
-          {"Many keys", write_many_keys},
-          {"Failover: the leader is killed", kill_leader},
-          {"The killed node restarts", restart_dead_node},
-          {"Concurrent clients, exactly once", append_concurrently},
-          {"A network partition", cut_network},
-          {"The partition heals", heal_network},
-          {"All replicas have the same data", compare_replicas},
-          {"Clean shutdown", stop_cleanly}};
+// Each step continues with the cluster that the steps before it left. The last one has its own
+// servers.
+std::vector<DemoStep> demo_steps(ChildServers& shards) {
+  return {
+      {"Leader election", elect_leader},
+      {"Put, get, append", put_get_append},
+      {"Many keys", write_many_keys},
+      {"Failover: the leader is killed", kill_leader},
+      {"The killed node restarts", restart_dead_node},
+      {"Concurrent clients, exactly once", append_concurrently},
+      {"A network partition", cut_network},
+      {"The partition heals", heal_network},
+      {"All replicas have the same data", compare_replicas},
+      {"Clean shutdown", stop_cleanly},
+      {"A shard is added under load", [&](LocalCluster&) { add_shard_under_load(shards, say); }}};
 }
 
 // Cleans up when the demo is interrupted, for example by Ctrl-C. block() must be called before
@@ -257,12 +261,13 @@ class InterruptWatch {
     return signals;
   }
 
-  InterruptWatch(sigset_t signals, ChildServers& servers)
-      : thread_([this, signals, &servers] {
+  InterruptWatch(sigset_t signals, ChildServers& servers, ChildServers& shards)
+      : thread_([this, signals, &servers, &shards] {
           int number = 0;
           ::sigwait(&signals, &number);
           if (is_over_) return;
           servers.abandon();
+          shards.abandon();
           std::cerr << "demo: interrupted\n";
           ::_exit(128 + number);
         }) {}
@@ -288,8 +293,9 @@ int run_demo() {
   const sigset_t signals = InterruptWatch::block();
   // The demo waits until an isolated node gives up on a request: a short timeout saves time.
   LocalCluster cluster(3, {"--request-timeout=2s"});
-  const InterruptWatch watch(signals, cluster.servers());
-  const std::vector<DemoStep> steps = demo_steps();
+  ChildServers shards(3, {.folder = {}, .shards = 2}, {}, {});
+  const InterruptWatch watch(signals, cluster.servers(), shards);
+  const std::vector<DemoStep> steps = demo_steps(shards);
   std::cout << "This demo runs three server processes on this machine.\n";
   std::size_t passed = 0;
   for (const DemoStep& step : steps) {
@@ -298,7 +304,7 @@ int run_demo() {
       step.run(cluster);
       ++passed;
     } catch (const NotAsExpected& failure) {
-      explain(failure, cluster.servers());
+      explain(failure, &step == &steps.back() ? shards : cluster.servers());
       break;  // the next steps depend on this one
     }
   }

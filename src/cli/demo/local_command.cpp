@@ -112,14 +112,13 @@ class Supervisor {
       return addresses;
     };
     const auto join = [&](tools::Environment& environment) {
-      constexpr std::chrono::minutes kTimeout(1);
       client::Cluster store(environment, {addresses_of(1), access_});
       store.accept_shards();
       for (int shard = 2; shard <= servers_.shards(); ++shard)
-        tools::add_shard(environment, store, addresses_of(shard), false, kTimeout);
-      const auto has_slots = [](const auto& shard) { return shard.slot_count() > 0; };
+        tools::add_shard(environment, store, {addresses_of(shard), false, true}, {});
+      const auto has_slots = [](const auto& shard) { return !shard.slots.empty(); };
       if (std::ranges::all_of(client::Store(environment, store).map().shards, has_slots)) return 0;
-      return tools::rebalance_shards(environment, store, kTimeout);
+      return tools::rebalance_shards(environment, store, {});
     };
     return tools::run_in_process(join) == 0;
   }

@@ -21,7 +21,7 @@ std::vector<ShardView> view_for_aware_client(LocalCall& call) {
 }
 
 Reply::Array bounds_of(const ShardView& view, const LocalCall& call) {
-  return slot_bounds(call.services.machine.shards().slots, view.shard);
+  return slot_bounds(call.services.machine.shards().slots.slots_of(view.shard));
 }
 
 Reply shard_node(const ClusterNode& node, const ShardView& view) {

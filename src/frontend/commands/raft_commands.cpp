@@ -102,8 +102,8 @@ Reply do_raft_status(LocalCall& call) {
 // cluster.
 Reply do_raft_id(LocalCall& call) {
   std::string id = fmt::format("{:016x}", call.services.replica.status().membership.cluster);
-  if (const ShardId shard = call.services.machine.shards().own)
-    id += fmt::format("/{}", shard.value());
+  if (const kv::ShardState& shards = call.services.machine.shards(); shards.has_several())
+    id += fmt::format("/{}", shards.own.value());
   return Reply::bulk(std::move(id));
 }
 

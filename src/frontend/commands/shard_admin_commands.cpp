@@ -8,6 +8,7 @@
 #include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/text.hpp"
+#include "kv/request/move_commands.hpp"
 #include "kv/request/shard_commands.hpp"
 
 namespace holdfast::frontend {
@@ -30,11 +31,12 @@ Reply describe_shard(const LocalCall& call, ShardId shard) {
   fields.add("shard", shard.value());
   fields.add("cluster", fmt::format("{:016x}", status.group.cluster));
   fields.add("origin", fmt::format("{:016x}", status.group.origin));
-  fields.add("slots", Reply::array(slot_bounds(state.slots, shard)));
+  fields.add("slots", Reply::array(slot_bounds(state.slots.slots_of(shard))));
   fields.add("leader", status.leader.value());
   fields.add("agrees", status.agrees ? 1 : 0);
   fields.add("keys", status.keys);
   fields.add("used_memory", status.memory_bytes);
+  fields.add("data_bytes", status.moves.data_bytes);
   fields.add("nodes", Reply::array(std::move(nodes)));
   return fields.take();
 }
@@ -46,6 +48,32 @@ Reply do_shard_status(LocalCall& call) {
     shards.push_back(describe_shard(call, own_shard(call.services, call.settings)));
   for (const ShardId shard : state.groups | std::views::keys)
     shards.push_back(describe_shard(call, shard));
+  return Reply::array(std::move(shards));
+}
+
+Reply do_shard_moves(LocalCall& call) {
+  const kv::ShardState& state = call.services.machine.shards();
+  const kv::MovePlan& plan = state.moves.plan;
+  Reply::Array shards;
+  for (const ShardId shard : state.groups | std::views::keys) {
+    const kv::MoveStatus moves = call.services.cluster.shard_status(shard).moves;
+    SlotSet coming = plan.slots.contains(shard) ? plan.slots.at(shard) : SlotSet();
+    coming.remove(state.slots.slots_of(shard));
+    Reply::Array stays;
+    for (const auto& [slot, key] : moves.stays)
+      stays.push_back(Reply::array_of(Reply::integer(slot), Reply::bulk_of(key)));
+    Fields fields;
+    fields.add("shard", shard.value());
+    fields.add("plan", plan.id);
+    fields.add("coming", Reply::array(slot_bounds(coming)));
+    fields.add("sending", moves.outgoing_step ? 1 : 0);
+    fields.add("sent_bytes", moves.sent_bytes);
+    fields.add("room_bytes", std::min<std::uint64_t>(moves.room_bytes, INT64_MAX));
+    fields.add("lost_slots", moves.lost_slots);
+    fields.add("trouble", moves.trouble);
+    fields.add("stays", Reply::array(std::move(stays)));
+    shards.push_back(fields.take());
+  }
   return Reply::array(std::move(shards));
 }
 
@@ -92,9 +120,11 @@ std::optional<Reply> submit_shard_meet(LocalCall& call, std::uint64_t request) {
   return std::nullopt;
 }
 
-// SHARD GIVE first last shard
-std::optional<Reply> submit_shard_give(LocalCall& call, std::uint64_t request) {
-  const std::array words{kv::kGiveSlots, call.args[2], call.args[3], call.args[4]};
+// The internal command has the same arguments.
+template <const std::string_view& kName>
+std::optional<Reply> submit_as_internal(LocalCall& call, std::uint64_t request) {
+  std::vector<std::string_view> words(call.args.begin() + 1, call.args.end());
+  words[0] = kName;
   call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});
   return std::nullopt;
 }
@@ -107,10 +137,25 @@ constexpr LocalCommand kShardAdminTable[] = {
      .summary = "The shards of a store, as `holdfast shard` sees and changes them."},
      .kind = Kind::kContainer},
     help_of("shard|help", group::kCluster, "0.4.0"),
-    {.spec = {.name = "shard|give", .arity = 5, .flags = kAdmin | kLogged, .since = "0.4.0",
-     .syntax = "first-slot last-slot shard",
-     .summary = "Gives this shard's slots in a range to another one, if they are empty."},
-     .submit = submit_shard_give},
+    {.spec = {.name = "shard|accept", .arity = 2, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .summary = "Lets this shard serve the slots whose keys are lost."},
+     .submit = submit_as_internal<kv::kAcceptLoss>},
+    {.spec = {.name = "shard|detach", .arity = 4, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .syntax = "shard origin", .summary = "Lets another cluster take the place of a lost shard."},
+     .submit = submit_as_internal<kv::kDetachShard>},
+    {.spec = {.name = "shard|hold", .arity = 3, .flags = kAdmin, .since = "0.4.0",
+     .syntax = "milliseconds", .summary = "Keeps this shard's slots in place, for a backup."},
+     .submit = submit_as_internal<kv::kHoldMoves>},
+    {.spec = {.name = "shard|moves", .arity = 2, .flags = kAdmin, .since = "0.4.0",
+     .summary = "Tells how far each shard has come with the planned moves."},
+     .run = do_shard_moves},
+    {.spec = {.name = "shard|plan", .arity = -4, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .syntax = "pause-ms bytes-per-second [first-slot last-slot shard ...]",
+     .summary = "Replaces the plan of moves, which the shards carry out by themselves."},
+     .submit = submit_as_internal<kv::kPlanMoves>},
+    {.spec = {.name = "shard|remove", .arity = 3, .flags = kAdmin | kLogged, .since = "0.4.0",
+     .syntax = "shard", .summary = "Takes a shard without slots out of the store."},
+     .submit = submit_as_internal<kv::kRemoveShard>},
     {.spec = {.name = "shard|meet", .arity = -9, .flags = kAdmin | kLogged, .since = "0.4.0",
      .syntax = "shard cluster origin id peer-address client-address shard-address "
                "[id peer-address client-address shard-address ...]",

@@ -108,7 +108,7 @@ Reply do_client_tracking(LocalCall& call) {
     return Reply::ok();
   }
   if (!same_word(call.args[2], "on")) return syntax_error();
-  if (mode.broadcasts && call.services.machine.shards().is_sharded() && !call.client.cluster_aware)
+  if (mode.broadcasts && call.services.machine.shards().has_several() && !call.client.cluster_aware)
     return Reply::error("ERR BCAST would cover only one of this store's shards");
   if (auto error = refuse(old, mode, !prefixes.empty())) return std::move(*error);
   if (mode.broadcasts) {

@@ -89,7 +89,11 @@ class Waiters {
   // Whether other clients of this node wait for one of the keys, or are trying.
   bool has_any(const std::vector<kv::Awaited>& awaited) const;
   bool contains(std::uint64_t client) const { return waiters_.contains(client); }
-  std::vector<std::uint64_t> clients() const;  // in their order
+  std::vector<std::uint64_t> clients() const;                    // in their order
+  const kv::Awaited* first_key_of(std::uint64_t client) const {  // null if it waits for no key
+    const auto& queues = waiters_.at(client).queues;
+    return queues.empty() ? nullptr : &queues.front()->first;
+  }
   std::size_t size() const { return waiters_.size(); }
   struct KeyCounts {
     std::size_t all = 0;        // different keys for which clients wait

@@ -52,7 +52,8 @@ Reply do_count_keys_in_slot(const Keyspace& keyspace, Args args) {
   const auto slot = parse_integer(args[2]);
   if (!slot) return not_an_integer();
   if (!is_slot(*slot)) return Reply::error("ERR Invalid slot");
-  return size_reply(keyspace.size_of_slot(static_cast<std::uint16_t>(*slot)));
+  const auto number = static_cast<std::uint16_t>(*slot);
+  return size_reply(keyspace.is_hidden(number) ? 0 : keyspace.size_of_slot(number));
 }
 
 Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
@@ -74,7 +75,7 @@ Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
 }
 
 Reply do_dbsize(const Keyspace& keyspace, Args) {
-  return size_reply(keyspace.size());
+  return size_reply(keyspace.size() - keyspace.hidden_size());
 }
 
 Reply do_exists(const Keyspace& keyspace, Args args) {

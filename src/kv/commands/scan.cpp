@@ -43,7 +43,8 @@ class Page {
       : grain_(has(rules, feature::kCoarseCursors) ? kCursorGrain : 1), next_(place_of(cursor)) {
     keys_.reserve(std::min<std::size_t>(count, 32));
     for (std::size_t visited = 0; slot() < kSlotCount && visited < count;) {
-      if (keyspace.size_of_slot(static_cast<std::uint16_t>(slot())) == 0) {
+      const auto number = static_cast<std::uint16_t>(slot());
+      if (keyspace.size_of_slot(number) == 0 || keyspace.is_hidden(number)) {
         next_ = (slot() + 1) * kHashPositions;
       } else {
         visited += add_from_slot(keyspace, count - visited);

@@ -11,6 +11,7 @@
 #include "kv/commands/estimates.hpp"
 #include "kv/compat/executors.hpp"
 #include "kv/compat/first_release.hpp"
+#include "kv/core/number_floor.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/slot_guard.hpp"
@@ -35,19 +36,6 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
     if (auto refusal = refuse_newer(parse_logged_call(words), rules)) return refusal;
   }
   return std::nullopt;
-}
-
-// Returns a number above all that any cluster has given out until this time. A backup does not tell
-// how far its cluster has come, or whether it was restored before, so only the time can tell. The
-// result grows faster than a database can change, and stays below 2^53, up to which Lua and
-// JavaScript count exactly. It grows from January 2024 until 2092.
-std::uint64_t floor_at(std::uint64_t cluster_ms) {
-  constexpr std::uint64_t kZeroMs = 1'704'067'200'000;
-  constexpr std::uint64_t kPerMs = 4096;
-  constexpr std::uint64_t kFloorMin = std::uint64_t{1} << 40;
-  constexpr std::uint64_t kFloorMax = (std::uint64_t{1} << 53) - (std::uint64_t{1} << 47);
-  const std::uint64_t ms = std::max(cluster_ms, kZeroMs) - kZeroMs;
-  return std::clamp(ms, kFloorMin / kPerMs, kFloorMax / kPerMs) * kPerMs;
 }
 
 }  // namespace
@@ -83,15 +71,21 @@ Reply State::execute(const Call& call, Execution& execution) {
 
 // The request may have waited while its slot was given away. A session never records that refusal.
 Reply State::execute_in_slot(const Call& call, Execution& execution) {
-  SlotGuard guard(shards);
-  if (!planted(Bug::kOwnerOnlyAtArrival) && !guard.admits(call)) return *guard.refusal();
-  if (guard.changes_catalog()) ++shards.catalog_version;
-  execution.slots = &guard;
-  notifier.published_count = &shards.published;
-  Reply reply = execute(call, execution);
-  execution.slots = nullptr;
-  notifier.published_count = nullptr;
-  return guard.refusal().value_or(std::move(reply));
+  const NodeId source = notifier.origin.source;
+  SlotGuard guard(shards, source);
+  Reply reply;
+  if (planted(Bug::kOwnerOnlyAtArrival) || guard.admits(call)) {
+    if (guard.changes_catalog()) ++shards.catalog_version;
+    execution.slots = &guard;
+    notifier.published_count = &shards.published;
+    reply = execute(call, execution);
+    execution.slots = nullptr;
+    notifier.published_count = nullptr;
+  }
+  if (!guard.refusal()) return reply;
+  if (const auto slot = moving_slot(*guard.refusal()))
+    shards.moves.fences[source].add({*slot, *slot});
+  return *guard.refusal();
 }
 
 void State::update_feeds() {
@@ -451,11 +445,22 @@ std::string StateMachine::catalog() const {
       .script_flushes = state.shards.script_flushes,
       .last_session_id = state.sessions.last_id(),
       .groups = state.shards.groups,
+      .removed = state.shards.removed,
+      .slots = state.shards.slots,
+      .plan = state.shards.moves.plan,
       .users = state.users,
       .settings = {state.request_limits, key_events(), state.databases.cache_settings()}};
   for (const auto& [name, library] : state.libraries.all())
     catalog.libraries.push_back(library->source);
   return catalog.encoded();
+}
+
+std::string StateMachine::baggage_of(SlotSpan span) const {
+  std::string bytes;
+  Writer out(bytes);
+  out.put_bytes(state_->feeds.encoded_of(span));
+  for (const Session& session : state_->sessions.part_for(span)) put_session(session, out);
+  return bytes;
 }
 
 const Scripts& StateMachine::kept_scripts() const {
@@ -502,14 +507,14 @@ const Keyspace& StateMachine::keyspace(std::uint32_t database) const {
   return std::as_const(state_->databases)[database];
 }
 std::size_t StateMachine::key_count() const {
-  return state_->databases.size();
+  return state_->databases.size() - keyspace(0).hidden_size();
 }
 std::vector<DatabaseCounts> StateMachine::databases() const {
   std::vector<DatabaseCounts> counts;
   for (std::uint32_t number = 0; const Keyspace& keyspace : std::as_const(state_->databases)) {
-    if (keyspace.size() > 0) {
-      counts.push_back({number, keyspace.size(), keyspace.expiring(), keyspace.mean_expiry_ms(),
-                        keyspace.hashes_expiring()});
+    if (const std::size_t keys = keyspace.size() - keyspace.hidden_size(); keys > 0) {
+      counts.push_back({number, keys, std::min(keys, keyspace.expiring()),
+                        keyspace.mean_expiry_ms(), keyspace.hashes_expiring()});
     }
     ++number;
   }

@@ -135,7 +135,8 @@ class StateMachine {
   const Subscribers& subscribers() const;
   const Declarations& declarations() const;
   const ShardState& shards() const;
-  std::string catalog() const;  // see Catalog::encoded()
+  std::string catalog() const;                  // see Catalog::encoded()
+  std::string baggage_of(SlotSpan span) const;  // see Incoming::baggage
   const Scripts& kept_scripts() const;
   std::uint64_t cluster_time_ms() const;
   // A digest of the whole state, equal on two replicas with the same applied index. The run time

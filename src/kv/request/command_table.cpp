@@ -12,9 +12,9 @@ namespace holdfast::kv {
 // The files that have commands.
 extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFeedRows,
     kFunctionRows, kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows,
-    kImportValueRows, kKeyRows, kLcsRows, kListRows, kMessageRows, kNumberRows, kObjectRows,
-    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows, kSortRows,
-    kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
+    kImportValueRows, kKeyRows, kLcsRows, kListRows, kMessageRows, kMoveRows, kNumberRows,
+    kObjectRows, kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows,
+    kSortRows, kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
     kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows, kStreamRows,
     kStringRows, kTransactionRows, kWaitingRows;
 
@@ -79,6 +79,7 @@ struct CommandTable {
                              &kLcsRows,
                              &kListRows,
                              &kMessageRows,
+                             &kMoveRows,
                              &kNumberRows,
                              &kObjectRows,
                              &kScanRows,

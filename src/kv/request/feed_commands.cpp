@@ -62,7 +62,7 @@ std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSetti
   if (execution.keyspace().find(feed.stream) != nullptr) {
     return Reply::error("BUSYKEY this key exists, and is not the stream of a feed");
   }
-  if (execution.feeds.size() == Feeds::kCountMax) {
+  if (execution.feeds.size() >= Feeds::kCountMax) {
     return Reply::error("ERR there are " + std::to_string(Feeds::kCountMax) +
                         " feeds already; see FEED LIST");
   }

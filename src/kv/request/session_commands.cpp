@@ -87,6 +87,8 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   }
   // Reads are not recorded. Executing them again does no harm, and their replies may be large.
   if (!command.is_write()) return execute_request(command, execution, call.args);
+  SlotGuard* const slots = execution.slots;
+  if (slots != nullptr && !slots->admits_in(*session)) return *slots->refusal();
   if (execution.sessions.is_full(*session)) return session_full(*session);
 
   Reply reply = execute_request(command, execution, call.args);
@@ -96,12 +98,14 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   // The same request may be sent again when there is memory. A node whose memory is full must also
   // not fill it further with these replies.
   if (execution.is_refused_for_memory) return reply;
-  if (execution.slots != nullptr && execution.slots->refusal()) return reply;
+  if (slots != nullptr && slots->refusal()) return reply;
   // The command may have closed or changed the session.
   session = execution.sessions.find(once.session);
   const bool is_open = session != nullptr && once.request >= session->lowest_awaited &&
                        Sessions::find_reply(*session, once.request) == nullptr;
-  if (is_open) execution.sessions.record(*session, once.request, command_fingerprint, reply);
+  if (!is_open) return reply;
+  execution.sessions.record(*session, once.request, command_fingerprint, reply,
+                            slots == nullptr ? std::nullopt : slots->slot_of_reply());
   return reply;
 }
 

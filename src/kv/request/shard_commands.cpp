@@ -1,10 +1,10 @@
 #include "kv/request/shard_commands.hpp"
 
 #include <algorithm>
-#include <set>
 
-#include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/core/number_floor.hpp"
+#include "kv/request/move_commands.hpp"
 #include "kv/request/request.hpp"
 #include "kv/state/catalog.hpp"
 #include "kv/state/scripts.hpp"
@@ -24,20 +24,21 @@ Reply shard_error(ShardId shard, const std::string& text) {
   return Reply::error("ERR shard " + std::to_string(shard.value()) + " " + text);
 }
 
-// Keys can't move yet, and a request that spans slots would fail from now on. A group that joins
-// also loses its users and functions to the catalog, so it must not be anybody's store.
+// A group that joins loses its users and functions to the catalog, so it must not be anybody's
+// store.
 std::optional<Reply> refuse_first_meeting(const Execution& execution, ShardId own) {
-  const bool is_home = own == kHomeShard;
   if (execution.import.is_active()) return shard_error(own, "follows an import; end that first");
-  if ((is_home ? execution.databases[0].size() : execution.databases.size()) > 0) {
-    return shard_error(own, is_home ? "has keys in database 0. A store gets its shards while that "
-                                      "database is empty"
-                                    : "has keys. Only an empty cluster can become a shard");
-  }
-  if (!is_home && !execution.libraries.all().empty())
-    return shard_error(own, "has functions. Only an empty cluster can become a shard");
+  const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty() &&
+                        execution.feeds.empty();
+  if (own != kHomeShard && !is_empty)
+    return shard_error(own, "has keys or functions. Only an empty cluster can become a shard");
   for (const Feed& feed : execution.feeds) {
-    if (feed.database == 0 || !is_home) return shard_error(own, "has a feed; drop it first");
+    if (feed.database != 0 ||
+        (!hash_tag_of(feed.prefix).empty() && key_slot(feed.prefix) == key_slot(feed.stream)))
+      continue;
+    return shard_error(own, "has the feed '" + printable(feed.stream, 128) +
+                                "', whose prefix lacks the hash tag of its stream. Drop it, or "
+                                "keep it in another database than 0");
   }
   return std::nullopt;
 }
@@ -51,6 +52,9 @@ Reply do_meet_shard(Execution& execution, Args args) {
   if ((own == kHomeShard) == (other == kHomeShard))
     return Reply::error("ERR exactly one of the two shards must be shard 1");
   ShardState& shards = execution.shards;
+  if (const ShardGroup* left = shards.find_group(*other);
+      left != nullptr && shards.removed.contains(*other) && left->origin == met.at(*other).origin)
+    return shard_error(*other, "was removed. Start it with empty folders to add it again");
   if (shards.own && shards.own != own)
     return shard_error(shards.own, "can't become shard " + std::string(args[1]));
   for (const auto& [number, known] : shards.groups) {
@@ -62,78 +66,113 @@ Reply do_meet_shard(Execution& execution, Args args) {
         return shard_error(number, "is this cluster already");
     }
   }
-  if (!shards.own) {
+  if (!shards.has_several()) {
     if (auto refusal = refuse_first_meeting(execution, *own)) return std::move(*refusal);
     shards.own = *own;
     if (shards.has_copy_of_catalog()) execution.sessions.close_all();
   }
   if (shards.has_copy_of_catalog() && shards.catalog_version > 0) return Reply::ok();
-  for (const auto& [shard, group] : met) shards.groups[shard] = group;
+  for (const auto& [shard, group] : met) {
+    shards.groups[shard] = group;
+    shards.removed.erase(shard);
+  }
+  hide_moving_slots(shards, execution.databases[0]);
   if (!shards.has_copy_of_catalog()) ++shards.catalog_version;
   return Reply::ok();
 }
 
-Reply do_give_slots(Execution& execution, Args args) {
+// Returns the shard that a command for the home shard names, or the reply.
+std::expected<ShardId, Reply> listed_shard(const ShardState& shards, std::string_view word) {
+  const auto shard = parse_shard(word);
+  if (shard && shards.groups.contains(*shard)) return *shard;
+  return std::unexpected(Reply::error("ERR the store has no shard " + printable(word, 20)));
+}
+
+template <WriteHandler kRun>
+Reply changing_catalog(Execution& execution, Args args) {
+  if (execution.shards.own != kHomeShard)
+    return Reply::error("ERR this is not shard 1 of a store with shards");
+  Reply reply = kRun(execution, args);
+  if (!reply.is_error()) ++execution.shards.catalog_version;
+  return reply;
+}
+
+Reply do_plan_moves(Execution& execution, Args args) {
   ShardState& shards = execution.shards;
-  const auto first = parse_unsigned<std::uint16_t>(args[1]);
-  const auto last = parse_unsigned<std::uint16_t>(args[2]);
-  const auto to = parse_shard(args[3]);
-  if (!first || !last || *first > *last || *last >= kSlotCount)
-    return Reply::error("ERR Invalid or out of range slot");
-  if (!to || !shards.groups.contains(*to))
-    return Reply::error("ERR the store has no shard " + printable(args[3], 20));
-  if (to == shards.own) return Reply::ok();
-  const Keyspace& keyspace = execution.databases[0];
-  std::set<std::uint16_t> with_feeds;
-  for (const Feed& feed : execution.feeds) {
-    if (feed.database == 0) with_feeds.insert(key_slot(feed.stream));
+  MovePlan plan{.id = shards.catalog_version + 1,
+                .pause_ms = parse_unsigned<std::uint32_t>(args[1]).value_or(0),
+                .bytes_per_second = parse_unsigned<std::uint64_t>(args[2]).value_or(0)};
+  if (plan.pause_ms == 0 || plan.bytes_per_second == 0 || args.size() % 3 != 0)
+    return syntax_error();
+  SlotSet planned;
+  for (Args move = args.subspan(3); !move.empty(); move = move.subspan(3)) {
+    const auto first = parse_unsigned<std::uint16_t>(move[0]);
+    const auto last = parse_unsigned<std::uint16_t>(move[1]);
+    if (!first || !last || *first > *last || *last >= kSlotCount ||
+        !planned.within({*first, *last}).empty())
+      return Reply::error("ERR Invalid or out of range slot");
+    const auto to = listed_shard(shards, move[2]);
+    if (!to) return to.error();
+    planned.add({*first, *last});
+    plan.slots[*to].add({*first, *last});
   }
-  for (std::uint16_t slot = *first; slot <= *last; ++slot) {
-    if (keyspace.size_of_slot(slot) == 0 && !with_feeds.contains(slot)) continue;
-    return shard_error(shards.own, "has keys in slot " + std::to_string(slot) +
-                                       ", and only empty slots can change their shard");
-  }
-  shards.slots.give(*first, *last, shards.own, *to, {keyspace.revision(), keyspace.now_ms()});
+  shards.moves.plan = std::move(plan);
+  shards.moves.stays.clear();
+  return size_reply(shards.moves.plan.id);
+}
+
+Reply do_remove_shard(Execution& execution, Args args) {
+  ShardState& shards = execution.shards;
+  if (shards.removed.contains(parse_shard(args[1]).value_or(ShardId()))) return Reply::ok();
+  const auto shard = listed_shard(shards, args[1]);
+  if (!shard) return shard.error();
+  if (*shard == kHomeShard) return shard_error(*shard, "can't be removed");
+  if (shards.slots.count_of(*shard) > 0 || shards.moves.plan.slots.contains(*shard))
+    return shard_error(*shard, "has slots, or is to get some");
+  shards.removed.insert(shards.groups.extract(*shard));
   return Reply::ok();
 }
 
-// A client may have used its session for one of the new slots at their former owner, who has the
-// reply. A repetition here would be executed again, so the sessions end.
-//
-// This entry must not have an earlier time than the one that has given the slots. Otherwise they
-// would have two owners in a store that is restored to a moment in between.
+Reply do_detach_shard(Execution& execution, Args args) {
+  const auto shard = listed_shard(execution.shards, args[1]);
+  const std::uint64_t origin = parse_unsigned<std::uint64_t>(args[2], 16).value_or(0);
+  if (!shard) return shard.error();
+  if (*shard == kHomeShard || origin == 0) return syntax_error();
+  execution.shards.groups.at(*shard) = {.origin = origin};
+  return Reply::ok();
+}
+
 Reply do_learn_slots(Execution& execution, Args args) {
-  ShardState& shards = execution.shards;
   Reader in(args[1]);
-  const SlotMap merged = shards.slots.merged_with(SlotMap::decode(in));
-  if (!in.finished() || shards.catalog_version == 0) return syntax_error();
-  if (merged.digest_of(shards.own) != shards.slots.digest_of(shards.own)) {
-    if (execution.databases[0].now_ms() < merged.last_gift().time_ms &&
-        !planted(Bug::kSlotsTakenBeforeGift))
-      return Reply::error(resp::ErrorCode::kClusterDown, {"this shard's clock is behind"});
-    if (!planted(Bug::kSessionValidForAllSlots)) execution.sessions.close_all();
-    Databases& databases = execution.databases;
-    databases.set_revision_floor(std::max(databases.revision_floor(), merged.last_gift().revision));
-  }
-  shards.slots = merged;
-  return Reply::ok();
+  const SlotMap other = SlotMap::decode(in);
+  if (!in.finished() || execution.shards.catalog_version == 0) return syntax_error();
+  return learn_slots(execution, other);
 }
 
+// The owners of slots come with the catalog, so a restored shard never serves one that it has given
+// away since its backup. A new shard may have the number of a removed one, whose sessions live on.
 Reply do_copy_catalog(Execution& execution, Args args) {
   ShardState& shards = execution.shards;
   auto catalog = Catalog::decode(args[1]);
-  if (!catalog || !shards.has_copy_of_catalog() || !catalog->groups.contains(shards.own))
+  if (!catalog || !shards.has_copy_of_catalog() ||
+      !(catalog->groups.contains(shards.own) || catalog->removed.contains(shards.own)))
     return syntax_error();
   if (catalog->version <= shards.catalog_version) return Reply::ok();
+  if (Reply wait = learn_slots(execution, catalog->slots); wait != Reply::ok()) return wait;
   if (!execution.libraries.replace_all(catalog->libraries))
     return Reply::error("ERR a library of the catalog can't be loaded");
   if (shards.catalog_version == 0 || catalog->script_flushes != shards.script_flushes)
     execution.scripts.flush();
+  Sessions& sessions = execution.sessions;
+  const std::uint64_t floor =
+      shards.catalog_version == 0 ? floor_at(execution.databases[0].now_ms()) : 0;
+  sessions.restore_last_id(std::max({sessions.last_id(), catalog->last_session_id, floor}));
   shards.catalog_version = catalog->version;
   shards.script_flushes = catalog->script_flushes;
   shards.groups = std::move(catalog->groups);
-  Sessions& sessions = execution.sessions;
-  sessions.restore_last_id(std::max(sessions.last_id(), catalog->last_session_id));
+  shards.removed = std::move(catalog->removed);
+  if (catalog->plan.id != shards.moves.plan.id) shards.moves.stays.clear();
+  shards.moves.plan = std::move(catalog->plan);
   execution.users = std::move(catalog->users);
   execution.request_limits = catalog->settings.limits;
   execution.notifier.setting = catalog->settings.key_events;
@@ -178,8 +217,12 @@ Reply do_end_session(Execution& execution, Args args) {
 
 constexpr Command kShardMeetRight{
     .name = "shard|meet", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kShardGiveRight{
-    .name = "shard|give", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kShardPlanRight{
+    .name = "shard|plan", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kShardRemoveRight{
+    .name = "shard|remove", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kShardDetachRight{
+    .name = "shard|detach", .flags = flag::kAdmin, .group = &group::kCluster};
 constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
@@ -188,8 +231,12 @@ constexpr Flags kOfNodes = flag::kAlone | kFrees;
 constexpr Command kShardCommands[] = {
     {.name = kMeetShard, .arity = 5, .flags = kOfNodes, .run = do_meet_shard,
      .checked_as = &kShardMeetRight},
-    {.name = kGiveSlots, .arity = 4, .flags = kOfNodes, .run = do_give_slots,
-     .checked_as = &kShardGiveRight},
+    {.name = kPlanMoves, .arity = -3, .flags = kOfNodes, .run = changing_catalog<do_plan_moves>,
+     .checked_as = &kShardPlanRight},
+    {.name = kRemoveShard, .arity = 2, .flags = kOfNodes, .run = changing_catalog<do_remove_shard>,
+     .checked_as = &kShardRemoveRight},
+    {.name = kDetachShard, .arity = 3, .flags = kOfNodes, .run = changing_catalog<do_detach_shard>,
+     .checked_as = &kShardDetachRight},
     {.name = kLearnSlots, .arity = 2, .flags = kOfNodes, .run = do_learn_slots},
     {.name = kCopyCatalog, .arity = 2, .flags = kOfNodes, .run = do_copy_catalog,
      .is_secret = [](Args, std::size_t) { return true; }},

@@ -10,10 +10,16 @@ namespace holdfast::kv {
 //   |shard-meet own own-group other other-group
 //       Makes this group the shard `own`, and adds the shard `other`, or notes its new members. One
 //       of the two is the home shard. A group is a ShardGroup::encoded().
-//   |shard-give first last to
-//       Gives the slots in this range that this shard owns to another one. They must be empty.
+//   |shard-plan pause-ms bytes-per-second [first last to …]
+//       Replaces the MovePlan, and replies with its id. This and the next two are for the home
+//       shard.
+//   |shard-remove shard
+//       Takes a shard without slots out of the store.
+//   |shard-detach shard origin
+//       Forgets the cluster of a lost shard, so that one with this origin can take its place.
 //   |shard-slots map
 //       Takes in the SlotMap of another shard, and with it the slots that were given to this one.
+//       If this shard's clock is behind the giver's, it replies with the milliseconds to wait.
 //   |shard-copy catalog
 //       Replaces this shard's copy of the Catalog, if this one is newer.
 //   |shard-load flushes source …
@@ -26,7 +32,9 @@ namespace holdfast::kv {
 //   |session-end id
 //       Closes a session that was closed at another shard.
 inline constexpr std::string_view kMeetShard = "|shard-meet";
-inline constexpr std::string_view kGiveSlots = "|shard-give";
+inline constexpr std::string_view kPlanMoves = "|shard-plan";
+inline constexpr std::string_view kRemoveShard = "|shard-remove";
+inline constexpr std::string_view kDetachShard = "|shard-detach";
 inline constexpr std::string_view kLearnSlots = "|shard-slots";
 inline constexpr std::string_view kCopyCatalog = "|shard-copy";
 inline constexpr std::string_view kLoadScripts = "|shard-load";

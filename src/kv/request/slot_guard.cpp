@@ -2,15 +2,18 @@
 
 #include <algorithm>
 
+#include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::kv {
-namespace {
 
-constexpr std::size_t kHomeSlot = kSlotCount;
-
-}  // namespace
+std::optional<Reply> redirection(const ShardState& shards, std::uint16_t slot) {
+  const ShardId owner = shards.slots.range_of(slot).owner;
+  if (owner == shards.own || shards.moves.is_unsettled(slot, false)) return std::nullopt;
+  return Reply::error(resp::ErrorCode::kMoved,
+                      {std::to_string(slot), std::to_string(owner.value())});
+}
 
 std::optional<MovedSlot> moved_slot(const Reply& reply) {
   if (!reply.is_error(resp::ErrorCode::kMoved)) return std::nullopt;
@@ -19,6 +22,16 @@ std::optional<MovedSlot> moved_slot(const Reply& reply) {
   const auto owner = parse_unsigned<std::uint64_t>(resp::error_detail(text, 1));
   if (!slot || !owner) return std::nullopt;
   return MovedSlot{*slot, ShardId(*owner)};
+}
+
+std::optional<std::uint16_t> moving_slot(const Reply& reply) {
+  if (!reply.is_error(resp::ErrorCode::kSlotMoving)) return std::nullopt;
+  return parse_unsigned<std::uint16_t>(
+      resp::error_detail(std::get<Reply::Error>(reply.value).text, 0));
+}
+
+std::optional<std::uint16_t> SlotGuard::slot_of_reply() const {
+  return may_span_ ? std::nullopt : std::optional(slot().value_or(kHomeSlot));
 }
 
 std::optional<std::uint16_t> SlotGuard::slot() const {
@@ -66,8 +79,10 @@ bool SlotGuard::admits(const Command& command, Args args, std::uint32_t database
       if (args.size() == 3 && same_word(args[1], "open")) admits_key(args[2], database);
       break;
     case Reach::kUnsharded:
+      if (!shards_.has_several()) break;
       return refuse(Reply::error(resp::ErrorCode::kNotOnShards, {command.name}));
   }
+  if (!shards_.has_several()) return !refusal_;
   if (database == 0) admits_patterns(command, args);
   if (command.names_database_from != nullptr) admits_other_databases(command, args, database);
   return !refusal_;
@@ -81,14 +96,42 @@ bool SlotGuard::admits_slot(std::size_t slot) {
   if (slot_ && !may_span_)
     return *slot_ == slot || refuse(Reply::error(resp::ErrorCode::kCrossSlot));
   slot_ = slot;
+  if (refusal_ || !admits_moving(static_cast<std::uint16_t>(slot))) return false;
   // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
   const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
   const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(named).owner;
-  if (owner == shards_.own || refusal_) return !refusal_;
+  if (owner == shards_.own) return admits_in_session(slot);
+  if (planted(Bug::kReadsAfterRelease) && !source_ && shards_.moves.outgoing &&
+      shards_.moves.outgoing->span.contains(slot))
+    return true;
   return refuse(Reply::error(resp::ErrorCode::kMoved,
                              {std::to_string(named), std::to_string(owner.value())}));
+}
+
+bool SlotGuard::admits_moving(std::uint16_t slot) {
+  const Moves& moves = shards_.moves;
+  if (moves.lost.contains(slot)) {
+    return refuse(Reply::error(
+        resp::ErrorCode::kClusterDown,
+        {"the keys of slot " + std::to_string(slot) + " are lost; see `holdfast doctor`"}));
+  }
+  if (planted(Bug::kReadsAfterRelease) && !source_ && !moves.incoming) return true;
+  const bool waits = (moves.is_fenced(source_, slot) && !planted(Bug::kHeldWriteOvertaken)) ||
+                     moves.is_unsettled(slot, static_cast<bool>(source_));
+  return !waits || refuse(Reply::error(resp::ErrorCode::kSlotMoving, {std::to_string(slot)}));
+}
+
+bool SlotGuard::admits_in(const Session& session) {
+  excluded_ = session.excluded;
+  return admits_in_session(slot_.value_or(kHomeSlot));
+}
+
+bool SlotGuard::admits_in_session(std::size_t slot) {
+  return !excluded_.contains(slot) ||
+         refuse(Reply::error(resp::ErrorCode::kNoSession,
+                             {"this session was not open at the shard from which the slot came"}));
 }
 
 bool SlotGuard::admits_patterns(const Command& command, Args args) {

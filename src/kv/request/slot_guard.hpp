@@ -4,6 +4,7 @@
 
 #include "kv/core/call.hpp"
 #include "kv/state/shard_state.hpp"
+#include "kv/store/session.hpp"
 
 namespace holdfast::kv {
 
@@ -15,36 +16,50 @@ namespace holdfast::kv {
 // home shard owns.
 class SlotGuard {
  public:
-  explicit SlotGuard(const ShardState& shards) : shards_(shards) {}
+  // `source` is the node that has put the request into the log; zero if it is not there.
+  explicit SlotGuard(const ShardState& shards, NodeId source = {})
+      : shards_(shards), source_(source), may_span_(!shards.has_several()) {}
 
   // After one of these has returned false, refusal() is the reply to the whole request.
   bool admits(const Call& request);
   bool admits(const Command& command, Args args, std::uint32_t database);
+  // The request is a write in this session, which must be valid for its slot, also for one that a
+  // script names later.
+  bool admits_in(const Session& session);
   // MOVED has no address, because only the client's node knows the leaders; see moved_slot().
   const std::optional<Reply>& refusal() const { return refusal_; }
   // The slot of the request's keys, if it has any in database 0.
   std::optional<std::uint16_t> slot() const;
+  std::optional<std::uint16_t> slot_of_reply() const;  // see RecordedReply::slot
   bool changes_catalog() const { return changes_catalog_; }
 
  private:
   bool admits_slot(std::size_t slot);
   bool admits_key(std::string_view key, std::uint32_t database);
+  bool admits_moving(std::uint16_t slot);
+  bool admits_in_session(std::size_t slot);
   bool admits_patterns(const Command& command, Args args);
   bool admits_other_databases(const Command& command, Args args, std::uint32_t database);
   bool refuse(Reply reply);
 
   const ShardState& shards_;
+  NodeId source_;
+  SlotSet excluded_;  // by the session
   std::optional<std::size_t> slot_;
   std::optional<Reply> refusal_;
   bool changes_catalog_ = false;
-  bool may_span_ = false;  // see Reach::kOwnSlots
+  bool may_span_;  // see Reach::kOwnSlots
 };
 
+// Returns the MOVED of SlotGuard if another shard serves the slot.
+std::optional<Reply> redirection(const ShardState& shards, std::uint16_t slot);
 // The slot and the shard in a MOVED of SlotGuard. Returns nullopt for any other reply.
 struct MovedSlot {
   std::uint16_t slot = 0;
   ShardId owner;
 };
 std::optional<MovedSlot> moved_slot(const Reply& reply);
+// The slot for which SlotGuard has refused a request only until a move has ended or is aborted.
+std::optional<std::uint16_t> moving_slot(const Reply& reply);
 
 }  // namespace holdfast::kv

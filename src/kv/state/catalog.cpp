@@ -9,6 +9,9 @@ std::string Catalog::encoded() const {
   out.put(script_flushes);
   out.put(last_session_id);
   put_groups(groups, out);
+  put_groups(removed, out);
+  slots.encode(out);
+  plan.encode(out);
   out.put_bytes(users.encoded());
   out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size()));
   for (const std::string_view name : ClusterSettings::kNames) {
@@ -21,7 +24,13 @@ std::string Catalog::encoded() const {
 
 std::optional<Catalog> Catalog::decode(std::string_view bytes) {
   Reader in(bytes);
-  Catalog catalog{in.u64(), in.u64(), in.u64(), get_groups(in)};
+  Catalog catalog{in.u64(),
+                  in.u64(),
+                  in.u64(),
+                  get_groups(in),
+                  get_groups(in),
+                  SlotMap::decode(in),
+                  MovePlan::decode(in)};
   if (!catalog.users.restore(in.bytes())) in.fail();
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const std::string_view name = in.bytes();

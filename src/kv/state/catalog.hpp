@@ -17,6 +17,9 @@ struct Catalog {
   // Sessions from before the store had shards may have any ids up to this one.
   std::uint64_t last_session_id = 0;
   ShardGroups groups = {};
+  ShardGroups removed = {};
+  SlotMap slots = {};  // as the sender knows them
+  MovePlan plan = {};
   Users users = {};
   ClusterSettings settings = {};
   std::vector<std::string_view> libraries = {};  // their sources

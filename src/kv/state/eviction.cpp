@@ -64,9 +64,9 @@ std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, st
 }  // namespace
 
 bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
-  return !is_suspended() &&
-         std::as_const(databases_)[database].cache_index().cache_of(entry) != nullptr &&
-         !feeds_.is_stream(database, entry.key());
+  const Keyspace& keyspace = std::as_const(databases_)[database];
+  return !is_suspended() && keyspace.cache_index().cache_of(entry) != nullptr &&
+         !keyspace.is_moving(entry.key()) && !feeds_.is_stream(database, entry.key());
 }
 
 // The declaration may have changed since the leader chose, so each replica checks it again.

@@ -4,6 +4,7 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
+#include "base/planted.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
@@ -91,12 +92,16 @@ bool Sessions::is_full(const Session& session) const {
 }
 
 void Sessions::record(Session& session, std::uint64_t request, std::uint64_t command,
-                      const Reply& reply) {
-  copy_for_snapshot(session);
+                      const Reply& reply, std::optional<std::uint16_t> slot) {
   std::string encoded;
   Writer out(encoded);
   encode(reply, out);
-  RecordedReply recorded{request, command, Value(std::move(encoded))};
+  insert(session, {request, command, Value(std::move(encoded)), slot});
+}
+
+void Sessions::insert(Session& session, RecordedReply recorded) {
+  const std::uint64_t request = recorded.request;
+  copy_for_snapshot(session);
   session.reply_bytes += recorded.bytes();
   reply_bytes_ += recorded.bytes();
   session.replies_digest += digest_of(recorded);
@@ -105,6 +110,47 @@ void Sessions::record(Session& session, std::uint64_t request, std::uint64_t com
   session.replies.insert(at, std::move(recorded));
   // This session was used last, so it is at the end of the list and is never dropped here.
   while (reply_bytes_ > limits_.reply_bytes_max && by_use_.size() > 1) drop(by_use_.begin());
+}
+
+std::vector<Session> Sessions::part_for(SlotSpan span) const {
+  std::vector<Session> part;
+  for (const Session& session : by_use_) {
+    if (session.excluded.covers(span)) continue;
+    Session& moving = part.emplace_back(Session{.id = session.id,
+                                                .lowest_awaited = session.lowest_awaited,
+                                                .excluded = session.excluded.within(span)});
+    for (const RecordedReply& reply : session.replies) {
+      if (span.contains(reply.slot.value_or(span.first)) && !planted(Bug::kRepliesStayBehind))
+        moving.replies.push_back(reply);
+    }
+  }
+  return part;
+}
+
+// A session may have expired at either shard, with replies that its client still awaits. So it is
+// valid for the new slots only if it has come with them, and for the others only if it was here.
+void Sessions::adopt(SlotSpan span, std::vector<Session> arrived, std::uint64_t now_ms) {
+  const bool excludes = !planted(Bug::kSessionValidForAllSlots);
+  for (Session& session : by_use_) {
+    copy_for_snapshot(session);
+    if (excludes) session.excluded.add(span);
+  }
+  for (Session& other : arrived) {
+    if (find(other.id) == nullptr) {
+      if (other.id == 0 || (other.replies.empty() && size() >= limits_.sessions_max)) continue;
+      add(other.id, now_ms);
+      if (excludes) by_use_.back().excluded = SlotSet({0, kHomeSlot});
+    }
+    Session& session = *find(other.id);
+    touch(session, now_ms);
+    session.excluded.remove(span);
+    session.excluded.add(other.excluded);
+    acknowledge(session, other.lowest_awaited);
+    for (RecordedReply& reply : other.replies) {
+      if (reply.request >= session.lowest_awaited && find_reply(session, reply.request) == nullptr)
+        insert(session, std::move(reply));
+    }
+  }
 }
 
 const RecordedReply* Sessions::find_reply(const Session& session, std::uint64_t request) {
@@ -121,6 +167,7 @@ std::uint64_t Sessions::digest() const {
     out.put(session.used_ms);
     out.put(session.lowest_awaited);
     out.put(session.replies_digest);
+    if (!session.excluded.empty()) session.excluded.encode(out);
   }
   return checksum(bytes);
 }

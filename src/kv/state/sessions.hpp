@@ -42,8 +42,14 @@ class Sessions {
   void acknowledge(Session& session, std::uint64_t lowest_awaited);
   bool is_full(const Session& session) const;
   // REQUIRES: no reply to this request is recorded.
-  void record(Session& session, std::uint64_t request, std::uint64_t command, const Reply& reply);
+  void record(Session& session, std::uint64_t request, std::uint64_t command, const Reply& reply,
+              std::optional<std::uint16_t> slot = {});
   static const RecordedReply* find_reply(const Session& session, std::uint64_t request);
+
+  // For slots that move to another shard: the first function returns what that needs to know of the
+  // sessions, and it passes this to the second one.
+  std::vector<Session> part_for(SlotSpan span) const;
+  void adopt(SlotSpan span, std::vector<Session> arrived, std::uint64_t now_ms);
 
   std::size_t size() const { return by_id_.size(); }
   std::size_t reply_bytes() const { return reply_bytes_; }  // recorded by all sessions
@@ -72,6 +78,7 @@ class Sessions {
   using List = std::list<Session>;
 
   void drop(List::iterator session);
+  void insert(Session& session, RecordedReply recorded);
   // Must be called before a session changes.
   void copy_for_snapshot(Session& session);
 

@@ -50,7 +50,23 @@ ShardGroups get_groups(Reader& in) {
 // The home shard may have been saved before or after this one, so its catalog is copied anew.
 void ShardState::forget_nodes() {
   for (auto& [shard, group] : groups) group = {.origin = group.origin};
+  for (auto& [shard, group] : removed) group = {.origin = group.origin};
   if (has_copy_of_catalog()) catalog_version = 0;
+  moves.fences.clear();
+  moves.held_until_ms = 0;
+}
+
+const ShardGroup* ShardState::find_group(ShardId shard) const {
+  if (const auto found = groups.find(shard); found != groups.end()) return &found->second;
+  return removed.contains(shard) ? &removed.at(shard) : nullptr;
+}
+
+SlotSet ShardState::hidden_slots() const {
+  if (!is_sharded()) return {};
+  SlotSet hidden{SlotSpan()};
+  hidden.remove(slots.slots_of(own));
+  hidden.add(moves.lost);
+  return hidden;
 }
 
 std::string ShardState::encoded() const {
@@ -63,14 +79,17 @@ std::string ShardState::encoded() const {
   out.put(catalog_version);
   out.put(script_flushes);
   out.put(published);
+  put_groups(removed, out);
+  moves.encode(out);
   return bytes;
 }
 
 bool ShardState::restore(std::string_view encoded) {
   if (encoded.empty()) return true;
   Reader in(encoded);
-  *this = {in.id<ShardId>(), get_groups(in), SlotMap::decode(in), in.u64(), in.u64(), in.u64()};
-  return in.finished() && groups.contains(own) && groups.contains(kHomeShard);
+  *this = {in.id<ShardId>(), get_groups(in), SlotMap::decode(in), in.u64(),
+           in.u64(),         in.u64(),       get_groups(in),      Moves::decode(in)};
+  return in.finished() && find_group(own) != nullptr && groups.contains(kHomeShard);
 }
 
 }  // namespace holdfast::kv

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/state/moves.hpp"
 #include "kv/state/slot_map.hpp"
 
 namespace holdfast::kv {
@@ -46,9 +47,17 @@ struct ShardState {
   std::uint64_t catalog_version = 0;  // zero: this shard has no copy yet
   std::uint64_t script_flushes = 0;   // the number of SCRIPT FLUSH; a part of the catalog
   std::uint64_t published = 0;        // the number of this shard's messages for all shards
+  // Shards that have left the store. Until they are stopped, they follow it, to redirect clients.
+  ShardGroups removed = {};
+  Moves moves = {};
 
   bool is_sharded() const { return static_cast<bool>(own); }
   bool has_copy_of_catalog() const { return own > kHomeShard; }
+  // False again when the home shard is the only one that is left.
+  bool has_several() const { return groups.size() > 1 || has_copy_of_catalog(); }
+  // Also finds a removed shard. Returns null if there is none.
+  const ShardGroup* find_group(ShardId shard) const;
+  SlotSet hidden_slots() const;  // see MovingSlots
 
   // For a restored cluster, which must have nothing to do with the nodes of the old store.
   void forget_nodes();

@@ -12,12 +12,24 @@ const SlotRange& SlotMap::range_of(std::uint16_t slot) const {
   return *std::ranges::lower_bound(ranges_, slot, {}, &SlotRange::last);
 }
 
-std::size_t SlotMap::count_of(ShardId owner) const {
-  std::size_t count = 0;
+SlotSet SlotMap::slots_of(ShardId owner) const {
+  SlotSet slots;
   for (const SlotRange& range : ranges_) {
-    if (range.owner == owner) count += std::size_t{range.last} - range.first + 1;
+    if (range.owner == owner) slots.add({range.first, range.last});
   }
-  return count;
+  return slots;
+}
+
+SlotSet SlotMap::gained_since(const SlotMap& older, ShardId owner) const {
+  SlotSet gained;
+  for (std::uint16_t slot = 0; slot < kSlotCount;) {
+    const SlotRange& now = range_of(slot);
+    const SlotRange& then = older.range_of(slot);
+    const std::uint16_t last = std::min(now.last, then.last);
+    if (now.owner == owner && now.epoch > then.epoch) gained.add({slot, last});
+    slot = static_cast<std::uint16_t>(last + 1);
+  }
+  return gained;
 }
 
 std::uint64_t SlotMap::digest_of(ShardId owner) const {

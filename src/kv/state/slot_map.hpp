@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/codec.hpp"
-#include "base/slot.hpp"
+#include "base/slot_set.hpp"
 
 namespace holdfast::kv {
 
@@ -37,7 +37,10 @@ class SlotMap {
   const SlotRange& range_of(std::uint16_t slot) const;
   // They are in order and cover all slots. Neighbours differ in their owner or their epoch.
   std::span<const SlotRange> ranges() const { return ranges_; }
-  std::size_t count_of(ShardId owner) const;
+  SlotSet slots_of(ShardId owner) const;
+  std::size_t count_of(ShardId owner) const { return slots_of(owner).size(); }
+  // The slots that `owner` has here with a higher epoch than in `older`.
+  SlotSet gained_since(const SlotMap& older, ShardId owner) const;
   // Changes whenever the shard gets or loses a slot.
   std::uint64_t digest_of(ShardId owner) const;
   const Gift& last_gift() const { return last_gift_; }  // the highest numbers of all gifts

@@ -4,6 +4,7 @@
 #include <absl/numeric/int128.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -23,7 +24,9 @@ class Deadlines {
     std::uint64_t revision;
     const Entry* entry;
     bool operator<(const Deadline& other) const {
-      return ms != other.ms ? ms < other.ms : revision < other.revision;
+      if (ms != other.ms) return ms < other.ms;
+      return revision != other.revision ? revision < other.revision
+                                        : std::less()(entry, other.entry);
     }
   };
 
@@ -38,36 +41,56 @@ class Deadlines {
   // Must be called before an added entry is moved or destroyed, and before its revision changes.
   void remove(std::uint64_t ms, const Entry& entry) {
     if (ms == 0) return;
-    order_.erase({ms, entry.revision(), &entry});
+    if (order_.erase({ms, entry.revision(), &entry}) == 0)
+      parked_.erase({ms, entry.revision(), &entry});
     sum_ms_ -= ms;
   }
 
-  std::size_t size() const { return order_.size(); }
+  std::size_t size() const { return order_.size() + parked_.size(); }
   // The earliest expiry; nullopt if no entry expires.
   std::optional<std::uint64_t> next_ms() const {
     return order_.empty() ? std::nullopt : std::optional(order_.begin()->ms);
   }
   // The mean expiry of all entries; zero if there are none.
   std::uint64_t mean_ms() const {
-    return order_.empty() ? 0 : static_cast<std::uint64_t>(sum_ms_ / order_.size());
+    return size() == 0 ? 0 : static_cast<std::uint64_t>(sum_ms_ / size());
   }
   bool has_due(std::uint64_t now_ms) const {
     return !order_.empty() && order_.begin()->ms <= now_ms;
   }
-  // The key with the earliest expiry. REQUIRES: size() > 0.
-  std::string_view next_key() const { return order_.begin()->entry->key(); }
+  // The key with the earliest expiry. REQUIRES: has_due().
+  std::string_view next_key() const { return next()->entry->key(); }
+  // That key must not be removed now. It is left out of the order until unpark().
+  void park_next() { parked_.insert(order_.extract(next())); }
+  void unpark() { order_.merge(parked_); }
   // Calls visit(entry) for those whose time is above `after_ms`, and at most `until_ms`.
   template <class Visit>
   void for_each_between(std::uint64_t after_ms, std::uint64_t until_ms, const Visit& visit) const {
-    auto at = order_.upper_bound({after_ms, UINT64_MAX, nullptr});
-    for (; at != order_.end() && at->ms <= until_ms; ++at) visit(*at->entry);
+    for (const Order* order : {&order_, &parked_}) {
+      auto at = order->upper_bound({after_ms, UINT64_MAX, nullptr});
+      for (; at != order->end() && at->ms <= until_ms; ++at) visit(*at->entry);
+    }
   }
   bool compact(Cursor& cursor, collection::Compaction& compaction) {
     return compact_btree(order_, cursor, compaction);
   }
 
  private:
-  absl::btree_set<Deadline> order_;
+  using Order = absl::btree_set<Deadline>;
+
+  // Keys that come from different shards can have the same revision. Their addresses differ between
+  // replicas, so their names decide.
+  Order::const_iterator next() const {
+    auto first = order_.begin();
+    for (auto at = std::next(first);
+         at != order_.end() && at->ms == first->ms && at->revision == first->revision; ++at) {
+      if (at->entry->key() < first->entry->key()) first = at;
+    }
+    return first;
+  }
+
+  Order order_;
+  Order parked_;
   absl::uint128 sum_ms_ = 0;
 };
 

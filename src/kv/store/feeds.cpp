@@ -61,10 +61,40 @@ bool Feeds::drop(std::uint32_t database, std::string_view stream, Databases& dat
   delete_key(databases[database], stream);
   above_dropped_ = std::max(above_dropped_, feed->last + 1);
   feeds_.erase(feeds_.begin() + (feed - feeds_.data()));
+  index_again();
+  return true;
+}
+
+void Feeds::index_again() {
   by_stream_.clear();
   by_prefix_.clear();
-  for (Feed& other : std::exchange(feeds_, {})) append(std::move(other));
-  return true;
+  for (Feed& feed : std::exchange(feeds_, {})) append(std::move(feed));
+}
+
+std::string Feeds::encoded_of(SlotSpan span) const {
+  Feeds part;
+  part.above_dropped_ = above_dropped_;
+  for (const Feed& feed : feeds_) {
+    if (feed.database == 0 && span.contains(key_slot(feed.stream))) part.append(feed);
+  }
+  return part.encoded();
+}
+
+void Feeds::forget(SlotSpan span) {
+  std::erase_if(feeds_, [&](const Feed& feed) {
+    return feed.database == 0 && span.contains(key_slot(feed.stream));
+  });
+  index_again();
+}
+
+void Feeds::adopt(std::string_view encoded, std::uint64_t session_time_ms) {
+  Feeds part;
+  if (!part.restore(encoded)) return;
+  above_dropped_ = std::max(above_dropped_, part.above_dropped_);
+  for (Feed& feed : part.feeds_) {
+    feed.renewed_ms = session_time_ms;
+    if (!is_stream(feed.database, feed.stream)) append(std::move(feed));
+  }
 }
 
 void Feeds::drop_expired(std::uint64_t session_time_ms, Databases& databases) {
@@ -137,7 +167,7 @@ bool Feeds::restore(std::string_view encoded) {
     if ((feed.database & kHasMaxbytes) != 0) feed.maxbytes = in.u64();
     feed.database &= ~kHasMaxbytes;
     if (feed.database >= kDatabasesMax || feed.maxlen == 0 || feed.last > INT64_MAX ||
-        size() == kCountMax || is_stream(feed.database, feed.stream)) {
+        size() == kCountMax * kShardsMax || is_stream(feed.database, feed.stream)) {
       return false;
     }
     append(std::move(feed));

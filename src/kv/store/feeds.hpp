@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/prefixes.hpp"
+#include "base/slot_set.hpp"
 
 namespace holdfast::kv {
 
@@ -83,6 +84,12 @@ class Feeds {
   // All further entries, also those of new feeds, get numbers above `floor`.
   void skip_to(std::uint64_t floor);
 
+  // The feeds of these slots of database 0 move to another shard with their streams. The first
+  // function returns them for the last one. A shard may so get more than kCountMax.
+  std::string encoded_of(SlotSpan span) const;
+  void forget(SlotSpan span);
+  void adopt(std::string_view encoded, std::uint64_t session_time_ms);
+
   // For snapshots and digests; empty if there has never been a feed. restore() returns false if the
   // bytes are malformed.
   std::string encoded() const;
@@ -93,6 +100,7 @@ class Feeds {
   using ByName = std::map<std::string, T, std::less<>>;
 
   Feed& append(Feed feed);
+  void index_again();
 
   std::vector<Feed> feeds_;  // in the order of their creation
   // These two have the indexes in feeds_, by database.

@@ -85,6 +85,16 @@ std::pair<std::uint16_t, std::size_t> KeyTables::slot_of(std::size_t number) con
   return {static_cast<std::uint16_t>(slot), number};
 }
 
+std::size_t KeyTables::size_of(SlotSpan span) const {
+  std::size_t sum = 0;
+  for (std::size_t at = span.first; at <= span.last && !slots_.empty();) {
+    const bool is_whole_block = at % kBlockSlots == 0 && span.contains(at + kBlockSlots - 1);
+    sum += is_whole_block ? block_sizes_[at / kBlockSlots] : slots_[at].entries.size();
+    at += is_whole_block ? kBlockSlots : 1;
+  }
+  return sum;
+}
+
 void KeyTables::forget(const Entry& entry) {
   deadlines_.remove(entry.expires_ms(), entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/slot_set.hpp"
 #include "kv/store/deadlines.hpp"
 #include "kv/store/slot_table.hpp"
 
@@ -50,6 +51,9 @@ class KeyTables {
   const Totals& totals() const { return totals_; }
   const Deadlines& deadlines() const { return deadlines_; }
   const Deadlines& field_deadlines() const { return field_deadlines_; }
+  Deadlines& deadlines() { return deadlines_; }
+  Deadlines& field_deadlines() { return field_deadlines_; }
+  std::size_t size_of(SlotSpan span) const;
   std::uint64_t digest() { return digests_.sum(slots_); }
 
   Location locate(std::string_view key);

@@ -58,23 +58,28 @@ std::size_t Keyspace::advance(std::uint64_t now_ms, std::size_t count) {
   now_ms_ = now_ms;
   if (holds_expiry_) return 0;
   std::size_t removed = 0;
-  for (; removed < count && keys_.deadlines().has_due(now_ms); ++removed) {
-    erase_at(keys_.locate(keys_.deadlines().next_key()));
-  }
-  while (removed < count && keys_.field_deadlines().has_due(now_ms)) {
-    removed += erase_expired_fields(keys_.field_deadlines().next_key(), count - removed);
-  }
+  const auto next_due = [&](Deadlines& deadlines) -> std::optional<std::string_view> {
+    for (; removed < count && deadlines.has_due(now_ms); deadlines.park_next()) {
+      if (const std::string_view key = deadlines.next_key(); !is_moving(key)) return key;
+    }
+    return std::nullopt;
+  };
+  for (; const auto key = next_due(keys_.deadlines()); ++removed) erase_at(keys_.locate(*key));
+  while (const auto key = next_due(keys_.field_deadlines()))
+    removed += erase_expired_fields(*key, count - removed);
   return removed;
 }
 
 void Keyspace::report_expired(std::uint64_t after_ms) const {
   const std::uint64_t until_ms = expired_until_ms();
   if (until_ms <= after_ms) return;
-  keys_.deadlines().for_each_between(after_ms, until_ms,
-                                     [&](const Entry& entry) { notifier_->changed(entry.key()); });
+  const auto report_visible = [&](const Entry& entry) {
+    if (!is_hidden(key_slot(entry.key()))) notifier_->changed(entry.key());
+  };
+  keys_.deadlines().for_each_between(after_ms, until_ms, report_visible);
   keys_.field_deadlines().for_each_between(0, until_ms, [&](const Entry& entry) {
     const auto& hash = *find_in<collection::Hash>(entry.content());
-    if (hash.expired(until_ms) > hash.expired(after_ms)) notifier_->changed(entry.key());
+    if (hash.expired(until_ms) > hash.expired(after_ms)) report_visible(entry);
   });
 }
 
@@ -289,6 +294,7 @@ void Keyspace::clear() {
   empty_cache_index();
   const std::uint64_t cleared_bytes = footprint();
   auto cleared = std::make_unique<KeyTables>(std::exchange(keys_, {}));
+  keep_staged_keys(*cleared);
   if (!journal_.is_open()) return drop_keys(std::move(cleared));
   // After the first clear() of a step, all keys are the step's own, and are destroyed at once.
   if (cleared_ == nullptr) cleared_ = std::move(cleared);
@@ -446,12 +452,13 @@ Keyspace Keyspace::excerpt(std::span<const Entry* const> entries) const {
 }
 
 Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position, std::size_t count,
-                                      std::vector<PositionedKey>& keys) const {
+                                      std::vector<PositionedKey>& keys, bool with_expired) const {
   CHECK(count > 0);
   const std::size_t begin = keys.size();
   add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kInclude, keys);
   ScanStep step{.count = keys.size() - begin, .next = std::nullopt};
   if (step.count >= count) step.next = keys.back().position + 1;
+  if (with_expired) return step;
   const auto added =
       std::ranges::subrange(keys.begin() + static_cast<std::ptrdiff_t>(begin), keys.end());
   const auto expired = std::ranges::remove_if(added, &PositionedKey::has_expired);
@@ -462,12 +469,13 @@ Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position
 std::vector<PositionedKey> Keyspace::keys_from(std::uint16_t slot, std::uint64_t position,
                                                std::size_t count) const {
   std::vector<PositionedKey> keys;
+  if (is_hidden(slot)) return keys;
   add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kSkip, keys);
   return keys;
 }
 
 const Entry* Keyspace::nth_of_slot(std::uint16_t slot, std::size_t nth) const {
-  if (nth >= size_of_slot(slot)) return nullptr;
+  if (nth >= size_of_slot(slot) || is_hidden(slot)) return nullptr;
   const Entry& entry = keys_.slot(slot).nth(nth);
   return has_expired(entry, expired_until_ms()) ? nullptr : &entry;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -38,6 +39,16 @@ struct CompactionCursor {
   Deadlines::Cursor field_deadlines;
   std::size_t cache = 0;
   BtreeCursor<CacheIndex::Member> members;
+};
+
+struct Pair;
+
+// The slots whose keys are on their way from one shard to another. None of them is expired or
+// evicted, so that its event happens once, at the shard that serves it.
+struct MovingSlots {
+  SlotSet hidden;  // this shard does not serve them, so no command sees their keys
+  SlotSet staged;  // those of the hidden ones whose keys arrive; the others' keys are left over
+  SlotSet frozen;  // their keys are read, but not changed
 };
 
 // The keys of one database and their values, grouped by Redis Cluster slot.
@@ -173,6 +184,7 @@ class Keyspace {
   // Calls visit(entry) for every key of the slot that has not expired, in an unspecified order.
   template <class Visit>
   void for_each_in_slot(std::uint16_t slot, const Visit& visit) const {
+    if (is_hidden(slot)) return;
     keys_.slot(slot).for_each([&](const Entry& entry) {
       if (!has_expired(entry, expired_until_ms())) visit(entry);
     });
@@ -192,7 +204,7 @@ class Keyspace {
     std::optional<std::uint64_t> next;  // hash position for the next call; nullopt: no more keys
   };
   ScanStep add_keys(std::uint16_t slot, std::uint64_t position, std::size_t count,
-                    std::vector<PositionedKey>& keys) const;
+                    std::vector<PositionedKey>& keys, bool with_expired = false) const;
   // Returns the first `count` keys that have not expired, in the order of their hash positions and
   // beginning at `position`, and further ones that share the hash position of the last one.
   // Skipping expired keys takes time as well.
@@ -256,6 +268,32 @@ class Keyspace {
   // REQUIRES: neither a snapshot nor a step is in progress.
   bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
 
+  // These serve the moves of slots; see docs/internals/shards.md. None of them reports a change, or
+  // may be called in a step. size(), find() and add_keys() include hidden keys.
+  void set_moving(MovingSlots moving);
+  bool is_hidden(std::uint16_t slot) const { return moving_.hidden.contains(slot); }
+  bool is_moving(std::string_view key) const;  // its slot is hidden or frozen
+  std::size_t size_of(const SlotSet& slots) const;
+  std::size_t hidden_size() const { return size_of(moving_.hidden); }
+  std::size_t leftovers() const { return hidden_size() - size_of(moving_.staged); }
+  const Entry* find_even_if_expired(std::string_view key) const {
+    return keys_.find(key_slot(key), key);
+  }
+  // Sets a key with its revision, or adds a piece to it. Returns false if the pair is malformed.
+  bool stage(const Pair& pair);
+  void unstage(std::string_view key);
+  void drop_leftovers(std::size_t count);
+  // Takes over the counters of the keyspace from which keys come.
+  void raise_revisions(std::uint64_t last, std::uint64_t all_changed);
+  // Any missing key of these slots may have been removed while another shard had it.
+  void note_arrival(SlotSpan span);
+  // Changes whenever a key of these slots is added or removed.
+  std::uint64_t mark_of(SlotSpan span) const;
+  // `watcher` is called with each key that changes, or with nullopt if all do. It is no part of the
+  // state, and an undo is not reported. An empty function ends this.
+  using Watcher = std::function<void(std::optional<std::string_view>)>;
+  void watch(Watcher watcher) const { watcher_ = std::move(watcher); }
+
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
   // `database` is the number that this keyspace has now; another one may have it later.
   void begin_snapshot(std::uint32_t database = 0);
@@ -289,11 +327,13 @@ class Keyspace {
   std::size_t erase_expired_fields(std::string_view key, std::size_t count);
   void report_change(std::optional<std::string_view> key,
                      KeyChange change = KeyChange::kWritten) const {
+    if (watcher_) watcher_(key);
     if (notifier_ != nullptr) notifier_->changed(database_, key, change);
   }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
   void note_removal_of_all();
   void note_cached_use(const Command& command, Args args, bool is_own) const;
+  void keep_staged_keys(const KeyTables& cleared);
   void empty_cache_index();
   void move_entry(const EntryHandle& entry);
 
@@ -310,6 +350,8 @@ class Keyspace {
   KeyTables keys_;
   KeyJournal journal_;
   CacheIndex cached_;
+  MovingSlots moving_;
+  mutable Watcher watcher_;
   std::unique_ptr<KeyTables> cleared_;  // the keys at the first clear() of the current step
   std::vector<Dropped> dropped_;
   collection::Garbage garbage_;

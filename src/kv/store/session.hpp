@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "base/slot_set.hpp"
 #include "kv/core/value.hpp"
 
 namespace holdfast::kv {
@@ -24,6 +26,8 @@ struct RecordedReply {
   std::uint64_t request = 0;
   std::uint64_t command = 0;  // fingerprint, to detect a request number that is used twice
   Value encoded;
+  // The reply moves with this slot. One from before the store had shards is copied with each.
+  std::optional<std::uint16_t> slot = {};
 
   // The size decides which requests are refused and which sessions are dropped, so it must not
   // depend on a compiler's sizeof.
@@ -39,6 +43,8 @@ struct Session {
   std::size_t reply_bytes = 0;              // sum of the replies' bytes()
   std::uint64_t replies_digest = 0;         // sum of the replies' digests
   std::size_t snapshot_position = 0;        // see SessionsSnapshot
+  // The slots for which this shard may lack replies, so that it can't tell a repetition.
+  SlotSet excluded = {};
 };
 
 }  // namespace holdfast::kv

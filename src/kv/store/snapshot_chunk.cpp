@@ -10,6 +10,8 @@ namespace holdfast::kv {
 namespace {
 
 constexpr std::uint8_t kVersion = 2;
+constexpr std::uint32_t kHasSlots = 1U << 31;  // in the number of a session's replies
+constexpr std::uint16_t kNoSlot = UINT16_MAX;
 
 RecordedReply get_recorded(Reader& in) {
   const auto request = in.u64();
@@ -194,18 +196,31 @@ void put_session(const Session& session, Writer& out) {
   out.put(session.id);
   out.put(session.used_ms);
   out.put(session.lowest_awaited);
-  out.put(static_cast<std::uint32_t>(session.replies.size()));
+  const bool has_slots =
+      !session.excluded.empty() || std::ranges::any_of(session.replies, [](const auto& reply) {
+        return reply.slot.has_value();
+      });
+  out.put(static_cast<std::uint32_t>(session.replies.size()) | (has_slots ? kHasSlots : 0));
   for (const RecordedReply& reply : session.replies) {
     out.put(reply.request);
     out.put(reply.command);
     out.put_bytes(reply.encoded.view());
   }
+  if (!has_slots) return;
+  for (const RecordedReply& reply : session.replies) out.put(reply.slot.value_or(kNoSlot));
+  session.excluded.encode(out);
 }
 
 Session get_session(Reader& in) {
   Session session{.id = in.u64(), .used_ms = in.u64(), .lowest_awaited = in.u64()};
   const auto count = in.u32();
-  for (std::uint32_t i = 0; i < count && in.ok(); ++i) session.replies.push_back(get_recorded(in));
+  for (std::uint32_t i = 0; i < (count & ~kHasSlots) && in.ok(); ++i)
+    session.replies.push_back(get_recorded(in));
+  if ((count & kHasSlots) == 0) return session;
+  for (RecordedReply& reply : session.replies) {
+    if (const std::uint16_t slot = in.u16(); slot != kNoSlot) reply.slot = slot;
+  }
+  session.excluded = SlotSet::decode(in);
   return session;
 }
 

@@ -69,6 +69,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
 //                 u64 request, u64 fingerprint of the command, bytes encoded reply
+//               Only if the highest bit of that number is set, in a store with shards: u16 slot of
+//               each reply (65,535: none), and the excluded slots; see SlotSet::encode()
 //   keys      until the end of the chunk, runs of pairs whose keys are in one slot:
 //               u32 number of pairs, and for each:
 //                 bytes key, bytes value, u64 cluster time of the expiry (0: never), u64 revision

@@ -1,5 +1,6 @@
 #include "node/clients/clients.hpp"
 
+#include "base/planted.hpp"
 #include "base/prefixes.hpp"
 #include "resp/errors.hpp"
 
@@ -380,6 +381,28 @@ std::size_t Clients::close_subscribers() {
   return kill({{[&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
     return subscriptions.has_client(client.id) || subscriptions.is_pending(client.id);
   }}});
+}
+
+void Clients::send_away(Instant now,
+                        const std::function<std::optional<kv::Reply>(std::string_view)>& moved) {
+  const frontend::Waiters& waiters = services_.shared.waiters;
+  for (const std::uint64_t id : waiters.clients()) {
+    const kv::Awaited* awaited = waiters.contains(id) ? waiters.first_key_of(id) : nullptr;
+    if (awaited == nullptr || awaited->database != 0 || planted(Bug::kWaiterNotWoken)) continue;
+    if (const auto reply = moved(awaited->key)) end_wait(now, id, *reply);
+  }
+  std::vector<std::pair<std::uint64_t, std::string>> leaving;
+  for (const auto& [channel, topic] :
+       services_.shared.subscriptions.topics(frontend::Subscriptions::Kind::kShardChannel)) {
+    if (!moved(channel)) continue;
+    for (const std::uint64_t id : topic.clients) leaving.emplace_back(id, channel);
+  }
+  for (const auto& [id, channel] : leaving) {
+    Client* client = find_open(id);
+    if (client == nullptr) continue;
+    client->connection_.leave_shard_channel(now, channel);
+    client->touch();
+  }
 }
 
 void Clients::notify_monitors(const std::string& line) {

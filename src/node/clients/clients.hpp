@@ -76,6 +76,10 @@ class Clients final : public frontend::ConnectedClients {
   // Closes the connections of those that have subscribed to a channel, or whose pending transaction
   // may have, at the end of the turn. Returns how many there are.
   std::size_t close_subscribers();
+  // Ends the waits and the subscriptions that concern a slot of another shard. `moved` returns the
+  // reply for a key of database 0, or nullopt if the key stays.
+  void send_away(Instant now,
+                 const std::function<std::optional<kv::Reply>(std::string_view)>& moved);
   // REQUIRES: the client exists; it may be closed.
   const frontend::ClientState& state_of(std::uint64_t id) const {
     return clients_.at(id)->connection_.state();

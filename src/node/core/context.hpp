@@ -86,7 +86,8 @@ struct Context {
   replica::Replica replica;
   OwnWrites own_writes{*this};
   PeerReports reports;
-  Payload facts;  // for this node's reports; see HealthCollector
+  Payload facts;            // for this node's reports; see HealthCollector
+  health::SpanFacts spans;  // see SpanWatch
   frontend::Link link = frontend::Link::kNoCluster;
   std::vector<replica::Outgoing> outbox;  // see send_later()
   Instant submitted_at;                   // see submission_time()

@@ -7,6 +7,12 @@
 
 namespace holdfast::node {
 
+// Empty unless the reply is a string.
+inline std::string bytes_in(const kv::Reply& reply) {
+  const auto* bulk = std::get_if<kv::Reply::Bulk>(&reply.value);
+  return bulk == nullptr ? "" : std::string(bulk->bytes.view());
+}
+
 // Has a node of another shard execute a command, at most once, and executes such commands for
 // others. A command is a write for that shard's log, or one of these questions:
 //

@@ -1,7 +1,10 @@
 #include "node/shards/shard_keeper.hpp"
 
+#include "base/planted.hpp"
+#include "kv/request/move_commands.hpp"
 #include "kv/request/shard_commands.hpp"
 #include "kv/state/scripts.hpp"
+#include "kv/store/keyspace.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -10,11 +13,6 @@ namespace {
 
 constexpr Duration kKeeperPause = std::chrono::milliseconds(250);
 constexpr Duration kKeeperPatience = std::chrono::seconds(3);
-
-std::string bytes_in(const kv::Reply& reply) {
-  const auto* bulk = std::get_if<kv::Reply::Bulk>(&reply.value);
-  return bulk == nullptr ? "" : std::string(bulk->bytes.view());
-}
 
 }  // namespace
 
@@ -34,12 +32,41 @@ void ShardKeeper::end_turn(Instant now) {
     const ShardReport* report = links_.report_of(peer);
     if (report == nullptr) continue;
     // The users must be in place before this shard serves a slot.
-    is_in_step_ = copy_catalog(peer, *report) ||
+    is_in_step_ = (state().catalog_version > 0 && learn_slots(*report)) ||
+                  copy_catalog(peer, *report) ||
                   (state().catalog_version > 0 &&
-                   (learn_slots(*report) || copy_scripts(peer, *report) ||
+                   (copy_scripts(peer, *report) ||
                     (report->standing.leads && note_members(shard, report->group))));
     if (is_in_step_) return;
   }
+  is_in_step_ = state().catalog_version > 0 && (drop_aborted_step() || sweep());
+}
+
+Instant ShardKeeper::next_deadline() const {
+  return has_news_ && paused_until_ > node_.now() ? paused_until_ : Instant::max();
+}
+
+// Only the source can tell that a step is over. REQUIRES: its report gives no slot to this shard.
+bool ShardKeeper::drop_aborted_step() {
+  const auto& step = state().moves.incoming;
+  if (!step) return false;
+  const ShardReport* source = links_.report_of(links_.contact_of(step->from));
+  const bool is_over =
+      source == nullptr
+          ? !state().groups.contains(step->from) || planted(Bug::kSealedKeysTimeOut)
+          : source->group.cluster != step->cluster ||
+                (source->applied >= step->step && source->moves.outgoing_step != step->step);
+  if (!is_over) return false;
+  write({std::string(kv::kDropMove), std::to_string(step->from.value()),
+         std::to_string(step->step.value())});
+  return true;
+}
+
+bool ShardKeeper::sweep() {
+  if (node_.replica.machine().keyspace(0).leftovers() == 0 || planted(Bug::kOldKeysRemain))
+    return false;
+  write({std::string(kv::kSweepKeys)});
+  return true;
 }
 
 bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
@@ -101,6 +128,9 @@ void ShardKeeper::write(const std::vector<std::string>& words) {
 void ShardKeeper::end_step(const kv::Reply& reply) {
   is_in_step_ = false;
   has_news_ = node_.has_work = true;
+  if (const auto* wait_ms = std::get_if<std::int64_t>(&reply.value))
+    paused_until_ =
+        node_.now() + std::min<Duration>(std::chrono::milliseconds(*wait_ms), kKeeperPause);
   const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
   if (error == nullptr) return;
   const bool is_passing = resp::classify_error(error->text).is_passing();

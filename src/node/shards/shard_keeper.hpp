@@ -6,7 +6,8 @@ namespace holdfast::node {
 
 // Lets a shard's leader write to its log what the reports of other shards show it to lack: a newer
 // catalog, slots, loaded scripts, and at the home shard the new members of any shard. It takes each
-// from whichever shard has it, so no other shard needs the home shard to be up.
+// from whichever shard has it, so no other shard needs the home shard to be up. So it
+// activates the slots of a move when the source reports its release, and drops them after an abort.
 //
 // It does one step at a time, and each may be repeated. So a new leader needs to know nothing of
 // what its predecessor has begun.
@@ -16,11 +17,14 @@ class ShardKeeper {
 
   void report_arrived() { has_news_ = true; }
   void end_turn(Instant now);
+  Instant next_deadline() const;
 
  private:
   // Each of these returns true if it has begun a step.
   bool copy_catalog(NodeId peer, const ShardReport& report);
   bool learn_slots(const ShardReport& report);
+  bool drop_aborted_step();
+  bool sweep();
   bool note_members(ShardId shard, const kv::ShardGroup& group);
   bool copy_scripts(NodeId peer, const ShardReport& report);
   void write(const std::vector<std::string>& words);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "config/memory_limit.hpp"
+#include "kv/state/eviction.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/store/keyspace.hpp"
 
@@ -21,15 +23,15 @@ wire::Hello ShardLinks::hello_to(NodeId peer) const {
 
 // A restored cluster still has the addresses of the old store until it has applied kv::Renumber.
 bool ShardLinks::is_listed() const {
-  return state().groups.at(state().own).cluster == node_.raft().membership().cluster;
+  return state().find_group(state().own)->cluster == node_.raft().membership().cluster;
 }
 
 std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) const {
   const ShardId shard = shard_of(hello.from);
-  const auto known = state().groups.find(shard);
-  if (known == state().groups.end() || known->second.cluster == 0 || !is_listed())
+  const kv::ShardGroup* known = state().find_group(shard);
+  if (known == nullptr || known->cluster == 0 || !is_listed())
     return fmt::format("this node does not know a shard {} yet", shard.value());
-  if (known->second.cluster != hello.cluster || shard == state().own)
+  if (known->cluster != hello.cluster || shard == state().own)
     return fmt::format("it says that it is shard {}, which is another cluster", shard.value());
   const NodeId self = far_node(state().own, node_.options.id);
   if (hello.to == self) return std::nullopt;
@@ -52,8 +54,11 @@ void ShardLinks::lost(NodeId peer) {
 
 const ShardReport* ShardLinks::receive(NodeId from, std::string_view encoded) {
   auto report = ShardReport::decode(encoded);
+  // The connection may be older than the catalog's word that another cluster is that shard.
+  const kv::ShardGroup* known = state().find_group(shard_of(from));
+  if (!report || known == nullptr || known->cluster != report->group.cluster) return nullptr;
   FarNode& far = nodes_[from];
-  if (!report || (far.report && report->number <= far.report->number)) return nullptr;
+  if (far.report && report->number <= far.report->number) return nullptr;
   if (!far.report || agrees(*report)) far.agreed_at = node_.now();
   far.clock_ahead_ms = static_cast<std::int64_t>(report->unix_ms - node_.unix_ms());
   far.report = std::move(report);
@@ -79,10 +84,42 @@ ShardReport ShardLinks::own_report() const {
           .slots = state().slots,
           .group = own_group(),
           .published = state().published,
-          .keys = machine.keyspace(0).size(),
+          .keys = machine.keyspace(0).size() - machine.keyspace(0).hidden_size(),
           .memory_bytes = node_.environment.allocated_bytes(),
           .applied = machine.applied_index(),
-          .unix_ms = node_.unix_ms()};
+          .unix_ms = node_.unix_ms(),
+          .moves = move_status()};
+}
+
+// A tenth of the memory is left for the clients' own writes. A shard that evicts makes room.
+kv::MoveStatus ShardLinks::move_status() const {
+  const kv::Moves& moves = state().moves;
+  const std::uint64_t limit = config::memory_limits(node_.options).maxmemory / 10 * 9;
+  const bool has_limit = limit != 0 && !node_.replica.machine().eviction().settings().has_policy();
+  const std::uint64_t used = node_.environment.allocated_bytes();
+  const auto troubled =
+      std::chrono::duration_cast<std::chrono::milliseconds>(node_.now() - trouble_since_);
+  return {.outgoing_step = moves.outgoing ? moves.outgoing->step : Index(),
+          .is_receiving = moves.incoming.has_value(),
+          .lost_slots = moves.lost.size(),
+          .stays = moves.stays,
+          .data_bytes = node_.replica.machine().keyspace(0).memory(),
+          .room_bytes = has_limit ? limit - std::min(limit, used) : UINT64_MAX,
+          .sent_bytes = sent_bytes_,
+          .trouble = trouble_,
+          .trouble_ms = trouble_.empty() ? 0 : static_cast<std::uint64_t>(troubled.count())};
+}
+
+void ShardLinks::note_trouble(std::string trouble) {
+  if (trouble_.empty()) trouble_since_ = node_.now();
+  trouble_ = std::move(trouble);
+}
+
+bool ShardLinks::has_news() const {
+  const kv::Moves& moves = state().moves;
+  return told_.standing != standing() || told_.slots != state().slots ||
+         told_.moves.outgoing_step != (moves.outgoing ? moves.outgoing->step : Index()) ||
+         told_.moves.is_receiving != moves.incoming.has_value();
 }
 
 bool ShardLinks::agrees(const ShardReport& report) const {
@@ -93,17 +130,16 @@ bool ShardLinks::agrees(const ShardReport& report) const {
 // A member that has been down since this node started keeps the addresses in the catalog.
 kv::ShardGroup ShardLinks::own_group() const {
   const raft::Membership& membership = node_.raft().membership();
-  const auto listed = state().groups.find(state().own);
+  const kv::ShardGroup* listed = state().find_group(state().own);
   const wire::Hello own_hello = node_.peers.hello_to(NodeId(), 0);
-  kv::ShardGroup group{
-      .cluster = membership.cluster,
-      .origin = listed == state().groups.end() ? membership.cluster : listed->second.origin};
+  kv::ShardGroup group{.cluster = membership.cluster,
+                       .origin = listed == nullptr ? membership.cluster : listed->origin};
   for (const raft::Member& member : membership.members) {
     if (!member.votes) continue;
     kv::ShardNode& node = group.nodes.emplace_back(kv::ShardNode{member.id, "", "", ""});
-    if (listed != state().groups.end()) {
-      const auto known = std::ranges::find(listed->second.nodes, member.id, &kv::ShardNode::id);
-      if (known != listed->second.nodes.end()) node = *known;
+    if (listed != nullptr) {
+      const auto known = std::ranges::find(listed->nodes, member.id, &kv::ShardNode::id);
+      if (known != listed->nodes.end()) node = *known;
     }
     node.peer_address = member.address;
     const wire::Hello* hello =
@@ -131,7 +167,9 @@ void ShardLinks::connect() {
     const auto now = state().groups.find(reported.first);
     const bool is_same =
         before != listed_.end() && now != state().groups.end() && before->second == now->second;
-    return !is_same && nodes_up(reported.first).empty();
+    const bool is_replaced =
+        now == state().groups.end() || now->second.cluster != reported.second.cluster;
+    return is_replaced || (!is_same && nodes_up(reported.first).empty());
   });
   listed_ = state().groups;
   std::map<NodeId, std::vector<Address>> peers;
@@ -151,7 +189,7 @@ void ShardLinks::connect() {
 }
 
 void ShardLinks::end_turn(Instant now) {
-  if (now < report_due_ && told_.standing == standing() && told_.slots == state().slots) return;
+  if (now < report_due_ && !has_news()) return;
   report_due_ = now + kShardReportInterval;
   connect();
   told_ = own_report();
@@ -200,6 +238,7 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     status.applied = report.applied;
     status.keys = report.keys;
     status.memory_bytes = report.memory_bytes;
+    status.moves = report.moves;
   };
   if (!state().is_sharded() || shard == state().own) {
     take(own_report());

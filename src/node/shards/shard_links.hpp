@@ -38,6 +38,10 @@ class ShardLinks {
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
 
+  // For the reports; see kv::MoveStatus. An empty text ends the trouble.
+  void note_sent(std::size_t bytes) { sent_bytes_ += bytes; }
+  void note_trouble(std::string trouble);
+
  private:
   struct FarNode {
     std::optional<Address> address = {};  // from its hello, while it is connected
@@ -50,6 +54,8 @@ class ShardLinks {
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   ShardReport::Standing standing() const;
   ShardReport own_report() const;
+  kv::MoveStatus move_status() const;
+  bool has_news() const;
   bool agrees(const ShardReport& report) const;
   bool is_listed() const;  // this cluster is in the catalog
   void connect();
@@ -60,6 +66,9 @@ class ShardLinks {
   kv::ShardGroups listed_;                    // as the catalog had them at the last connect()
   ShardReport told_;
   Instant report_due_;
+  std::uint64_t sent_bytes_ = 0;
+  std::string trouble_;
+  Instant trouble_since_;
 };
 
 }  // namespace holdfast::node

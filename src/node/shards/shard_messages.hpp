@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <utility>
 
 #include "node/clients/clients.hpp"
 #include "node/shards/shard_links.hpp"
@@ -19,6 +20,10 @@ class ShardMessages {
       : node_(node), clients_(clients), links_(links) {}
 
   void note(std::span<const replica::Notice> notices);  // of this node's log
+  // The numbers begin anew if another cluster has become that shard.
+  void note_cluster(ShardId shard, std::uint64_t cluster) {
+    if (std::exchange(clusters_[shard], cluster) != cluster) streams_.erase(shard);
+  }
   void receive(ShardId from, std::string_view encoded);
   // A node of that shard has applied so many of its messages.
   void note_count(ShardId from, std::uint64_t published);
@@ -44,6 +49,7 @@ class ShardMessages {
   std::string unsent_;         // for each message: u64 number, bytes channel, bytes text
   bool has_replayed_ = false;  // the log from before this node's start
   std::map<ShardId, Stream> streams_;
+  std::map<ShardId, std::uint64_t> clusters_;
 };
 
 }  // namespace holdfast::node

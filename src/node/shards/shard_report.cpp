@@ -19,6 +19,7 @@ std::string ShardReport::encoded() const {
   out.put(memory_bytes);
   out.put(applied);
   out.put(unix_ms);
+  moves.encode(out);
   return bytes;
 }
 
@@ -33,7 +34,8 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
       .keys = in.u64(),
       .memory_bytes = in.u64(),
       .applied = in.id<Index>(),
-      .unix_ms = in.u64()};
+      .unix_ms = in.u64(),
+      .moves = kv::MoveStatus::decode(in)};
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

@@ -31,6 +31,7 @@ struct ShardReport {
   std::uint64_t memory_bytes = 0;
   Index applied = {};
   std::uint64_t unix_ms = 0;
+  kv::MoveStatus moves = {};
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.

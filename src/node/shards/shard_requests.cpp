@@ -17,7 +17,8 @@ constexpr Duration kPassingOnTime = std::chrono::seconds(2);
 }  // namespace
 
 bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
-  if (call.once && used_sessions_.size() < node_.options.replica.limits.sessions_max)
+  if (call.once && state().has_several() &&
+      used_sessions_.size() < node_.options.replica.limits.sessions_max)
     used_sessions_.insert(call.once->session);
   if (call.once || !call.is_valid()) return false;
   const kv::Reach reach = call.row->reach;
@@ -60,6 +61,10 @@ void ShardRequests::take_completions(std::span<replica::Completion> completions)
   for (replica::Completion& completion : completions) {
     const auto found = open_.find({completion.key.client, completion.key.request});
     if (found == open_.end()) continue;
+    if (!state().has_several()) {
+      open_.erase(found);
+      continue;
+    }
     Open& open = found->second;
     open.completion = std::move(completion);
     completion = {{}, kv::Reply::null()};

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "kv/request/slot_guard.hpp"
+
 namespace holdfast::node {
 
 void Shards::introduced(const wire::Hello& hello) {
   links_.introduced(hello);
   calls_.introduced(hello.from);
+  messages_.note_cluster(shard_of(hello.from), hello.cluster);
 }
 
 void Shards::receive(NodeId from, const wire::PeerMessage& message) {
@@ -24,40 +27,51 @@ void Shards::receive(NodeId from, const wire::PeerMessage& message) {
 }
 
 void Shards::take_output(replica::Output& output) {
+  requests_.take_completions(output.completions);
   if (!is_sharded()) return;
   messages_.note(output.notices);
-  requests_.take_completions(output.completions);
+  held_.take_completions(output.completions);
 }
 
 void Shards::end_turn(Instant now) {
-  if (!is_sharded() || node_.exit) return;
-  follow_own_slots();
-  messages_.end_turn(now);
-  links_.end_turn(now);
-  calls_.end_turn(now);
-  keeper_.end_turn(now);
+  if (node_.exit) return;
+  spans_.end_turn(now);
+  if (is_sharded()) {
+    follow_own_slots(now);
+    messages_.end_turn(now);
+    links_.end_turn(now);
+    calls_.end_turn(now);
+    keeper_.end_turn(now);
+    mover_.end_turn(now);
+    held_.end_turn(now);
+  }
   requests_.end_turn(now);
 }
 
-// Nothing will happen here to the keys and channels of slots that were given away. Clients that
-// wait for them connect again, and are then sent to the new owner.
-void Shards::follow_own_slots() {
+// Nothing will happen here to the keys and channels of slots that were given away. Clients drop
+// their caches at once, and those that wait are sent on when the new owner serves.
+void Shards::follow_own_slots(Instant now) {
   const kv::ShardState& state = node_.replica.machine().shards();
-  if (state.slots == slots_) return;
-  const std::size_t before = std::exchange(slots_, state.slots).count_of(state.own);
-  const std::size_t count = slots_.count_of(state.own);
-  if (count != before)
-    node_.log(LogLevel::kInfo, "shard {} has {} slots", state.own.value(), count);
-  if (count >= before) return;
-  clients_.close_subscribers();
-  clients_.kill({{[](const frontend::ClientState& client, const frontend::ConnectionLoad& load) {
-    return load.is_waiting || client.tracking.is_on;
-  }}});
+  const kv::Moves& moves = state.moves;
+  const std::pair steps(moves.outgoing ? moves.outgoing->step : Index(),
+                        moves.incoming ? moves.incoming->step : Index());
+  if (std::exchange(steps_, steps) == steps && state.slots == slots_) return;
+  SlotSet gone = slots_.slots_of(state.own);
+  gone.remove(state.slots.slots_of(state.own));
+  // A slot may also have left and come back between two turns.
+  SlotSet stayed = slots_.slots_of(state.own);
+  stayed.remove(state.slots.gained_since(slots_, state.own));
+  if (!gone.empty() || stayed != slots_.slots_of(state.own))
+    clients_.invalidate(now, std::array{replica::Notice::Changed()});
+  slots_ = state.slots;
+  clients_.send_away(now,
+                     [&](std::string_view key) { return kv::redirection(state, key_slot(key)); });
 }
 
 Instant Shards::next_deadline() const {
   if (!is_sharded()) return Instant::max();
-  return std::min({links_.next_deadline(), calls_.next_deadline(), requests_.next_deadline()});
+  return std::min({links_.next_deadline(), calls_.next_deadline(), keeper_.next_deadline(),
+                   mover_.next_deadline(), held_.next_deadline(), requests_.next_deadline()});
 }
 
 }  // namespace holdfast::node

@@ -1,8 +1,11 @@
 #pragma once
 
+#include "node/shards/held_requests.hpp"
+#include "node/shards/mover.hpp"
 #include "node/shards/shard_keeper.hpp"
 #include "node/shards/shard_messages.hpp"
 #include "node/shards/shard_requests.hpp"
+#include "node/shards/span_watch.hpp"
 
 namespace holdfast::node {
 
@@ -16,10 +19,18 @@ class Shards {
   void introduced(const wire::Hello& hello);
   void receive(NodeId from, const wire::PeerMessage& message);
 
-  // See ShardRequests::take_write().
+  // Returns true if the write is taken care of. Otherwise the caller submits it. The store may have
+  // got shards of which this node does not know yet, but only if the node has a shard port.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
-    return is_sharded() && requests_.take_write(key, call);
+    if (!node_.options.shard_listen && !is_sharded()) return false;
+    note_read(call);
+    return requests_.take_write(key, call) || held_.take_write(key, call);
   }
+  void note_read(const kv::Call& call) {
+    if (node_.options.shard_listen && !node_.replica.machine().shards().has_several())
+      spans_.note(call);
+  }
+  bool cancel_write(replica::RequestKey key) { return held_.cancel_write(key); }
   // Must be called before the clients get the output.
   void take_output(replica::Output& output);
   void end_turn(Instant now);
@@ -30,7 +41,7 @@ class Shards {
 
  private:
   bool is_sharded() const { return node_.replica.machine().shards().is_sharded(); }
-  void follow_own_slots();
+  void follow_own_slots(Instant now);
 
   Context& node_;
   Clients& clients_;
@@ -39,7 +50,11 @@ class Shards {
   ShardKeeper keeper_{node_, links_, calls_};
   ShardRequests requests_{node_, clients_, links_, calls_};
   ShardMessages messages_{node_, clients_, links_};
-  kv::SlotMap slots_;  // as of the last turn
+  Mover mover_{node_, links_, calls_};
+  HeldRequests held_{node_, clients_};
+  SpanWatch spans_{node_};
+  kv::SlotMap slots_;              // as of the last turn
+  std::pair<Index, Index> steps_;  // the same for the outgoing and the incoming step
 };
 
 }  // namespace holdfast::node

@@ -94,7 +94,7 @@ void KeySurvey::advance(const kv::StateMachine& machine) {
   for (std::size_t visits = 0; visits < kVisitsMax && !is_done(); ++visits) {
     Database& database = databases_[cursor_.database];
     const kv::Keyspace& keyspace = machine.keyspace(database.number);
-    if (keyspace.size_of_slot(cursor_.slot) > 0) {
+    if (keyspace.size_of_slot(cursor_.slot) > 0 && !keyspace.is_hidden(cursor_.slot)) {
       keys.clear();
       const auto step = keyspace.add_keys(cursor_.slot, cursor_.position, kVisitsMax, keys);
       for (const kv::PositionedKey& key : keys) visit(database, *keyspace.find(key.key));

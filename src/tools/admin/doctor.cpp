@@ -180,6 +180,17 @@ void note_learners(const health::View& view, std::vector<std::string>& notes) {
   }
 }
 
+void note_spanning_requests(const health::View& view, std::vector<std::string>& notes) {
+  const auto counts = [](const health::Member& member) {
+    return member.facts && member.facts->spans.is_counted;
+  };
+  if (view.members.empty() || !std::ranges::all_of(view.members, counts)) return;
+  const std::string spanning = health::spanning_requests(view);
+  notes.push_back(spanning.empty() ? "No request has spanned slots within a day, or since the "
+                                     "nodes' start. So the store can get further shards."
+                                   : spanning);
+}
+
 // Returns the text in lines of at most 100 columns, with a label before the first one.
 std::string labelled(std::string_view label, const std::string& text) {
   constexpr std::size_t kLabelColumns = 9;
@@ -206,6 +217,7 @@ Diagnosis diagnose_cluster(Environment& environment, const Endpoints& endpoints,
     diagnosis.notes.push_back(remark.text + " " + remark.advice);
   }
   note_learners(diagnosis.view, diagnosis.notes);
+  note_spanning_requests(diagnosis.view, diagnosis.notes);
   note_fragmentation(diagnosis.view, diagnosis.notes);
   const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
     return problem.check == "backup" || problem.check == "archive";

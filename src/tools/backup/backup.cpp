@@ -30,18 +30,22 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
 
 DraftedBackup save_shards(Environment& environment, const BackupOptions& options,
                           const DraftMaker& make_draft) {
-  const std::vector<ShardId> shards = shards_of_archive(environment.disk(), options.data);
   const ReplayOptions replay = for_all_shards(environment, options.data, options.replay);
-  PartsWriter writer(make_draft(), shards.size());
-  for (const ShardId shard : shards | std::views::reverse) {
+  const auto save = [&](ShardId shard) {
     storage::SnapshotDraft spool = make_spool(environment, storage::parent_dir(options.file));
     save_moment(environment, archive_of_shard(options.data, shard), replay, spool);
     BackupSummary summary = or_throw(read_backup(spool.file(), spool.path()));
     if (shards_in(summary).own != shard)
-      throw Failure(
-          fmt::format("at that moment the store had no shards; restore it with --shard 1"));
-    writer.add({{}, std::move(summary), std::move(spool)});
-  }
+      throw Failure("at that moment the store had no shards; restore it with --shard 1");
+    return DraftedBackup{{}, std::move(summary), std::move(spool)};
+  };
+  // The archive may also have shards that came later, or had left.
+  DraftedBackup home = save(kHomeShard);
+  const kv::ShardGroups shards = shards_in(home.summary).groups;
+  PartsWriter writer(make_draft(), shards.size());
+  for (const ShardId shard : shards | std::views::keys | std::views::drop(1))
+    writer.add(save(shard));
+  writer.add(std::move(home));
   return std::move(writer).finish(fmt::format("{} shards in {}", shards.size(), options.data));
 }
 
@@ -75,7 +79,7 @@ void report_to_store(Environment& environment, Cluster& cluster) {
 std::string describe_backup(const std::string& name, const std::string& source,
                             const BackupSummary& summary) {
   const auto& [file, state, bytes] = summary;
-  if (!state.shards.empty())
+  if (shards_in(summary).has_several())
     return fmt::format("{}: {} keys, {} bytes, from {}\n", name, state.keys, bytes, source);
   return fmt::format(
       "{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}, from {}\n", name,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "kv/state/shard_state.hpp"
 
 namespace holdfast::tools {
 
@@ -18,14 +19,21 @@ std::expected<BackupSummary, StorageError> read_backup(storage::File& file, cons
                                                        const ScriptVisitor& visit_script) {
   kv::StateReader reader;
   bool is_newer = false;
+  SlotSet hidden;
+  std::uint64_t hidden_keys = 0;
   auto header = storage::read_snapshot(file, path, [&](std::string_view chunk) {
     is_newer = is_newer || kv::is_from_newer_version(chunk);
     const auto contents = reader.read(chunk);
     if (const auto* runs = contents ? std::get_if<std::vector<kv::Run>>(&*contents) : nullptr) {
       for (const kv::Run& run : *runs) {
-        for (const kv::Pair& pair : run.pairs) visit(run.database, pair);
+        const bool is_hidden = run.database == 0 && hidden.contains(run.slot);
+        for (const kv::Pair& pair : run.pairs)
+          is_hidden ? void(hidden_keys += pair.is_complete ? 1 : 0) : visit(run.database, pair);
       }
     }
+    if (kv::ShardState shards; contents && std::holds_alternative<kv::StateHeader>(*contents) &&
+                               shards.restore(reader.header().shards))
+      hidden = shards.hidden_slots();
     using Scripts = std::vector<kv::ScriptSource>;
     if (const auto* scripts = contents ? std::get_if<Scripts>(&*contents) : nullptr) {
       for (const kv::ScriptSource& script : *scripts) visit_script(script);
@@ -43,7 +51,9 @@ std::expected<BackupSummary, StorageError> read_backup(storage::File& file, cons
   if (!reader.is_complete() || reader.header().applied_index != header->meta.last.index) {
     return std::unexpected(storage::incomplete_state(path));
   }
-  return BackupSummary{std::move(*header), reader.header(), *size};
+  BackupSummary summary{std::move(*header), reader.header(), *size};
+  summary.state.keys -= hidden_keys;
+  return summary;
 }
 
 }  // namespace holdfast::tools

@@ -49,7 +49,8 @@ using ScriptVisitor = std::function<void(const kv::ScriptSource& script)>;
 
 // Reads a whole backup and verifies it, with one block in memory at a time. `visit` is called for
 // each key and its value, and `visit_script` for each script and library of functions. An error may
-// follow later, so what they get is valid only if there is none.
+// follow later, so what they get is valid only if there is none. Keys of slots that the shard does
+// not serve are left out, also of the summary.
 std::expected<BackupSummary, storage::StorageError> read_backup(
     storage::File& file, const std::string& path,
     const PairVisitor& visit = [](std::uint32_t, const kv::Pair&) {},

@@ -64,6 +64,30 @@ std::optional<DraftedBackup> fetch_shards(Environment& environment, Store& store
   return std::move(writer).finish(fmt::format("{} shards", shards.size()));
 }
 
+// Keeps the slots in place until the result is destroyed, and for some seconds after that. Each
+// shard has a task, so that one that hangs does not let the others go on. A user who may not do
+// this gets a backup only between two steps of a move.
+std::vector<std::unique_ptr<Task>> hold_moves(Environment& environment, Store& store,
+                                              bool is_needed) {
+  using std::chrono::seconds;
+  const auto is_planned = [](Fields row) {
+    return !client::items_in(row.fields["coming"]).empty();
+  };
+  std::vector<std::unique_ptr<Task>> tasks;
+  if (!is_needed && std::ranges::none_of(
+                        Fields::of_rows(store.at(kHomeShard).call({"SHARD", "MOVES"})), is_planned))
+    return tasks;
+  for (const client::ShardMap::Shard& shard : store.map().shards) {
+    tasks.push_back(environment.spawn([group = store.at(shard.id).group(),
+                                       access = store.at(shard.id).access()](Environment& own) {
+      for (Cluster cluster(own, group, access);; own.pause(seconds(1)))
+        cluster.call({"SHARD", "HOLD", "5000"}, {.patience = Attempts::kForever});
+    }));
+  }
+  environment.pause(seconds(1));  // for the steps that are frozen already
+  return tasks;
+}
+
 }  // namespace
 
 bool has_parts(storage::File& file) {
@@ -129,7 +153,7 @@ kv::ShardState shards_in(const BackupSummary& backup) {
 
 std::string name_of_shard(const BackupSummary& backup) {
   const kv::ShardState shards = shards_in(backup);
-  if (!shards.is_sharded()) return {};
+  if (!shards.has_several()) return {};
   return fmt::format("shard {} of {}", shards.own.value(), shards.groups.size());
 }
 
@@ -138,15 +162,15 @@ DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const Draf
   constexpr int kAttempts = 3;
   try {
     DraftedBackup backup = fetch_backup(environment, cluster, make_draft);
-    if (backup.summary.state.shards.empty()) return backup;
+    if (!shards_in(backup.summary).has_several()) return backup;
   } catch (const HasShards&) {  // NOLINT(bugprone-empty-catch): each shard is fetched below
   }
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     Store store(environment, cluster);
+    const auto holds = hold_moves(environment, store, attempt > 0);
     if (auto backup = fetch_shards(environment, store, make_draft, spool_near))
       return std::move(*backup);
     environment.notice("slots have changed their shard meanwhile");
-    environment.pause(std::chrono::seconds(1));
   }
   throw Failure("nothing was written; try again when `holdfast shard` has ended");
 }

@@ -38,6 +38,18 @@ class Export {
     std::vector<BackupSummary> summaries;
     summaries.reserve(parts.size());
     for (const BackupPart& part : parts) summaries.push_back(survey(part));
+    SlotSet unserved{SlotSpan()};
+    for (const BackupSummary& summary : summaries) {
+      SlotSet served{SlotSpan()};
+      served.remove(shards_in(summary).hidden_slots());
+      unserved.remove(served);
+    }
+    if (parts.size() > 1 && !unserved.empty()) {
+      throw Failure(
+          fmt::format("in {}, no shard serves the slots {}. If they were just moving, "
+                      "take a moment that is a second later",
+                      name, unserved.text()));
+    }
     if (rdb_) rdb_->put_header(buffer_);
     if (!destination_.is_stream()) {
       const std::string path = destination_.name() + ".part";

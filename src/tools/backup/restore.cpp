@@ -25,14 +25,14 @@ BackupSummary restore_file(Environment& environment, storage::File& file, const 
                            const RestoreOptions& options) {
   BackupSummary backup = or_throw(read_backup(file, name));
   const kv::ShardState shards = shards_in(backup);
-  if (shards.own != options.shard && (shards.own || options.shard != kHomeShard))
+  if (shards.has_several() ? shards.own != options.shard : options.shard > kHomeShard)
     throw needs_shard(options, shards.groups.size());
   or_throw(storage::restore_backup(environment.disk(), file, name, options.data,
                                    storage::new_identity(options.id, environment.random())));
   environment.print(fmt::format("node {} in {}: {} keys and {} sessions, as of entry {}\n",
                                 options.id.value(), options.data, backup.state.keys,
                                 backup.state.sessions, backup.file.meta.last.index.value()));
-  if (shards.is_sharded()) {
+  if (shards.has_several()) {
     environment.print(
         fmt::format("It is of {}. When all shards run, join them with `holdfast shard add`.\n",
                     name_of_shard(backup)));

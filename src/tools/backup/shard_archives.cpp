@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
+#include "base/planted.hpp"
 #include "tools/backup/archive.hpp"
 #include "tools/common/values.hpp"
 
@@ -33,6 +34,7 @@ ReplayOptions for_all_shards(Environment& environment, const std::string& dir,
   const auto index = parse_unsigned<std::uint64_t>(text.substr(slash + 1));
   std::uint64_t time_ms = 0;
   if (slash != std::string::npos && shard && index) {
+    if (planted(Bug::kRestoreCutsByIndex)) return options.until = std::to_string(*index), options;
     const Archive archive(environment.disk(), archive_of_shard(dir, ShardId(*shard)));
     const auto note_time = [&](const ArchivedEntry& entry) {
       if (entry.index == Index(*index)) time_ms = entry.time_ms;
@@ -55,7 +57,9 @@ void ShardArchivers::step() {
   for (auto& [shard, running] : running_) {
     if (running.task->is_done()) running.task->join();
   }
-  if (home_.shard() != kHomeShard || environment_.now() < search_due_) return;
+  if (home_.shard() > kHomeShard || (!home_.shard() && running_.empty()) ||
+      environment_.now() < search_due_)
+    return;
   search_due_ = environment_.now() + std::chrono::seconds(1);
   try {
     find_shards();
@@ -64,19 +68,37 @@ void ShardArchivers::step() {
 }
 
 void ShardArchivers::find_shards() {
-  Store store(environment_, home_, {Choice::kAny, Duration()});
+  Store store(environment_, home_, {Choice::kLeaderFirst, Duration()});
+  std::erase_if(running_, [&](const auto& running) {
+    const client::ShardMap::Shard* shard = store.map().find(running.first);
+    return shard == nullptr || shard->cluster != running.second.cluster;
+  });
   for (const client::ShardMap::Shard& shard : store.map().shards) {
     if (shard.id == kHomeShard || shard.cluster == 0 || running_.contains(shard.id)) continue;
     ArchiveOptions options = options_;
     options.dir = archive_of_shard(options_.dir, shard.id);
     options.when_working = nullptr;
+    set_aside_if_other(options.dir, shard.cluster);
     Running& running = running_[shard.id];
+    running.cluster = shard.cluster;
     running.task = environment_.spawn(
         [this, &running, options, group = store.at(shard.id).group()](Environment& own) {
           Cluster cluster(own, group, home_.access());
           running.exit_code = keep_(own, cluster, options);
         });
   }
+}
+
+// A shard may be added again after its removal, or replaced. Its log then begins anew.
+void ShardArchivers::set_aside_if_other(const std::string& dir, std::uint64_t cluster) {
+  storage::Disk& disk = environment_.disk();
+  const std::uint64_t before = is_archive(disk, dir) ? Archive(disk, dir).head().cluster : 0;
+  if (before == 0 || before == cluster) return;
+  const std::string aside = fmt::format("{}-{:016x}", dir, before);
+  or_throw(disk.rename(dir, aside));
+  or_throw(disk.sync_dir(options_.dir));
+  environment_.notice(
+      fmt::format("another cluster is that shard now; its earlier moments are in {}", aside));
 }
 
 int ShardArchivers::stop() {

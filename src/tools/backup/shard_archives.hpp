@@ -20,7 +20,7 @@ ReplayOptions for_all_shards(Environment& environment, const std::string& dir,
                              ReplayOptions options);
 
 // Keeps the archives of all shards but the home shard, each in a task, also of those that are added
-// later. The destructor stops them as Ctrl-C does.
+// later, and until they leave. The destructor stops them as Ctrl-C does.
 class ShardArchivers {
  public:
   // `keep` keeps one archive until it is interrupted, and returns its exit code.
@@ -36,11 +36,13 @@ class ShardArchivers {
 
  private:
   struct Running {
+    std::uint64_t cluster = 0;
     int exit_code = 1;
     std::unique_ptr<Task> task;
   };
 
   void find_shards();
+  void set_aside_if_other(const std::string& dir, std::uint64_t cluster);
 
   Environment& environment_;
   Cluster& home_;

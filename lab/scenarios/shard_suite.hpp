@@ -1,0 +1,64 @@
+#pragma once
+
+#include <list>
+
+#include "scenarios/scenario.hpp"
+#include "toolsim/move_monitor.hpp"
+
+namespace holdfast::sim {
+
+// What the scenarios with shards share: three clusters that form a store, in which only the first
+// has slots at first, and keys whose values are known. A group of the course joins by getting its
+// share of the slots, and leaves by giving them all away.
+class ShardSuite {
+ public:
+  using Groups = std::vector<std::uint64_t>;
+  enum class Network : std::uint8_t { kReliable, kUnreliable };
+
+  explicit ShardSuite(ScenarioRun& run, Network network = Network::kReliable);
+  ~ShardSuite();
+  ShardSuite(const ShardSuite&) = delete;
+  ShardSuite& operator=(const ShardSuite&) = delete;
+
+  // Plans even shares for these groups. configure() also waits for the end of the moves.
+  void plan(const Groups& groups);
+  void configure(const Groups& groups);
+  void await_moves();
+
+  void put_keys(std::size_t count, std::size_t value_bytes = 10);
+  void append_to_all();
+  // Reads the keys of this shard, or all. Each must have its value.
+  void check_keys(ShardId only = {});
+  // Returns how many keys can be read within two seconds each.
+  std::size_t count_readable();
+  // Each key gets a client that appends to it until stop_clients().
+  void start_clients();
+  void stop_clients();
+
+  void shut_down(std::uint64_t group, std::size_t nodes = 3);
+  void start(std::uint64_t group);
+  void pass(Duration time) { world_.run_for(time); }
+
+  ShardedWorld& world() { return world_; }
+  ShardId owner_of(std::string_view key) const { return moves_.owner_of(key_slot(key)); }
+  const std::map<std::string, std::string>& values() const { return values_; }
+  std::size_t keys_of(ShardId shard) const;
+  static void demand(bool holds, const std::string& failure);
+
+ private:
+  client::ClerkResult call(ClerkDriver& clerk, client::ClerkCore::Kind kind, client::Words words);
+  ClerkDriver& new_clerk(Duration deadline);
+  void keep_appending(ClerkDriver& clerk, const std::string& key);
+
+  ScenarioRun& run_;
+  Plan plan_;
+  Counters counters_;
+  ShardedWorld world_;
+  MoveMonitor moves_{world_, counters_};
+  std::list<ClerkDriver> clerks_;
+  std::map<std::string, std::string> values_;
+  std::size_t appending_ = 0;
+  bool is_stopping_ = false;
+};
+
+}  // namespace holdfast::sim

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "base/slot.hpp"
+
+namespace holdfast {
+
+// The other databases than 0, and requests without keys, count as this one further slot.
+inline constexpr std::uint16_t kHomeSlot = kSlotCount;
+
+// The slots from `first` to `last`, both included.
+struct SlotSpan {
+  std::uint16_t first = 0;
+  std::uint16_t last = kSlotCount - 1;
+
+  std::size_t size() const { return std::size_t{last} - first + 1; }
+  bool contains(std::size_t slot) const { return first <= slot && slot <= last; }
+  std::string text() const;  // for example "7" or "0-99"
+
+  void encode(Writer& out) const;
+  static SlotSpan decode(Reader& in, std::size_t slots = kSlotCount);  // may fail `in`
+  bool operator==(const SlotSpan&) const = default;
+};
+
+// Any slots, also kHomeSlot.
+class SlotSet {
+ public:
+  SlotSet() = default;
+  explicit SlotSet(SlotSpan span) : spans_{span} {}
+
+  void add(SlotSpan span);
+  void add(const SlotSet& other);
+  void remove(SlotSpan span);
+  void remove(const SlotSet& other);
+  SlotSet within(SlotSpan span) const;
+
+  bool empty() const { return spans_.empty(); }
+  std::size_t size() const;
+  bool contains(std::size_t slot) const;
+  bool covers(SlotSpan span) const { return within(span).size() == span.size(); }
+  // They are in order, and no two of them touch.
+  std::span<const SlotSpan> spans() const { return spans_; }
+  std::string text() const;  // for example "7,10-99"
+
+  void encode(Writer& out) const;
+  static SlotSet decode(Reader& in);  // fails `in` if the bytes are malformed
+  bool operator==(const SlotSet&) const = default;
+
+ private:
+  std::vector<SlotSpan> spans_;
+};
+
+}  // namespace holdfast
