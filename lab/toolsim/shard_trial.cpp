@@ -116,7 +116,7 @@ class ShardTrial {
 
   // Two shards lose each other if both replace all their members while they are apart.
   void add_lost_shards() {
-    world_.settle();
+    world_.recover();
     for (const auto& [shard, group] :
          kv::ShardGroups(world_.newest_state(kHomeShard)->shards().groups)) {
       const auto is_member = [&, id = shard](const kv::ShardNode& node) {

@@ -114,10 +114,27 @@ void ShardedWorld::await(const Condition& condition, const std::string& complain
     throw Violation(complaint + "\n" + describe());
 }
 
-void ShardedWorld::settle() {
+void ShardedWorld::recover() {
   await([&] { return !has_faults(); }, "the faults did not end");
   // A node that has lost its data notices that only when it has reached the others.
   run_for(std::chrono::seconds(1));
+  for (Shard& shard : shards_) {
+    Cluster& cluster = shard.cluster;
+    await([&] { return shard.faults.is_repaired() && cluster.leader(); },
+          "a shard did not recover");
+    const Index committed = cluster.monitor().committed();
+    const auto has_caught_up = [&](NodeId id) {
+      Process& process = cluster.process(id);
+      return !process.is_running() || process.program()->applied_index() >= committed ||
+             !cluster.membership().contains(id);
+    };
+    await([&] { return std::ranges::all_of(cluster.nodes(), has_caught_up); },
+          "a node did not catch up in time");
+  }
+}
+
+void ShardedWorld::settle() {
+  recover();
   for (Shard& shard : shards_) {
     await([&] { return shard.faults.is_repaired() && shard.cluster.has_converged(); },
           "the states of a shard's nodes did not become equal in time");

@@ -28,6 +28,8 @@ class ShardedWorld {
   bool has_faults() const { return events_.now() < Events::kStart + plan_.duration; }
   // Waits until the faults have ended and the members of each shard have equal states.
   void settle();
+  // The same while clients go on: the members need only have caught up.
+  void recover();
   void run_for(Duration time) {
     run_until([] { return false; }, time);
   }
