@@ -77,6 +77,7 @@ class Server:
         self.words = [str(word) for word in words]
         self.port = port
         self.peer_port = None  # of a node in a cluster
+        self.shard_port = None
 
     def start(self):
         """Returns when the server answers reads."""
@@ -149,11 +150,11 @@ def holdfast_cluster(binary, *settings, route=lambda port: port, is_shard=False)
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         nodes = []
         for number, peer_port in peer_ports.items():
-            port = free_port()
+            port, shard_port = free_ports(2)
             node = Server([binary, "server", f"--id={number}", f"--data={folder}/{number}", f"--cluster={members}",
                            f"--listen=127.0.0.1:{port}", f"--peer-listen=127.0.0.1:{peer_port}", "--log-level=error",
-                           *PATIENT, *settings, *[f"--shard-listen=127.0.0.1:{free_port()}"] * is_shard], port)
-            node.peer_port = peer_port
+                           *PATIENT, *settings, *[f"--shard-listen=127.0.0.1:{shard_port}"] * is_shard], port)
+            node.peer_port, node.shard_port = peer_port, shard_port
             node.launch()
             stack.callback(lambda node=node: (node.process.kill(), node.process.wait()))
             nodes.append(node)

@@ -5,6 +5,7 @@
 
 #include "kv/store/keyspace.hpp"
 #include "scenarios/shard_suite.hpp"
+#include "sim/conversation.hpp"
 
 namespace holdfast::sim {
 
@@ -68,8 +69,11 @@ void rejection(ScenarioRun& run) {
   suite.configure({1, 2});
   suite.world().settle();
   for (const auto& [key, value] : suite.values()) {
-    const auto reply =
-        suite.world().ask(suite.owner_of(key) == kGroup2 ? kHomeShard : kGroup2, {"GET", key});
+    Conversation talk(suite.world().cluster(suite.owner_of(key) == kGroup2 ? kHomeShard : kGroup2),
+                      0, NodeId(1));
+    std::optional<resp::Value> reply;
+    talk.ask({{"SHARD", "ONLY"}, {"GET", key}}, [&](auto answer) { reply = std::move(answer); });
+    suite.pass(1s);
     ShardSuite::demand(reply && client::is_error(*reply, resp::ErrorCode::kMoved),
                        "a shard serves a key of another");
   }

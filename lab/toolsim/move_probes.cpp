@@ -103,7 +103,7 @@ void MoveProbes::move_beside_listeners() {
   const auto hear = [&](std::optional<resp::Value> reply) {
     heard = std::move(reply), has_heard = true;
   };
-  waiter.ask({{"BLPOP", "{listened}queue", "0"}},
+  waiter.ask({{"SHARD", "ONLY"}, {"BLPOP", "{listened}queue", "0"}},
              [&](std::optional<resp::Value> reply) { woken = std::move(reply), is_woken = true; });
   subscriber.ask({{"SHARD", "ONLY"}, {"SUBSCRIBE", "__keyspace@0__:" + key}}, hear);
   world_.run_for(std::chrono::milliseconds(300));

@@ -22,9 +22,10 @@ class MoveProbes {
   void await_end_of_moves();
   void move_beside_listeners();
 
- private:
   ShardId owner_of(const std::string& key);
   ShardId other_than(ShardId shard);
+
+ private:
   bool plan(const std::string& key, ShardId to);
 
   ShardedWorld& world_;

@@ -38,7 +38,10 @@ void MovingPipeline::step() {
   } else if (stream_ != 0 && is_connected_ && unanswered_ < kUnansweredMax &&
              (moves_.is_moving(slot) || unanswered_ > 0)) {
     std::string bytes;
-    resp::write_request(std::array<std::string_view, 2>{"INCR", kKey}, bytes);
+    const bool leaves_relay = rng_.chance(0.003);
+    resp::write_request(
+        leaves_relay ? client::Words{"SHARD", "ONLY"} : client::Words{"INCR", std::string(kKey)},
+        bytes);
     ++unanswered_;
     streams_->send_to_node(stream_, bytes);
   }
@@ -55,7 +58,7 @@ void MovingPipeline::stream_received(StreamId /*id*/, std::string_view bytes) {
     --unanswered_;
     if (client::is_error(reply, resp::ErrorCode::kSlotMoving))
       throw Monitor::Violation("a client got " + *client::error_in(reply));
-    if (reply.is_error()) continue;
+    if (!client::number_in(reply)) continue;
     const std::uint64_t number = client::number_in(reply).value_or(0);
     if (number <= std::exchange(last_, number))
       throw Monitor::Violation("a write has overtaken an earlier one of its pipeline");

@@ -8,6 +8,8 @@
 #include "toolsim/far_subscriber.hpp"
 #include "toolsim/move_probes.hpp"
 #include "toolsim/moving_pipeline.hpp"
+#include "toolsim/relay_probes.hpp"
+#include "toolsim/relayed_client.hpp"
 #include "toolsim/store_copies.hpp"
 #include "toolsim/trials.hpp"
 
@@ -29,6 +31,7 @@ class ShardTrial {
     world_.begin();
     start_clerks();
     probes_.write_all_types();
+    relay_probes_.write_keys();
     for (const ShardId shard : world_.shards() | std::views::drop(1)) add(shard);
     FarSubscriber subscriber(world_, plan_.clerks + 2, counters_);
     if (world_.rng().chance(0.3)) copies_.emplace(world_, counters_);
@@ -45,10 +48,10 @@ class ShardTrial {
     subscriber.await_message();
     subscriber.stop();
     for (const auto& clerk : clerks_) clerk->stop();
-    world_.await([&] { return std::ranges::all_of(clerks_, &ClerkClient::is_idle); },
+    world_.await([&] { return std::ranges::all_of(clerks_, &Client::is_idle); },
                  "a client got no answer");
     probes_.await_end_of_moves();
-    if (world_.shards().size() > 1) probes_.move_beside_listeners();
+    if (world_.shards().size() > 1) probe_without_faults();
     world_.settle();
     check_agreement();
     check_history();
@@ -72,10 +75,20 @@ class ShardTrial {
       return run_tool("shard rebalance", [](auto& own, auto& store) {
         return tools::rebalance_shards(own, store, kShardToolOptions);
       });
-    if (draw < 11) return change_catalog();
+    if (draw < 8) return relay_probes_.scan_during_moves();
+    if (draw < 12) return change_catalog();
     if (draw < 19) return probes_.repeat_across_move();
     probes_.move(draw < 29 ? std::string(MovingPipeline::kKey)
                            : "k" + std::to_string(world_.rng().below(plan_.mix.keys)));
+  }
+
+  void probe_without_faults() {
+    const std::uint64_t draw = world_.rng().below(4);
+    if (draw == 0) probes_.move_beside_listeners();
+    if (draw == 1) relay_probes_.move_beside_listeners();
+    if (draw == 2) relay_probes_.crash_beside_cache();
+    if (draw == 3) relay_probes_.scan_during_moves();
+    probes_.await_end_of_moves();
   }
 
   void run_tool(const std::string& name, const ShardedWorld::Command& command) {
@@ -139,9 +152,14 @@ class ShardTrial {
                                          .try_timeout = std::chrono::seconds(1),
                                          .seed = rng.seed() | 1};
       const Workload workload(mix, number, rng.fork());
-      clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(kHomeShard), recorder_,
-                                                      workload, number, options, plan_.pace,
-                                                      rng.fork()));
+      if (number % 2 == 0) {
+        clerks_.push_back(std::make_unique<RelayedClient>(world_, recorder_, workload, number,
+                                                          plan_.pace, counters_));
+      } else {
+        clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(kHomeShard), recorder_,
+                                                        workload, number, options, plan_.pace,
+                                                        rng.fork()));
+      }
       clerks_.back()->start();
     }
   }
@@ -195,7 +213,8 @@ class ShardTrial {
   Recorder recorder_;
   MoveMonitor moves_{world_, counters_};
   MoveProbes probes_{world_, moves_, counters_};
-  std::vector<std::unique_ptr<ClerkClient>> clerks_;
+  RelayProbes relay_probes_{world_, probes_, counters_};
+  std::vector<std::unique_ptr<Client>> clerks_;
   std::optional<StoreCopies> copies_;
   bool is_removing_ = false;
   std::uint64_t library_version_ = 0;

@@ -109,6 +109,11 @@ enum class Bug : std::uint8_t {
   kDeadSubscribersCounted,
   kMessageFromEachNode,
   kWaiterNotWoken,
+  kRelayRepeatsWrite,
+  kRelayOvertakes,
+  kRelayHidesGap,
+  kTrunkRepeatsFrame,
+  kScanSkipsOtherShards,
   // client
   kRetryUnderNewNumber,
   kForeignNodeAccepted,

@@ -100,6 +100,7 @@ class ClerkCore {
   // none if that is null. It gives the others up; see Route::is_elsewhere.
   // REQUIRES: the route outlives this object.
   void follow(Route& route, const ShardMap::Shard* shard);
+  Action leave_to_other_shard();
   std::uint64_t cluster() const { return group_.cluster(); }
   std::vector<std::string> take_command() { return std::move(args_); }
 
@@ -126,7 +127,6 @@ class ClerkCore {
   // Handles the reply to SESSION OPEN.
   Action session_opened(Instant now, const resp::Value& reply);
   std::vector<std::string> opening_words() const;
-  Action leave_to_other_shard();
   Action fail_before_request(const std::string& text);
   Action follow_redirect(Instant now, const std::string& moved);
   Action try_next_node(Instant now, const std::string& reason);

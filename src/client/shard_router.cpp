@@ -28,6 +28,7 @@ ShardRouter::Action ShardRouter::start(Instant now, ClerkCore::Kind kind,
   kind_ = kind;
   deadline_ = now + options_.deadline;
   detours_ = 0;
+  map_due_ = now + options_.try_timeout;
   route_.redirected_to = {};
   route_.earlier.reset();
   if (options_.database == 0 && !args.empty()) route_.slot = key_slot(probable_key(args));
@@ -36,21 +37,48 @@ ShardRouter::Action ShardRouter::start(Instant now, ClerkCore::Kind kind,
 
 ShardRouter::Action ShardRouter::begin_at_shard(Instant now, std::vector<std::string> args) {
   const ShardMap::Shard* shard = route_.shard();
+  const bool was_silent = shard != nullptr && shard->id.value() == silent_link_;
+  if (was_silent) silent_link_ = 0;
+  use(was_silent ? nullptr : shard);
+  return go_on(now, core().start(now, kind_, std::move(args), deadline_));
+}
+
+void ShardRouter::use(const ShardMap::Shard* shard) {
   const auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
   link_ = addresses.empty() ? 0 : shard->id.value();
-  if (link_ == silent_link_) link_ = silent_link_ = 0;
-  if (link_ != 0) {
-    // Another cluster may have taken the number of a shard that was removed or lost.
-    if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
-    cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
-  }
-  return go_on(now, core().start(now, kind_, std::move(args), deadline_));
+  if (link_ == 0) return;
+  // Another cluster may have taken the number of a shard that was removed or lost.
+  if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
+  cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
+}
+
+// A silent shard may have given the slot away before it was stopped. The others are asked in turn.
+ShardRouter::Action ShardRouter::ask_for_map(Instant now) {
+  waiting_link_ = link_;
+  const ShardMap::Shard& shard = route_.map.shards[maps_asked_++ % route_.map.shards.size()];
+  use(shard.id.value() == waiting_link_ ? nullptr : &shard);
+  route_.is_map_stale = true;
+  const Instant until = std::min(deadline_, now + options_.try_timeout / 2);
+  return go_on(now, core().start(now, ClerkCore::Kind::kRead, {"PING"}, until));
+}
+
+ShardRouter::Action ShardRouter::resume(Instant now) {
+  link_ = std::exchange(waiting_link_, 0);
+  map_due_ = now + options_.try_timeout;
+  route_.is_elsewhere = false;
+  if (!route_.is_map_stale) route_.redirected_to = {};
+  const ShardMap::Shard* owner = route_.shard();
+  const bool has_left = owner != nullptr && owner->id.value() != link_;
+  return go_on(now, has_left ? core().leave_to_other_shard() : core().timed_out(now));
 }
 
 // Two shards send a command to each other while one of them has not yet learned that it has a slot.
 ShardRouter::Action ShardRouter::go_on(Instant now, Action action) {
   constexpr std::size_t kDetoursAtOnce = 3;
   const auto* done = std::get_if<ClerkCore::Done>(&action);
+  if (waiting_link_ != 0) return done == nullptr ? action : resume(now);
+  if (link_ != 0 && now >= map_due_ && std::holds_alternative<ClerkCore::Pause>(action))
+    return ask_for_map(now);
   if (done == nullptr) return action;
   if (!std::exchange(route_.is_elsewhere, false)) {
     if (!done->result && done->result.error().kind != ClerkError::Kind::kRefused) {

@@ -35,7 +35,10 @@ class ShardRouter {
  private:
   ClerkCore& core() { return cores_.at(link_); }
   Action begin_at_shard(Instant now, std::vector<std::string> args);
+  void use(const ShardMap::Shard* shard);
   Action go_on(Instant now, Action action);
+  Action ask_for_map(Instant now);
+  Action resume(Instant now);
 
   ClerkOptions options_;
   Route route_;
@@ -47,6 +50,9 @@ class ShardRouter {
   Instant deadline_;
   std::size_t detours_ = 0;  // of this command
   bool is_pausing_ = false;
+  std::uint64_t waiting_link_ = 0;  // has the command, while link_ asks for the map
+  Instant map_due_;
+  std::size_t maps_asked_ = 0;
 };
 
 }  // namespace holdfast::client

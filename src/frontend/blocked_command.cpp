@@ -6,7 +6,9 @@
 
 #include "base/integer.hpp"
 #include "frontend/data_checks.hpp"
+#include "frontend/relay_protocol.hpp"
 #include "frontend/text.hpp"
+#include "kv/request/slot_guard.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -23,22 +25,26 @@ Instant deadline_of(Instant since, std::uint64_t timeout_ms) {
 
 }  // namespace
 
+bool BlockedCommand::may_wait(const kv::Call& call) {
+  const auto is_block = [](std::string_view word) { return same_word(word, "block"); };
+  return call.has(kv::flag::kBlocking) &&
+         (!call.has(kv::flag::kWaitsIfAsked) || std::ranges::any_of(call.args, is_block));
+}
+
 // If others wait for the same keys already, the client tries when it is its turn, or when its
 // timeout has passed. It also joins those that are trying, if nothing is left for it.
 //
 // Two kinds of commands always try at once: those of streams, because XREAD takes nothing away from
 // others and XREADGROUP creates its consumer, and a request with ONCE, whose reply may be recorded.
 bool BlockedCommand::begin(std::uint64_t request, const kv::Call& call) {
-  if (!call.has(kv::flag::kBlocking)) return false;
+  if (!may_wait(call)) return false;
   const bool is_of_streams = call.has(kv::flag::kWaitsIfAsked);
-  const auto is_block = [](std::string_view word) { return same_word(word, "block"); };
-  if (is_of_streams && std::ranges::none_of(call.args, is_block)) return false;
   c_.is_blocked = true;
   wait_ = Wait{.request = request,
                .is_in_log = c_.out.replies.path_of(request) == ReplyQueue::Path::kLog,
                .call = call,
                .words = {call.words.begin(), call.words.end()},
-               .since = c_.now,
+               .since = c_.now - c_.waited_elsewhere,
                .place = c_.services.shared.waiters.take_place()};
   if (call.once || !call.row->is_write()) return false;
   auto how = waiting();
@@ -130,6 +136,14 @@ bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
     return waiters.found_nothing(c_.client.id), true;
   } else if (reply.is_null()) {
     if (auto how = waiting()) return join_waiters(std::move(*how)), true;
+  }
+  // A relay goes on at the new owner. XREAD's words say by now which entries are new.
+  if (kv::moved_slot(reply)) {
+    const auto words = views(wait_->words);
+    kv::Call call = wait_->call.with(words);
+    call.sender = sender_of(c_.client, c_.services.machine.rules());
+    completion.timings = {.asked = wait_->since,
+                          .command = encoded_command(kv::LoggedWords(call).words())};
   }
   finish();
   c_.client.awaited_index = {};

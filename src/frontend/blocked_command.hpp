@@ -26,6 +26,7 @@ class BlockedCommand {
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
   std::uint64_t request() const { return wait_->request; }
 
+  static bool may_wait(const kv::Call& call);
   // Called before a data command is submitted. Returns true if it must not be submitted now.
   bool begin(std::uint64_t request, const kv::Call& call);
   // Runs WAIT or WAITAOF.

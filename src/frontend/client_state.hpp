@@ -15,6 +15,7 @@
 #include "frontend/shared/tracking.hpp"
 #include "frontend/transaction.hpp"
 #include "kv/acl/user.hpp"
+#include "kv/core/call.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {
@@ -43,6 +44,7 @@ struct ClientState {
   // At the sentinel port: the user of the data whose password the client has sent, and its hash.
   std::optional<std::pair<std::string, std::string>> data_login;
   bool is_peer = false;           // stands for a client of another node; see answer_peer()
+  bool is_guest = false;          // the same for a client of any shard; see Guest
   bool is_operator = false;       // has sent a RAFT command
   bool sees_true_role = false;    // a follower tells it that it is a replica; see master_of()
   bool cluster_aware = false;     // has asked for the cluster's nodes, so it understands -MOVED
@@ -76,6 +78,8 @@ struct ClientState {
 
   bool closing = false;  // ignores further input, and closes when all replies are sent
 
+  // The client knows that a shard has only some of the keys. Other clients get a Relay.
+  bool takes_one_shard() const { return cluster_aware || wants_one_shard; }
   // Empty if it is not known.
   std::string local_host() const { return Address::parse(local_address).value_or(Address()).host; }
 };
@@ -102,11 +106,20 @@ struct ClientFilter {
   std::vector<Condition> conditions = {};
   bool names_user = false;
   bool names_connection = false;  // by its id or its address
+  bool has_guests = false;
 
   bool matches(const ClientState& client, const ConnectionLoad& load) const {
+    if (client.is_guest && !has_guests) return false;
     return std::ranges::all_of(conditions, [&](const Condition& is) { return is(client, load); });
   }
 };
+
+// The user that the client's writes must name in the log; see kv::LoggedWords.
+inline std::optional<kv::Sender> sender_of(const ClientState& client, std::uint32_t rules) {
+  if (!kv::has(rules, kv::feature::kRightsAtExecution) || client.user == kv::kDefaultUser)
+    return std::nullopt;
+  return kv::Sender{client.user, client.user_created_at};
+}
 
 // Whether a client with this address uses a loopback address or the Unix socket.
 bool is_of_this_machine(std::string_view address);

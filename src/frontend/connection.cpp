@@ -7,6 +7,7 @@
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
 #include "frontend/multi_exec.hpp"
+#include "frontend/relay.hpp"
 #include "frontend/reporting.hpp"
 #include "frontend/shard_checks.hpp"
 #include "frontend/text.hpp"
@@ -32,7 +33,7 @@ void note_outcome(ClientState& client, Path path, const kv::Reply& reply,
                   const replica::Timings& timings) {
   if (reply.is_error(resp::ErrorCode::kUnknownOutcome)) {
     client.has_unknown_write = true;
-  } else if (path == Path::kLog && timings.committed > Instant()) {
+  } else if (path == Path::kLog && (timings.committed > Instant() || timings.was_relayed)) {
     client.has_unknown_write = false;
   }
 }
@@ -64,7 +65,7 @@ Connection::Connection(std::uint64_t id, std::string address, const Settings& se
 }
 
 Connection::~Connection() {
-  --c_.services.shared.statistics.clients;
+  if (!guest_) --c_.services.shared.statistics.clients;
   c_.services.shared.statistics.monitors.erase(c_.client.id);
   c_.services.shared.waiters.remove(c_.client.id);
   c_.services.shared.subscriptions.remove_client(c_.client.id);
@@ -78,12 +79,17 @@ void Connection::log_in(std::string_view user) {
   c_.apply_limits();
 }
 
+void Connection::serve_as_guest() {
+  guest_ = std::make_unique<Guest>(c_);
+  --c_.services.shared.statistics.clients;
+}
+
 bool Connection::is_denied() const {
   return !c_.client.authenticated && is_kept_out(c_.client, c_.settings, c_.services);
 }
 
 Instant Connection::idle_until() const {
-  const bool waits = !c_.out.replies.empty() || c_.client.is_monitor ||
+  const bool waits = !c_.out.replies.empty() || c_.client.is_monitor || guest_ ||
                      c_.services.shared.subscriptions.has_client(c_.client.id);
   const Duration limit =
       c_.client.authenticated ? c_.settings.idle_time_max : c_.settings.login_time_max;
@@ -115,14 +121,35 @@ void Connection::receive(Instant now, std::string_view bytes) {
 }
 
 void Connection::complete(Instant now, replica::Completion&& completion) {
+  c_.now = now;
+  if (c_.out.overflowed) return;
+  const bool is_try = blocked_.exists() && blocked_.request() == completion.key.request;
+  if (is_try && blocked_.keeps_waiting(completion)) return;
+  // The store may have got its second shard since the request began.
+  Relay* relay = completion.reply.is_error() ? Relay::of(c_) : c_.relay.get();
+  relay != nullptr && relay->take_back(completion) ? process_input() : answer(completion);
+}
+
+void Connection::tunnel_event(Instant now, const TunnelEvent& event) {
+  c_.now = now;
+  if (c_.out.overflowed || (!c_.relay && !mirror::is_needed(c_))) return;
+  Relay* relay = Relay::of(c_);
+  if (relay == nullptr) return;
+  relay->handle(event);
+  while (!c_.out.overflowed) {
+    auto completion = relay->next_reply();
+    if (!completion) break;
+    answer(*completion);
+  }
+  if (c_.client.closing) end_of_input();
+  process_input();
+}
+
+void Connection::answer(replica::Completion& completion) {
   const std::uint64_t request = completion.key.request;
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
-  c_.now = now;
-  if (c_.out.overflowed) return;
-  if (blocked_.exists() && blocked_.request() == request && blocked_.keeps_waiting(completion))
-    return;
-  if (reply.is_error()) add_address(c_, reply);
+  if (reply.is_error()) complete_refusal(c_, reply);
   const auto special = replies.take_purpose(request);
   ReplyQueue::Purpose plain;
   ReplyQueue::Purpose& purpose = special ? *special : plain;
@@ -142,6 +169,7 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
   }
   count_request(c_, replies.row_of(request), reply, completion.timings);
   note_outcome(c_.client, replies.path_of(request), reply, completion.timings);
+  if (guest_) guest_->pack(completion);
   deliver(completion, purpose);
   if (purpose.cached_keys) {
     subscriber_.remember_keys(*purpose.cached_keys);
@@ -229,7 +257,7 @@ void Connection::redirect_broke(Instant now) {
 
 void Connection::users_changed(Instant now) {
   c_.now = now;
-  if (login_.users_changed()) return;
+  if (guest_ || login_.users_changed()) return;
   c_.client.closing = true;
   end_of_input();  // ends its waiting, too
 }
@@ -237,6 +265,7 @@ void Connection::users_changed(Instant now) {
 void Connection::end_of_input() {
   input_ended_ = true;
   blocked_.client_is_gone();
+  if (c_.relay && !c_.out.overflowed) c_.relay->client_is_gone();
 }
 
 bool Connection::try_again(Instant now) {
@@ -247,8 +276,9 @@ bool Connection::try_again(Instant now) {
 }
 
 bool Connection::end_wait(Instant now, kv::Reply reply) {
-  if (!blocked_.exists()) return false;
+  if (!c_.is_blocked) return false;
   c_.now = now;
+  if (!blocked_.exists()) return c_.relay->end_wait(std::move(reply)), true;
   if (auto due = blocked_.end(std::move(reply))) complete(now, blocked_.request(), std::move(*due));
   return true;
 }
@@ -287,7 +317,7 @@ SplicedText Connection::take_output() {
 bool Connection::wants_read() const {
   constexpr std::size_t kReadAheadMax = 64 << 10;
   return !input_ended_ && c_.hold == Hold::kNone && may_parse() &&
-         (!blocked_.exists() || c_.parser.unread_bytes() < kReadAheadMax);
+         (!c_.is_blocked || c_.parser.unread_bytes() < kReadAheadMax);
 }
 
 void Connection::set_backlog(Instant now, std::size_t bytes) {
@@ -319,7 +349,8 @@ void Connection::process_input() {
   for (;;) {
     c_.write_replies();
     close_if_slow();
-    if (!may_parse() || blocked_.exists() || !is_released()) return;
+    if (c_.relay && !c_.out.overflowed) c_.relay->go_on();
+    if (!may_parse() || c_.is_blocked || !is_released()) return;
     const bool is_new = std::exchange(c_.hold, Hold::kNone) == Hold::kNone;
     const Event event = is_new ? c_.parser.next() : Event::kCommand;
     if (event == Event::kNeedMore) return;
@@ -333,8 +364,9 @@ void Connection::process_input() {
     // library that looks for a replica sends such commands.
     if (c_.parser.is_inline() && !c_.settings.replica_listen.has_value())
       c_.client.sees_true_role = false;
-    ClientCall call = c_.parsed_call();
-    if (is_new && !c_.services.shared.statistics.monitors.empty()) tell_monitors(c_, call);
+    ClientCall call = guest_ ? guest_->parsed_call() : c_.parsed_call();
+    if (is_new && !guest_ && !c_.services.shared.statistics.monitors.empty())
+      tell_monitors(c_, call);
     c_.hold = run_command(call);
     if (c_.hold != Hold::kNone) return;
     // CLIENT CACHING is about the next command or transaction only.
@@ -382,7 +414,7 @@ Hold Connection::run_command(ClientCall& call) {
   if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
     return c_.fail(resp::error_text(resp::ErrorCode::kTooManyClients)), Hold::kNone;
   }
-  if (is_paused(c_, call)) {
+  if (!guest_ && is_paused(c_, call)) {
     c_.services.shared.pause->clients.insert(c_.client.id);
     return Hold::kUntilPauseEnds;
   }
@@ -424,7 +456,10 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   if (const Hold hold = path == Path::kLog ? c_.hold_for_log() : Hold::kNone; hold != Hold::kNone) {
     return hold;
   }
-  auto refusal = refuse_data(c_, call);
+  Relay* relay = Relay::of(c_);
+  const Route route = relay != nullptr ? route_of(c_, call) : Route();
+  if (relay != nullptr && relay->must_wait(route.company)) return Hold::kUntilAllAnswered;
+  auto refusal = guest_ ? guest_->refuse(call) : refuse_data(c_, call);
   if (!refusal) refusal = refuse_for_memory(call, c_);
   if (refusal) {
     c_.note_command(spec);
@@ -432,8 +467,13 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
     return c_.reject(spec.name, std::move(*refusal)), Hold::kNone;
   }
   const replica::RequestKey key{c_.client.id, c_.expect(path, c_.next_form(), spec, call.words)};
-  if (call.has(kv::flag::kRunsScript)) call.limits = script_limits(c_);
-  if (blocked_.begin(key.request, call)) {
+  if (call.has(kv::flag::kRunsScript) && !guest_) call.limits = script_limits(c_);
+  if (watch == nullptr && c_.client.tracking.remembers_keys()) c_.note_read_keys(key.request, call);
+  std::vector<std::string_view> with_script;
+  if (relay != nullptr && may_write) supply_script(c_, call, with_script);
+  if (relay != nullptr && relay->take(key.request, call, route, may_write)) {
+    // Another shard executes it.
+  } else if (blocked_.begin(key.request, call)) {
     // The command is sent later.
   } else if (path == Path::kLog) {
     c_.note_work(call);
@@ -447,8 +487,6 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   if (watch != nullptr) {
     c_.out.replies.purpose_of(key.request).kind = std::move(*watch);
     ++c_.pending_watches;
-  } else if (c_.client.tracking.remembers_keys()) {
-    c_.note_read_keys(key.request, call);
   }
   return Hold::kNone;
 }
@@ -467,6 +505,11 @@ Hold Connection::run_local(const ClientCall& call) {
   const bool subscribes = call.is(LocalKind::kSubscribe);
   if ((command.needs_earlier_replies() || subscribes) && !c_.out.replies.empty()) {
     return Hold::kUntilAllAnswered;
+  }
+  const bool is_mirrored = command.is_mirrored || command.spec.channels != kv::Channels::kNone;
+  if (Relay* relay = is_mirrored ? Relay::of(c_) : nullptr) {
+    if (relay->must_wait(Route::Company::kNone)) return Hold::kUntilAllAnswered;
+    relay->await_mirror(command.spec);
   }
   if (call.is(LocalKind::kBeforeAuth)) {
     if (const Hold hold = login_.hold_for_login(call.args); hold != Hold::kNone) return hold;

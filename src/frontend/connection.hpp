@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "frontend/blocked_command.hpp"
+#include "frontend/guest.hpp"
 #include "frontend/login_guard.hpp"
 #include "frontend/push.hpp"
 #include "frontend/subscriber.hpp"
@@ -43,6 +44,7 @@ class Connection {
   void set_local_address(std::string address) { c_.client.local_address = std::move(address); }
   void show_true_role() { c_.client.sees_true_role = true; }
   void serve_at_shard_port() { c_.client.is_at_shard_port = c_.client.cluster_aware = true; }
+  void serve_as_guest();
   // The client got a place that is kept free for operators. They need no data, so the client is
   // refused with resp::ErrorCode::kTooManyClients when it wants any.
   void serve_operator_only() { is_for_operator_ = true; }
@@ -59,6 +61,9 @@ class Connection {
   void complete(Instant now, std::uint64_t request, kv::Reply reply) {
     complete(now, {{c_.client.id, request}, std::move(reply)});
   }
+  // For the client's Relay.
+  void tunnel_event(Instant now, const TunnelEvent& event);
+  void shards_changed(Instant now) { tunnel_event(now, {}); }
   // Sends a line of MONITOR's output to the client. Returns false if the client did not send
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
@@ -110,10 +115,12 @@ class Connection {
   // Three reasons why wants_read() may stay false for ever: the client does not read its replies,
   // it waits in a command such as BLPOP or for the end of CLIENT PAUSE, or its input is ignored.
   bool is_output_full() const { return c_.out.bytes.size() >= c_.output_bytes_max(); }
-  bool waits_for_others() const { return blocked_.exists() || c_.hold == Hold::kUntilPauseEnds; }
+  bool waits_for_others() const { return c_.is_blocked || c_.hold == Hold::kUntilPauseEnds; }
   bool is_closing() const { return c_.client.closing; }
   // Whether the client waits in a command that has found nothing.
-  bool is_blocked() const { return blocked_.has_found_nothing(); }
+  bool is_blocked() const {
+    return blocked_.exists() ? blocked_.has_found_nothing() : c_.is_blocked;
+  }
   // The owner holds this many bytes of input, which it will pass to receive() later.
   void set_backlog(Instant now, std::size_t bytes);
   // Lets the output grow by so many bytes more, until the next take_output().
@@ -157,6 +164,7 @@ class Connection {
   Hold run_data(ClientCall& call, ReplyQueue::WatchRead* watch = nullptr);
   Hold run_local(const ClientCall& call);
   Hold run_watch(kv::Args args);
+  void answer(replica::Completion& completion);
   // Gives the reply to a request its place, after it was counted.
   void deliver(replica::Completion& completion, ReplyQueue::Purpose& purpose);
   void close_if_slow();
@@ -166,6 +174,7 @@ class Connection {
   LoginGuard login_{c_};
   BlockedCommand blocked_{c_};
   Subscriber subscriber_{c_};
+  std::unique_ptr<Guest> guest_;
   bool input_ended_ = false;
   bool is_for_operator_ = false;  // see serve_operator_only()
 };

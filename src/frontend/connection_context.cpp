@@ -4,8 +4,10 @@
 #include <array>
 #include <utility>
 
+#include "frontend/relay.hpp"
 #include "frontend/reply_writer.hpp"
 #include "frontend/reporting.hpp"
+#include "kv/request/transaction.hpp"
 
 namespace holdfast::frontend {
 
@@ -61,6 +63,12 @@ void ConnectionContext::note_work(const kv::Call& call) {
 }
 
 void ConnectionContext::note_read_keys(std::uint64_t request, const kv::Call& call) {
+  if (call.has(kv::flag::kTransaction)) {
+    const auto transaction = kv::parse_transaction(call.args).value_or(kv::Transaction());
+    for (const kv::Args words : transaction.commands)
+      note_read_keys(request, kv::parse_logged_call(words));
+    return;
+  }
   // The keys that a script reads are only known after it has run.
   const bool is_script = call.has(kv::flag::kRunsScript);
   if (!call.is_valid() || (!is_script && call.row->is_write())) return;
@@ -75,7 +83,8 @@ void ConnectionContext::note_read_keys(std::uint64_t request, const kv::Call& ca
 // invalidation before the reply, and keep the old value for ever. So its reads are executed at
 // once.
 replica::ReplyEncoder ConnectionContext::long_read_encoder() const {
-  return client.tracking.is_on ? nullptr : encoder_for(client.protocol);
+  if (client.tracking.is_on) return nullptr;
+  return client.is_guest ? RelayedReply::encode_long : encoder_for(client.protocol);
 }
 
 kv::Reply ConnectionContext::run_now(const LocalCommand& command, kv::Args args) {
@@ -98,6 +107,7 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
   const Duration took = std::max(unix_time() - began, Duration());
   const TimeSpent spent{.total = took, .execution = took};
   apply_limits();
+  if (command.is_mirrored && Relay::of(*this) != nullptr) relay->mirror(command.spec, args);
   services.shared.statistics.answered(now, command.spec, spent.total, reply);
   note_time(*this, &command.spec, args, spent);
   return reply;
@@ -122,6 +132,8 @@ void ConnectionContext::apply_limits() {
   limits.authenticated = client.authenticated;
   limits.argument_bytes_max = std::max(settings.value_bytes_max, settings.key_bytes_max);
   limits.command_bytes_max = settings.command_bytes_max;
+  if (client.is_guest)
+    limits.bulk_bytes_max = limits.argument_bytes_max = limits.command_bytes_max = INT32_MAX;
   parser.set_limits(limits);
 }
 

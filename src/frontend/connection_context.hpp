@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -9,6 +10,8 @@
 #include "resp/request_parser.hpp"
 
 namespace holdfast::frontend {
+
+class Relay;
 
 // The bytes on their way to a client.
 struct Output {
@@ -86,6 +89,8 @@ struct ConnectionContext {
   std::size_t backlog_bytes = 0;  // see Connection::set_backlog()
   std::uint64_t work_in_log = 0;  // see hold_for_log()
   std::size_t pending_watches = 0;
+  std::shared_ptr<Relay> relay = {};  // see Relay::of()
+  Duration waited_elsewhere = {};     // by the last request of a Guest
   bool is_blocked = false;            // see BlockedCommand
   bool has_pipelined = false;         // several requests were pending at once
   bool changes_context = false;       // a pending request may select a database or subscribe

@@ -52,6 +52,7 @@ struct LocalCommand {
   // Used instead of `run`, except in a transaction. Without `run`, the command is refused there.
   SubmitHandler submit = nullptr;
   bool is_never_queued = false;  // it ends a transaction, or has its own error in one
+  bool is_mirrored = false;      // it may change the tracking; see frontend/mirror.hpp
   bool is_at_sentinel = false;   // the sentinel port has it, too
   Subscriptions::Kind topic =
       {};  // for kSubscribe, which ends subscriptions if spec has no channels

@@ -5,6 +5,7 @@
 
 #include "frontend/data_checks.hpp"
 #include "frontend/login.hpp"
+#include "frontend/relay.hpp"
 #include "frontend/shard_checks.hpp"
 #include "frontend/subscriber.hpp"
 #include "frontend/text.hpp"
@@ -93,7 +94,7 @@ std::optional<Reply> refuse_exec(const ConnectionContext& c, const Transaction& 
 }
 
 // Runs the local commands, and makes the words for the log. It stops if these are too long.
-kv::TransactionWords combine(ConnectionContext& c, const Transaction& transaction,
+kv::TransactionWords combine(ConnectionContext& c, const Transaction& transaction, bool is_in_once,
                              ReplyQueue::Exec& exec) {
   kv::TransactionWords words(transaction.watches().size());
   for (const auto& [watched, version] : transaction.watches()) {
@@ -105,8 +106,12 @@ kv::TransactionWords combine(ConnectionContext& c, const Transaction& transactio
     args.assign(queued.words.begin(), queued.words.end());
     ClientCall call = call_of(queued, args);
     call.database = c.client.database;
-    if (call.is_on_data()) {
+    // After a SELECT in the transaction, the database is known only now.
+    if (const auto partial = call.is_on_data() ? refuse_as_part(c, call) : std::nullopt) {
+      words.local_reply(*partial);
+    } else if (call.is_on_data()) {
       c.note_work(call);
+      if (c.relay && !is_in_once) supply_script(c, call, args);
       words.command(args, call.database);
     } else if (changes_subscriptions(queued) ||
                (!exec.deferred.empty() && call.local->spec.has(kv::flag::kForSubscribers))) {
@@ -145,11 +150,14 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call) {
                      std::ranges::any_of(c.client.transaction.commands(), needs_earlier_replies);
   if (waits && !c.out.replies.empty()) return Hold::kUntilAllAnswered;
   if (const Hold hold = c.hold_for_log(); hold != Hold::kNone) return hold;
+  Relay* relay = Relay::of(c);
+  if (relay != nullptr && relay->must_wait(company_of(c, c.client.transaction)))
+    return Hold::kUntilAllAnswered;
   const Transaction transaction = std::exchange(c.client.transaction, {});
   c.note_command(call.local->spec);
   if (auto refusal = refuse_exec(c, transaction, call)) return answer(std::move(*refusal));
   ReplyQueue::Exec exec;
-  const kv::TransactionWords words = combine(c, transaction, exec);
+  const kv::TransactionWords words = combine(c, transaction, call.once.has_value(), exec);
   if (words.bytes() > c.settings.transaction_bytes_max) {
     return answer(transaction_too_large(c.settings));
   }
@@ -170,12 +178,12 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call) {
   if (c.changes_context) c.out.replies.purpose_of(request).kind = std::move(exec);
   kv::Call whole = kv::parse_logged_call(stored);
   for (const Transaction::Queued& queued : transaction.commands()) {
-    if (queued.row == nullptr) continue;
-    if (queued.row->has(kv::flag::kRunsScript)) whole.limits = script_limits(c);
-    if (c.client.tracking.remembers_keys())
-      c.note_read_keys(request, call_of(queued, views(queued.words)));
+    if (queued.row != nullptr && queued.row->has(kv::flag::kRunsScript))
+      whole.limits = script_limits(c);
   }
-  c.services.replica.submit({c.client.id, request}, Write{whole});
+  if (c.client.tracking.remembers_keys()) c.note_read_keys(request, whole);
+  if (relay == nullptr || !relay->take(request, whole, route_of(c, whole), true))
+    c.services.replica.submit({c.client.id, request}, Write{whole});
   return Hold::kNone;
 }
 

@@ -15,10 +15,12 @@
 #include "config/options.hpp"
 #include "frontend/client_state.hpp"
 #include "frontend/shared/login_delays.hpp"
+#include "frontend/shared/script_sources.hpp"
 #include "frontend/shared/statistics.hpp"
 #include "frontend/shared/subscriptions.hpp"
 #include "frontend/shared/tracking.hpp"
 #include "frontend/shared/waiters.hpp"
+#include "frontend/tunnels.hpp"
 #include "health/facts.hpp"
 #include "kv/core/call.hpp"
 #include "replica/replica.hpp"
@@ -196,6 +198,7 @@ struct SharedState {
   Tracking tracking;
   Waiters waiters;
   LoginDelays login_delays;
+  ScriptSources script_sources;
   std::optional<Pause> pause;
 };
 
@@ -217,6 +220,7 @@ struct NodeServices {
   ConnectedClients& clients;
   AuditLog& audit;
   const DataPort* data = nullptr;  // only for the connections of the sentinel port
+  Tunnels* tunnels = nullptr;      // only for all others
 
   bool is_sentinel() const { return data != nullptr; }
 };

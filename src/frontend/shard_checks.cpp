@@ -10,19 +10,9 @@
 namespace holdfast::frontend {
 namespace {
 
-kv::Reply only_for_one_shard(const std::string& what) {
-  return kv::Reply::error("ERR " + what +
-                          " would cover only one of this store's shards. Use a client in cluster "
-                          "mode, or send it to the shard port of each shard");
-}
-
 std::string not_added(ShardId shard) {
   return "shard " + std::to_string(shard.value()) +
          " serves no data until `holdfast shard add` has added it to its store";
-}
-
-bool takes_part(const ClientState& client) {
-  return client.cluster_aware || client.wants_one_shard;
 }
 
 // Until a shard has the catalog, it does not know the store's users.
@@ -35,48 +25,43 @@ std::optional<kv::Reply> refuse_until_added(const ConnectionContext& c) {
 
 std::optional<kv::Reply> refuse_foreign(const ConnectionContext& c, const kv::Command& command,
                                         kv::Args args, std::uint32_t database) {
-  kv::SlotGuard guard(c.services.machine.shards());
+  const kv::ShardState& shards = c.services.machine.shards();
+  kv::SlotGuard guard =
+      is_relayed(c) ? kv::SlotGuard::without_owners(shards) : kv::SlotGuard(shards);
   if (guard.admits(command, args, database)) return std::nullopt;
   std::optional<kv::Reply> refusal = guard.refusal();
   if (kv::moving_slot(*refusal)) return std::nullopt;  // the node holds it; see node::HeldRequests
-  add_address(c, *refusal);
+  complete_refusal(c, *refusal);
   return refusal;
 }
 
 }  // namespace
 
+std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call) {
+  if (!is_relayed(c) || !covers_all_shards(call, c.client.database)) return std::nullopt;
+  return kv::Reply::error("ERR " + shown_name(call.row->name) +
+                          " covers all shards, so it can't be in a transaction or in ONCE. Send it "
+                          "alone, or use another database than 0");
+}
+
 std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
                                                bool checks_slot) {
   if (auto refusal = refuse_until_added(c)) return refusal;
   const kv::Command& row = *call.row;
-  const bool covers_sharded = c.client.database == 0 || row.name == "flushall";
-  if (row.reach == kv::Reach::kAllKeys && covers_sharded && !takes_part(c.client))
-    return only_for_one_shard(shown_name(row.name));
+  const bool is_part = call.once || c.client.transaction.is_open();
+  if (auto refusal = is_part && checks_slot ? refuse_as_part(c, call) : std::nullopt)
+    return refusal;
   // This node sends a change of the catalog to the home shard, unless it is a part of something.
-  const bool goes_home =
-      row.reach == kv::Reach::kCatalog && !call.once && !c.client.transaction.is_open();
-  if (!checks_slot || goes_home) return std::nullopt;
+  if (!checks_slot || (row.reach == kv::Reach::kCatalog && !is_part)) return std::nullopt;
   return refuse_foreign(c, row, call.args, c.client.database);
 }
 
 std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c,
                                                 const ClientCall& call) {
   const kv::Command& spec = call.local->spec;
-  if (spec.reach == kv::Reach::kChannels) {
-    if (auto refusal = refuse_until_added(c)) return refusal;
-    return refuse_foreign(c, spec, call.args, 0);
-  }
-  if (takes_part(c.client)) return std::nullopt;
-  if (spec.reach == kv::Reach::kAllKeys) return only_for_one_shard(shown_name(spec.name));
-  const auto is_of_sharded = [](std::string_view channel) {
-    const std::size_t digit = channel.find('@') + 1;
-    return kv::is_event_channel(channel) &&
-           channel.substr(digit, 1).find_first_of("123456789") == std::string_view::npos;
-  };
-  const bool subscribes = spec.channels != kv::Channels::kNone;
-  if (subscribes && std::ranges::any_of(call.args, is_of_sharded))
-    return only_for_one_shard("a subscription to keyspace events");
-  return std::nullopt;
+  if (spec.reach != kv::Reach::kChannels || c.client.is_guest) return std::nullopt;
+  if (auto refusal = refuse_until_added(c)) return refusal;
+  return is_relayed(c) ? std::nullopt : refuse_foreign(c, spec, call.args, 0);
 }
 
 bool involves_other_shards(const ConnectionContext& c, const ClientCall& call) {
@@ -86,7 +71,14 @@ bool involves_other_shards(const ConnectionContext& c, const ClientCall& call) {
           spec->reach == kv::Reach::kSessions);
 }
 
-void add_address(const ConnectionContext& c, kv::Reply& reply) {
+void complete_refusal(const ConnectionContext& c, kv::Reply& reply) {
+  if (c.client.is_guest) return;
+  if (reply.is_error(resp::ErrorCode::kCrossSlot) && !c.client.takes_one_shard()) {
+    std::get<kv::Reply::Error>(reply.value).text =
+        resp::error_text(resp::ErrorCode::kCrossSlot) +
+        ". Nothing was executed. Give the keys one hash tag, as in {user:1}:cart and "
+        "{user:1}:orders, or use another database than 0, which stays whole";
+  }
   const auto moved = kv::moved_slot(reply);
   if (!moved) return;
   const std::vector<ClusterNode> nodes = view_far_shard(moved->owner, c.services).nodes;

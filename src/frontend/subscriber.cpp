@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "frontend/relay.hpp"
 #include "frontend/reply_writer.hpp"
 #include "frontend/shard_checks.hpp"
 #include "frontend/text.hpp"
@@ -30,6 +31,10 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
   c_.note_command(command.spec);
   if (auto refusal = refuse_long_pattern(command, args)) {
     return c_.reject(command.spec.name, std::move(*refusal));
+  }
+  if (c_.client.is_guest) {
+    change_subscriptions(command, args);
+    return c_.add_reply(Reply::ok());
   }
   // The messages of a sentinel don't come from the log.
   if (!begins(command) || c_.services.is_sentinel()) {
@@ -118,6 +123,7 @@ std::string Subscriber::change_subscriptions(const LocalCommand& command, kv::Ar
     confirm(command, name, confirmations);
   }
   if (names.empty()) confirm(command, std::nullopt, confirmations);
+  if (Relay* relay = Relay::of(c_)) relay->mirror(command.spec, args);
   return confirmations;
 }
 

@@ -29,6 +29,7 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 Node::Node(Options& options, Start start, Environment& environment)
     : options_(options),
       node_(options, start, environment),
+      shards_(node_, clients_, start),
       services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_, start),
       identity_(node_, shutdown_, start),
       founder_(node_, identity_, start),
@@ -158,7 +159,11 @@ void Node::process() {
   if (is_busy_leader && !unwritten_.empty()) {
     node_.environment.write_log(std::exchange(unwritten_, {}));
   }
-  for (const std::uint64_t client : clients_.flush(now)) node_.replica.forget_client(client);
+  for (const std::uint64_t client : clients_.flush(now)) {
+    node_.replica.forget_client(client);
+    shards_.tunnels().forget_client(client);
+  }
+  shards_.send_relayed(now);
   if (sentinel_) sentinel_->end_turn(now);
   defragmenter_.end_turn(now);
 }
@@ -355,7 +360,7 @@ void Node::peer_is_sending(NodeId from) {
 }
 
 void Node::peer_lost(NodeId peer) {
-  if (shard_of(peer)) return shards_.links().lost(peer);
+  if (shard_of(peer)) return shards_.lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
   node_.replica.peer_lost(node_.now(), peer);
   // The peer may have connected again already.

@@ -128,10 +128,11 @@ class Node final : public PeerEvents {
   Shutdown shutdown_{node_, clients_};
   CrossNodeClients cross_node_{node_, shared_, settings_, for_clients_};
   HealthCollector health_{node_, shutdown_, settings_, for_clients_};
-  Shards shards_{node_, clients_};
+  Shards shards_;
   Services services_;
   frontend::NodeServices for_clients_{
-      node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_};
+      node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_, nullptr,
+      &shards_.tunnels()};
   Identity identity_;
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};

@@ -20,7 +20,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](const frontend::Write& write) {
             cross_node_.subscribers.submit_changes();
             kv::Call call = write.call;
-            call.sender = sender_of(key.client);
+            call.sender = frontend::sender_of(clients_.state_of(key.client), node_.rules());
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
             cross_node_.waiters.write_submitted(call);
@@ -45,14 +45,6 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](const frontend::AskPeers& ask) { cross_node_.questions.ask(clients_, key, ask); },
       },
       request);
-}
-
-// The user that the client's writes must name in the log; see kv::LoggedWords.
-std::optional<kv::Sender> Services::sender_of(std::uint64_t client) const {
-  if (!kv::has(node_.rules(), kv::feature::kRightsAtExecution)) return std::nullopt;
-  const frontend::ClientState& state = clients_.state_of(client);
-  if (state.user == kv::kDefaultUser) return std::nullopt;
-  return kv::Sender{state.user, state.user_created_at};
 }
 
 frontend::NodeState Services::state_of(NodeId node) const {

@@ -65,7 +65,6 @@ class Services final : public frontend::LocalReplica,
 
  private:
   static std::string run_id_of(std::uint64_t seed);
-  std::optional<kv::Sender> sender_of(std::uint64_t client) const;
 
   Context& node_;
   Clients& clients_;

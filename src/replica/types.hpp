@@ -107,6 +107,7 @@ struct Timings {
   Duration execution = {};   // of the command itself; zero for a read with the flag kFast
   std::string command = {};  // encoded by kv::put_command()
   bool was_in_log = false;
+  bool was_relayed = false;  // another shard has executed this write
 };
 
 // Appends a reply in the client's protocol. May be called on any thread.

@@ -131,6 +131,7 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(10, m.cluster_ms);
   visit(11, m.shard);
   visit(12, m.published);
+  visit(13, m.relayed);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

@@ -159,9 +159,10 @@ struct Report {
   std::optional<Waiters> waiters = {};
   std::optional<std::uint64_t> snapshot_place = {};  // see replica::SnapshotTurns
   std::optional<std::uint64_t> cluster_ms = {};  // only from a leader; see replica::ClusterClock
-  // Only these two go to the nodes of other shards; see node::ShardReport and node::ShardMessages.
+  // Only these go to the nodes of other shards; see node::ShardReport, ShardMessages and Trunk.
   std::optional<Payload> shard = {};
   std::optional<Payload> published = {};
+  std::optional<Payload> relayed = {};
 
   bool operator==(const Report&) const = default;
 };

@@ -151,6 +151,10 @@ std::vector<Fault> faults_of_one_node() {
        "For 7 s"},
       {"shard_clock", beside({.shard = 2, .nodes = 1, .is_up = true, .clock_ahead_ms = -6000}),
        "6 s behind"},
+      {"slots_unserved", beside({.shard = 2, .nodes = 1, .is_up = true, .lost_slots = 7}),
+       "7 slots"},
+      {"move_stuck", beside({.shard = 2, .nodes = 1, .is_up = true, .move_trouble = "no room"}),
+       "no room"},
   };
 }
 

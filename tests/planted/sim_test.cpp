@@ -118,6 +118,11 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kHeldWriteOvertaken, 100, "shard"},
     {Bug::kWaiterNotWoken, 10, "shard"},
     {Bug::kRestoreCutsByIndex, 100, "shard"},
+    {Bug::kRelayRepeatsWrite, 100, "shard"},
+    {Bug::kRelayOvertakes, 100, "shard"},
+    {Bug::kRelayHidesGap, 40, "shard"},
+    {Bug::kTrunkRepeatsFrame, 40, "shard"},
+    {Bug::kScanSkipsOtherShards, 40, "shard"},
 });
 
 INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTools),

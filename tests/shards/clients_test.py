@@ -43,7 +43,7 @@ class Serving(unittest.TestCase):
 
     def test_ForeignKey_IsRedirectedToTheShardPort(self):
         slot = self.client.keyslot(self.keys[2])
-        self.assertEqual(self.refusal(1, "SET", self.keys[2], "v"),
+        self.assertEqual(ask(self.store[1].shard_ports[1], "SET", self.keys[2], "v").decode(),
                          f"-MOVED {slot} {HOST}:{self.store[2].shard_ports[1]}\r\n")
 
     def test_TwoSlots_AreRefusedEvenAtOneShard(self):
@@ -55,11 +55,6 @@ class Serving(unittest.TestCase):
             self.store[1].plain().pipeline().set(one, 1).set(other, 2).execute()
         self.assertEqual(self.store.contents(), {})
         self.assertEqual(self.refusal(1, "MSET", f"{{{one}}}a", "1", f"{{{one}}}b", "2"), "+OK\r\n")
-
-    def test_CommandsOnAllKeys_DoNotAnswerForAPart(self):
-        for words in (["DBSIZE"], ["KEYS", "*"], ["SCAN", "0"], ["RANDOMKEY"], ["FLUSHALL"], ["FEED", "LIST"],
-                      ["SUBSCRIBE", "__keyevent@0__:set"]):
-            self.assertIn("only one of this store's shards", self.refusal(1, *words))
 
     def test_OtherDatabases_StayWholeAtTheFirstShard(self):
         whole = self.store[1].plain(db=1)

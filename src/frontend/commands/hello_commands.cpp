@@ -194,7 +194,8 @@ Reply do_reset(LocalCall& call) {
 Reply do_select(LocalCall& call) {
   const auto database = kv::parse_database(call.args[1], call.settings.databases);
   if (!database) return database.error();
-  if (*database != 0 && call.services.machine.shards().has_copy_of_catalog())
+  const bool is_away = call.services.machine.shards().has_copy_of_catalog();
+  if (*database != 0 && is_away && call.client.takes_one_shard())
     return Reply::error("ERR only database 0 is sharded; the others are at the nodes of shard 1");
   call.client.database = *database;
   return Reply::ok();
@@ -232,7 +233,8 @@ constexpr LocalCommand kHelloTable[] = {
      .kind = Kind::kBeforeAuth, .is_never_queued = true, .is_at_sentinel = true},
     {.spec = {.name = "reset", .arity = 1, .flags = kFast | flag::kNoAuth | flag::kForSubscribers,
      .since = "6.2.0", .summary = "Makes the connection like a new one."}, .run = do_reset,
-     .kind = Kind::kAfterPrevious, .is_never_queued = true, .is_at_sentinel = true},
+     .kind = Kind::kAfterPrevious, .is_never_queued = true, .is_mirrored = true,
+     .is_at_sentinel = true},
     {.spec = {.name = "select", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "index",
      .summary = "Chooses the database for the following commands."}, .run = do_select},
 };

@@ -163,7 +163,7 @@ constexpr LocalCommand kShardAdminTable[] = {
      .submit = submit_shard_meet},
     {.spec = {.name = "shard|only", .arity = 2, .categories = categories({"connection"}),
      .since = "0.4.0",
-     .summary = "Lets this connection's SCAN, DBSIZE and the like cover only this shard."},
+     .summary = "Keeps this connection to this shard, so that nothing is forwarded."},
      .run = do_shard_only},
     {.spec = {.name = "shard|status", .arity = 2, .categories = categories({"connection"}),
      .since = "0.4.0", .summary = "Describes each shard: its slots, nodes, leader and size."},

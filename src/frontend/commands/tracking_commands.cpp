@@ -108,8 +108,6 @@ Reply do_client_tracking(LocalCall& call) {
     return Reply::ok();
   }
   if (!same_word(call.args[2], "on")) return syntax_error();
-  if (mode.broadcasts && call.services.machine.shards().has_several() && !call.client.cluster_aware)
-    return Reply::error("ERR BCAST would cover only one of this store's shards");
   if (auto error = refuse(old, mode, !prefixes.empty())) return std::move(*error);
   if (mode.broadcasts) {
     if (prefixes.empty()) prefixes.emplace_back();
@@ -183,7 +181,7 @@ constexpr LocalCommand kTrackingTable[] = {
     {.spec = {.name = "client|tracking", .arity = -3, .since = "6.0.0",
      .syntax = "<ON | OFF> [REDIRECT client-id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] "
          "[NOLOOP]", .summary = "Asks for a message when a key in the client's own cache changes."},
-     .run = do_client_tracking},
+     .run = do_client_tracking, .is_mirrored = true},
     {.spec = {.name = "client|trackinginfo", .arity = 2, .since = "6.2.0",
      .summary = "Shows the options of CLIENT TRACKING that are in effect."},
      .run = do_client_trackinginfo},

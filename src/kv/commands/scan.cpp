@@ -187,6 +187,16 @@ constexpr Work kOnSomeKeys{.on_data =
 
 }  // namespace
 
+std::uint64_t cursor_of_slot(std::size_t slot) {
+  return slot * (kHashPositions / kCursorGrain);
+}
+
+std::uint16_t slot_of_cursor(std::uint64_t cursor) {
+  const std::uint64_t slot =
+      cursor / (cursor < cursor_of_slot(kSlotCount) ? cursor_of_slot(1) : kHashPositions);
+  return static_cast<std::uint16_t>(std::min<std::uint64_t>(slot, kSlotCount - 1));
+}
+
 // clang-format off
 constexpr Command kScanCommands[] = {
     {.name = "keys", .arity = 2,

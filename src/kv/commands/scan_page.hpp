@@ -14,6 +14,10 @@ namespace holdfast::kv {
 // A page of a scan ends when it has this many bytes, whatever COUNT says.
 inline constexpr std::size_t kScanPageBytes = 4 << 20;
 
+// The cursor of SCAN that begins with this slot, and the slot in which a cursor is; see scan.cpp.
+std::uint64_t cursor_of_slot(std::size_t slot);
+std::uint16_t slot_of_cursor(std::uint64_t cursor);
+
 // A hash, set or sorted set as a scan sees it.
 struct ScannedCollection {
   // Gets a field and its value, or a member and its score. Returns false if the page is full.

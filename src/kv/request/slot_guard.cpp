@@ -36,7 +36,7 @@ std::optional<std::uint16_t> SlotGuard::slot_of_reply() const {
 
 std::optional<std::uint16_t> SlotGuard::slot() const {
   if (slot_.value_or(kHomeSlot) == kHomeSlot) return std::nullopt;
-  return static_cast<std::uint16_t>(*slot_);
+  return slot_;
 }
 
 bool SlotGuard::refuse(Reply reply) {
@@ -92,11 +92,12 @@ bool SlotGuard::admits_key(std::string_view key, std::uint32_t database) {
   return admits_slot(database == 0 ? key_slot(key) : kHomeSlot);
 }
 
-bool SlotGuard::admits_slot(std::size_t slot) {
+bool SlotGuard::admits_slot(std::uint16_t slot) {
   if (slot_ && !may_span_)
     return *slot_ == slot || refuse(Reply::error(resp::ErrorCode::kCrossSlot));
   slot_ = slot;
-  if (refusal_ || !admits_moving(static_cast<std::uint16_t>(slot))) return false;
+  if (!checks_owner_) return !refusal_;
+  if (refusal_ || !admits_moving(slot)) return false;
   // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);

@@ -20,6 +20,13 @@ class SlotGuard {
   explicit SlotGuard(const ShardState& shards, NodeId source = {})
       : shards_(shards), source_(source), may_span_(!shards.has_several()) {}
 
+  // This one refuses only what every shard would refuse.
+  static SlotGuard without_owners(const ShardState& shards) {
+    SlotGuard guard(shards);
+    guard.checks_owner_ = false;
+    return guard;
+  }
+
   // After one of these has returned false, refusal() is the reply to the whole request.
   bool admits(const Call& request);
   bool admits(const Command& command, Args args, std::uint32_t database);
@@ -30,11 +37,12 @@ class SlotGuard {
   const std::optional<Reply>& refusal() const { return refusal_; }
   // The slot of the request's keys, if it has any in database 0.
   std::optional<std::uint16_t> slot() const;
-  std::optional<std::uint16_t> slot_of_reply() const;  // see RecordedReply::slot
+  std::optional<std::uint16_t> any_slot() const { return slot_; }  // also kHomeSlot
+  std::optional<std::uint16_t> slot_of_reply() const;              // see RecordedReply::slot
   bool changes_catalog() const { return changes_catalog_; }
 
  private:
-  bool admits_slot(std::size_t slot);
+  bool admits_slot(std::uint16_t slot);
   bool admits_key(std::string_view key, std::uint32_t database);
   bool admits_moving(std::uint16_t slot);
   bool admits_in_session(std::size_t slot);
@@ -45,9 +53,10 @@ class SlotGuard {
   const ShardState& shards_;
   NodeId source_;
   SlotSet excluded_;  // by the session
-  std::optional<std::size_t> slot_;
+  std::optional<std::uint16_t> slot_;
   std::optional<Reply> refusal_;
   bool changes_catalog_ = false;
+  bool checks_owner_ = true;
   bool may_span_;  // see Reach::kOwnSlots
 };
 

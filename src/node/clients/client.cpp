@@ -54,6 +54,7 @@ void Client::closed() {
   clients_.memory_ -= std::exchange(memory_, 0);
   clients_.spare_bytes_ -= std::exchange(spare_bytes_, 0);
   clients_.closed_.push_back(connection_.id());
+  if (connection_.state().is_guest) --clients_.guests_;
   clients_.strangers_.erase(connection_.id());
 }
 

@@ -29,6 +29,7 @@ class Client {
   // See frontend::ClientState::sees_true_role.
   void show_true_role() { connection_.show_true_role(); }
   void serve_at_shard_port() { connection_.serve_at_shard_port(); }
+  std::uint64_t id() const { return connection_.id(); }
 
  private:
   friend class Clients;

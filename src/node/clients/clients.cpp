@@ -54,6 +54,17 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
   return clients_.emplace(accepted_, std::move(client)).first->second.get();
 }
 
+// A guest that ends at once has executed nothing, so its relay tries another node.
+Client& Clients::accept_guest(Instant now, std::string address, ClientStream& stream) {
+  auto& client = clients_[++accepted_];
+  client = std::make_unique<Client>(accepted_, std::move(address), settings_, services_, stream,
+                                    *this, now);
+  client->connection_.serve_as_guest();
+  ++guests_;
+  if (is_draining_) client->drain();
+  return *client;
+}
+
 void Clients::refuse(ClientStream& stream, std::string_view error) {
   stream.send("-" + std::string(error) + "\r\n") ? stream.end() : stream.abort();
 }
@@ -194,10 +205,12 @@ std::size_t Clients::moving() const {
 }
 
 void Clients::drain() {
+  is_draining_ = true;
   for (const auto& client : clients_ | std::views::values) client->drain();
 }
 
 void Clients::drain_others() {
+  is_draining_ = true;
   for (const auto& client : clients_ | std::views::values) {
     if (!client->is_told_to_move_) client->drain();
   }
@@ -242,7 +255,9 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
   const std::string* last_pattern = nullptr;
   std::array<std::string_view, 4> pattern_parts{"pmessage", "", channel, message.text};
   frontend::Push of_pattern(pattern_parts);
+  const bool is_for_guests = message.is_sharded || kv::is_event_channel(channel);
   const auto deliver = [&](Client& client, const std::string* pattern) {
+    if (client.connection_.state().is_guest && !is_for_guests) return;
     if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
     if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
       pattern_parts[1] = *pattern;
@@ -341,6 +356,17 @@ void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
   receiver->got_output();
 }
 
+void Clients::invalidate(Instant now, std::uint64_t id, kv::Args keys) {
+  if (Client* client = find_open(id)) invalidate(now, *client, keys);
+}
+
+void Clients::tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event) {
+  Client* client = find_open(id);
+  if (client == nullptr) return;
+  client->connection_.tunnel_event(now, event);
+  client->got_output();
+}
+
 void Clients::limit_tracked_keys(Instant now) {
   frontend::Tracking& tracking = services_.shared.tracking;
   const std::uint64_t keys_max = settings_.tracking_keys_max;
@@ -378,9 +404,10 @@ void Clients::tell_all(Instant now, void (frontend::Connection::*event)(Instant)
 
 std::size_t Clients::close_subscribers() {
   const frontend::Subscriptions& subscriptions = services_.shared.subscriptions;
-  return kill({{[&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
+  const auto listens = [&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
     return subscriptions.has_client(client.id) || subscriptions.is_pending(client.id);
-  }}});
+  };
+  return kill({.conditions = {listens}, .has_guests = true});
 }
 
 void Clients::send_away(Instant now,
@@ -399,7 +426,7 @@ void Clients::send_away(Instant now,
   }
   for (const auto& [id, channel] : leaving) {
     Client* client = find_open(id);
-    if (client == nullptr) continue;
+    if (client == nullptr || !client->connection_.state().takes_one_shard()) continue;
     client->connection_.leave_shard_channel(now, channel);
     client->touch();
   }
@@ -414,7 +441,9 @@ void Clients::notify_monitors(const std::string& line) {
 
 void Clients::for_each(const Visit& visit) const {
   for (const auto& client : clients_ | std::views::values) {
-    if (client->is_open_) visit(client->connection_.state(), client->connection_.load());
+    const frontend::Connection& connection = client->connection_;
+    if (client->is_open_ && !connection.state().is_guest)
+      visit(connection.state(), connection.load());
   }
 }
 

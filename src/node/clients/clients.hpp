@@ -30,6 +30,8 @@ class Clients final : public frontend::ConnectedClients {
   // REQUIRES: the stream lives until it is closed by either side.
   Client* accept(Instant now, std::string address, ClientStream& stream,
                  const std::optional<std::string>& certificate_name = {});
+  // The same for the far end of a tunnel, which no limit refuses; see frontend::Guest.
+  Client& accept_guest(Instant now, std::string address, ClientStream& stream);
   // Passes the reply to its client, if that is still connected.
   void complete(Instant now, replica::Completion&& completion);
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
@@ -68,7 +70,9 @@ class Clients final : public frontend::ConnectedClients {
   // Tells the clients that may have these keys in their caches that they have changed.
   using Changes = std::span<const replica::Notice::Changed>;
   void invalidate(Instant now, Changes changes);
-  // See frontend::Connection. try_again() does nothing if the client is gone.
+  void invalidate(Instant now, std::uint64_t id, kv::Args keys);  // no keys: all of them
+  // See frontend::Connection. These do nothing if the client is gone.
+  void tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event);
   void try_again(Instant now, std::uint64_t id);
   void end_login_delay(Instant now, std::uint64_t id);
   // Reports an event, such as Connection::end_pause(), to all connections.
@@ -102,7 +106,9 @@ class Clients final : public frontend::ConnectedClients {
 
   // Tells a new client why it can't connect.
   void refuse(ClientStream& stream, std::string_view error);
-  bool is_full(std::size_t places) const { return clients_.size() - closed_.size() >= places; }
+  bool is_full(std::size_t places) const {
+    return clients_.size() - closed_.size() - guests_ >= places;
+  }
   bool make_room();
   Instant next_idle_check() const;
   void close_idle(Instant now);
@@ -134,6 +140,8 @@ class Clients final : public frontend::ConnectedClients {
   std::size_t spare_bytes_ = 0;
   Instant idle_check_at_;
   Instant stall_check_at_ = Instant::max();  // the earliest InputBacklog::patience_ends_at()
+  std::size_t guests_ = 0;                   // that are open
+  bool is_draining_ = false;
   std::uint64_t accepted_ = 0;
   std::uint64_t refused_ = 0;
   std::int64_t announcements_ = 0;  // calls of announce_move()

@@ -110,7 +110,10 @@ bool HeldRequests::release(Instant now, Held& held, std::vector<replica::Complet
     held.reply = kv::redirection(state(), held.slot);
   if (!held.reply && (now >= held.deadline || (is_due && held.is_for_log && !*has_resumed_)))
     held.reply = still_moving();
-  if (held.reply) return answers.push_back({held.key, std::move(*held.reply)}), true;
+  if (held.reply) {
+    answers.push_back({held.key, std::move(*held.reply), {.command = std::move(held.command)}});
+    return true;
+  }
   if (!is_due) return false;
   std::vector<std::string_view> words;
   Reader in(held.command);

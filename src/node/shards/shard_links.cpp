@@ -88,7 +88,8 @@ ShardReport ShardLinks::own_report() const {
           .memory_bytes = node_.environment.allocated_bytes(),
           .applied = machine.applied_index(),
           .unix_ms = node_.unix_ms(),
-          .moves = move_status()};
+          .moves = move_status(),
+          .process = process_};
 }
 
 // A tenth of the memory is left for the clients' own writes. A shard that evicts makes room.

@@ -13,7 +13,7 @@ namespace holdfast::node {
 // shard, so a node of another store, or of an empty cluster with a known number, is refused.
 class ShardLinks {
  public:
-  explicit ShardLinks(Context& node) : node_(node) {}
+  ShardLinks(Context& node, std::uint64_t process) : node_(node), process_(process) {}
 
   // See PeerEvents. REQUIRES: the peer is a far_node().
   wire::Hello hello_to(NodeId peer) const;
@@ -37,6 +37,7 @@ class ShardLinks {
   NodeId contact_of(ShardId shard) const;
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
+  std::uint64_t process() const { return process_; }  // see ShardReport
 
   // For the reports; see kv::MoveStatus. An empty text ends the trouble.
   void note_sent(std::size_t bytes) { sent_bytes_ += bytes; }
@@ -61,6 +62,7 @@ class ShardLinks {
   void connect();
 
   Context& node_;
+  const std::uint64_t process_;
   std::map<NodeId, FarNode> nodes_;
   std::map<ShardId, kv::ShardGroup> groups_;  // as their leaders have reported them last
   kv::ShardGroups listed_;                    // as the catalog had them at the last connect()

@@ -20,6 +20,7 @@ std::string ShardReport::encoded() const {
   out.put(applied);
   out.put(unix_ms);
   moves.encode(out);
+  out.put(process);
   return bytes;
 }
 
@@ -35,7 +36,8 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
       .memory_bytes = in.u64(),
       .applied = in.id<Index>(),
       .unix_ms = in.u64(),
-      .moves = kv::MoveStatus::decode(in)};
+      .moves = kv::MoveStatus::decode(in),
+      .process = in.u64()};
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

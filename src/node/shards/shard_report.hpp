@@ -32,6 +32,7 @@ struct ShardReport {
   Index applied = {};
   std::uint64_t unix_ms = 0;
   kv::MoveStatus moves = {};
+  std::uint64_t process = 0;  // differs after each start of the node
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.

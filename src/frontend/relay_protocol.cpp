@@ -1,0 +1,80 @@
+#include "frontend/relay_protocol.hpp"
+
+#include <array>
+
+#include "resp/reply_writer.hpp"
+
+namespace holdfast::frontend {
+
+namespace {
+
+std::string encoded_reply(const kv::Reply& reply, bool is_refusal, std::string_view command) {
+  std::string bytes;
+  Writer out(bytes);
+  out.put(std::uint8_t{is_refusal});
+  out.put_bytes(command);
+  kv::encode(reply, out);
+  return bytes;
+}
+
+}  // namespace
+
+std::string RelayedRequest::encoded() const {
+  constexpr std::size_t kOverhead = 64;
+  std::string bytes, request;
+  Writer out(bytes);
+  out.reserve(command.size() + kOverhead);
+  out.put_bytes(command);
+  out.put_i64(max_stale.count());
+  out.put_i64(waited.count());
+  out.put(slots);
+  out.put(std::uint8_t{is_no_touch});
+  out.put(std::uint8_t{is_cached});
+  request.reserve(bytes.size() + kOverhead);
+  resp::write_request(std::array<std::string_view, 1>{bytes}, request);
+  return request;
+}
+
+// Both decoders ignore bytes at the end, which a later version may add.
+std::optional<RelayedRequest> RelayedRequest::decode(std::string_view bytes) {
+  Reader in(bytes);
+  const RelayedRequest request{in.bytes(), Duration(in.i64()), Duration(in.i64()),
+                               in.u64(),   in.u8() != 0,       in.u8() != 0};
+  return in.ok() ? std::optional(request) : std::nullopt;
+}
+
+std::string RelayedReply::encoded() const {
+  return encoded_reply(reply, is_refusal, command);
+}
+
+std::optional<RelayedReply> RelayedReply::decode(std::string_view bytes) {
+  Reader in(bytes);
+  const bool is_refusal = in.u8() != 0;
+  const std::string_view command = in.bytes();
+  RelayedReply decoded{kv::decode_reply(in), is_refusal, std::string(command)};
+  return in.ok() ? std::optional(std::move(decoded)) : std::nullopt;
+}
+
+void RelayedReply::encode_long(const kv::Reply& reply, PageBuffer& out) {
+  const std::string bytes = encoded_reply(reply, false, {});
+  out.append("$" + std::to_string(bytes.size()) + "\r\n");
+  out.append(bytes);
+  out.append("\r\n");
+}
+
+std::string encoded_command(kv::Args words) {
+  std::string command;
+  Writer out(command);
+  kv::put_command(words, out);
+  return command;
+}
+
+std::vector<std::string_view> decoded_command(std::string_view command) {
+  std::vector<std::string_view> words;
+  Reader in(command);
+  kv::get_command(in, words);
+  if (!in.finished()) words.clear();
+  return words;
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,34 @@
+#include "frontend/shared/script_sources.hpp"
+
+#include "kv/state/scripts.hpp"
+#include "script/sha1.hpp"
+
+namespace holdfast::frontend {
+
+void ScriptSources::note_flushes(std::uint64_t flushes) {
+  if (flushes == flushes_) return;
+  *this = {};
+  flushes_ = flushes;
+}
+
+void ScriptSources::remember(std::string_view source, ShardId shard) {
+  const auto [script, is_new] = scripts_.try_emplace(std::string(script::Sha1Hex(source).view()));
+  script->second.shards.insert(shard);
+  if (!is_new) return;
+  script->second.source = source;
+  bytes_ += source.size();
+  by_age_.push_back(script);
+  while (scripts_.size() > kv::Scripts::kEvaluatedMax || bytes_ > kv::Scripts::kEvaluatedBytesMax) {
+    bytes_ -= by_age_.front()->second.source.size();
+    scripts_.erase(by_age_.front());
+    by_age_.pop_front();
+  }
+}
+
+const std::string* ScriptSources::take_for(std::string_view hash, ShardId shard) {
+  const auto script = scripts_.find(hash);
+  const bool is_due = script != scripts_.end() && script->second.shards.insert(shard).second;
+  return is_due ? &script->second.source : nullptr;
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/time.hpp"
+#include "kv/core/batch.hpp"
+#include "kv/core/reply.hpp"
+#include "kv/state/slot_map.hpp"
+
+namespace holdfast::frontend {
+
+// A tunnel is a connection from one client's Relay to a node of any shard, where it ends in an
+// ordinary Connection, a Guest. Its bytes arrive once and in order, until it breaks.
+using TunnelId = std::uint64_t;
+
+struct TunnelEvent {
+  enum class Kind : std::uint8_t {
+    kWake,  // the time of Tunnels::wake_at() has come, or the shards have changed
+    kBytes,
+    kEnded,   // the guest has answered all requests that it has executed
+    kBroken,  // nothing is known of the requests without a reply
+  };
+
+  Kind kind = Kind::kWake;
+  TunnelId tunnel = 0;
+  std::string_view bytes = {};
+};
+
+// What a Relay needs of its node. No function reports an event before it has returned.
+class Tunnels {
+ public:
+  // A guest pauses when it has sent so many bytes that are not confirmed.
+  static constexpr std::size_t kWindowBytes = 256 << 10;
+
+  virtual ~Tunnels() = default;
+  // The newest owners of which this node has heard, and a number that changes with them.
+  virtual const kv::SlotMap& owners() const = 0;
+  virtual std::uint64_t owners_version() const = 0;
+
+  // Leads to the node that takes the shard's requests. Returns zero if the shard is down.
+  virtual TunnelId open(std::uint64_t client, ShardId shard) = 0;
+  virtual bool is_direct(TunnelId tunnel) const = 0;  // open() would choose the same node
+  virtual void send(TunnelId tunnel, std::string_view bytes) = 0;
+  virtual void confirm(TunnelId tunnel, std::size_t bytes) = 0;
+  // These two call the functions of the guest's Connection.
+  virtual void end_wait(TunnelId tunnel, const kv::Reply& reply) = 0;
+  virtual void end_of_input(TunnelId tunnel) = 0;
+  virtual void close(TunnelId tunnel) = 0;
+
+  virtual void wake_at(std::uint64_t client, Instant time) = 0;
+  // Tells the client's cache, or the one that it redirects to. No keys: all of them.
+  virtual void invalidate(std::uint64_t client, kv::Args keys) = 0;
+};
+
+}  // namespace holdfast::frontend
