@@ -100,6 +100,11 @@ int run_swarm(const SimSettings& settings) {
   options.adjust = [&settings](sim::Plan& plan) { adjust(settings, plan); };
   const auto start = Clock::now();
   ProgressLine line;
+  if (settings.keeps_going) {
+    options.on_violation = [](std::uint64_t seed, const std::string& violation) {
+      std::cout << fmt::format("seed {} failed: {}\n", seed, violation) << std::flush;
+    };
+  }
   const sim::SwarmResult result = sim::swarm(options, [&](const sim::SwarmProgress& now) {
     const double seconds = seconds_since(start);
     line.show(fmt::format(
@@ -126,6 +131,7 @@ int run_swarm(const SimSettings& settings) {
     std::cout << "all checks passed\n";
     return kPassed;
   }
+  if (settings.keeps_going) return kViolated;
   sim::Plan plan = sim::Plan::draw(*result.broken_seed);
   adjust(settings, plan);
   report_violation(settings, plan, sim::run(plan));
@@ -208,6 +214,8 @@ void add_sim_command(CLI::App& app, int& exit_code) {
       ->add_option("--scenario", settings->scenario, "Run this scenario instead of a random plan")
       ->type_name("NAME")
       ->excludes("--nodes", "--tool", "--keep", "--history");
+  command->add_flag("--keep-going", settings->keeps_going,
+                    "Name each of --seeds that fails, instead of shrinking the first one");
   command->add_flag("--list", settings->list, "Print the names of all scenarios");
   command->add_flag("--verbose", settings->verbose, "Print how often each kind of event happened");
   command->callback([settings, keep, &exit_code] {

@@ -23,6 +23,7 @@ struct SimSettings {
   std::string history;
   std::string plant;
   bool verbose = false;
+  bool keeps_going = false;
   std::size_t shrink_runs = 300;
 };
 

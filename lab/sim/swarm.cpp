@@ -91,7 +91,8 @@ struct Work {
 
   bool is_beyond_broken(std::uint64_t number) {
     const std::lock_guard lock(mutex);
-    return result.broken_seed && options.first_seed + number > *result.broken_seed;
+    return !options.on_violation && result.broken_seed &&
+           options.first_seed + number > *result.broken_seed;
   }
 
   void take(std::uint64_t seed, const RunResult& run) {
@@ -101,7 +102,9 @@ struct Work {
     result.virtual_time += run.virtual_time;
     result.hash += run.hash ^ seed;
     result.counters.merge(run.counters);
-    if (run.violation) result.broken_seed = std::min(result.broken_seed.value_or(seed), seed);
+    if (!run.violation) return;
+    result.broken_seed = std::min(result.broken_seed.value_or(seed), seed);
+    if (options.on_violation) options.on_violation(seed, *run.violation);
   }
 };
 

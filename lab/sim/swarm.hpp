@@ -17,6 +17,8 @@ struct SwarmOptions {
   unsigned threads = 1;
   // Changes the plan of a seed before it runs.
   std::function<void(Plan&)> adjust;
+  // If set, it gets each violation, one at a time, and all seeds are run.
+  std::function<void(std::uint64_t seed, const std::string& violation)> on_violation;
 };
 
 struct SwarmProgress {

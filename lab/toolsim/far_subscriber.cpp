@@ -19,7 +19,8 @@ FarSubscriber::FarSubscriber(ShardedWorld& world, std::uint64_t client, Counters
       publisher_(world.cluster(kHomeShard), client,
                  {.deadline = std::chrono::seconds(5),
                   .try_timeout = std::chrono::seconds(1),
-                  .seed = rng_.seed() | 1}) {
+                  .seed = rng_.seed() | 1,
+                  .database = 1}) {  // which never moves: each shard has an order of its own
   publish();
   subscribe();
 }

@@ -97,7 +97,7 @@ void RelayProbes::crash_beside_cache() {
     cluster.crash(leader, false);
     cluster.start(leader);
   }
-  world_.await([&] { return cluster.leader(); }, "a shard has elected no leader");
+  world_.await([&] { return cluster.leader() != NodeId(); }, "a shard has elected no leader");
   if (!succeeds({"SET", key, "new"})) return;
   world_.await([&] { return cache.has_heard; }, "a client keeps an old value in its cache");
   counters_.add("relay: caches emptied");

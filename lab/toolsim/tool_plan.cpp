@@ -117,6 +117,10 @@ void add_tool(Plan& plan, std::string_view name) {
   plan.has_low_limits = plan.has_small_memory = false;
   // A real node has room for several steps of an import.
   if (name == "import") plan.replica.pending_bytes_max = replica::Config().pending_bytes_max;
+  // And for the sessions of a slot that moves.
+  if (name == kShardTool)
+    plan.replica.pending_bytes_max =
+        std::max<std::size_t>(plan.replica.pending_bytes_max, 128 << 10);
   plan.skew_ppm_max = 0;
   plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
 
