@@ -88,13 +88,12 @@ enum class Channels : std::uint8_t { kNone, kFirst, kAll, kAllArePatterns };
 // The part of a sharded store that a command concerns, besides its keys; see SlotGuard.
 enum class Reach : std::uint8_t {
   kKeys,
-  kAllKeys,    // all keys of a database, or all subscribers, of which a shard has only some
-  kChannels,   // channels that have slots, as keys do
-  kCatalog,    // it changes the catalog; see ShardState
-  kScripts,    // it loads a script, which all shards must get
-  kSessions,   // it opens or closes a session, which all shards must know
-  kOwnSlots,   // the rest of its transaction may use all slots of this shard
-  kUnsharded,  // it is refused
+  kAllKeys,   // all keys of a database, or all subscribers, of which a shard has only some
+  kChannels,  // channels that have slots, as keys do
+  kCatalog,   // it changes the catalog; see ShardState
+  kScripts,   // it loads a script, which all shards must get
+  kSessions,  // it opens or closes a session, which all shards must know
+  kOwnSlots,  // the rest of its transaction may use all slots of this shard
 };
 
 using KeyNames = std::set<std::string, std::less<>>;

@@ -5,6 +5,36 @@
 #include "kv/core/rules.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+constexpr std::uint8_t kHasImportMasters = 128;  // it is added to the phase
+
+void put_import_progress(const ImportProgress& progress, bool has_history, Writer& out) {
+  out.put(progress.writes);
+  out.put(progress.stepped_ms);
+  out.put_bytes(progress.replication_id);
+  out.put(progress.offset);
+  out.put(progress.database);
+  if (!has_history) return;
+  const auto& [replication_id, offset, only_database] = progress.snapshot;
+  out.put_bytes(replication_id);
+  out.put(offset);
+  out.put(only_database ? *only_database + 1 : std::uint32_t{0});
+}
+
+ImportProgress get_import_progress(bool has_history, Reader& in) {
+  ImportProgress progress{.writes = in.u64(),
+                          .stepped_ms = in.u64(),
+                          .replication_id = std::string(in.bytes()),
+                          .offset = in.u64(),
+                          .database = in.u32()};
+  if (!has_history) return progress;
+  progress.snapshot = {.replication_id = std::string(in.bytes()), .offset = in.u64()};
+  if (const std::uint32_t only = in.u32(); only != 0) progress.snapshot.only_database = only - 1;
+  return progress;
+}
+
+}  // namespace
 
 std::string_view ImportState::phase_name() const {
   switch (phase) {
@@ -22,42 +52,41 @@ std::string_view ImportState::phase_name() const {
 
 void put_import_state(const ImportState& state, std::uint32_t rules, Writer& out) {
   const bool has_history = has(rules, feature::kImportHistory);
-  out.put(std::to_underlying(state.phase));
+  const std::uint8_t mark = state.masters.empty() ? 0 : kHasImportMasters;
+  out.put(static_cast<std::uint8_t>(std::to_underlying(state.phase) | mark));
   if (!has_history && state.phase == ImportState::Phase::kNone) return;
   out.put_bytes(state.source);
   out.put(state.owner);
-  out.put(state.writes);
-  out.put(state.stepped_ms);
-  out.put_bytes(state.replication_id);
-  out.put(state.offset);
-  out.put(state.database);
+  put_import_progress(state, has_history, out);
   if (!has_history) return;
-  const auto& [replication_id, offset, only_database] = state.snapshot;
-  out.put_bytes(replication_id);
-  out.put(offset);
-  out.put(only_database ? *only_database + 1 : std::uint32_t{0});
   out.put(static_cast<std::uint32_t>(state.earlier_sources.size()));
   for (const std::string& source : state.earlier_sources) out.put_bytes(source);
+  if (state.masters.empty()) return;
+  out.put(static_cast<std::uint32_t>(state.masters.size()));
+  for (const auto& [name, progress] : state.masters) {
+    out.put_bytes(name);
+    put_import_progress(progress, true, out);
+  }
 }
 
 ImportState get_import_state(std::uint32_t rules, Reader& in) {
   const bool has_history = has(rules, feature::kImportHistory);
-  const std::uint8_t number = in.u8();
+  std::uint8_t number = in.u8();
+  const bool has_masters = has(rules, feature::kShards) && number >= kHasImportMasters;
+  if (has_masters) number -= kHasImportMasters;
   if (number > std::to_underlying(ImportState::Phase::kSwitched)) in.fail();
   if (!in.ok() || (!has_history && number == 0)) return {};
-  ImportState state{.phase = static_cast<ImportState::Phase>(number),
-                    .source = std::string(in.bytes()),
-                    .owner = in.u64(),
-                    .writes = in.u64(),
-                    .stepped_ms = in.u64(),
-                    .replication_id = std::string(in.bytes()),
-                    .offset = in.u64(),
-                    .database = in.u32()};
+  ImportState state;
+  state.phase = static_cast<ImportState::Phase>(number);
+  state.source = in.bytes();
+  state.owner = in.u64();
+  static_cast<ImportProgress&>(state) = get_import_progress(has_history, in);
   if (!has_history) return state;
-  state.snapshot = {.replication_id = std::string(in.bytes()), .offset = in.u64()};
-  if (const std::uint32_t only = in.u32(); only != 0) state.snapshot.only_database = only - 1;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     state.earlier_sources.emplace_back(in.bytes());
+  }
+  for (std::uint32_t left = has_masters ? in.u32() : 0; left > 0 && in.ok(); --left) {
+    state.masters.push_back({std::string(in.bytes()), get_import_progress(true, in)});
   }
   return state;
 }

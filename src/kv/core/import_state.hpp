@@ -10,12 +10,8 @@
 
 namespace holdfast::kv {
 
-// Says whether the cluster follows a Redis server, and how far it has got. While an import is
-// active, only its steps may write, and nothing expires: the source sends a DEL for each key that
-// expires there. See kv/request/import_commands.cpp.
-struct ImportState {
-  // Snapshots contain these numbers.
-  enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched };
+// How far a cluster has got with the writes of one Redis server.
+struct ImportProgress {
   // A snapshot of the source, and the part of it that the import takes.
   struct Copied {
     std::string replication_id = {};  // empty if the tool has not named the snapshot
@@ -23,18 +19,35 @@ struct ImportState {
     std::optional<std::uint32_t> only_database = {};
   };
 
-  Phase phase = Phase::kNone;
-  std::string source = {};       // a URL without a password
-  std::uint64_t owner = 0;       // identifies the process that has sent the last IMPORT BEGIN
-  std::uint64_t writes = 0;      // of that process that were executed
+  std::uint64_t writes = 0;      // of the owner that were executed
   std::uint64_t stepped_ms = 0;  // cluster time of its last step
-  // The position in the source's replication stream. The id is empty while the phase is kCopying.
+  // The position in the source's replication stream. The id is empty during a copy.
   std::string replication_id = {};
   std::uint64_t offset = 0;
   std::uint32_t database = 0;  // which the stream has selected at that offset
-  // These two are empty without feature::kImportHistory.
-  Copied snapshot = {};  // the one that is being copied, or was copied last
-  std::vector<std::string> earlier_sources = {};  // the latest one first
+  // The one that is being copied, or was copied last. It is empty without feature::kImportHistory.
+  Copied snapshot = {};
+};
+
+// Says whether the cluster follows a Redis server, and how far it has got. While an import is
+// active, only its steps may write, and nothing expires: the source sends a DEL for each key that
+// expires there. See kv/request/import_commands.cpp.
+struct ImportState : ImportProgress {
+  // Snapshots contain these numbers.
+  enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched };
+  struct Master {
+    std::string name;  // the tool lists the master's slots here
+    ImportProgress progress = {};
+  };
+
+  Phase phase = Phase::kNone;
+  std::string source = {};  // a URL without a password
+  std::uint64_t owner = 0;  // identifies the process that has sent the last IMPORT BEGIN
+  // The latest one first. It is empty without feature::kImportHistory.
+  std::vector<std::string> earlier_sources = {};
+  // Empty unless the source is a Redis Cluster with several masters. Then the inherited fields only
+  // sum them up for monitoring: `offset` is their total, and `stepped_ms` their earliest.
+  std::vector<Master> masters = {};
 
   bool is_active() const { return phase == Phase::kCopying || phase == Phase::kFollowing; }
   std::string_view phase_name() const;

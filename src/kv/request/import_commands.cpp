@@ -10,14 +10,21 @@
 // repeated command from a new one: IMPORT END keeps the source and the position, and IMPORT BEGIN
 // keeps the earlier sources. The steps of a copy name their snapshot. Its position has fields of
 // its own, because a tool resumes the stream wherever `replication-id` is set.
+//
+// From feature::kShards on, the source may be a Redis Cluster. Each of its masters has its own
+// numbers and its own position. In a store with several shards, each shard has its own state, and
+// no slot moves while the import is active.
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/estimates.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/request/request.hpp"
+#include "kv/state/shard_state.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::kv {
@@ -25,24 +32,60 @@ namespace {
 
 using Phase = ImportState::Phase;
 
-Reply describe_import(const ImportState& state, std::uint32_t rules) {
-  std::vector<Reply> fields{Reply::bulk("phase"),          Reply::bulk_of(state.phase_name()),  //
-                            Reply::bulk("source"),         Reply::bulk(state.source),           //
-                            Reply::bulk("owner"),          size_reply(state.owner),             //
-                            Reply::bulk("writes"),         size_reply(state.writes),            //
-                            Reply::bulk("replication-id"), Reply::bulk(state.replication_id),   //
-                            Reply::bulk("offset"),         size_reply(state.offset),            //
-                            Reply::bulk("database"),       size_reply(state.database)};
-  if (!has(rules, feature::kImportHistory)) return Reply::map(std::move(fields));
+void describe_progress(const ImportProgress& state, std::uint32_t rules,
+                       std::vector<Reply>& fields) {
+  fields.insert(fields.end(), {Reply::bulk("writes"), size_reply(state.writes),                   //
+                               Reply::bulk("replication-id"), Reply::bulk(state.replication_id),  //
+                               Reply::bulk("offset"), size_reply(state.offset),                   //
+                               Reply::bulk("database"), size_reply(state.database)});
+  if (!has(rules, feature::kImportHistory)) return;
   const auto& [id, offset, only] = state.snapshot;
+  fields.insert(fields.end(),
+                {Reply::bulk("snapshot-id"), Reply::bulk(id),         //
+                 Reply::bulk("snapshot-offset"), size_reply(offset),  //
+                 Reply::bulk("only-database"), only ? size_reply(*only) : Reply::null()});
+}
+
+Reply describe_import(const ImportState& state, std::uint32_t rules) {
+  std::vector<Reply> fields{Reply::bulk("phase"),  Reply::bulk_of(state.phase_name()),  //
+                            Reply::bulk("source"), Reply::bulk(state.source),           //
+                            Reply::bulk("owner"),  size_reply(state.owner)};
+  describe_progress(state, rules, fields);
+  if (!has(rules, feature::kImportHistory)) return Reply::map(std::move(fields));
   std::vector<Reply> earlier(state.earlier_sources.size());
   std::ranges::transform(state.earlier_sources, earlier.begin(), Reply::bulk_of);
-  fields.insert(fields.end(),
-                {Reply::bulk("snapshot-id"), Reply::bulk(id),                             //
-                 Reply::bulk("snapshot-offset"), size_reply(offset),                      //
-                 Reply::bulk("only-database"), only ? size_reply(*only) : Reply::null(),  //
-                 Reply::bulk("earlier-sources"), Reply::array(std::move(earlier))});
+  std::vector<Reply> masters;
+  for (const auto& [name, progress] : state.masters) {
+    std::vector<Reply> master{Reply::bulk("name"), Reply::bulk(name)};
+    describe_progress(progress, rules, master);
+    masters.push_back(Reply::map(std::move(master)));
+  }
+  fields.insert(fields.end(), {Reply::bulk("earlier-sources"), Reply::array(std::move(earlier)),  //
+                               Reply::bulk("masters"), Reply::array(std::move(masters))});
   return Reply::map(std::move(fields));
+}
+
+// The progress of each master. A single server counts as the only one.
+std::vector<ImportProgress*> progress_in(ImportState& state) {
+  if (state.masters.empty()) return {&state};
+  std::vector<ImportProgress*> all;
+  all.reserve(state.masters.size());
+  for (ImportState::Master& master : state.masters) all.push_back(&master.progress);
+  return all;
+}
+
+// Derives the phase, and the fields for monitoring, from the progress of the masters.
+void sum_up_import(ImportState& state) {
+  std::uint64_t offset = 0;
+  std::uint64_t stepped_ms = UINT64_MAX;
+  state.phase = Phase::kFollowing;
+  for (const ImportProgress* progress : progress_in(state)) {
+    if (progress->replication_id.empty()) state.phase = Phase::kCopying;
+    offset += progress->offset;
+    stepped_ms = std::min(stepped_ms, progress->stepped_ms);
+  }
+  state.offset = offset;
+  state.stepped_ms = stepped_ms;
 }
 
 // Returns the sources that the cluster remembers besides this one.
@@ -62,34 +105,66 @@ bool is_plain_url(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-// IMPORT BEGIN url [REPLACE] [IF phase owner]. If an import is active, the sender takes it over.
+// A shard that missed a write because its slot was elsewhere would still store the later position.
+// So the tool must know the slots exactly, and they must stay.
+std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
+  if (!shards.is_sharded()) return std::nullopt;
+  if (expected.empty() && shards.has_several())
+    return Reply::error(resp::ErrorCode::kNotOnShards, {"import|begin without SLOTS"});
+  const auto is_unfinished = [&](const auto& share) {
+    SlotSet missing = share.second;
+    missing.remove(shards.slots.slots_of(share.first));
+    return !missing.empty();
+  };
+  const bool has_others =
+      !expected.empty() && expected[0] != shards.slots.slots_of(shards.own).text();
+  if (!has_others && !shards.moves.outgoing && !shards.moves.incoming &&
+      std::ranges::none_of(shards.moves.plan.slots, is_unfinished))
+    return std::nullopt;
+  return Reply::error(
+      "ERR slots of the store are moving. Wait for that, or run `holdfast shard cancel`, and "
+      "repeat the import");
+}
+
+// IMPORT BEGIN url [REPLACE] [IF phase owner] [SLOTS ranges] [MASTERS name …]. If an import is
+// active, the sender takes it over, except that other masters, or masters with REPLACE, begin anew.
 // With IF, the state must still be the one that IMPORT STATUS has shown to the sender.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
   const bool remembers = has(execution.rules, feature::kImportHistory);
+  const bool knows_shards = has(execution.rules, feature::kShards);
   const Args expected = remembers && in.take("if", 2) ? in.words(2) : Args();
+  const Args slots = knows_shards && in.take("slots", 1) ? in.words(1) : Args();
+  const Args names = knows_shards && in.take("masters", 1) ? in.words(in.rest().size()) : Args();
   if (auto error = in.finish()) return std::move(*error);
+  if (names.size() > kSlotCount) return syntax_error();
   if (!is_plain_url(args[2])) return Reply::error("ERR the source must be a URL");
   ImportState& state = execution.import;
   if (!expected.empty() &&
       (expected[0] != state.phase_name() || expected[1] != std::to_string(state.owner))) {
     return Reply::error(resp::ErrorCode::kImportTaken, {"the state of the import has changed"});
   }
+  if (auto refusal = refuse_unsettled_slots(execution.shards, slots)) return std::move(*refusal);
   auto earlier = remembers ? sources_before(args[2], state) : std::vector<std::string>();
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
-  if (!state.is_active()) {
+  if (!state.is_active() || (replaces && !names.empty()) ||
+      !std::ranges::equal(state.masters, names, {}, &ImportState::Master::name)) {
     const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
     if (!is_empty && !replaces)
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
-    state = {.phase = Phase::kCopying};
+    state = {};
+    for (const std::string_view name : names) state.masters.push_back({std::string(name)});
     execution.databases.hold_expiry(true);
   }
   state.source = args[2];
   state.earlier_sources = std::move(earlier);
   state.owner = owner;
-  state.writes = 0;
-  state.stepped_ms = execution.keyspace().now_ms();
+  for (ImportProgress* progress : progress_in(state)) {
+    progress->writes = 0;
+    progress->stepped_ms = execution.keyspace().now_ms();
+  }
+  sum_up_import(state);
   return describe_import(state, execution.rules);
 }
 
@@ -104,9 +179,9 @@ ImportState::Copied read_copied_snapshot(OptionReader& in) {
   return snapshot;
 }
 
-// IMPORT STEP owner first last replication-id offset database [LENIENT] [SNAPSHOT …]. An error of
-// any command takes the whole transaction back, except with LENIENT. A step of a copy has an empty
-// replication-id, and no other step may have SNAPSHOT.
+// IMPORT STEP owner first last replication-id offset database [LENIENT] [MASTER index]
+// [SNAPSHOT …]. An error of any command takes the whole transaction back, except with LENIENT. A
+// step of a copy has an empty replication-id, and no other step may have SNAPSHOT.
 Reply do_import_step(Execution& execution, Args args) {
   if (execution.budget == nullptr) return Reply::error("ERR IMPORT STEP without MULTI");
   execution.aborts_at_error = true;
@@ -118,34 +193,56 @@ Reply do_import_step(Execution& execution, Args args) {
   const std::uint64_t offset = in.count(kSyntaxError);
   const auto database = static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
   const bool is_lenient = in.take("lenient");
+  const bool names_master = has(execution.rules, feature::kShards) && in.take("master", 1);
+  const std::uint64_t master = names_master ? in.count(kSyntaxError) : 0;
   const bool copies = replication_id.empty();
   const bool may_name = copies && has(execution.rules, feature::kImportHistory);
   const auto snapshot = may_name ? read_copied_snapshot(in) : ImportState::Copied();
   if (auto error = in.finish()) return std::move(*error);
 
-  const ImportState& state = execution.import;
+  ImportState state = execution.import;
   if (!state.is_active())
     return Reply::error(resp::ErrorCode::kImportEnded, {"no import is active"});
   if (owner != state.owner)
     return Reply::error(resp::ErrorCode::kImportTaken, {"another process has taken over"});
-  if (first != state.writes + 1) {
-    return Reply::error(resp::ErrorCode::kImportAt, {std::to_string(state.writes)});
+  if (names_master ? master >= state.masters.size() : !state.masters.empty()) return syntax_error();
+  ImportProgress& progress = *progress_in(state)[master];
+  if (first != progress.writes + 1) {
+    return Reply::error(resp::ErrorCode::kImportAt, {std::to_string(progress.writes)});
   }
   execution.aborts_at_error = !is_lenient;
-  execution.import_after = {.phase = copies ? Phase::kCopying : Phase::kFollowing,
-                            .source = state.source,
-                            .owner = owner,
-                            .writes = last,
-                            .stepped_ms = execution.keyspace().now_ms(),
-                            .replication_id = std::string(replication_id),
-                            .offset = offset,
-                            .database = database,
-                            .snapshot = copies ? snapshot : state.snapshot,
-                            .earlier_sources = state.earlier_sources};
+  progress = {.writes = last,
+              .stepped_ms = execution.keyspace().now_ms(),
+              .replication_id = std::string(replication_id),
+              .offset = offset,
+              .database = database,
+              .snapshot = copies ? snapshot : progress.snapshot};
+  sum_up_import(state);
+  execution.import_after = std::move(state);
   return Reply::ok();
 }
 
-// IMPORT END [replication-id offset]. With a position, it ends only an import that has got so far.
+// IMPORT FLUSH slot [ALL]. It is FLUSHDB or FLUSHALL for a master that has only some slots.
+Reply do_import_flush(Execution& execution, Args args) {
+  if (!execution.import_after) return Reply::error("ERR IMPORT FLUSH without IMPORT STEP");
+  OptionReader in(args.subspan(2));
+  const auto slot = static_cast<std::uint16_t>(in.count(kSyntaxError, 0, kSlotCount - 1));
+  const bool takes_all = in.take("all");
+  if (auto error = in.finish()) return std::move(*error);
+  for (std::uint32_t database = 0; database < execution.databases.count(); ++database) {
+    const Keyspace& keyspace = std::as_const(execution.databases)[database];
+    const std::size_t count = keyspace.size_of_slot(slot);
+    if (count == 0 || (!takes_all && database != execution.database)) continue;
+    std::vector<std::string> keys;
+    for (const auto& found : keyspace.keys_from(slot, 0, count)) keys.emplace_back(found.key);
+    for (const std::string& key : keys) delete_key(execution.databases[database], key);
+    execution.note_work((kVisitWork + kInsertWork) * count);
+  }
+  return Reply::ok();
+}
+
+// IMPORT END [replication-id offset …]. With a position for each master, it ends only an import
+// that has got so far.
 Reply do_import_end(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args.size() == 2) {
@@ -153,12 +250,17 @@ Reply do_import_end(Execution& execution, Args args) {
     if (!has(execution.rules, feature::kImportHistory)) state = {};
     state.phase = Phase::kNone;
   } else {
-    const auto offset = parse_unsigned<std::uint64_t>(args.back());
-    if (args.size() != 4 || !offset) return syntax_error();
-    if (state.phase == Phase::kNone || state.replication_id.empty() ||
-        state.replication_id != args[2] || state.offset < *offset) {
-      return Reply::error(resp::ErrorCode::kImportBehind,
-                          {"the import has not reached this position"});
+    const std::vector<ImportProgress*> masters = progress_in(state);
+    if (args.size() != 2 + 2 * masters.size()) return syntax_error();
+    for (std::size_t at = 2; const ImportProgress* progress : masters) {
+      const auto offset = parse_unsigned<std::uint64_t>(args[at + 1]);
+      if (!offset) return syntax_error();
+      if (state.phase == Phase::kNone || progress->replication_id.empty() ||
+          progress->replication_id != args[at] || progress->offset < *offset) {
+        return Reply::error(resp::ErrorCode::kImportBehind,
+                            {"the import has not reached this position"});
+      }
+      at += 2;
     }
     state.phase = Phase::kSwitched;
   }
@@ -181,7 +283,7 @@ bool is_refused_by_import(const Command& command, Args args) {
   constexpr Flags kLeavesKeys =
       flag::kAlone | flag::kOnlyCaches | flag::kPubsub | flag::kRunsScript;
   return command.writes(args) && !command.has(kLeavesKeys) && !command.is_internal() &&
-         command.name != "import|step";
+         command.name != "import|step" && command.name != "import|span";
 }
 
 Reply import_refusal(const ImportState& state) {
@@ -196,13 +298,17 @@ Reply import_refusal(const ImportState& state) {
 constexpr Command kImportCommands[] = {
     {.name = "import|begin", .arity = -3,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript,
-     .reach = Reach::kUnsharded, .run = do_import_begin,
-     .since = "0.3.0", .syntax = "url [REPLACE] [IF phase owner]",
+     .run = do_import_begin, .since = "0.3.0",
+     .syntax = "url [REPLACE] [IF phase owner] [SLOTS ranges] [MASTERS name [name ...]]",
      .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
     {.name = "import|end", .arity = -2,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,
-     .run = do_import_end, .since = "0.3.0", .syntax = "[replication-id offset]",
+     .run = do_import_end, .since = "0.3.0",
+     .syntax = "[replication-id offset [replication-id offset ...]]",
      .summary = "Stops following a Redis server, and accepts writes again."},
+    {.name = "import|flush", .arity = -3, .flags = flag::kAdmin | kNoScript | kFrees,
+     .run = do_import_flush, .feature = feature::kShards, .since = "0.4.0", .syntax = "slot [ALL]",
+     .summary = "For `holdfast import`: deletes the keys of a slot, in one or all databases."},
     {.name = "import|span", .arity = 2, .flags = kNoScript | kFrees, .reach = Reach::kOwnSlots,
      .run = do_import_span, .feature = feature::kShards,
      .categories = categories({"keyspace", "write", "dangerous"}), .since = "0.4.0",
@@ -212,7 +318,7 @@ constexpr Command kImportCommands[] = {
      .summary = "Tells whether the cluster follows a Redis server, and how far it has got."},
     {.name = "import|step", .arity = -8, .flags = flag::kAdmin | kNoScript, .run = do_import_step,
      .since = "0.3.0", .syntax = "owner first last replication-id offset database [LENIENT] "
-                                 "[SNAPSHOT replication-id offset [ONLY database]]",
+         "[MASTER index] [SNAPSHOT replication-id offset [ONLY database]]",
      .summary = "For `holdfast import`: makes a transaction the next step of the import."},
 };
 // clang-format on

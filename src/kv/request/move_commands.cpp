@@ -59,7 +59,7 @@ Reply do_start_move(Execution& execution, Args args) {
   const auto span = move_span(args[1], args[2]);
   const ShardId to(move_number(args[3]));
   if (!span || shards.moves.outgoing || to == shards.own || !shards.moves.plan.gives(*span, to) ||
-      !shards.hidden_slots().within(*span).empty())
+      !shards.hidden_slots().within(*span).empty() || execution.import.is_active())
     return step_is_over();
   shards.moves.outgoing = {execution.index, *span, to};
   return Reply::bulk(std::to_string(execution.index.value()));
@@ -136,6 +136,7 @@ Reply do_begin_move(Execution& execution, Args args) {
                       .from = ShardId(move_number(args[1])),
                       .cluster = move_number(args[4]),
                       .heard_ms = keyspace.now_ms()};
+  if (execution.import.is_active()) return Reply::error("ERR it follows an import");
   if (move_number(args[7]) != execution.rules)
     return Reply::error("ERR it runs under other rules; finish the upgrade of all shards");
   const std::uint64_t source_ms = move_number(args[8]);

@@ -24,10 +24,14 @@ Reply shard_error(ShardId shard, const std::string& text) {
   return Reply::error("ERR shard " + std::to_string(shard.value()) + " " + text);
 }
 
+Reply follows_import(ShardId shard) {
+  return shard_error(shard, "follows an import; end that first");
+}
+
 // A group that joins loses its users and functions to the catalog, so it must not be anybody's
 // store.
 std::optional<Reply> refuse_first_meeting(const Execution& execution, ShardId own) {
-  if (execution.import.is_active()) return shard_error(own, "follows an import; end that first");
+  if (execution.import.is_active()) return follows_import(own);
   const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty() &&
                         execution.feeds.empty();
   if (own != kHomeShard && !is_empty)
@@ -66,6 +70,7 @@ Reply do_meet_shard(Execution& execution, Args args) {
         return shard_error(number, "is this cluster already");
     }
   }
+  if (execution.import.is_active() && !shards.groups.contains(*other)) return follows_import(*own);
   if (!shards.has_several()) {
     if (auto refusal = refuse_first_meeting(execution, *own)) return std::move(*refusal);
     shards.own = *own;
@@ -104,6 +109,7 @@ Reply do_plan_moves(Execution& execution, Args args) {
                 .bytes_per_second = parse_unsigned<std::uint64_t>(args[2]).value_or(0)};
   if (plan.pause_ms == 0 || plan.bytes_per_second == 0 || args.size() % 3 != 0)
     return syntax_error();
+  if (args.size() > 3 && execution.import.is_active()) return follows_import(shards.own);
   SlotSet planned;
   for (Args move = args.subspan(3); !move.empty(); move = move.subspan(3)) {
     const auto first = parse_unsigned<std::uint16_t>(move[0]);

@@ -78,9 +78,6 @@ bool SlotGuard::admits(const Command& command, Args args, std::uint32_t database
     case Reach::kSessions:
       if (args.size() == 3 && same_word(args[1], "open")) admits_key(args[2], database);
       break;
-    case Reach::kUnsharded:
-      if (!shards_.has_several()) break;
-      return refuse(Reply::error(resp::ErrorCode::kNotOnShards, {command.name}));
   }
   if (!shards_.has_several()) return !refusal_;
   if (database == 0) admits_patterns(command, args);

@@ -50,7 +50,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 bytes source, u64 owner, u64 writes, u64 time, bytes replication id, u64 offset,
 //                 u32 database. From version 6 on also: bytes replication id and u64 offset of the
 //                 copied snapshot, u32 its only database plus one (zero: all), u32 number of
-//                 earlier sources, and bytes for each
+//                 earlier sources, and bytes for each. If 128 is added to the phase: u32 number of
+//                 masters, and for each its name and the fields from writes to the only database
 //               bytes feeds, empty if there has never been one: u64 number above those of all
 //               dropped feeds, and for each feed: u32 database, bytes key, bytes prefix,
 //                 u32 MAXLEN, u32 VALUES, u32 TTL, u64 last number, u64 session time of its

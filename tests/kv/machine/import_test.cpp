@@ -1,4 +1,6 @@
 #include "kv/machine.hpp"
+#include "kv/request/move_commands.hpp"
+#include "kv/request/shard_commands.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 
@@ -126,10 +128,122 @@ TEST_F(Importing, StepOfACopy_NamesItsSnapshotButNoPositionToResumeAt) {
   EXPECT_EQ(machine_.state().import_state().snapshot.replication_id, "");
 }
 
+class ImportingMasters : public Importing {
+ protected:
+  ImportingMasters() { EXPECT_FALSE(begin_with({"MASTERS", "0-99", "100-16383"}).is_error()); }
+  Reply begin_with(Words words) {
+    words.insert(words.begin(), {"IMPORT", "BEGIN", "redis://old:6379"});
+    Reply reply = machine_.run(words);
+    owner_ = state().owner;
+    return reply;
+  }
+  // The stream of master m has the id "m", and its write number n ends at the offset 100 n.
+  Reply step_of(const std::string& master, int number, std::vector<Words> commands = {}) {
+    const std::string text = std::to_string(number);
+    commands.insert(commands.begin(), {"IMPORT", "STEP", std::to_string(owner_), text, text, master,
+                                       text + "00", "0", "MASTER", master});
+    return transaction(commands);
+  }
+  const ImportState& state() { return machine_.state().import_state(); }
+};
+
+TEST_F(ImportingMasters, EachMaster_HasItsOwnNumbersAndPosition) {
+  ASSERT_FALSE(step_of("0", 1, {{"INCR", "a"}}).is_error());
+  ASSERT_FALSE(step_of("0", 2, {{"INCR", "a"}}).is_error());
+  EXPECT_EQ(state().phase_name(), "copying");
+  EXPECT_TRUE(has(step_of("1", 2), "IMPORTAT 0"));
+  ASSERT_FALSE(step_of("1", 1, {{"INCR", "b"}}).is_error());
+  EXPECT_EQ(state().phase_name(), "following");
+  EXPECT_TRUE(has(step_of("2", 1), "syntax error"));
+  EXPECT_TRUE(has(step(1, {}), "syntax error"));
+
+  auto restored = state_from(snapshot_of(machine_.state()));
+  ASSERT_TRUE(restored);
+  EXPECT_EQ(restored->digest(), machine_.state().digest());
+  machine_.state() = std::move(*restored);
+  EXPECT_TRUE(has(step_of("0", 2), "IMPORTAT 2"));
+  EXPECT_TRUE(has(machine_.run({"IMPORT", "END", "0", "200"}), "syntax error"));
+  EXPECT_TRUE(has(machine_.run({"IMPORT", "END", "0", "200", "1", "101"}), "IMPORTBEHIND"));
+  EXPECT_EQ(machine_.run({"IMPORT", "END", "0", "200", "1", "100"}), n(1));
+  EXPECT_EQ(machine_.run({"INCR", "a"}), n(3));
+}
+
+TEST_F(ImportingMasters, OneMasterIsSilent_TheImportCountsAsStalled) {
+  const std::uint64_t begun_ms = state().stepped_ms;
+  machine_.now_ms += 1000;
+  ASSERT_FALSE(step_of("0", 1).is_error());
+  EXPECT_EQ(state().stepped_ms, begun_ms);
+  ASSERT_FALSE(step_of("1", 1).is_error());
+  EXPECT_EQ(state().stepped_ms, begun_ms + 1000);
+}
+
+TEST_F(ImportingMasters, TakeOver_KeepsThePositionsOnlyForTheSameMasters) {
+  ASSERT_FALSE(step_of("1", 1, {{"SET", "a", "1"}}).is_error());
+  EXPECT_TRUE(has(begin_with({}), "NOTEMPTY"));
+  EXPECT_TRUE(has(begin_with({"MASTERS", "0-98", "99-16383"}), "NOTEMPTY"));
+  ASSERT_FALSE(begin_with({"MASTERS", "0-99", "100-16383"}).is_error());
+  EXPECT_EQ(state().masters.at(1).progress.offset, 100u);
+  EXPECT_EQ(state().masters.at(1).progress.writes, 0u);
+  ASSERT_FALSE(begin_with({"REPLACE", "MASTERS", "0-99", "100-16383"}).is_error());
+  EXPECT_EQ(state().masters.at(1).progress.replication_id, "");
+}
+
+TEST_F(ImportingMasters, Flush_DeletesOneSlotAndIsUndoneWithItsStep) {
+  const std::string slot = std::to_string(key_slot("a"));
+  ASSERT_FALSE(
+      step_of("1", 1, {{"MSET", "a", "x", "{a}1", "x", "b", "x"}, {"COPY", "a", "a", "DB", "2"}})
+          .is_error());
+  EXPECT_TRUE(machine_.run({"IMPORT", "FLUSH", slot}).is_error());
+  EXPECT_TRUE(step_of("1", 2, {{"IMPORT", "FLUSH", slot, "ALL"}, {"INCR", "b"}}).is_error());
+  EXPECT_TRUE(has(step_of("1", 2, {{"IMPORT", "FLUSH", "16384"}}), "syntax error"));
+  EXPECT_EQ(machine_.read({"DBSIZE"}), n(3));
+  ASSERT_FALSE(step_of("1", 2, {{"IMPORT", "FLUSH", slot}}).is_error());
+  EXPECT_EQ(machine_.read({"EXISTS", "a", "{a}1"}), n(0));
+  EXPECT_EQ(machine_.state().keyspace(2).size(), 1u);
+  ASSERT_FALSE(step_of("1", 3, {{"IMPORT", "FLUSH", slot, "ALL"}}).is_error());
+  EXPECT_EQ(machine_.state().keyspace(2).size(), 0u);
+  EXPECT_EQ(machine_.read({"GET", "b"}), b("x"));
+}
+
+TEST(ImportCommands, OnAShard_ExcludeMovesOfSlots) {
+  Machine machine;
+  machine.raise_rules();
+  const auto meet = [&](std::uint64_t other) {
+    return machine.run({std::string(kMeetShard), "1", ShardGroup{1, 1}.encoded(),
+                        std::to_string(other), ShardGroup{other, other}.encoded()});
+  };
+  const Words plan{std::string(kPlanMoves), "100", "1000", "0", "99", "2"};
+  const Words cancel(plan.begin(), plan.begin() + 3);
+  const auto begin = [&](const std::string& slots) {
+    return machine.run({"IMPORT", "BEGIN", "redis://old:6379", "SLOTS", slots});
+  };
+  ASSERT_EQ(meet(2), kOk);
+  EXPECT_TRUE(error_of(machine.run({"IMPORT", "BEGIN", "redis://old:6379"})).contains("SLOTS"));
+  EXPECT_TRUE(error_of(begin("100-16383")).contains("are moving"));
+  ASSERT_FALSE(machine.run(plan).is_error());
+  EXPECT_TRUE(error_of(begin("0-16383")).contains("are moving"));
+  ASSERT_FALSE(machine.run({std::string(kStartMove), "0", "99", "2"}).is_error());
+  const std::string step = std::to_string(machine.state().shards().moves.outgoing->step.value());
+  ASSERT_FALSE(machine.run(cancel).is_error());
+  EXPECT_TRUE(error_of(begin("0-16383")).contains("are moving"));
+  ASSERT_EQ(machine.run({std::string(kAbortMove), step}), kOk);
+
+  ASSERT_FALSE(begin("0-16383").is_error());
+  EXPECT_TRUE(error_of(machine.run(plan)).contains("follows an import"));
+  EXPECT_TRUE(error_of(meet(3)).contains("follows an import"));
+  EXPECT_TRUE(
+      error_of(machine.run({std::string(kBeginMove), "2", "7", "0", "2", "0", "99", "6", "0"}))
+          .contains("follows an import"));
+  EXPECT_EQ(machine.run({"IMPORT", "END"}), n(1));
+  EXPECT_FALSE(machine.run(plan).is_error());
+}
+
 TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
   Machine machine;
   machine.raise_rules(feature::kImport.since);
   EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379", "IF", "none", "0"}),
+            Reply::error("ERR syntax error"));
+  EXPECT_EQ(machine.run({"IMPORT", "BEGIN", "redis://old:6379", "MASTERS", "0-99", "100-16383"}),
             Reply::error("ERR syntax error"));
   ASSERT_FALSE(machine.run({"IMPORT", "BEGIN", "redis://old:6379"}).is_error());
   TransactionWords step(0);
