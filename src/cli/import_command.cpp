@@ -48,7 +48,8 @@ struct SourceSettings {
     } catch (const BadValue& error) {
       throw CLI::ValidationError("the source", error.what());
     }
-    if (servers.addresses.size() != 1) throw CLI::ValidationError("the source is one server");
+    if (servers.addresses.size() != 1)
+      throw CLI::ValidationError("the source is one server; of a Redis Cluster, name any node");
     take_login(servers, Source::kFlag, {access.user, settings.source_of("source-user")},
                {access.password, settings.source_of("source-password")});
     if (servers.uses_tls || !files.authorities.empty() || !files.certificate.empty()) {
@@ -77,10 +78,6 @@ struct ImportSettings {
 client::Link connect_before_sending(client::Cluster& cluster) {
   try {
     return importing::connect(cluster);
-  } catch (const client::HasShards&) {
-    throw client::Failure(
-        "--follow, --switch-over, --end and --only-missing do not work on a store with several "
-        "shards; nothing was sent");
   } catch (const client::Failure& failure) {
     throw client::Failure(std::string(failure.what()) + "; nothing was sent");
   }
@@ -88,11 +85,13 @@ client::Link connect_before_sending(client::Cluster& cluster) {
 
 int run_import(tools::Environment& environment, ImportSettings& settings) {
   client::Cluster cluster(environment, *settings.endpoints);
-  cluster.accept_shards(
-      !(settings.follows || settings.switches || settings.ends || settings.options.only_missing));
+  cluster.accept_shards();
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
   if (settings.options.only_missing && (settings.follows || settings.switches)) {
     throw CLI::ValidationError("--only-missing excludes --follow and --switch-over");
+  }
+  if (settings.options.only_named_node && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError("--source-node-only excludes --follow and --switch-over");
   }
   if (!is_server && (settings.follows || settings.switches || settings.options.copies_users)) {
     throw CLI::ValidationError(
@@ -115,25 +114,28 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   return importing::copy_server(environment, source, cluster, settings.options);
 }
 
-void add_source_database(CLI::App& command, importing::Options& options) {
+void add_source_parts(CLI::App& command, importing::Options& options) {
   command
       .add_option("--source-database", options.source_database,
                   "Take only this database of the source. It keeps its\nnumber in the cluster")
       ->type_name("N")
       ->check(CLI::Range(0U, kv::kDatabasesMax - 1).description(""));
+  command.add_flag("--source-node-only", options.only_named_node,
+                   "Take only the named node of a Redis Cluster, instead\nof all its masters");
 }
 
 void add_compare_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("compare",
                                          "Compare the keys, values, expiries and functions of\n"
-                                         "a Redis or Valkey server with those of a cluster.\n"
+                                         "a Redis or Valkey server, or of all masters of its\n"
+                                         "Redis Cluster, with those of a cluster.\n"
                                          "Exit code 1: they differ, or could not be compared");
   const auto settings = std::make_shared<ImportSettings>();
   command
       ->add_option("SOURCE", settings->input,
                    "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
       ->required();
-  add_source_database(*command, settings->options);
+  add_source_parts(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   set_tool(*command, exit_code, [settings](tools::Environment& environment) {
@@ -161,6 +163,7 @@ void add_import_command(CLI::App& app, int& exit_code) {
       ->add_option("FILE", settings->input,
                    "A file, a folder, - for stdin, or a server:\n"
                    "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS.\n"
+                   "Any node of a Redis Cluster stands for all its masters.\n"
                    "After a sentinel, #NAME chooses one of its masters")
       ->capture_default_str();
   command->add_flag("--allow-truncated", options.allows_truncated,
@@ -194,7 +197,7 @@ void add_import_command(CLI::App& app, int& exit_code) {
           "--end", settings->ends,
           "End an import whose process is gone: the cluster\ntakes writes, and keys expire again")
       ->excludes(follow, switch_over, copy_users);
-  add_source_database(*command, settings->options);
+  add_source_parts(*command, settings->options);
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   const auto run = [settings](tools::Environment& environment) {

@@ -11,13 +11,14 @@ import threading
 from typing import Any, Callable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = [os.path.join(HERE, "..", "clients"), os.path.join(HERE, "..", "differential")]
+sys.path[1:1] = [os.path.join(HERE, "..", folder) for folder in ("clients", "differential", "shards")]
 
+import store  # noqa: E402
 from cluster import HOST, Cluster, free_ports, wait_until  # noqa: E402
 from wire import Connection, encode, parse  # noqa: E402
 
 __all__ = ["Client", "Cluster", "Proxy", "Redis", "Sentinel", "Tool", "ask", "contents", "encoded", "free_ports",
-           "wait_until"]
+           "new_store", "wait_until"]
 
 used_ports: set[int] = set()
 
@@ -28,6 +29,11 @@ def new_port() -> int:
         pass
     used_ports.add(port)
     return port
+
+
+def new_store(binary: str, shards: int, nodes: int = 1) -> store.Store:
+    store.binary = binary
+    return store.Store(shards, nodes)
 
 
 def words_of(command: Any) -> list[bytes]:

@@ -6,7 +6,7 @@ import shutil
 import threading
 
 from server_test import OneNode
-from servers import Cluster, Proxy, Redis, Sentinel, Tool, ask, free_ports, wait_until
+from servers import Cluster, Proxy, Redis, Sentinel, Tool, ask, wait_until
 
 cluster = None  # one node
 program = None
@@ -226,26 +226,6 @@ class KindsOfSources(OneNode):
         with Redis(program, "--replicaof", "127.0.0.1", "1", "--rename-command", "PSYNC", "") as replica:
             for command in ("import", "compare"):
                 self.assertIn("without a link", Tool(cluster, command, replica.url).finish(1))
-
-    def test_ShardsOfARedisCluster_AreImportedAndComparedOneByOne(self):
-        buses = free_ports(2)
-        with Redis(program) as probe:
-            if probe.version < (7,):
-                self.skipTest("this server can't choose the port of its cluster bus")
-        shards = [self.enterContext(Redis(program, "--cluster-enabled", "yes", "--cluster-port", str(bus)))
-                  for bus in buses]
-        shards[0].client.must(["CLUSTER ADDSLOTSRANGE 0 8000"])
-        shards[1].client.must(["CLUSTER ADDSLOTSRANGE 8001 16383",
-                               f"CLUSTER MEET 127.0.0.1 {shards[0].port} {buses[0]}"])
-        for shard in shards:
-            wait_until("the shard serves", lambda: b"cluster_state:ok" in shard.client.do("CLUSTER INFO"))
-            shard.client.do_all([f"SET {name} 1" for name in "abcdef"])
-            self.assertIn("only a part", Tool(cluster, "import", shard.url, "--follow", "--replace").finish(1))
-            Tool(cluster, "import", shard.url).finish()
-        for shard in shards:
-            self.assertIn("other shards", Tool(cluster, "compare", shard.url).finish())
-        shards[0].client.must(["DEL b"])
-        self.assertIn("'b'", Tool(cluster, "compare", shards[0].url).finish(1))
 
     def test_HostedSource_ReplaceIsRefused(self):
         with Redis(program, "--rename-command", "PSYNC", "") as source:

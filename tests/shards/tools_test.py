@@ -113,7 +113,6 @@ class Moving(WithData):
         self.assertIn("302 keys compared, 0 differences", other.must("compare", source))
         other.client().mset_nonatomic({other.key_of(2, "key"): "changed", other.key_of(2, "extra"): "v"})
         self.assertIn("2 differences", other.tool("compare", source).stdout)
-        self.assertIn("several shards", other.tool("import", source, "--follow").stderr)
 
     def test_Import_SendsEachCommandToItsShards(self):
         self.store.must("import", "-", stdin="FLUSHALL\nMSET a 1 b 2 c 3 d 4\nMULTI\nINCR a\nINCR b\nEXEC\nDEL c d\n")

@@ -71,6 +71,9 @@ class Environment : public client::Environment {
   // Ends the present or the next sleep() of this object's task. Any task may call it. A task wakes
   // the one that has spawned it when it ends.
   virtual void wake() = 0;
+
+  // Begins each notice and status line of this task, to tell it from others that do the same work.
+  std::string label;
 };
 
 enum class Signals : std::uint8_t {

@@ -11,10 +11,15 @@ namespace {
 
 constexpr std::string_view kClearLine = "\r\033[K";
 
+// The tasks that have labels would overwrite each other's line.
+bool redraws_status(Environment& environment) {
+  return environment.has_terminal() && environment.label.empty();
+}
+
 }  // namespace
 
 void Environment::notice(const std::string& text) {
-  std::string lines = std::string(has_terminal() ? kClearLine : "") + "holdfast: ";
+  std::string lines = std::string(has_terminal() ? kClearLine : "") + "holdfast: " + label;
   for (std::string_view rest = text; !rest.empty();) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
     lines += health::as_text(line) + "\n";
@@ -35,7 +40,7 @@ std::string bytes_text(std::uint64_t bytes) {
 
 StatusLine::StatusLine(Environment& environment)
     : environment_(environment),
-      interval_(std::chrono::milliseconds(environment.has_terminal() ? 200 : 10'000)),
+      interval_(std::chrono::milliseconds(redraws_status(environment) ? 200 : 10'000)),
       begin_(environment.now()),
       next_(begin_ + interval_) {}
 
@@ -45,7 +50,7 @@ StatusLine::~StatusLine() {
 
 void StatusLine::show(const std::string& text) {
   next_ = environment_.now() + interval_;
-  is_shown_ = environment_.has_terminal();
+  is_shown_ = redraws_status(environment_);
   is_shown_ ? environment_.print_error(std::string(kClearLine) + health::as_text(text))
             : environment_.notice(text);
 }

@@ -2,45 +2,51 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
+#include <ranges>
 #include <set>
 
-#include "kv/rdb/dump.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/import/dumped_key.hpp"
-#include "tools/import/import.hpp"
-#include "tools/import/source.hpp"
+#include "tools/import/evidence.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
 
 using namespace std::chrono_literals;
 
+// A master of the source, or a shard of the cluster.
+struct ComparedServer {
+  ComparedServer(Link connection, std::size_t position, SlotSet own)
+      : link(std::move(connection)), index(position), slots(std::move(own)) {}
+
+  Link link;
+  KeyReader reader{link};
+  std::size_t index;
+  SlotSet slots;
+};
+
 // The two sides are read at different moments, so a key may expire or be written in between. A key
 // counts as different only if the source's version has stayed the same around a second look.
 class Comparison {
  public:
-  Comparison(Environment& environment, Link source, Cluster& cluster)
-      : environment_(environment),
-        cluster_(cluster),
-        source_(std::move(source)),
-        node_(connect(cluster)) {}
+  Comparison(Environment& environment, SourceView& source, TargetShards& shards)
+      : environment_(environment), target_(shards) {
+    for (SourceView::Master& master : source.masters) {
+      const SlotSet& slots = master.source.slots();
+      masters_.emplace_back(std::move(*master.link), masters_.size(),
+                            slots.empty() ? SlotSet(SlotSpan()) : slots);
+    }
+    for (std::size_t shard = 0; shard < shards.size(); ++shard)
+      shards_.emplace_back(connect(shards[shard]), shard, shards.slots_of(shard));
+  }
 
   int run(std::optional<std::uint32_t> only_database) {
-    if (cluster_.shard()) {
-      store_.emplace(environment_, cluster_);
-      for (const client::ShardMap::Shard& shard : store_->map().shards) {
-        shard_ = shard.id;
-        node_ = connect(store_->at(shard_));
-        compare_databases(only_database);
-      }
-    } else {
-      compare_databases(only_database);
-    }
+    compare_databases(only_database);
     compare_functions();
     if (elsewhere_ > 0) {
-      environment_.print(
-          fmt::format("{} keys belong to other shards of the source; compare each of its masters\n",
-                      elsewhere_));
+      environment_.print(fmt::format(
+          "{} keys belong to other shards of the source, and were left out\n", elsewhere_));
     }
     environment_.print(fmt::format("{} keys compared, {} differences\n", keys_, differences_));
     if (changing_ > 0) {
@@ -52,86 +58,103 @@ class Comparison {
   }
 
  private:
+  using Server = ComparedServer;
+
   void compare_databases(std::optional<std::uint32_t> only) {
-    node_.demand({"DBSIZE"});  // INFO does not wait until the node is up to date
+    // INFO does not wait until the node is up to date.
+    for (Server& shard : shards_) shard.link.demand({"DBSIZE"});
     std::set<std::uint32_t> databases;
-    for (Link* link : {&source_, &node_}) {
-      for (const std::uint32_t database : databases_of(*link)) databases.insert(database);
+    for (auto* side : {&masters_, &shards_}) {
+      for (Server& server : *side) {
+        for (const std::uint32_t database : databases_of(server.link)) databases.insert(database);
+      }
     }
     for (const std::uint32_t database : databases) {
-      if (database == only.value_or(database) && (database == 0 || shard_ == kHomeShard))
-        compare_database(database);
+      if (database == only.value_or(database)) compare_database(database);
     }
   }
 
+  // Only the home shard has other databases than 0.
   void compare_database(std::uint32_t database) {
     database_ = database;
-    const Words select{"SELECT", std::to_string(database)};
-    if (source_.call(select).is_error() || node_.call(select).is_error()) {
+    const auto lacks_it = [&](Server& server) {
+      return server.link.call({"SELECT", std::to_string(database)}).is_error();
+    };
+    auto shards = shards_ | std::views::take(database == 0 ? shards_.size() : 1);
+    if (std::ranges::any_of(masters_, lacks_it) || std::ranges::any_of(shards, lacks_it)) {
       return report(fmt::format("database {} has keys, but exists only on one side", database));
     }
-    scan(source_, database, [this](const Words& keys) { compare_keys(keys); });
-    scan(node_, database, [this](const Words& keys) { find_extra_keys(keys); });
+    for (Server& master : masters_) {
+      scan(master.link, database, [&](const Words& keys) {
+        for (Server& shard : shards)
+          compare_keys(master, shard, database == 0 ? keys_of(shard, keys) : keys);
+      });
+    }
+    for (Server& shard : shards) {
+      scan(shard.link, database, [&](const Words& keys) {
+        for (Server& master : masters_) find_extra_keys(master, shard, keys_of(master, keys));
+      });
+    }
   }
 
-  void compare_keys(Words keys) {
-    std::erase_if(keys, [this](const std::string& key) {
-      return store_ && store_->owner_of(key, database_) != shard_;
-    });
-    from_source_.request(keys);
-    from_node_.request(keys);
+  static Words keys_of(const Server& server, Words keys) {
+    std::erase_if(keys,
+                  [&](const std::string& key) { return !server.slots.contains(key_slot(key)); });
+    return keys;
+  }
+
+  void compare_keys(Server& master, Server& shard, const Words& keys) {
+    master.reader.request(keys);
+    shard.reader.request(keys);
     Words suspects;
     for (const std::string& key : keys) {
-      const DumpedKey original = from_source_.next();
-      if (!difference_of(original, from_node_.next(), tolerance_ms(), environment_.unix_ms())
-               .empty())
-        suspects.push_back(key);
+      const DumpedKey original = master.reader.next();
+      if (!differ(master, original, shard.reader.next()).empty()) suspects.push_back(key);
     }
-    look_again(std::move(suspects));
+    look_again(master, shard, std::move(suspects));
     keys_ += keys.size();
     if (line_.is_due()) line_.show(fmt::format("comparing, {} keys so far", keys_));
   }
 
-  void find_extra_keys(const Words& keys) {
+  void find_extra_keys(Server& master, Server& shard, const Words& keys) {
     std::string requests;
     for (const std::string& key : keys) {
       resp::write_request(std::array<std::string_view, 2>{"EXISTS", key}, requests);
     }
-    source_.send(requests);
+    master.link.send(requests);
     Words suspects;
     for (const std::string& key : keys) {
-      const resp::Value reply = source_.receive();
-      if (is_error(reply, resp::ErrorCode::kMoved)) {
+      const resp::Value reply = master.link.receive();
+      if (masters_.size() == 1 && is_error(reply, resp::ErrorCode::kMoved)) {
         ++elsewhere_;
         continue;
       }
-      source_.throw_if_error(reply, "EXISTS");
+      master.link.throw_if_error(reply, "EXISTS");
       if (text_in(reply) == "0") suspects.push_back(key);
     }
-    look_again(std::move(suspects));
+    look_again(master, shard, std::move(suspects));
     if (line_.is_due()) line_.show("looking for keys that only the cluster has");
   }
 
-  void look_again(Words keys) {
+  void look_again(Server& master, Server& shard, Words keys) {
     constexpr int kLooksMax = 5;
     const auto summary_of = [&](const DumpedKey& key) {
       return std::pair(key.payload ? std::hash<std::string>()(*key.payload) : 0,
-                       from_source_.is_exact() ? key.expires_ms : 0);
+                       master.reader.is_exact() ? key.expires_ms : 0);
     };
     for (int look = 0; look < kLooksMax && !keys.empty(); ++look) {
-      from_source_.request(keys);
+      master.reader.request(keys);
       std::vector<std::pair<std::size_t, std::uint64_t>> before(keys.size());
-      for (auto& summary : before) summary = summary_of(from_source_.next());
-      await_import();
+      for (auto& summary : before) summary = summary_of(master.reader.next());
+      await_import(master, shard);
       Words changed;
       // Each side is asked for one key at a time, so that the source is read after the cluster.
       for (std::size_t i = 0; i < keys.size(); ++i) {
-        from_node_.request({keys[i]});
-        const DumpedKey copy = from_node_.next();
-        from_source_.request({keys[i]});
-        const DumpedKey original = from_source_.next();
-        const std::string difference =
-            difference_of(original, copy, tolerance_ms(), environment_.unix_ms());
+        shard.reader.request({keys[i]});
+        const DumpedKey copy = shard.reader.next();
+        master.reader.request({keys[i]});
+        const DumpedKey original = master.reader.next();
+        const std::string difference = differ(master, original, copy);
         if (difference.empty()) continue;
         if (summary_of(original) != before[i]) {
           changed.push_back(keys[i]);
@@ -144,30 +167,34 @@ class Comparison {
     changing_ += keys.size();
   }
 
-  // Waits until a cluster that follows the source has all of the source's writes so far.
-  void await_import() {
-    const Fields replication = Fields::of_info(source_.call({"INFO", "replication"}));
+  // Waits until a shard that follows the master has all of the master's writes so far.
+  void await_import(Server& master, const Server& shard) {
+    const Fields replication = Fields::of_info(master.link.call({"INFO", "replication"}));
     for (const auto end = environment_.now() + 10s; waits_for_import_; environment_.pause(2ms)) {
-      const Fields status = Fields::of_pairs(cluster_.call({"IMPORT", "STATUS"}));
-      waits_for_import_ = status.text("phase") == "following" && environment_.now() < end;
-      if (status.number("offset") >= replication.number("master_repl_offset")) return;
+      const ImportRecord record(Fields::of_pairs(target_[shard.index].call({"IMPORT", "STATUS"})));
+      waits_for_import_ = record.phase == "following" && environment_.now() < end &&
+                          record.masters.size() == masters_.size();
+      if (!waits_for_import_ ||
+          record.masters[master.index].position.offset >= replication.number("master_repl_offset"))
+        return;
     }
   }
 
   void compare_functions() {
     // A server before Redis 7 refuses the command, and has no functions.
     const auto libraries_of = [this](Link& link) {
-      constexpr std::size_t kBytesMax = 1 << 30;
       const resp::Value reply = link.call({"FUNCTION", "DUMP"});
       if (reply.is_error() && !lacks_command(reply)) {
         report(link.name() + " does not show its functions: " + in_quotes(*error_in(reply)));
       }
-      auto sources =
-          kv::load_libraries(text_in(reply), kBytesMax).value_or(std::vector<std::string>());
-      std::ranges::sort(sources);
-      return sources;
+      return libraries_in(reply);
     };
-    if (libraries_of(source_) != libraries_of(node_)) report("the libraries of functions differ");
+    const Words copied = libraries_of(shards_.front().link);
+    for (Server& master : masters_) {
+      if (libraries_of(master.link) == copied) continue;
+      report("the libraries of functions differ" +
+             (masters_.size() == 1 ? "" : " from those of " + master.link.name()));
+    }
   }
 
   void report(const std::string& text) {
@@ -177,16 +204,15 @@ class Comparison {
   }
 
   // Before Redis 7, replicas get times to live, which they count from their arrival.
-  std::uint64_t tolerance_ms() const { return from_source_.is_exact() ? 0 : 2000; }
+  std::string differ(const Server& master, const DumpedKey& original, const DumpedKey& copy) {
+    return difference_of(original, copy, master.reader.is_exact() ? 0 : 2000,
+                         environment_.unix_ms());
+  }
 
   Environment& environment_;
-  Cluster& cluster_;
-  std::optional<Store> store_;  // if the cluster is a shard
-  ShardId shard_ = kHomeShard;  // of `node_`
-  Link source_;
-  Link node_;
-  KeyReader from_source_{source_};
-  KeyReader from_node_{node_};
+  TargetShards& target_;
+  std::deque<Server> masters_;
+  std::deque<Server> shards_;
   StatusLine line_{environment_};
   std::uint32_t database_ = 0;
   bool waits_for_import_ = true;
@@ -200,9 +226,10 @@ class Comparison {
 
 int compare(Environment& environment, const Server& server, Cluster& cluster,
             const Options& options) {
-  Link source = Source(environment, server, options.sentinel_master).connect();
-  ask_about(source);
-  return Comparison(environment, std::move(source), cluster).run(options.source_database);
+  SourceView source = look_at_source(environment, server, options);
+  connect(cluster);  // a cluster that is down is reported at once
+  TargetShards shards(environment, cluster);
+  return Comparison(environment, source, shards).run(options.source_database);
 }
 
 }  // namespace holdfast::tools::importing

@@ -15,6 +15,8 @@
 //
 //   Input ─┬─► SnapshotReader ─┬─► Translator ─┬─► HeldDeadlines ─► Importer ─┬─► Pipeline
 //          └─► CommandReader  ─┘               └─► StepWriter (--follow) ─────┘
+//
+// StoreImporter and StoreWriter run an Importer or a StepWriter for each shard.
 namespace holdfast::tools::importing {
 
 using kv::Args;

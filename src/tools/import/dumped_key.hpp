@@ -18,8 +18,10 @@ struct DumpedKey {
 // Fetches keys with DUMP, many at a time, but holds only one in memory.
 class KeyReader {
  public:
-  explicit KeyReader(Link& link)
-      : link_(link), is_exact_(!link.call({"PEXPIRETIME", ""}).is_error()) {}
+  explicit KeyReader(Link& link) : link_(link) {
+    const resp::Value reply = link.call({"PEXPIRETIME", ""});
+    is_exact_ = !reply.is_error() || is_error(reply, resp::ErrorCode::kMoved);
+  }
 
   void request(const Words& keys);
   // Returns the next one of the requested keys.
@@ -29,7 +31,7 @@ class KeyReader {
 
  private:
   Link& link_;
-  bool is_exact_;
+  bool is_exact_ = false;
 };
 
 // Says how a key of the source differs from that of the cluster, or returns an empty string. The

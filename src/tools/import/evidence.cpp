@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/planted.hpp"
 
@@ -11,36 +12,85 @@ namespace {
 
 // The stream continues only the databases that the snapshot has brought.
 void require_same_databases(const ImportRecord& record, const Options& options) {
-  if (record.snapshot.id.empty() || record.only_database == options.source_database) return;
-  throw Failure(fmt::format(
-      "this import has begun {}, and can go on only in that way, so nothing was changed. {}",
-      record.only_database ? fmt::format("with --source-database {}", *record.only_database)
-                           : "without --source-database",
-      record.how_to_start_over()));
+  for (const ImportRecord::Master& master : record.masters) {
+    if (master.snapshot.id.empty() || master.only_database == options.source_database) continue;
+    throw Failure(fmt::format(
+        "this import has begun {}, and can go on only in that way, so nothing was changed. {}",
+        master.only_database ? fmt::format("with --source-database {}", *master.only_database)
+                             : "without --source-database",
+        record.how_to_start_over()));
+  }
+}
+
+// Whether `fits` holds for any pair of a recorded master and a present one.
+template <class Fits>
+bool has_fitting_master(const ImportRecord& record, const SourceView& source, const Fits& fits) {
+  return std::ranges::any_of(record.masters, [&](const ImportRecord::Master& recorded) {
+    return std::ranges::any_of(source.masters,
+                               [&](const auto& present) { return fits(recorded, present.about); });
+  });
+}
+
+// Whether a snapshot of the master may replace what one shard has got of it.
+bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
+                      bool has_moved) {
+  // A copy has no known position before its first step, and under older rules. Only the first case
+  // is possible with several masters, of which some may well be empty.
+  if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
+  if (about.has_passed(stored)) return true;
+  if (stored.id == about.position().id) {
+    if (!about.is_replica()) return false;
+    throw LinkLost("the source is a replica that has not got as far as the cluster yet");
+  }
+  // The applications go on with a replica that was promoted, even if it lacks the last writes.
+  // Unlike a server that has loaded a file, such a replica has a backlog from the old history,
+  // until new writes displace it.
+  const bool was_replica = has_moved || about.info.number("repl_backlog_first_byte_offset") <
+                                            about.info.number("second_repl_offset");
+  return about.has_history(stored.id) && source.has_failovers() && was_replica;
 }
 
 }  // namespace
+
+ImportRecord::Master::Master(const Fields& status)
+    : name(status.text("name")),
+      position{status.text("replication-id"), status.number("offset")},
+      database(static_cast<std::uint32_t>(status.number("database"))),
+      snapshot{status.text("snapshot-id"), status.number("snapshot-offset")},
+      only_database(status.maybe_number("only-database")) {}
 
 ImportRecord::ImportRecord(const Fields& status)
     : phase(status.text("phase")),
       url(status.text("source")),
       number(status.number("owner")),
-      position{status.text("replication-id"), status.number("offset")},
-      has_memory(status.fields.contains("earlier-sources")),
-      snapshot{status.text("snapshot-id"), status.number("snapshot-offset")},
-      only_database(status.maybe_number("only-database")) {
+      has_memory(status.fields.contains("earlier-sources")) {
+  if (const auto rows = status.fields.find("masters"); rows != status.fields.end()) {
+    for (const Fields& row : Fields::of_rows(rows->second)) masters.emplace_back(row);
+  }
+  if (masters.empty()) masters.emplace_back(status);
   if (!has_memory) return;
   for (const resp::Value& item : items_in(status.fields.at("earlier-sources"))) {
     earlier_urls.push_back(text_in(item));
   }
 }
 
-bool ImportRecord::is_of(const Source& source, const SourceInfo& about) const {
-  return url == source.url() || about.has_history(newest().id);
+bool ImportRecord::is_of(const SourceView& source) const {
+  return url == source.url ||
+         has_fitting_master(*this, source, [](const Master& recorded, const SourceInfo& about) {
+           return about.has_history(recorded.newest().id);
+         });
 }
 
-bool ImportRecord::has_followed(const Source& source, const SourceInfo& about) const {
-  return is_of(source, about) || std::ranges::count(earlier_urls, source.url()) > 0;
+bool ImportRecord::has_followed(const SourceView& source) const {
+  return is_of(source) || std::ranges::count(earlier_urls, source.url) > 0;
+}
+
+void ImportRecord::require_same_masters(const SourceView& source) const {
+  if (std::ranges::equal(masters, source.names(), {}, &Master::name)) return;
+  throw Failure(
+      fmt::format("the cluster follows {}, and {} has its slots at other masters than when the "
+                  "import began. An import can't follow moved slots, so nothing was changed. {}",
+                  url, source.url == url ? "that" : source.url, how_to_start_over()));
 }
 
 std::string ImportRecord::how_to_start_over() const {
@@ -48,11 +98,28 @@ std::string ImportRecord::how_to_start_over() const {
                      number);
 }
 
-Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                 const SourceInfo& about, const Options& options) {
+ImportRecords read_records(TargetShards& shards, Attempts attempts) {
+  ImportRecords records;
+  for (Cluster& shard : std::views::reverse(shards)) records.emplace_back(shard, attempts);
+  std::ranges::reverse(records);
+  return records;
+}
+
+bool is_store_empty(TargetShards& shards, Attempts attempts) {
+  return std::ranges::all_of(shards, [&](Cluster& shard) {
+    return shard.run(attempts, [](Cluster::Node& node) {
+      return databases_of(node.link).empty() &&
+             items_in(node.link.call({"FUNCTION", "LIST"})).empty();
+    });
+  });
+}
+
+Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const SourceView& source,
+                 const Options& options) {
   const bool remembers = !record.url.empty();
   if (remembers && options.starts_over == record.number) return Plan::kReplace;
-  if (record.is_active() && record.is_of(source, about)) {
+  if (record.is_active() && record.is_of(source)) {
+    record.require_same_masters(source);
     require_same_databases(record, options);
     return Plan::kResume;
   }
@@ -61,17 +128,22 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
   // A saved fence gives away a source that has come back with another address and history.
-  if (record.has_followed(source, about) || (remembers && about.is_fenced == true)) {
+  const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
+  if (record.has_followed(source) ||
+      (remembers && std::ranges::any_of(source.masters, is_fenced))) {
     // An empty cluster may only have run out of work. But somebody has ended a trial if the same
     // process of the source takes writes again.
-    const bool is_reopened = about.is_fenced == false && about.position().id == record.position.id;
+    const bool is_reopened =
+        has_fitting_master(record, source, [](const auto& recorded, const SourceInfo& about) {
+          return about.is_fenced == false && about.position().id == recorded.position.id;
+        });
     if (is_cluster_empty && (record.is_switched() ? is_reopened : !record.is_active())) {
       return Plan::kFill;
     }
     if (record.is_switched()) return Plan::kNothing;
     throw refusal("the cluster has copied this server before, and may have newer data");
   }
-  if (options.replaces && !(remembers && about.is_empty)) return Plan::kReplace;
+  if (options.replaces && !(remembers && source.is_empty())) return Plan::kReplace;
   if (is_cluster_empty && !record.is_active()) return Plan::kFill;
   if (options.replaces) {
     throw refusal("the source is empty, and the cluster has the data of " + record.url);
@@ -83,35 +155,23 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                       "Add --replace if that is what you want");
 }
 
-void require_same_history(const ImportRecord& record, bool is_cluster_empty, const Source& source,
-                          const SourceInfo& about, bool has_moved) {
-  if (record.position.id.empty() && is_cluster_empty) return;
-  // A copy has no known position before its first step, and under older rules.
-  const Position& stored = record.newest();
-  if (stored.id.empty()
-          ? !about.is_empty
-          : stored.id == about.position().id && stored.offset <= about.position().offset) {
-    return;
+// During a copy, the other shards may still have the positions of the data that it replaces.
+void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
+                          const Source& source, const SourceInfo& about, bool has_moved) {
+  const bool is_copying = records.front().masters.at(master).position.id.empty();
+  if (is_copying && is_cluster_empty) return;
+  for (const ImportRecord& record : std::span(records).first(is_copying ? 1 : records.size())) {
+    const Position& stored = record.masters.at(master).newest();
+    if (may_replace_copy(stored, source, about, has_moved)) continue;
+    throw Failure(fmt::format(
+        "the source{} {}, so the cluster keeps its {}, which may be the only one. {}",
+        source.slots().empty() ? "" : "'s master of the " + source.label(),
+        about.is_empty                 ? "has come back empty"
+        : about.has_history(stored.id) ? "has lost its last writes"
+                                       : "has another history, as after a restart or after "
+                                         "repl-backlog-ttl without a replica",
+        is_copying ? "unfinished copy" : "copy", records.front().how_to_start_over()));
   }
-  if (stored.id == about.position().id && about.is_replica()) {
-    throw LinkLost("the source is a replica that has not got as far as the cluster yet");
-  }
-  if (stored.id != about.position().id && about.has_history(stored.id)) {
-    // The old history ends before this offset. The applications go on with a replica that the
-    // sentinels have promoted, even if it lacks the last writes. Unlike a server that has loaded a
-    // file, such a replica has a backlog from the old history, until new writes displace it.
-    const std::uint64_t fork = about.info.number("second_repl_offset");
-    const bool was_replica =
-        has_moved || about.info.number("repl_backlog_first_byte_offset") < fork;
-    if (stored.offset < fork || (source.has_sentinel() && was_replica)) return;
-  }
-  throw Failure(fmt::format(
-      "the source {}, so the cluster keeps its {}, which may be the only one. {}",
-      about.is_empty                 ? "has come back empty"
-      : about.has_history(stored.id) ? "has lost its last writes"
-                                     : "has another history, as after a restart or after "
-                                       "repl-backlog-ttl without a replica",
-      record.position.id.empty() ? "unfinished copy" : "copy", record.how_to_start_over()));
 }
 
 }  // namespace holdfast::tools::importing

@@ -20,7 +20,7 @@ constexpr Duration kSourceSilenceMax = 10s;
 Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
     : environment_(environment),
       link_(std::move(link)),
-      has_unchecked_scripts_(about.info.maybe_number("redis_version").value_or(7) < 7) {
+      has_unchecked_scripts_(about.has_unchecked_scripts()) {
   if (!about.is_fenced.has_value()) {
     throw Failure(
         "the source does not allow CONFIG, so it can't be made to refuse writes. Stop its writers, "

@@ -183,7 +183,7 @@ class Survey : Destination {
     if (options_.only_missing && (!name.empty() || input.offset() > 0)) {
       throw Failure("--only-missing takes a snapshot or an export, and no append-only file");
     }
-    OnlyMissing missing(*this, 0);
+    OnlyMissing missing(*this, 0, false);
     Translator translator(environment_,
                           options_.only_missing ? missing : static_cast<Destination&>(*this),
                           target_, note, OneDatabase(options_.source_database));
@@ -332,7 +332,7 @@ int FileImport::send(Cluster& cluster) {
   held.is_typed = is_typed_;
   // A snapshot alone writes each key only once, so its keys may expire at once.
   Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
-  OnlyMissing missing(held, environment_.random());
+  OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,
                         leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.source_database));

@@ -85,6 +85,21 @@ void OneDatabase::select(const Place& place, bool is_ours, Destination& next) co
   next.add_words(place, {"SELECT", std::to_string(is_ours ? ours : other)});
 }
 
+OnlyMissing::OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots)
+    : next_(next),
+      prefix_("holdfast-import-" + std::to_string(random)),
+      tags_(keeps_slots ? kSlotCount : 0),
+      temporary_(prefix_) {
+  for (std::uint32_t tag = 1, found = 0; found < tags_.size(); ++tag) {
+    if (std::exchange(tags_[key_slot(std::to_string(tag))], tag) == 0) ++found;
+  }
+}
+
+void OnlyMissing::begin_key(std::string_view key) {
+  key_ = key;
+  if (!tags_.empty()) temporary_ = prefix_ + "{" + std::to_string(tags_[key_slot(key)]) + "}";
+}
+
 void OnlyMissing::add(const Place& place, Args args) {
   const kv::Call call = kv::parse_call(args);
   const std::string_view name = call.once ? "" : name_of(call);
@@ -96,9 +111,9 @@ void OnlyMissing::add(const Place& place, Args args) {
   if (name == "import|restore") {
     for (std::size_t at = kFirstRestoredKey; at + 2 < args.size(); at += 3) {
       end_key();
+      begin_key(args[at]);
       next_.add_words({place.file, place.number, place.offset, place.count > 0 ? 1U : 0U},
                       {args[0], args[1], args[2], temporary_, args[at + 1], args[at + 2]});
-      key_ = args[at];
       place_ = place;
       has_value_ = may_end_ = true;
     }
@@ -117,7 +132,7 @@ void OnlyMissing::add(const Place& place, Args args) {
     words.emplace_back("NX");
     return next_.add(place, words);
   }
-  key_ = args[at];
+  begin_key(args[at]);
   place_ = place;
   has_value_ = !deletes;
   words[at] = temporary_;

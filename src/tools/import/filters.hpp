@@ -36,8 +36,8 @@ class OneDatabase {
 // name, and gets its own by RENAMENX. So the cluster decides once for each key.
 class OnlyMissing : public Destination {
  public:
-  OnlyMissing(Destination& next, std::uint64_t random)
-      : next_(next), temporary_("holdfast-import-" + std::to_string(random)) {}
+  // With `keeps_slots`, a temporary name has the slot of its key, as several shards need it.
+  OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots);
 
   // Throws Failure if the command is no part of the rebuilding of a key.
   void add(const Place& place, Args args) override;
@@ -45,10 +45,14 @@ class OnlyMissing : public Destination {
   void end_key(bool is_whole = true);
 
  private:
+  void begin_key(std::string_view key);
+
   Destination& next_;
-  std::string temporary_;
-  std::optional<std::string> key_;  // that is being rebuilt
-  Place place_;                     // of its last command
+  std::string prefix_;
+  std::vector<std::uint32_t> tags_;  // for each slot, a number that hashes to it
+  std::string temporary_;            // the name for `key_`
+  std::optional<std::string> key_;   // that is being rebuilt
+  Place place_;                      // of its last command
   bool has_value_ = false;
   bool may_end_ = false;  // its last command shows that the value is whole
 };

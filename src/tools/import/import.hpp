@@ -16,6 +16,7 @@ struct Options {
   bool replaces = false;          // --follow may delete what the cluster has; see evidence.hpp
   std::uint64_t starts_over = 0;  // the number of the import whose data may be deleted
   bool copies_users = false;
+  bool only_named_node = false;  // the other masters of a Redis Cluster are left out
   std::string sentinel_master = {};
   // Only this database of the source is copied and compared. It keeps its number.
   std::optional<std::uint32_t> source_database;
@@ -37,7 +38,8 @@ void check_snapshot(Environment& environment, const File& file, Link& node, cons
 void load_snapshot(Environment& environment, const File& file, Translator& translator,
                    const Options& options);
 
-// The functions below import from a running server. Each returns an exit code, or throws Failure.
+// The functions below import from a running server, or from all masters of its Redis Cluster.
+// Each returns an exit code, or throws Failure.
 
 // Copies the keys that the source has now, as if they came from a file.
 int copy_server(Environment& environment, const Server& source, Cluster& cluster,
@@ -62,15 +64,22 @@ int compare(Environment& environment, const Server& source, Cluster& cluster,
             const Options& options = {});
 
 // The functions above share these.
-class Source;
+class TargetShards;
+struct ImportRecord;
 struct SourceInfo;
+struct SourceView;
 // Copies by SCAN and DUMP, for a source that sends no snapshot for this reason.
-int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
+int copy_by_scanning(Environment& environment, SourceView& source, Cluster& cluster,
                      const Options& options, const std::string& reason);
-// Throws Failure if stopping this server's writers would not stop those of all the data.
+// Throws Failure if this server can't be fenced so that its data stays as it is.
 void require_switchable(const SourceInfo& about);
-// Answers a command that is repeated after the end of the import. It changes nothing, and succeeds
+int switch_over(Environment& environment, const Server& source, TargetShards& shards,
+                const Options& options);
+// If the home shard has been switched over, this switches the others. Returns its record.
+ImportRecord open_remaining_shards(TargetShards& shards);
+// Answers a command that is repeated after the end of the import. It changes no data, and succeeds
 // if the cluster has been switched over from this source, which still takes no writes.
-int confirm_switch_over(Environment& environment, Source& source, Cluster& cluster);
+int confirm_switch_over(Environment& environment, const Server& source, TargetShards& shards,
+                        const Options& options);
 
 }  // namespace holdfast::tools::importing

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <ranges>
@@ -137,7 +138,8 @@ Words replicas_in(const Fields& info) {
 
 }  // namespace
 
-void copy_users(Environment& environment, Link& source, Cluster& cluster) {
+void copy_users(Environment& environment, SourceView& view, Cluster& cluster) {
+  Link& source = *view.masters.front().link;
   const UserRules present = users_in(cluster.demand({"ACL", "LIST"}));
   std::size_t refused = 0;
   for (auto [name, words] : users_in(source.demand({"ACL", "LIST"}))) {
@@ -156,18 +158,31 @@ void copy_users(Environment& environment, Link& source, Cluster& cluster) {
   }
 }
 
-void name_differences(Environment& environment, Link& source, const SourceInfo& about,
-                      Cluster& cluster) {
-  Setup theirs(source);
-  theirs.is_standalone = about.info.text("cluster_enabled") != "1";
+void name_differences(Environment& environment, SourceView& source, Cluster& cluster) {
+  SourceView::Master& first = source.masters.front();
+  Setup theirs(*first.link);
+  theirs.is_standalone = first.about.info.text("cluster_enabled") != "1";
   const Setup ours = cluster.run({}, [](Cluster::Node& node) { return Setup(node.link); });
   Words lines;
   compare_users(theirs, ours, lines);
   compare_settings(theirs, ours, lines);
-  if (about.info.number("number_of_cached_scripts") > 0) {
+  Words replicas;
+  std::uint64_t scripts = 0;
+  std::set<Words> libraries;
+  for (SourceView::Master& master : source.masters) {
+    std::ranges::copy(replicas_in(master.about.info), std::back_inserter(replicas));
+    scripts += master.about.info.number("number_of_cached_scripts");
+    if (source.masters.size() > 1)
+      libraries.insert(libraries_in(master.link->call({"FUNCTION", "DUMP"})));
+  }
+  if (libraries.size() > 1) {
+    lines.push_back("the masters have different functions. --follow copies only those of " +
+                    first.link->name());
+  }
+  if (scripts > 0) {
     lines.emplace_back("cached scripts may not arrive: clients must load them again at NOSCRIPT");
   }
-  if (const Words replicas = replicas_in(about.info); !replicas.empty()) {
+  if (!replicas.empty()) {
     lines.push_back(fmt::format(
         "the source has replicas: {}. One that is promoted takes writes that never reach the "
         "cluster, also after a switch-over. Then stop them, or send them CONFIG SET {} {}",

@@ -79,9 +79,10 @@ class Pipeline {
         guard_(guard),
         patience_(patience) {}
 
-  // These two throw LinkLost if no step succeeds within the patience. They can go on after
-  // Interrupted. add() waits while too much is unconfirmed, flush() until nothing is.
+  // These three throw LinkLost if no step succeeds within the patience. They can go on after
+  // Interrupted. The first two wait while too much is unconfirmed, flush() until nothing is.
   void add(Write write);
+  void send_all() { send(false); }
   void flush() { send(true); }
 
   // The pipeline's own connection, which others may use right after flush().

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "tools/import/dumped_key.hpp"
@@ -56,10 +57,13 @@ void copy_keys(Environment& environment, Link& source, Translator& translator) {
 }
 
 // The old values would overwrite what clients have written since.
-void refuse_after_following(Cluster& cluster, const Source& source, const SourceInfo& about) {
-  const ImportRecord record(Fields::of_pairs(cluster.call({"IMPORT", "STATUS"})));
-  if (record.is_active() || !record.has_followed(source, about)) return;
-  if (cluster.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); })) return;
+void refuse_after_following(TargetShards& shards, const SourceView& source) {
+  const ImportRecord record(Fields::of_pairs(shards.home().call({"IMPORT", "STATUS"})));
+  if (record.is_active() || !record.has_followed(source)) return;
+  const auto is_empty = [](Cluster& shard) {
+    return shard.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); });
+  };
+  if (std::ranges::all_of(shards, is_empty)) return;
   throw Failure(
       "the cluster has taken over from this server, and may have newer data, so nothing "
       "was changed. --only-missing adds the keys that the cluster lacks. " +
@@ -68,41 +72,58 @@ void refuse_after_following(Cluster& cluster, const Source& source, const Source
 
 // A copy works like the import of a file, and programs rely on that to refresh a cluster. So it
 // can't be refused only because the cluster has keys.
-void warn_of_replacing(Environment& environment, Cluster& cluster) {
-  if (!text_in(cluster.call({"INFO", "keyspace"})).contains(":keys=")) return;
+void warn_of_replacing(Environment& environment, TargetShards& shards) {
+  const auto has_keys = [](Cluster& shard) {
+    return text_in(shard.call({"INFO", "keyspace"})).contains(":keys=");
+  };
+  if (std::ranges::none_of(shards, has_keys)) return;
   environment.notice(
       "the cluster has keys. Those of the source replace the ones with the same names, also newer "
       "ones; --only-missing would keep them");
 }
 
+// The masters are read at different moments, so a key that has moved meanwhile may be in no copy.
+void require_unmoved_slots(SourceView& source) {
+  if (source.masters.size() == 1) return;
+  for (SourceView::Master& master : source.masters) master.source.connect();
+}
+
 }  // namespace
 
-int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
+int copy_by_scanning(Environment& environment, SourceView& source, Cluster& cluster,
                      const Options& options, const std::string& reason) {
   environment.notice(reason +
                      ", so its keys are copied with SCAN and DUMP. Its writers must "
                      "stop: what they write during or after the copy is missing here");
-  Link from = source.connect();
+  std::vector<std::pair<Link, Fields>> masters;  // each with its count of changes
+  for (SourceView::Master& master : source.masters) {
+    Link from = master.source.connect();
+    Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
+    masters.emplace_back(std::move(from), std::move(before));
+  }
   Link node = connect(cluster);
   const Target target = examine_target(environment, node);
-  const Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
   StoreImporter importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
-  OnlyMissing missing(importer, environment.random());
+  OnlyMissing missing(importer, environment.random(), importer.has_several_shards());
   Translator translator(environment,
                         options.only_missing ? missing : static_cast<Destination&>(importer),
                         target, leave_out, OneDatabase(options.source_database));
   const auto copy_all = [&] {
-    if (!options.only_missing) copy_functions(from, translator, leave_out);
     try {
-      copy_keys(environment, from, translator);
+      for (auto& [from, before] : masters) {
+        if (!options.only_missing) copy_functions(from, translator, leave_out);
+        copy_keys(environment, from, translator);
+      }
     } catch (const Failure&) {
       environment.forget_interruption();
       missing.end_key(false);
       throw;
     }
     missing.end_key();
-    if (has_changed(before, Fields::of_info(from.call({"INFO", "persistence"})))) {
+    require_unmoved_slots(source);
+    for (auto& [from, before] : masters) {
+      if (!has_changed(before, Fields::of_info(from.call({"INFO", "persistence"})))) continue;
       throw Failure(
           "the source was written to during the copy, so some of these writes may be missing. Stop "
           "its writers, empty the cluster, and copy again");
@@ -113,29 +134,28 @@ int copy_by_scanning(Environment& environment, Source& source, Cluster& cluster,
 
 int copy_server(Environment& environment, const Server& server, Cluster& cluster,
                 const Options& options) {
-  Source source(environment, server, options.sentinel_master);
-  Link link = source.connect();
-  const SourceInfo about = ask_about(link);
+  SourceView source = look_at_source(environment, server, options);
+  TargetShards shards(environment, cluster);
   if (!options.only_missing) {
-    refuse_after_following(cluster, source, about);
-    warn_of_replacing(environment, cluster);
+    refuse_after_following(shards, source);
+    warn_of_replacing(environment, shards);
   }
-  if (about.is_shard) {
-    environment.notice(link.name() +
-                       " has only a part of the keys of a Redis Cluster: import each master");
-  }
-  if (options.copies_users) copy_users(environment, link, cluster);
-  name_differences(environment, link, about, cluster);
+  if (options.copies_users) copy_users(environment, source, shards.home());
+  name_differences(environment, source, shards.home());
   std::vector<InputFile> files;
   try {
-    ReplicaLink replica(environment, source.server());
-    replica.attach({});
-    environment.notice("copying a snapshot of " + source.url() +
-                       ". Only --follow also copies later writes");
-    files.push_back({"", source.receive_snapshot(replica)});
+    for (SourceView::Master& master : source.masters) {
+      ReplicaLink replica(environment, master.source.server());
+      replica.attach({});
+      environment.notice("copying a snapshot of " + master.source.name() +
+                         (files.empty() ? ". Only --follow also copies later writes" : ""));
+      files.push_back({source.masters.size() == 1 ? "" : master.source.name(),
+                       master.source.receive_snapshot(replica)});
+    }
   } catch (const NoSnapshot& refusal) {
     return copy_by_scanning(environment, source, cluster, options, refusal.what());
   }
+  require_unmoved_slots(source);
   return import_files(environment, std::move(files), cluster, options);
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "kv/rdb/dump.hpp"
 #include "replica/data_limit.hpp"
 #include "tools/import/snapshot_reader.hpp"
 
@@ -133,6 +134,13 @@ std::vector<std::uint32_t> databases_of(Link& link) {
   }
   std::ranges::sort(numbers);
   return numbers;
+}
+
+Words libraries_in(const resp::Value& reply) {
+  constexpr std::size_t kBytesMax = 1 << 30;
+  Words sources = kv::load_libraries(text_in(reply), kBytesMax).value_or(Words());
+  std::ranges::sort(sources);
+  return sources;
 }
 
 void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take) {

@@ -21,6 +21,8 @@ std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
 std::vector<std::uint32_t> databases_of(Link& link);  // those that have keys
+// Returns the sorted sources in a reply to FUNCTION DUMP, or none if it is an error.
+Words libraries_in(const resp::Value& reply);
 // Selects the database, and passes all its keys in groups. Some may come twice.
 void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take);
 

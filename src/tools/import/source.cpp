@@ -35,6 +35,11 @@ bool SourceInfo::has_history(const std::string& id) const {
   return !id.empty() && (id == info.text("master_replid") || id == info.text("master_replid2"));
 }
 
+bool SourceInfo::has_passed(const Position& earlier) const {
+  if (earlier.id == position().id) return earlier.offset <= position().offset;
+  return has_history(earlier.id) && earlier.offset < info.number("second_repl_offset");
+}
+
 // It sends no PING, to which a server that can't save its data answers MISCONF.
 SourceInfo ask_about(Link& server) {
   const resp::Value info = ask_if_allowed(server, {"INFO"});
@@ -47,6 +52,7 @@ SourceInfo ask_about(Link& server) {
   }
   if (about.info.text("cluster_enabled") != "0") {
     const Fields cluster = Fields::of_info(ask_if_allowed(server, {"CLUSTER", "INFO"}));
+    about.may_be_shard = cluster.fields.empty() && about.info.text("cluster_enabled") == "1";
     about.is_shard = cluster.number("cluster_size") > 1;
     if (about.is_replica()) server.call({"READONLY"});  // otherwise it redirects all reads
   }
@@ -54,14 +60,38 @@ SourceInfo ask_about(Link& server) {
   return about;
 }
 
+std::string url_of_source(const Server& named, const std::string& sentinel_master) {
+  return named.url() + (sentinel_master.empty() ? "" : "#" + sentinel_master);
+}
+
 Source::Source(Environment& environment, Server named, const std::string& master)
     : environment_(&environment),
-      named_(std::move(named)),
-      server_(named_),
+      server_(std::move(named)),
       master_(master),
-      url_(server_.url() + (master.empty() ? "" : "#" + master)) {}
+      url_(url_of_source(server_, master)) {}
+
+Source::Source(const Source& named, SourceCluster cluster, SlotSet slots) : Source(named) {
+  cluster_ = std::move(cluster);
+  slots_ = std::move(slots);
+}
+
+std::string Source::label() const {
+  return "slots " + slots_.spans().front().text() + (slots_.spans().size() > 1 ? ",…" : "");
+}
+
+SourceInfo Source::examine(Link& link) const {
+  SourceInfo about = ask_about(link);
+  if (cluster_ && about.is_replica()) throw LinkLost(link.name() + " has become a replica");
+  return about;
+}
 
 Link Source::connect() {
+  if (cluster_) {
+    server_.address = find_master().address;
+    Link link(*environment_, server_);
+    cluster_->require_settled(link, slots_);
+    return link;
+  }
   if (!has_sentinel()) {
     // The login may be meant only for the master, because many sentinels have no password.
     const Server without_login{server_.address, {.tls = server_.access.tls}};
@@ -77,7 +107,7 @@ Link Source::connect() {
     }
     sentinels_.push_back(welcome.is_error() ? without_login : server_);
   }
-  const Address master = ask_sentinels(*environment_).address;
+  const Address master = ask_sentinels().address;
   if (std::exchange(server_.address, master) != master) {
     environment_->notice(fmt::format("the sentinels name {} as the master {}", master.to_string(),
                                      in_quotes(master_)));
@@ -98,10 +128,16 @@ File Source::receive_snapshot(ReplicaLink& replica) {
   }
 }
 
-Source::Master Source::ask_sentinels(Environment& environment) {
+Source::Master Source::find_master() {
+  if (!cluster_) return ask_sentinels();
+  const SourceCluster::Layout layout = cluster_->ask(*environment_);
+  return {layout.master_of(slots_).address, !layout.is_up};
+}
+
+Source::Master Source::ask_sentinels() {
   for (std::size_t left = sentinels_.size();;) {
     try {
-      Link sentinel(environment, sentinels_.front(), kSentinelTime);
+      Link sentinel(*environment_, sentinels_.front(), kSentinelTime);
       return ask_sentinel(sentinel);
     } catch (const LinkLost&) {
       std::ranges::rotate(sentinels_, sentinels_.begin() + 1);
@@ -140,23 +176,73 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
 }
 
 bool Source::is_failing_over() {
-  if (!has_sentinel()) return false;
-  const Master master = ask_sentinels(*environment_);
+  if (!has_failovers()) return false;
+  if (cluster_) {
+    Link link(*environment_, server_, kSentinelTime);
+    cluster_->require_settled(link, slots_);
+  }
+  const Master master = find_master();
   return master.is_in_doubt || master.address != server_.address;
 }
 
-// A master that hangs or is cut off keeps its connections, so only the sentinels tell of its end.
+// A master that hangs or is cut off keeps its connections, so only others tell of its end. The task
+// also ends by MustStartOver, which the next connect() throws again.
 std::unique_ptr<Task> Source::watch_for_failover() const {
-  if (!has_sentinel()) return nullptr;
+  if (!has_failovers()) return nullptr;
   return environment_->spawn([source = *this](Environment& own) mutable {
-    for (;;) {
+    for (source.use(own);;) {
       own.pause(std::chrono::seconds(1));
       try {
-        if (source.ask_sentinels(own).address != source.server_.address) return;
+        if (source.find_master().address != source.server_.address) return;
       } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the master may still be well
       }
     }
   });
+}
+
+Words SourceView::names() const {
+  Words all;
+  for (const Master& master : masters) all.push_back(master.source.slots().text());
+  return all;
+}
+
+bool SourceView::is_empty() const {
+  return std::ranges::all_of(masters, [](const Master& master) { return master.about.is_empty; });
+}
+
+SourceView look_at_source(Environment& environment, const Server& named, const Options& options) {
+  SourceView view{url_of_source(named, options.sentinel_master), {}};
+  Source entry(environment, named, options.sentinel_master);
+  Link link = entry.connect();
+  SourceInfo about = ask_about(link);
+  if (about.may_be_shard) {
+    environment.notice(link.name() +
+                       " is a node of a Redis Cluster, and refuses CLUSTER INFO. So the keys of "
+                       "other masters are left out");
+  }
+  if (!about.is_shard || options.only_named_node) {
+    view.masters.push_back({std::move(entry), std::move(link), std::move(about)});
+    return view;
+  }
+  SourceCluster cluster(entry.server());
+  const SourceCluster::Layout layout = cluster.ask(environment);
+  if (!layout.unserved.empty()) {
+    throw Failure(fmt::format(
+        "no master of the source has the slots {}, so keys may be missing. Assign them first",
+        layout.unserved.text()));
+  }
+  for (const SourceCluster::Master& master : layout.masters) {
+    Source source(entry, cluster, master.slots);
+    try {
+      Link own = source.connect();
+      SourceInfo own_about = source.examine(own);
+      view.masters.push_back({source, std::move(own), std::move(own_about)});
+    } catch (const LinkLost& lost) {
+      throw LinkLost(fmt::format("the source's master of the {} can't be reached: {}",
+                                 source.label(), lost.what()));
+    }
+  }
+  return view;
 }
 
 }  // namespace holdfast::tools::importing

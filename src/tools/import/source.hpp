@@ -5,8 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/import/import.hpp"
 #include "tools/import/replica_link.hpp"
-#include "tools/import/servers.hpp"
+#include "tools/import/source_cluster.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -19,11 +20,16 @@ struct SourceInfo {
   Fields info = {};                    // empty if the server refuses INFO
   bool is_empty = false;               // false if that is not known
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
+  bool may_be_shard = false;           // it does not say so
   std::optional<bool> is_fenced = {};  // nullopt if it refuses CONFIG
 
   Position position() const;
   // Whether the server writes the replication stream with this id, or one that continues it.
   bool has_history(const std::string& id) const;
+  // Whether the server's data includes all writes up to this position.
+  bool has_passed(const Position& earlier) const;
+  // Before Redis 7, scripts can write although min-replicas-to-write is not met.
+  bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
   // The fence of a server before Redis 7 makes it a replica of port 0, which does not count.
   bool is_replica() const { return info.number("master_port") != 0; }
 };
@@ -31,26 +37,39 @@ struct SourceInfo {
 // Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
 SourceInfo ask_about(Link& server);
 
-// The server from which data comes. The user names it, or a sentinel that knows it.
+// Returns the name under which the cluster remembers a source. It has no password.
+std::string url_of_source(const Server& named, const std::string& sentinel_master);
+
+// A server from which data comes. The user names it, a sentinel that knows it, or any node of its
+// Redis Cluster.
 class Source {
  public:
   // `master` chooses among the masters of a sentinel. It may be empty if there is only one.
   Source(Environment& environment, Server named, const std::string& master);
+  // Stands for whichever master of the Redis Cluster has these slots.
+  Source(const Source& named, SourceCluster cluster, SlotSet slots);
+  // Lets another task use this object.
+  void use(Environment& environment) { environment_ = &environment; }
 
   // Connects to the server that has the data now.
   Link connect();
-  const Server& named() const { return named_; }
+  // Like ask_about(). It also throws LinkLost if a master of a Redis Cluster has resigned.
+  SourceInfo examine(Link& link) const;
   const Server& server() const { return server_; }  // of the last connect()
-  // It stays the same through failovers, and has no password.
-  const std::string& url() const { return url_; }
+  const SlotSet& slots() const { return slots_; }   // empty unless there are several masters
+  // These two are for messages.
+  std::string name() const { return cluster_ ? server_.url() : url_; }
+  std::string label() const;  // REQUIRES: it has slots
 
   // Receives the snapshot that the server has announced. Throws NoSnapshot if it can't save one.
   File receive_snapshot(ReplicaLink& replica);
 
   bool has_sentinel() const { return !sentinels_.empty(); }
-  // Whether the sentinels name another server than server(), or are about to.
+  bool has_failovers() const { return has_sentinel() || cluster_; }
+  // Whether the sentinels or the Redis Cluster name another server than server(), or may be about
+  // to. Throws Failure if slots move.
   bool is_failing_over();
-  // Returns a task that ends when the sentinels name another server, or null without sentinels.
+  // Returns a task that ends when they name another server, or null without has_failovers().
   std::unique_ptr<Task> watch_for_failover() const;
 
  private:
@@ -58,25 +77,46 @@ class Source {
     Address address;
     bool is_in_doubt = false;
   };
-  Master ask_sentinels(Environment& environment);
+  Master find_master();
+  Master ask_sentinels();
   Master ask_sentinel(Link& sentinel);
 
   Environment* environment_;
-  Server named_;
   Server server_;
   std::string master_;
   std::string url_;
   std::vector<Server> sentinels_;  // the one that has answered last comes first
+  std::optional<SourceCluster> cluster_;
+  SlotSet slots_;
 };
+
+// All servers of a source at one moment: one, or the masters of a Redis Cluster by their slots.
+struct SourceView {
+  struct Master {
+    Source source;
+    std::optional<Link> link;  // it is there until somebody takes it
+    SourceInfo about;
+  };
+
+  // The names of the masters in IMPORT BEGIN. That of a single server is empty.
+  Words names() const;
+  bool is_empty() const;
+
+  std::string url;
+  std::vector<Master> masters;
+};
+
+// Throws LinkLost if a server can't be reached, and Failure if a Redis Cluster is incomplete or
+// moves slots.
+SourceView look_at_source(Environment& environment, const Server& named, const Options& options);
 
 // The next two are for the parts of a source that are no data: its users, settings and replicas.
 
 // Creates the source's users in the cluster. It changes none that the cluster has, so it locks
 // nobody out and may be repeated. Throws Failure if any is refused.
-void copy_users(Environment& environment, Link& source, Cluster& cluster);
+void copy_users(Environment& environment, SourceView& source, Cluster& cluster);
 
 // Tells the user what applications will miss in the cluster, or will find different.
-void name_differences(Environment& environment, Link& source, const SourceInfo& about,
-                      Cluster& cluster);
+void name_differences(Environment& environment, SourceView& source, Cluster& cluster);
 
 }  // namespace holdfast::tools::importing

@@ -36,17 +36,16 @@ FailedCommand find_failed_command(const Pipeline::Step& step) {
 
 }  // namespace
 
-StepWriter::StepWriter(Environment& environment, Cluster& cluster, const Fields& begun,
-                       const Target& target, bool skips_errors)
+StepWriter::StepWriter(Environment& environment, Cluster& cluster, const ImportRecord& begun,
+                       std::size_t master, bool skips_errors)
     : environment_(environment),
       pipeline_(environment, cluster, *this, Attempts::kForever),
-      owner_(begun.text("owner")),
-      databases_(target.databases),
+      owner_(std::to_string(begun.number)),
+      master_words_(begun.masters.size() == 1 ? Words() : Words{"MASTER", std::to_string(master)}),
       skips_errors_(skips_errors),
-      stream_(begun.text("replication-id")),
-      first_offset_(begun.number("offset")),
-      database_(static_cast<std::uint32_t>(begun.number("database"))),
-      open_{.database = database_} {}
+      stream_(begun.masters.at(master).position.id),
+      first_offset_(begun.masters.at(master).position.offset),
+      database_(begun.masters.at(master).database) {}
 
 void StepWriter::use_stream(const std::string& id) {
   flush();
@@ -61,27 +60,15 @@ void StepWriter::name_snapshot(const Position& position,
   snapshot_words_.insert(snapshot_words_.end(), {"ONLY", std::to_string(*only_database)});
 }
 
-void StepWriter::add(const Place& place, Args args) {
-  const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
-  if (is("multi") || is("exec")) return;
-  const bool selects = is("select") && args.size() == 2;
-  const auto database = selects ? database_named(args[1]) : open_.database;
-  if (!database || (!selects && *database >= databases_)) {
-    flush();
-    throw Failure("the source uses database " +
-                  in_quotes(selects ? std::string(args[1]) : std::to_string(open_.database)) +
-                  ", which the cluster does not have. The servers' option --databases sets how "
-                  "many there are");
-  }
-  open_.database = *database;
-  if (!selects) open_.add({place, *database}, args);
-  if (stream_.empty()) end_write(0);
+void StepWriter::add(Pipeline::Command command, Args args) {
+  open_.add(std::move(command), args);
+  if (stream_.empty()) end_write(0, 0);
 }
 
-void StepWriter::end_write(std::uint64_t offset) {
+void StepWriter::end_write(std::uint64_t offset, std::uint32_t database) {
   open_.offset = offset;
-  database_ = open_.database;
-  pipeline_.add(std::exchange(open_, {.database = database_}));
+  open_.database = database_ = database;
+  pipeline_.add(std::exchange(open_, {}));
 }
 
 Words StepWriter::first_command(std::uint64_t first, Pipeline::Writes writes) {
@@ -94,6 +81,7 @@ Words StepWriter::first_command(std::uint64_t first, Pipeline::Writes writes) {
               std::to_string(writes.back().offset),
               std::to_string(writes.back().database)};
   if (first == lenient_ && writes.size() == 1) words.emplace_back("LENIENT");
+  words.insert(words.end(), master_words_.begin(), master_words_.end());
   words.insert(words.end(), snapshot_words_.begin(), snapshot_words_.end());
   return words;
 }

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "tools/import/evidence.hpp"
 #include "tools/import/pipeline.hpp"
-#include "tools/import/replica_link.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -14,28 +14,29 @@ struct ImportEnded : Failure {
   using Failure::Failure;
 };
 
-// Sends the writes of a source to a cluster that follows it. IMPORT STEP guards the steps; see
+// Sends the writes of one master to one cluster that follows it. IMPORT STEP guards the steps; see
 // kv/request/import_commands.cpp. It waits for the cluster as long as that takes. A write that
 // fails is thrown as Failure, and the cluster stays just before it.
-class StepWriter : public Destination, Pipeline::Guard {
+class StepWriter : Pipeline::Guard {
  public:
-  // `begun` is the reply to IMPORT BEGIN. With `skips_errors`, a command that fails because of the
-  // data is only reported.
-  StepWriter(Environment& environment, Cluster& cluster, const Fields& begun, const Target& target,
-             bool skips_errors);
+  // `begun` is the reply to IMPORT BEGIN, and `master` an index in it. With `skips_errors`, a
+  // command that fails because of the data is only reported.
+  StepWriter(Environment& environment, Cluster& cluster, const ImportRecord& begun,
+             std::size_t master, bool skips_errors);
 
   // The later writes belong to the replication stream with this id. If it is empty, they copy a
   // snapshot, and each command is a write of its own.
   void use_stream(const std::string& id);
   // Until the next use_stream(), each step tells the cluster which snapshot it copies.
   void name_snapshot(const Position& position, std::optional<std::uint32_t> only_database);
-  void add(const Place& place, Args args) override;
-  // The commands that were added since the last call are one write, which ends at this offset.
-  void end_write(std::uint64_t offset);
+  void add(Pipeline::Command command, Args args);
+  // The commands that were added since the last call are one write. After it, the stream is at this
+  // offset, and has selected this database.
+  void end_write(std::uint64_t offset, std::uint32_t database);
+  void send() { pipeline_.send_all(); }
   // Returns when the cluster has stored all writes.
   void flush() { pipeline_.flush(); }
 
-  Cluster& cluster() { return pipeline_.cluster(); }  // others may use it right after flush()
   const std::string& stream() const { return stream_; }
   std::uint64_t stored_offset() const {
     return pipeline_.confirmed() == 0 ? first_offset_ : pipeline_.confirmed_offset();
@@ -50,7 +51,7 @@ class StepWriter : public Destination, Pipeline::Guard {
   Environment& environment_;
   Pipeline pipeline_;
   std::string owner_;
-  std::uint32_t databases_;
+  Words master_words_;
   bool skips_errors_;
   std::string stream_;
   Words snapshot_words_;

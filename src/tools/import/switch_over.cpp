@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "base/planted.hpp"
@@ -19,20 +20,52 @@ using namespace std::chrono_literals;
 // The writers of the source wait for at most this long.
 constexpr Duration kPauseMax = 10s;
 
+using Positions = std::vector<Position>;  // one for each master
+
 // Throws ImportEnded if the cluster follows no server.
-ImportRecord active_import(Cluster& cluster, Attempts attempts = {}) {
-  ImportRecord record(cluster, attempts);
-  if (!record.is_active()) throw ImportEnded("the import has ended");
-  return record;
+ImportRecords active_import(TargetShards& shards, Attempts attempts = {}) {
+  ImportRecords records = read_records(shards, attempts);
+  if (!records.front().is_active()) throw ImportEnded("the import has ended");
+  return records;
+}
+
+Positions positions_in(const ImportRecord& record) {
+  Positions positions;
+  for (const ImportRecord::Master& master : record.masters) positions.push_back(master.position);
+  return positions;
+}
+
+bool is_at_or_after(const Positions& stored, const Positions& wanted) {
+  return std::ranges::equal(stored, wanted, [](const Position& one, const Position& other) {
+    return one.id == other.id && one.offset >= other.offset;
+  });
+}
+
+Words import_end_words(const Positions& positions) {
+  Words words{"IMPORT", "END"};
+  for (const auto& [id, offset] : positions)
+    words.insert(words.end(), {id, std::to_string(offset)});
+  return words;
+}
+
+std::string describe_positions(const Positions& positions) {
+  return positions.size() == 1 ? fmt::format("at offset {}", positions.front().offset)
+                               : fmt::format("with {} masters", positions.size());
 }
 
 // Hands the right to write from the source to the cluster. The cluster is opened only behind the
-// fence, at an offset that was read behind the fence. The pause only spares the writers errors, so
-// it does no harm if it runs out.
+// fences of all masters, at offsets that were read behind them. The pause only spares the writers
+// errors, so it does no harm if it runs out.
+//
+// The home shard decides: it is opened when all shards have those offsets, and then any process may
+// open the others.
 class SwitchOver {
  public:
-  SwitchOver(Environment& environment, Source& source, Cluster& cluster, Fence& fence)
-      : environment_(environment), source_(source), cluster_(cluster), fence_(fence) {}
+  SwitchOver(Environment& environment, SourceView& source, TargetShards& shards)
+      : environment_(environment), source_(source), shards_(shards) {
+    for (SourceView::Master& master : source.masters)
+      fences_.emplace_back(environment, std::move(*master.link), master.about);
+  }
 
   int run();
 
@@ -40,23 +73,35 @@ class SwitchOver {
   Attempts until(Instant end) {
     return {.patience = std::max<Duration>(end - environment_.now(), 1s), .is_deadline = true};
   }
-  bool reaches(const Position& position, Instant end);
+  Positions source_positions();
+  bool reaches(const Positions& positions, Instant end);
   void await_small_lag();
-  Position stop_writers(Instant end);
-  void open_cluster(const Position& last, Instant end);
+  void require_same_servers();
+  Positions stop_writers(Instant end);
+  void open_home_shard(const Positions& last, Instant end);
+  bool is_fenced() const { return std::ranges::any_of(fences_, &Fence::may_stand); }
+  std::string undo_text() const;
   int give_up(const std::string& reason);
 
   Environment& environment_;
-  Source& source_;
-  Cluster& cluster_;
-  Fence& fence_;
+  SourceView& source_;
+  TargetShards& shards_;
+  std::deque<Fence> fences_;  // one for each master
   bool may_be_open_ = false;  // the cluster, now or when a delayed command arrives
 };
 
-bool SwitchOver::reaches(const Position& position, Instant end) {
+Positions SwitchOver::source_positions() {
+  Positions positions;
+  for (Fence& fence : fences_) positions.push_back(fence.position());
+  return positions;
+}
+
+bool SwitchOver::reaches(const Positions& positions, Instant end) {
+  const auto has_them = [&](const ImportRecord& record) {
+    return record.is_active() && is_at_or_after(positions_in(record), positions);
+  };
   for (Duration pause = 500us;; pause = std::min<Duration>(2 * pause, 20ms)) {
-    const Position stored = active_import(cluster_, until(end)).position;
-    if (stored.id == position.id && stored.offset >= position.offset) return true;
+    if (std::ranges::all_of(active_import(shards_, until(end)), has_them)) return true;
     if (environment_.now() >= end) return false;
     environment_.pause(pause);
   }
@@ -67,7 +112,7 @@ void SwitchOver::await_small_lag() {
   const Instant end = environment_.now() + 60s;
   for (Duration enough = 100ms;; enough += 50ms) {
     const Instant begin = environment_.now();
-    if (!reaches(fence_.position(), end)) {
+    if (!reaches(source_positions(), end)) {
       throw Failure(
           "the cluster has not caught up within a minute, so nothing was changed. Is `holdfast "
           "import --follow` running? Add --follow to let this process follow too");
@@ -76,60 +121,85 @@ void SwitchOver::await_small_lag() {
   }
 }
 
-// Returns the position after the last write that the source will ever acknowledge.
-Position SwitchOver::stop_writers(Instant end) {
-  Position last;
+void SwitchOver::require_same_servers() {
+  for (SourceView::Master& master : source_.masters) {
+    if (!master.source.is_failing_over()) continue;
+    throw Failure(master.source.has_sentinel() ? "the sentinels are replacing the master"
+                                               : "the source is down, or is replacing a master");
+  }
+}
+
+// Returns the positions after the last writes that the source will ever acknowledge.
+Positions SwitchOver::stop_writers(Instant end) {
+  Positions last;
   const auto catch_up = [&](Duration time) {
-    const Position before = std::exchange(last, fence_.position());
-    if (before.id == last.id && before.offset == last.offset) return;
+    const Positions before = std::exchange(last, source_positions());
+    if (is_at_or_after(before, last)) return;
     if (reaches(last, std::min(end, environment_.now() + time))) return;
     throw Failure("the cluster did not get the last writes in time");
   };
-  const bool is_paused = fence_.pause(kPauseMax + 1s);
+  bool is_paused = true;
+  for (Fence& fence : fences_) is_paused = fence.pause(kPauseMax + 1s) && is_paused;
   if (is_paused) catch_up(kPauseMax);
-  if (source_.is_failing_over()) throw Failure("the sentinels are replacing the master");
+  require_same_servers();
   // Redis looks at the fence before the pause, so each wait from here on rejects writers.
-  fence_.raise();
+  for (Fence& fence : fences_) fence.raise();
   catch_up(is_paused ? 2s : kPauseMax);
-  if (fence_.has_unchecked_scripts()) {
-    fence_.stop_scripts();
+  if (fences_.front().has_unchecked_scripts()) {
+    fences_.front().stop_scripts();
     catch_up(1s);
   }
-  fence_.save();
+  for (Fence& fence : fences_) fence.save();
+  // A slot or a master may have changed hands before the last fence stood.
+  if (fences_.size() > 1) require_same_servers();
   return last;
 }
 
 // IMPORT END can't be called back. So once it may be under way, the only way is forward.
-void SwitchOver::open_cluster(const Position& last, Instant end) {
-  const Words words{"IMPORT", "END", last.id, std::to_string(last.offset)};
+void SwitchOver::open_home_shard(const Positions& last, Instant end) {
+  const Words words = import_end_words(last);
+  Cluster& home = shards_.home();
   try {
-    cluster_.demand(words, until(end));
+    home.demand(words, until(end));
   } catch (const LinkLost& lost) {
-    may_be_open_ = cluster_.group().may_be_executed();
+    may_be_open_ = home.group().may_be_executed();
     if (!may_be_open_) throw;
     environment_.notice(fmt::format(
         "the cluster may have been opened ({}). The source stays closed while all nodes are asked",
         lost.what()));
-    cluster_.demand(words);
+    home.demand(words);
   } catch (const Failure& failure) {
     may_be_open_ = true;
-    if (cluster_.group().may_be_executed()) throw;
+    if (home.group().may_be_executed()) throw;
     // The cluster also refuses the position if `holdfast import --end` has opened it.
-    if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(cluster_, until(end));
+    if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(shards_, until(end));
     may_be_open_ = false;
     throw;
   }
 }
 
+std::string SwitchOver::undo_text() const {
+  if (fences_.size() == 1) return fences_.front().undo_text();
+  std::string text;
+  for (std::size_t index = 0; index < fences_.size(); ++index) {
+    if (!fences_[index].may_stand()) continue;
+    text += fmt::format("at {}:\n{}", source_.masters[index].source.server().address.to_string(),
+                        fences_[index].undo_text());
+  }
+  return text;
+}
+
 int SwitchOver::give_up(const std::string& reason) {
   environment_.forget_interruption();
-  try {
-    if (!may_be_open_ && fence_.may_be_lifted()) fence_.lift();
-    fence_.end_pause();
-  } catch (const Failure& failure) {
-    environment_.notice(failure.what());
+  for (Fence& fence : fences_) {
+    try {
+      if (!may_be_open_ && fence.may_be_lifted()) fence.lift();
+      fence.end_pause();
+    } catch (const Failure& failure) {
+      environment_.notice(failure.what());
+    }
   }
-  if (!fence_.may_stand()) {
+  if (!is_fenced()) {
     environment_.notice(reason +
                         ". Nothing was switched: the source takes writes as before. Try again");
     return std::to_underlying(Failure::Kind::kFailed);
@@ -139,52 +209,73 @@ int SwitchOver::give_up(const std::string& reason) {
       ". The outcome is unknown: the cluster may take writes, so the source is left refusing "
       "them.\nRepeat this command to finish the switch-over. To go back instead, make sure that no "
       "client writes to the cluster, and send the source:\n" +
-      fence_.undo_text());
+      undo_text());
   return std::to_underlying(Failure::Kind::kUnknown);
 }
 
 int SwitchOver::run() {
   await_small_lag();
-  EvictionCheck(environment_, cluster_).check();
-  fence_.take_turn();
-  const Position early = active_import(cluster_).position;
+  for (Cluster& shard : shards_) EvictionCheck(environment_, shard).check();
+  for (Fence& fence : fences_) fence.take_turn();
+  const Positions early = positions_in(active_import(shards_).front());
   const Instant begin = environment_.now();
-  Position last;
+  Positions last;
   try {
     last = planted(Bug::kSwitchOverBeforeLastWrite) ? early : stop_writers(begin + kPauseMax);
     environment_.stop_if_interrupted();
-    open_cluster(last, begin + kPauseMax);
-    if (planted(Bug::kSwitchOverBeforeLastWrite)) fence_.raise();
+    open_home_shard(last, begin + kPauseMax);
+    may_be_open_ = true;
+    if (shards_.size() > 1) open_remaining_shards(shards_);
+    if (planted(Bug::kSwitchOverBeforeLastWrite)) std::ranges::for_each(fences_, &Fence::raise);
   } catch (const ImportEnded& ended) {
     may_be_open_ = true;
-    if (fence_.may_stand()) return give_up(ended.what());
-    fence_.end_pause();
+    if (is_fenced()) return give_up(ended.what());
+    for (Fence& fence : fences_) fence.end_pause();
     throw;
   } catch (const Failure& failure) {
     return give_up(failure.what());
   }
   const Duration pause = environment_.now() - begin;
-  try {
-    fence_.end_pause();
-  } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the pause ends by itself
+  for (Fence& fence : fences_) {
+    try {
+      fence.end_pause();
+    } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the pause ends by itself
+    }
   }
-  environment_.print(fmt::format(
-      "Switched over at offset {}, with a pause of {} ms. Point your clients to the cluster.\n"
-      "The source now refuses writes{}.\nTo undo that, send it:\n{}",
-      last.offset, pause / 1ms,
-      fence_.is_saved() ? ", also after a restart"
-                        : ", until it is restarted: it could not save its settings",
-      fence_.undo_text()));
+  environment_.print(
+      fmt::format("Switched over {}, with a pause of {} ms. Point your clients to the cluster.\n"
+                  "The source now refuses writes{}.\nTo undo that, send it:\n{}",
+                  describe_positions(last), pause / 1ms,
+                  std::ranges::all_of(fences_, &Fence::is_saved)
+                      ? ", also after a restart"
+                      : ", until it is restarted: it could not save its settings",
+                  undo_text()));
   return 0;
+}
+
+// The import of a file may have been killed while it held deadlines back.
+void release_held_deadlines(Cluster& shard) {
+  Link node = connect(shard);
+  for (const std::uint32_t database : databases_of(node)) {
+    scan(node, database, [&](Words words) {
+      words.insert(words.begin(), {"IMPORT", "RELEASE"});
+      if (!shard.shard()) return void(node.demand(words));
+      for (const Words& command : {Words{"MULTI"}, Words{"IMPORT", "SPAN"}, words})
+        node.demand(command);
+      const resp::Value results = node.demand({"EXEC"});
+      for (const resp::Value& result : items_in(results)) node.throw_if_error(result, "IMPORT");
+    });
+  }
 }
 
 }  // namespace
 
 void require_switchable(const SourceInfo& about) {
-  if (about.is_shard) {
+  // Its fence would need REPLICAOF, which a Redis Cluster refuses.
+  if (about.is_shard && about.has_unchecked_scripts()) {
     throw Failure(
-        "the source has only a part of the keys of a Redis Cluster. Stop its writers, and import "
-        "each of its masters without --follow");
+        "a Redis Cluster before version 7 can't be made to refuse the writes of scripts. Follow "
+        "it, stop its writers, wait until the lag is zero, and run `holdfast import --end`");
   }
   if (about.is_replica()) {
     throw Failure(
@@ -193,23 +284,40 @@ void require_switchable(const SourceInfo& about) {
   }
 }
 
-int confirm_switch_over(Environment& environment, Source& source, Cluster& cluster) {
-  const ImportRecord record(cluster);
+ImportRecord open_remaining_shards(TargetShards& shards) {
+  const ImportRecords records = read_records(shards);
+  for (std::size_t shard = 1; shard < shards.size() && records.front().is_switched(); ++shard) {
+    if (records[shard].phase == "copying") {
+      throw Failure(label_of(shards[shard]) +
+                    "a later import has begun here, and refuses other writers. Repeat it, or run "
+                    "`holdfast import --end`");
+    }
+    if (records[shard].is_active())
+      shards[shard].demand(import_end_words(positions_in(records[shard])));
+  }
+  return records.front();
+}
+
+int confirm_switch_over(Environment& environment, const Server& server, TargetShards& shards,
+                        const Options& options) {
+  const ImportRecord record = open_remaining_shards(shards);
+  SourceView source{url_of_source(server, options.sentinel_master), {}};
   if (!record.is_switched()) {
-    throw Failure("the cluster follows no server. Run `holdfast import " + source.url() +
+    throw Failure("the cluster follows no server. Run `holdfast import " + source.url +
                   " --follow` first, or add --follow");
   }
-  SourceInfo about;
   try {
-    Link link = source.connect();
-    about = ask_about(link);
+    source = look_at_source(environment, server, options);
   } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the source is no longer needed
   }
   const std::string done =
-      fmt::format("The cluster was switched over from {} at offset {}, so nothing was changed.",
-                  record.url, record.position.offset);
-  const bool is_same = record.is_of(source, about);
-  if (!is_same || (about.is_fenced == false && !about.is_replica())) {
+      fmt::format("The cluster was switched over from {} {}, so nothing was changed.", record.url,
+                  describe_positions(positions_in(record)));
+  const bool is_same = record.is_of(source);
+  const auto takes_writes = [](const SourceView::Master& master) {
+    return master.about.is_fenced == false && !master.about.is_replica();
+  };
+  if (!is_same || std::ranges::any_of(source.masters, takes_writes)) {
     throw Failure(
         fmt::format("{} {}. {}", done,
                     is_same ? "But the source takes writes again, which the cluster does not get"
@@ -220,44 +328,47 @@ int confirm_switch_over(Environment& environment, Source& source, Cluster& clust
   return 0;
 }
 
-int switch_over(Environment& environment, const Server& server, Cluster& cluster,
+int switch_over(Environment& environment, const Server& server, TargetShards& shards,
                 const Options& options) {
-  Source source(environment, server, options.sentinel_master);
   try {
-    const ImportRecord record = active_import(cluster);
-    Link link = source.connect();
-    const SourceInfo about = ask_about(link);
-    require_switchable(about);
-    if (!record.newest().id.empty() && !about.info.fields.empty() &&
-        !about.has_history(record.newest().id)) {
-      throw Failure("the cluster follows " + record.url + ", and " + link.name() +
+    const ImportRecord record = active_import(shards).front();
+    SourceView source = look_at_source(environment, server, options);
+    record.require_same_masters(source);
+    for (std::size_t index = 0; const SourceView::Master& master : source.masters) {
+      require_switchable(master.about);
+      const std::string& id = record.masters[index++].newest().id;
+      if (id.empty() || master.about.info.fields.empty() || master.about.has_history(id)) continue;
+      throw Failure("the cluster follows " + record.url + ", and " + master.link->name() +
                     " has another history, so nothing was changed");
     }
-    if (options.copies_users) copy_users(environment, link, cluster);
-    name_differences(environment, link, about, cluster);
-    Fence fence(environment, std::move(link), about);
-    return SwitchOver(environment, source, cluster, fence).run();
+    if (options.copies_users) copy_users(environment, source, shards.home());
+    name_differences(environment, source, shards.home());
+    return SwitchOver(environment, source, shards).run();
   } catch (const ImportEnded&) {
-    return confirm_switch_over(environment, source, cluster);
+    return confirm_switch_over(environment, server, shards, options);
   }
 }
 
+int switch_over(Environment& environment, const Server& server, Cluster& cluster,
+                const Options& options) {
+  TargetShards shards(environment, cluster);
+  return switch_over(environment, server, shards, options);
+}
+
 int end_import(Environment& environment, Cluster& cluster) {
-  const resp::Value reply = cluster.call({"IMPORT", "END"});
-  if (reply.is_error()) throw Failure("the cluster refuses IMPORT END: " + *error_in(reply));
-  if (text_in(reply) == "1") {
+  TargetShards shards(environment, cluster);
+  bool was_active = false;
+  for (Cluster& shard : shards) {
+    const resp::Value reply = shard.call({"IMPORT", "END"});
+    if (reply.is_error()) throw Failure("the cluster refuses IMPORT END: " + *error_in(reply));
+    was_active = was_active || text_in(reply) == "1";
+  }
+  if (was_active) {
     environment.print(
         "The import has ended. The cluster keeps what it has got, and takes writes again.\n");
     return 0;
   }
-  // The import of a file may have been killed while it held deadlines back.
-  Link node = connect(cluster);
-  for (const std::uint32_t database : databases_of(node)) {
-    scan(node, database, [&](Words words) {
-      words.insert(words.begin(), {"IMPORT", "RELEASE"});
-      node.demand(words);
-    });
-  }
+  for (Cluster& shard : shards) release_held_deadlines(shard);
   environment.print("The cluster follows no server, and no expiry is held back any more.\n");
   return 0;
 }

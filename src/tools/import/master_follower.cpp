@@ -1,0 +1,331 @@
+#include "tools/import/master_follower.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/import/command_reader.hpp"
+#include "tools/import/store_writer.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kCacheCheckInterval = 5s;
+// By default, an idle server sends PING to its replicas every ten seconds.
+constexpr Duration kSourceSilenceUsual = 12s;
+
+// Leaves out the commands with which a server only watches its replicas, and sentinels each other.
+class WithoutPings : public Destination {
+ public:
+  explicit WithoutPings(Destination& next) : next_(next) {}
+  void add(const Place& place, Args args) override {
+    const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
+    const bool is_hello = is("publish") && args.size() > 1 && args[1] == "__sentinel__:hello";
+    if (!is("ping") && !is("replconf") && !is_hello) next_.add(place, args);
+  }
+
+ private:
+  Destination& next_;
+};
+
+// Spaces the attempts to attach to the source. Each snapshot makes the source fork, so the pause
+// after one doubles, until a connection has lasted.
+class AttachPace {
+ public:
+  void note_snapshot() { has_forked_ = true; }
+  void note_stream(Duration time) {
+    pause_ = kPauseMin;
+    if (time >= 1min) *this = {};
+  }
+  Duration next_pause() {
+    if (!std::exchange(has_forked_, false)) return pause_ = std::min<Duration>(2 * pause_, 1s);
+    return fork_pause_ = std::min<Duration>(2 * fork_pause_, 5min);
+  }
+
+ private:
+  static constexpr Duration kPauseMin = 100ms;
+
+  bool has_forked_ = false;
+  Duration pause_ = kPauseMin;
+  Duration fork_pause_ = 500ms;
+};
+
+class MasterFollower {
+ public:
+  MasterFollower(Environment& environment, Source source, std::size_t master,
+                 TargetShards::Layout shards, const Target& target, const Options& options,
+                 FollowBoard& board)
+      : environment_(environment),
+        source_(std::move(source)),
+        master_(master),
+        shards_(environment, std::move(shards)),
+        target_(target),
+        options_(options),
+        board_(board) {}
+
+  [[noreturn]] void run();
+
+ private:
+  bool has_begun() const { return writer_.has_value(); }
+  void begin(const ImportRecords& begun);
+  Plan await_begin(const SourceInfo& about);
+  ImportRecords read_own_records();
+  SourceInfo check_source();
+  Position resumable_position(const SourceInfo& about) const;
+  void follow_one_connection();
+  bool copy(ReplicaLink& replica, const Position& position);
+  [[noreturn]] void apply_stream(ReplicaLink& replica, const Position& position);
+  void wait_for_source(const LinkLost& lost);
+  void check_caches();
+
+  Environment& environment_;
+  Source source_;
+  std::size_t master_;
+  TargetShards shards_;
+  const Target& target_;
+  const Options& options_;
+  FollowBoard& board_;
+  std::optional<StoreWriter> writer_;  // once the cluster is in import mode
+  std::vector<std::uint64_t> owners_;  // the number that each shard has given to this process
+  std::optional<Address> followed_;    // the server whose stream was applied last
+  AttachPace pace_;
+  std::string last_trouble_;
+};
+
+void MasterFollower::begin(const ImportRecords& begun) {
+  for (const ImportRecord& record : begun) owners_.push_back(record.number);
+  writer_.emplace(environment_, shards_, begun, master_, source_.slots(), target_,
+                  options_.skips_unsupported);
+}
+
+Plan MasterFollower::await_begin(const SourceInfo& about) {
+  board_.report(master_, {.verified = about});
+  for (;; environment_.pause(10ms)) {
+    const auto begun = board_.begun();
+    if (!begun) continue;
+    begin(begun->records);
+    return begun->plan;
+  }
+}
+
+// It waits for the cluster as long as that takes, so the source is left alone meanwhile.
+ImportRecords MasterFollower::read_own_records() {
+  ImportRecords records = read_records(shards_, kUntilItServes);
+  for (std::size_t shard = 0; shard < owners_.size(); ++shard) {
+    if (!records[shard].is_active()) throw ImportEnded("the import was ended");
+    if (records[shard].number != owners_[shard])
+      throw Failure("another `holdfast import` has taken over");
+  }
+  return records;
+}
+
+void MasterFollower::run() {
+  if (const auto begun = board_.begun()) begin(begun->records);
+  for (;;) {
+    try {
+      follow_one_connection();
+    } catch (const LinkLost& lost) {
+      wait_for_source(lost);
+    }
+  }
+}
+
+void MasterFollower::wait_for_source(const LinkLost& lost) {
+  const Duration pause = pace_.next_pause();
+  if (std::exchange(last_trouble_, lost.what()) != lost.what() || pause > 1s) {
+    environment_.notice("trying again" + (pause > 1s ? fmt::format(" in {} s", pause / 1s) : "") +
+                        ": " + last_trouble_);
+  }
+  board_.report(master_, {});
+  if (writer_) writer_->flush();
+  for (const Instant end = environment_.now() + pause; environment_.now() < end;) {
+    environment_.pause(std::min<Duration>(end - environment_.now(), 1s));
+    read_own_records();
+  }
+}
+
+// Throws Failure if a snapshot of the source must not replace the cluster's copy.
+SourceInfo MasterFollower::check_source() {
+  const ImportRecords records = read_own_records();
+  Link link = source_.connect();
+  SourceInfo about = source_.examine(link);
+  if (about.is_shard && source_.slots().empty()) {
+    throw MustStartOver(
+        "the source has moved slots: it has become a Redis Cluster with several masters");
+  }
+  if (has_begun() && !about.info.fields.empty()) {
+    const bool has_moved = followed_ && *followed_ != source_.server().address;
+    require_same_history(records, master_, is_store_empty(shards_, kUntilItServes), source_, about,
+                         has_moved);
+  }
+  return about;
+}
+
+// PSYNC checks only the earliest position. After a failover, a shard that is ahead may have writes
+// that the new master lacks, and then only a snapshot helps.
+Position MasterFollower::resumable_position(const SourceInfo& about) const {
+  if (!has_begun()) return {};
+  const std::vector<Position> positions = writer_->positions();
+  const Position& earliest = *std::ranges::min_element(positions, {}, &Position::offset);
+  const auto is_on_the_way = [&](const Position& position) {
+    if (position.id.empty()) return false;
+    if (position.id == earliest.id && position.offset == earliest.offset) return true;
+    return about.info.fields.empty() ? position.id == earliest.id : about.has_passed(position);
+  };
+  return std::ranges::all_of(positions, is_on_the_way) ? earliest : Position();
+}
+
+void MasterFollower::follow_one_connection() {
+  const SourceInfo about = check_source();
+  const Position stored = resumable_position(about);
+  ReplicaLink replica(environment_, source_.server());
+  const ReplicaLink::Answer answer = replica.attach(stored);
+  if (!answer.sends_snapshot) {
+    const auto is_ahead = [&](const Position& own) { return own.offset > stored.offset; };
+    const std::string checked = about.info.fields.empty() ? stored.id : about.position().id;
+    if (answer.position.id != checked && std::ranges::any_of(writer_->positions(), is_ahead)) {
+      if (!about.info.fields.empty()) throw LinkLost("the source has changed its history");
+      throw Failure("the source has changed its history, and the import needs +info to go on");
+    }
+    environment_.notice(fmt::format("resuming at offset {} of {}", stored.offset, source_.name()));
+    replica.start(stored.offset);
+  } else {
+    pace_.note_snapshot();
+    environment_.notice(
+        stored.id.empty()
+            ? "copying a snapshot of " + source_.name()
+            : fmt::format("the source's backlog does not have offset {}, so {} copied afresh. A "
+                          "larger repl-backlog-size there bridges longer breaks",
+                          stored.offset,
+                          source_.slots().empty() ? "all data is" : "these slots are"));
+    if (!copy(replica, answer.position)) return;
+  }
+  last_trouble_.clear();
+  followed_ = source_.server().address;
+  apply_stream(replica, answer.position);
+}
+
+// The cluster keeps its old data until the new snapshot has been verified. Returns false if
+// another process has begun to copy meanwhile, so that this one must look at the source again.
+bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
+  // The server that has answered PSYNC may have replaced the one that was checked before.
+  SourceInfo about = check_source();
+  if (about.info.fields.empty()) {
+    about.info.fields["master_replid"] = {resp::Value::Bulk{position.id}};
+    about.info.fields["master_repl_offset"] = {static_cast<std::int64_t>(position.offset)};
+    if (has_begun())
+      require_same_history(read_own_records(), master_, false, source_, about, false);
+  }
+  if (!about.has_history(position.id)) throw LinkLost("the source has changed its history");
+  const File snapshot = source_.receive_snapshot(replica);
+  replica.start(position.offset);
+  shards_.home().run(kUntilItServes, [&](Cluster::Node& node) {
+    check_snapshot(environment_, snapshot, node.link, target_, options_);
+  });
+  const bool may_be_late = !has_begun() && await_begin(about) != Plan::kReplace;
+  const ImportRecords records = read_own_records();
+  if (may_be_late && !records.front().masters[master_].newest().id.empty()) return false;
+  writer_->begin_copy(position, options_.source_database);
+  Translator translator(environment_, *writer_, target_,
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database));
+  load_snapshot(environment_, snapshot, translator, options_);
+  writer_->end_copy(position);
+  check_caches();
+  return true;
+}
+
+void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position) {
+  writer_->begin_stream(position);
+  Translator translator(environment_, *writer_, target_,
+                        leave_out_if_allowed(environment_, options_),
+                        OneDatabase(options_.source_database, writer_->database()));
+  WithoutPings writes(translator);
+  CommandReader commands({}, position.offset, writes);
+  std::uint64_t offset = position.offset;
+  const auto end_write = [&](std::uint64_t end) { writer_->end_write(offset = end); };
+  const std::unique_ptr<Task> failover = source_.watch_for_failover();
+  const Instant begin = environment_.now();
+  Instant checked_at = begin;
+  Instant heard_at = begin;
+  for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
+    // An empty step shows that this process and its source are alive, and tells it if the import
+    // has been ended.
+    if (environment_.now() - stepped_at >= 1s) {
+      if (board_.is_switching || environment_.now() - heard_at < kSourceSilenceUsual) {
+        end_write(offset);
+      } else {
+        writer_->flush();
+        read_own_records();
+      }
+      stepped_at = environment_.now();
+      pace_.note_stream(stepped_at - begin);
+    }
+    if (!board_.is_switching && environment_.now() - checked_at >= kCacheCheckInterval) {
+      check_caches();
+      checked_at = environment_.now();
+    }
+    std::string bytes = replica.take(0ms);
+    if (bytes.empty()) writer_->flush();
+    replica.acknowledge(writer_->stored_offset());
+    board_.report(master_,
+                  {.is_streaming = true, .offset = writer_->stored_offset(), .lag = replica.lag()});
+    if (failover && failover->is_done()) {
+      throw LinkLost(source_.has_sentinel() ? "the sentinels have replaced the master"
+                                            : "the source has given these slots to another master");
+    }
+    if (bytes.empty()) bytes = replica.take(200ms);
+    if (!bytes.empty()) heard_at = environment_.now();
+    commands.feed(bytes, end_write);
+  }
+}
+
+// The cluster evicts nothing while it follows. But the switch-over would be refused, and the user
+// should not learn that only then.
+void MasterFollower::check_caches() {
+  writer_->flush();
+  try {
+    for (Cluster& shard : shards_) require_room_in_caches(environment_, shard, kUntilItServes);
+  } catch (const Failure&) {
+    read_own_records();  // the cache may evict because the import has ended meanwhile
+    throw;
+  }
+}
+
+}  // namespace
+
+void FollowBoard::report(std::size_t master, Report report) {
+  const std::lock_guard lock(mutex_);
+  const bool is_news = report.verified || report.is_streaming != reports_[master].is_streaming;
+  reports_[master] = std::move(report);
+  if (is_news) importer_.wake();
+}
+
+std::vector<FollowBoard::Report> FollowBoard::reports() {
+  const std::lock_guard lock(mutex_);
+  return reports_;
+}
+
+void FollowBoard::begin(Begun begun) {
+  const std::lock_guard lock(mutex_);
+  begun_ = std::move(begun);
+}
+
+std::optional<FollowBoard::Begun> FollowBoard::begun() {
+  const std::lock_guard lock(mutex_);
+  return begun_;
+}
+
+void follow_master(Environment& environment, Source source, std::size_t master,
+                   TargetShards::Layout shards, const Target& target, const Options& options,
+                   FollowBoard& board) {
+  source.use(environment);
+  if (!source.slots().empty()) environment.label = source.label() + ": ";
+  MasterFollower(environment, std::move(source), master, std::move(shards), target, options, board)
+      .run();
+}
+
+}  // namespace holdfast::tools::importing

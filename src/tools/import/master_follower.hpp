@@ -1,0 +1,53 @@
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "tools/import/evidence.hpp"
+
+namespace holdfast::tools::importing {
+
+inline constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
+
+// The facts that the task of an import shares with those that follow its masters.
+class FollowBoard {
+ public:
+  struct Report {
+    // Set when the master's first snapshot has been verified, and waits for IMPORT BEGIN.
+    std::optional<SourceInfo> verified = {};
+    bool is_streaming = false;
+    std::uint64_t offset = 0;
+    ReplicaLink::Lag lag = {};
+  };
+  struct Begun {
+    ImportRecords records;  // the replies to IMPORT BEGIN
+    Plan plan;
+  };
+
+  // `importer` is woken when a report needs its action.
+  FollowBoard(Environment& importer, std::size_t masters)
+      : importer_(importer), reports_(masters) {}
+
+  void report(std::size_t master, Report report);
+  std::vector<Report> reports();
+  void begin(Begun begun);
+  std::optional<Begun> begun();
+
+  std::atomic<bool> is_switching = false;  // this process has begun a switch-over
+
+ private:
+  Environment& importer_;
+  std::mutex mutex_;  // protects the members below
+  std::vector<Report> reports_;
+  std::optional<Begun> begun_;
+};
+
+// Copies one master, and applies its writes, through failures of both sides. `master` is its index
+// in the import. It returns only by an exception: ImportEnded if all went well.
+[[noreturn]] void follow_master(Environment& environment, Source source, std::size_t master,
+                                TargetShards::Layout shards, const Target& target,
+                                const Options& options, FollowBoard& board);
+
+}  // namespace holdfast::tools::importing

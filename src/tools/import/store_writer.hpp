@@ -1,0 +1,61 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "tools/import/evidence.hpp"
+#include "tools/import/step_writer.hpp"
+#include "tools/import/target_shards.hpp"
+
+namespace holdfast::tools::importing {
+
+// Sends the writes of one master to all shards, with a StepWriter for each. Every shard stores its
+// own position, so after a failure some are ahead. The stream is then repeated from the earliest
+// position, and each shard gets only the writes after its own.
+//
+// The home shard is the first to enter a copy, and the last to leave it. So if it has a position,
+// all shards have one.
+class StoreWriter : public Destination {
+ public:
+  // `begun` are the shards' replies to IMPORT BEGIN, and `master` is an index in them. `slots` are
+  // that master's, or empty if it is the only one. For `skips_errors`, see StepWriter.
+  StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
+              std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
+
+  // Deletes the master's data. The commands up to end_copy() rebuild it from this snapshot.
+  void begin_copy(const Position& snapshot, std::optional<std::uint32_t> only_database);
+  void end_copy(const Position& snapshot);
+  // The next write begins at this position. REQUIRES: the stream leads through all positions().
+  void begin_stream(const Position& position);
+
+  void add(const Place& place, Args args) override;
+  // The commands that were added since the last call are one write, which ends at this offset.
+  void end_write(std::uint64_t offset);
+  // Returns when all shards have stored all writes.
+  void flush();
+
+  std::vector<Position> positions() const;  // that the shards have stored
+  std::uint64_t stored_offset() const;      // the earliest of them
+  // The one that the stream has selected.
+  std::uint32_t database() const { return database_; }
+
+ private:
+  // Returns false if the command is not for the shards, or was replaced.
+  bool passes_from_cluster(const Place& place, Args args);
+  void require_own_slot(std::uint64_t slot);
+  void flush_slot(const Place& place, std::uint16_t slot, bool in_all_databases);
+  void add_to(std::size_t shard, const Place& place, Args args);
+  void require_database(std::optional<std::uint32_t> database, std::string_view word);
+
+  TargetShards& shards_;
+  SlotSet slots_;
+  std::uint32_t databases_;
+  bool names_snapshots_;
+  std::deque<StepWriter> writers_;
+  std::vector<std::uint64_t> first_offsets_;  // each shard has the writes up to this one already
+  std::uint64_t offset_ = 0;                  // at which the next write begins
+  std::uint32_t database_ = 0;
+};
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,97 @@
+#include "tools/import/target_shards.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "frontend/local_command.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry) {
+  if (!entry.group().cluster()) entry.run({}, [](Cluster::Node&) {});
+  if (!entry.shard()) return {{entry.group()}, {SlotSet(SlotSpan())}, entry.access()};
+  Store store(environment, entry);
+  std::vector<client::ShardMap::Shard> shards = store.map().shards;
+  std::ranges::sort(shards, {}, &client::ShardMap::Shard::id);
+  TargetShards::Layout layout{{}, {}, entry.access()};
+  for (const client::ShardMap::Shard& shard : shards) {
+    layout.groups.push_back(store.at(shard.id).group());
+    layout.slots.push_back(shard.slots);
+  }
+  return layout;
+}
+
+}  // namespace
+
+TargetShards::TargetShards(Environment& environment, Cluster& entry)
+    : TargetShards(environment, ask_for_shards(environment, entry)) {}
+
+TargetShards::TargetShards(Environment& environment, Layout layout)
+    : slots_(std::move(layout.slots)) {
+  for (client::Group& group : layout.groups)
+    clusters_.emplace_back(environment, std::move(group), layout.access);
+}
+
+TargetShards::Layout TargetShards::layout() {
+  Layout layout{{}, slots_, home().access()};
+  for (Cluster& cluster : clusters_) layout.groups.push_back(cluster.group());
+  return layout;
+}
+
+std::size_t TargetShards::owner_of_slot(std::uint16_t slot) const {
+  const auto has_it = [slot](const SlotSet& slots) { return slots.contains(slot); };
+  return static_cast<std::size_t>(std::ranges::find_if(slots_, has_it) - slots_.begin());
+}
+
+bool TargetShards::route(const Place& place, Args args, std::uint32_t database,
+                         const Take& take) const {
+  if (size() == 1) return take(0, place, args), true;
+  const frontend::ClientCall call = frontend::resolve(args);
+  if (call.spec() == nullptr || call.once || (call.row != nullptr && !call.is_valid()))
+    return take(0, place, args), true;
+  const kv::Command& command = *call.spec();
+  const std::string_view name = command.name;
+  if (name == "flushall" || (name == "flushdb" && database == 0) ||
+      command.reach == kv::Reach::kScripts) {
+    for (std::size_t shard = 0; shard < size(); ++shard)
+      take(shard, shard == 0 ? place : place.uncounted(), args);
+    return true;
+  }
+  const auto head = static_cast<std::size_t>(command.keys.first);
+  const auto width = static_cast<std::size_t>(command.keys.step);
+  const bool is_separable = name == "del" || name == "unlink" || name == "mset" ||
+                            name == "import|restore" || name == "import|release";
+  if (is_separable && (args.size() - head) % width == 0)
+    return split(place, args, head, width, database, take), true;
+  std::optional<std::size_t> owner;
+  if (name == "spublish") owner = owner_of(args[1], 0);
+  bool has_one_owner = true;
+  kv::for_each_key(command.keys, args, [&](std::size_t at) {
+    const std::size_t shard = owner_of(args[at], database);
+    if (std::exchange(owner, shard).value_or(shard) != shard) has_one_owner = false;
+  });
+  if (has_one_owner) take(owner.value_or(0), place, args);
+  return has_one_owner;
+}
+
+void TargetShards::split(const Place& place, Args args, std::size_t head, std::size_t width,
+                         std::uint32_t database, const Take& take) const {
+  std::map<std::size_t, std::vector<std::string_view>> parts;
+  const Args name = args.first(head);
+  for (std::size_t at = head; at < args.size(); at += width) {
+    const std::size_t shard = owner_of(args[at], database);
+    auto& words = parts.try_emplace(shard, name.begin(), name.end()).first->second;
+    std::ranges::copy(args.subspan(at, width), std::back_inserter(words));
+  }
+  std::size_t uncounted = place.count;
+  for (const auto& [shard, words] : parts) {
+    Place part = place;
+    part.count = static_cast<std::uint32_t>(std::min(uncounted, (words.size() - head) / width));
+    uncounted -= part.count;
+    take(shard, part, words);
+  }
+}
+
+}  // namespace holdfast::tools::importing

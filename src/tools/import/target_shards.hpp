@@ -1,0 +1,55 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tools/import/destination.hpp"
+
+namespace holdfast::tools::importing {
+
+// The shards that get an import, with the home shard at index 0. A cluster without shards counts as
+// a store with one. Not thread-safe: give each task its own, made from layout().
+class TargetShards {
+ public:
+  struct Layout {
+    std::vector<client::Group> groups;
+    std::vector<SlotSet> slots;
+    client::Access access;
+  };
+
+  // Asks `entry`, which may be any shard, for the others. Throws Failure.
+  TargetShards(Environment& environment, Cluster& entry);
+  TargetShards(Environment& environment, Layout layout);
+  Layout layout();
+
+  std::size_t size() const { return clusters_.size(); }
+  Cluster& operator[](std::size_t shard) { return clusters_[shard]; }
+  Cluster& home() { return clusters_.front(); }
+  auto begin() { return clusters_.begin(); }
+  auto end() { return clusters_.end(); }
+  const SlotSet& slots_of(std::size_t shard) const { return slots_[shard]; }
+  std::size_t owner_of_slot(std::uint16_t slot) const;
+  // Only database 0 is sharded.
+  std::size_t owner_of(std::string_view key, std::uint32_t database) const {
+    return database == 0 && size() > 1 ? owner_of_slot(key_slot(key)) : 0;
+  }
+
+  // Gives a command, or its parts, to the shards that it concerns. Returns false, and gives
+  // nothing, if it needs keys of several shards at once.
+  using Take = std::function<void(std::size_t shard, const Place&, Args)>;
+  [[nodiscard]] bool route(const Place& place, Args args, std::uint32_t database,
+                           const Take& take) const;
+
+ private:
+  // For a command whose words from `head` on are groups of `width`, each of which begins with a
+  // key.
+  void split(const Place& place, Args args, std::size_t head, std::size_t width,
+             std::uint32_t database, const Take& take) const;
+
+  std::deque<Cluster> clusters_;
+  std::vector<SlotSet> slots_;
+};
+
+}  // namespace holdfast::tools::importing

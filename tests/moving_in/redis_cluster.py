@@ -1,0 +1,107 @@
+"""A Redis Cluster as the source of an import, and a client that keeps writing to it."""
+
+import binascii
+import contextlib
+import random
+import threading
+from typing import Any, Iterator
+
+from servers import Client, Redis, free_ports, wait_until
+from workload import SCRIPT
+
+SLOTS = 16384
+
+
+def slot_of(key: str) -> int:
+    """The key must have no hash tag, or be one without its braces."""
+    return binascii.crc_hqx(key.encode(), 0) % SLOTS
+
+
+class RedisCluster(contextlib.ExitStack):
+    """The masters have equal ranges of slots. Only the last one has a replica."""
+
+    def __init__(self, program: str, masters: int = 3, *options: str) -> None:
+        super().__init__()
+        self.buses = free_ports(masters + 1)
+        self.nodes = [Redis(program, "--cluster-enabled", "yes", "--cluster-port", str(bus),
+                            "--repl-backlog-size", "256mb", *options) for bus in self.buses]
+        *self.masters, self.replica = self.nodes
+        self.ranges = [range(SLOTS * n // masters, SLOTS * (n + 1) // masters) for n in range(masters)]
+        self.url = self.masters[0].url
+
+    def __enter__(self) -> "RedisCluster":
+        with contextlib.ExitStack() as cleanup:
+            cleanup.push(self)
+            for epoch, node in enumerate(self.nodes, 1):
+                self.enter_context(node).client.must([["CLUSTER", "SET-CONFIG-EPOCH", epoch]])
+            for master, slots in zip(self.masters, self.ranges):
+                master.client.must([["CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1]]])
+            for at, node in enumerate(self.nodes):
+                node.client.must([["CLUSTER", "MEET", "127.0.0.1", other.port, bus]
+                                  for other, bus in zip(self.nodes[:at], self.buses)])
+            self.await_agreement(self.nodes)
+            self.replica.client.must([["CLUSTER", "REPLICATE", self.masters[-1].client.do("CLUSTER MYID")]])
+            wait_until("the replica is linked", lambda: self.replica.client.info("master_link_status") == "up")
+            cleanup.pop_all()
+        return self
+
+    def await_agreement(self, nodes: list[Redis]) -> None:
+        def agrees(node: Redis) -> bool:
+            ports = [row[2][1] for row in sorted(node.client.do("CLUSTER SLOTS"))]
+            return ports == [one.port for one in self.masters] and b"state:ok" in node.client.do("CLUSTER INFO")
+
+        wait_until("all nodes know the masters", lambda: all(map(agrees, nodes)))
+
+    def master_of(self, key: str) -> Redis:
+        return next(master for master, slots in zip(self.masters, self.ranges) if slot_of(key) in slots)
+
+    def keys_of(self, master: int, count: int = 1) -> list[str]:
+        return [key for key in map("k{}".format, range(100 + 10 * count)) if slot_of(key) in self.ranges[master]][:count]
+
+    def fill(self, count: int) -> None:
+        for number, master in enumerate(self.masters):
+            master.client.must([["RPUSH", key, key] for key in self.keys_of(number, count)])
+
+    def fail_over(self) -> None:
+        """Kills the last master, and promotes its replica."""
+        self.masters[-1].kill()
+        self.masters[-1] = self.replica
+        self.replica.client.must(["CLUSTER FAILOVER TAKEOVER"])
+        self.await_agreement(self.masters)
+
+
+def tagged_writes(dice: random.Random, tag: str) -> list[Any]:
+    """Returns writes to one slot whose result is wrong if one of them is lost or repeated."""
+    a, b, c, d = (f"{{{tag}}}{name}" for name in "abcd")
+    return ["MULTI", ["DECR", a], ["INCR", b], "EXEC", ["EVAL", SCRIPT, 2, b, c, dice.random()],
+            ["SET", d, 0, "PX", dice.randrange(1, 200), "NX"], ["INCR", d], ["INCR", f"{{{tag}}}acknowledged"]]
+
+
+@contextlib.contextmanager
+def writing_to_all(source: RedisCluster, tags: list[str]) -> Iterator[dict[str, int]]:
+    """Writes all the time, and counts the rounds in which all masters have acknowledged or refused all writes."""
+    counts = {"acknowledged": 0, "refused": 0}
+    ends = threading.Event()
+
+    def write() -> None:
+        dice = random.Random(2)
+        while not ends.wait(0.01):
+            replies = []
+            for master in list(source.masters):
+                commands = [command for tag in tags if source.master_of(tag) is master
+                            for command in tagged_writes(dice, tag)]
+                try:
+                    with Client(master.port) as client:
+                        replies.append(client.do_all(commands)[-1])
+                except (OSError, AssertionError):  # the master was killed
+                    replies.append(None)
+            counts["acknowledged"] += all(isinstance(reply, int) for reply in replies)
+            counts["refused"] += all(isinstance(reply, bytes) and b"NOREPLICAS" in reply for reply in replies)
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield counts
+    finally:
+        ends.set()
+        thread.join()
