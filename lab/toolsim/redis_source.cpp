@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <ranges>
+#include <utility>
 
 #include "resp/reply_writer.hpp"
 
@@ -37,19 +38,15 @@ std::string rdb_string(std::string_view bytes) {
   return encoded + std::string(bytes);
 }
 
-// A checksum of zero means that the server has not computed it.
-std::string rdb_file(std::string_view value) {
-  std::string file = "REDIS0010";
-  if (!value.empty()) {
-    file += std::string("\xfe\0\0", 3) + rdb_string(RedisSource::kKey) + rdb_string(value);
-  }
-  return file + "\xff" + std::string(8, '\0');
-}
-
 }  // namespace
 
-RedisSource::RedisSource(Events& events, Rng rng)
-    : events_(events), rng_(rng), streams_(events, rng_.fork(), *this) {
+RedisSource::RedisSource(Events& events, Rng rng, std::vector<std::string> keys,
+                         std::vector<Range> ranges)
+    : events_(events),
+      rng_(rng),
+      streams_(events, rng_.fork(), *this),
+      keys_(std::move(keys)),
+      ranges_(std::move(ranges)) {
   saved_settings_ = {{"min-replicas-to-write", "0"},
                      {"min-replicas-max-lag", rng_.chance(0.2) ? "0" : "10"},
                      {"repl-backlog-size", rng_.chance(0.5) ? "300" : "1048576"},
@@ -57,6 +54,35 @@ RedisSource::RedisSource(Events& events, Rng rng)
                      {"databases", "16"}};
   restart();
   tick();
+}
+
+std::string RedisSource::value(const std::string& key) const {
+  std::string all;
+  for (const Write& write : data_) all += write.key == key ? write.part : "";
+  return all;
+}
+
+// A checksum of zero means that the server has not computed it.
+std::string RedisSource::snapshot() const {
+  std::string file = "REDIS0010" + (data_.empty() ? "" : std::string("\xfe\0", 2));
+  for (const std::string& key : keys_) {
+    if (const std::string all = value(key); !all.empty())
+      file += '\0' + rdb_string(key) + rdb_string(all);
+  }
+  return file + "\xff" + std::string(8, '\0');
+}
+
+// The tool recognizes a promoted replica by its backlog. So writes are lost only with a large one.
+void RedisSource::fail_over(std::uint64_t lost_writes) {
+  close_connections();
+  const bool has_large_backlog = settings_.at("repl-backlog-size") != "300";
+  for (; lost_writes > 0 && data_.size() > 1 && has_large_backlog; --lost_writes) {
+    backlog_.resize(backlog_.size() - (offset_ - data_.back().offset));
+    offset_ = data_.back().offset;
+    data_.pop_back();
+  }
+  fork_offset_ = offset_;
+  earlier_history_ = std::exchange(history_, fmt::format("{:040x}", rng_.seed()));
 }
 
 void RedisSource::hang(Duration time) {
@@ -71,7 +97,9 @@ void RedisSource::close_connections() {
 void RedisSource::restart() {
   close_connections();
   settings_ = saved_settings_;
-  value_.clear();
+  data_.clear();
+  earlier_history_ = std::string(40, '0');
+  fork_offset_.reset();
   backlog_.clear();
   offset_ = 0;
   paused_until_ = hangs_until_ = {};
@@ -115,9 +143,9 @@ bool RedisSource::refuses_writes() const {
 // Redis counts its replicas before it looks at a pause, and again when a paused write goes on.
 void RedisSource::try_write() {
   if (refuses_writes() || is_paused()) return;
-  const std::string part = fmt::format("s{},", ++writes_);
-  value_ += part;
-  propagate({"APPEND", kKey, part});
+  ++writes_;
+  data_.push_back({keys_.at(writes_ % keys_.size()), fmt::format("s{},", writes_), offset_});
+  propagate({"APPEND", data_.back().key, data_.back().part});
 }
 
 void RedisSource::propagate(const Words& words) {
@@ -160,8 +188,20 @@ std::string RedisSource::execute(StreamId id, const Words& words) {
   }
   if (command == "replconf" || command == "select") return kOkReply;
   if (subcommand == "acl list") return "*1\r\n" + bulk_reply("user default on nopass ~* &* +@all");
-  if (command == "cluster") return "-ERR This instance has cluster support disabled\r\n";
+  if (command == "cluster") return describe_cluster(subcommand);
   return "-ERR unknown command '" + words[0] + "'\r\n";
+}
+
+std::string RedisSource::describe_cluster(const std::string& subcommand) const {
+  if (ranges_.empty()) return "-ERR This instance has cluster support disabled\r\n";
+  if (subcommand == "cluster info") return bulk_reply("cluster_state:ok\r\ncluster_size:2\r\n");
+  if (subcommand == "cluster nodes") return bulk_reply(history_ + " :0@0 myself,master -\n");
+  std::string reply = fmt::format("*{}\r\n", ranges_.size());
+  for (const auto& [first, last, master] : ranges_) {
+    reply += fmt::format("*3\r\n:{}\r\n:{}\r\n*2\r\n{}:{}\r\n", first, last,
+                         bulk_reply(master.host), master.port);
+  }
+  return reply;
 }
 
 std::string RedisSource::execute_client(StreamId id, const Words& words) {
@@ -193,12 +233,14 @@ std::string RedisSource::execute_client(StreamId id, const Words& words) {
 }
 
 std::string RedisSource::synchronize(Peer& peer, const Words& words) {
-  const std::uint64_t has = words.at(1) == history_ ? std::stoull(words.at(2)) - 1 : UINT64_MAX;
-  if (has <= offset_ && offset_ - has <= backlog_.size()) {
+  const std::uint64_t has = std::stoull(words.at(2)) - 1;
+  const bool is_known =
+      words[1] == history_ || (words[1] == earlier_history_ && has <= fork_offset_);
+  if (is_known && has <= offset_ && offset_ - has <= backlog_.size()) {
     peer.is_replica = true;
     return "+CONTINUE " + history_ + "\r\n" + backlog_.substr(backlog_.size() - (offset_ - has));
   }
-  const std::string file = rdb_file(value_);
+  const std::string file = snapshot();
   peer.is_replica = true;
   return fmt::format("+FULLRESYNC {} {}\r\n\n${}\r\n{}", history_, offset_, file.size(), file);
 }
@@ -225,15 +267,17 @@ std::string RedisSource::info() const {
       "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:{0}\r\n"
       "# Persistence\r\nloading:0\r\nrdb_last_bgsave_status:ok\r\n"
       "# Replication\r\nrole:master\r\nconnected_slaves:{1}\r\nmaster_replid:{0}\r\n"
-      "master_replid2:{2:040}\r\nmaster_repl_offset:{3}\r\n",
-      history_, count_replicas(), 0, offset_);
+      "master_replid2:{2}\r\nmaster_repl_offset:{3}\r\nsecond_repl_offset:{4}\r\n"
+      "repl_backlog_first_byte_offset:{5}\r\n",
+      history_, count_replicas(), earlier_history_, offset_,
+      fork_offset_ ? std::to_string(*fork_offset_ + 1) : "-1", offset_ - backlog_.size() + 1);
   for (std::size_t number = 0; const Peer& peer : peers_ | std::views::values) {
     if (!peer.is_replica) continue;
     text += fmt::format("slave{}:ip=10.0.0.9,port=0,state=online,offset={},lag=0\r\n", number++,
                         peer.acknowledged);
   }
-  text += "# Cluster\r\ncluster_enabled:0\r\n# Keyspace\r\n";
-  return text + (value_.empty() ? "" : "db0:keys=1,expires=0,avg_ttl=0\r\n");
+  text += fmt::format("# Cluster\r\ncluster_enabled:{:d}\r\n# Keyspace\r\n", !ranges_.empty());
+  return text + (data_.empty() ? "" : "db0:keys=1,expires=0,avg_ttl=0\r\n");
 }
 
 }  // namespace holdfast::sim

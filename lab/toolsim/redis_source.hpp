@@ -1,25 +1,37 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/address.hpp"
 #include "resp/request_parser.hpp"
 #include "sim/streams.hpp"
 
 namespace holdfast::sim {
 
-// A model of a Redis 7 master, as far as `holdfast import --follow` uses it. Its only key is
-// kKey, to which a client of its own appends "s1,", "s2," and so on, whenever Redis would let it.
+// A model of a Redis 7 master, as far as `holdfast import --follow` uses it. A client of its own
+// appends "s1,", "s2," and so on to its keys in turn, whenever Redis would let it.
 class RedisSource final : private Streams::NodeSide {
  public:
   static constexpr const char* kKey = "numbers";
+  // A row of CLUSTER SLOTS.
+  struct Range {
+    std::size_t first;
+    std::size_t last;
+    Address master;
+  };
 
-  RedisSource(Events& events, Rng rng);
+  // With `ranges`, it is a master of a Redis Cluster.
+  RedisSource(Events& events, Rng rng, std::vector<std::string> keys = {kKey},
+              std::vector<Range> ranges = {});
 
   Streams& streams() { return streams_; }
-  // The value of the key, which has all writes that were acknowledged since the last restart.
-  const std::string& value() const { return value_; }
+  const std::vector<std::string>& keys() const { return keys_; }
+  // The value has all writes that were acknowledged since the last restart, except those that a
+  // failover has lost.
+  std::string value(const std::string& key = kKey) const;
   bool refuses_writes() const;
   bool has_saved_settings() const { return saved_settings_ == settings_; }
 
@@ -28,10 +40,18 @@ class RedisSource final : private Streams::NodeSide {
   void close_connections();
   // The server comes back empty, with another history and the settings that it has saved.
   void restart();
+  // A replica takes over at the same address. It lacks up to this number of the last writes.
+  void fail_over(std::uint64_t lost_writes);
+  bool has_failed_over() const { return fork_offset_.has_value(); }
 
  private:
   using Words = std::vector<std::string>;
   using Settings = std::map<std::string, std::string>;
+  struct Write {
+    std::string key;
+    std::string part;
+    std::uint64_t offset;  // at which it begins in the stream
+  };
   struct Peer {
     resp::RequestParser parser;
     std::string name;
@@ -52,6 +72,8 @@ class RedisSource final : private Streams::NodeSide {
   std::string execute_client(StreamId id, const Words& words);
   std::string synchronize(Peer& peer, const Words& words);
   std::string configure(const Words& words);
+  std::string describe_cluster(const std::string& subcommand) const;
+  std::string snapshot() const;
   std::string info() const;
   std::uint64_t count_replicas() const;
   bool is_paused() const { return events_.now() < paused_until_; }
@@ -59,12 +81,16 @@ class RedisSource final : private Streams::NodeSide {
   Events& events_;
   Rng rng_;
   Streams streams_;
+  Words keys_;
+  std::vector<Range> ranges_;
   std::map<StreamId, Peer> peers_;
   Settings settings_;
   Settings saved_settings_;
-  std::string value_;
+  std::vector<Write> data_;
   std::uint64_t writes_ = 0;
   std::string history_;  // the replication id
+  std::string earlier_history_;
+  std::optional<std::uint64_t> fork_offset_;  // the two are the same up to here
   std::uint64_t offset_ = 0;
   std::string backlog_;  // the last bytes before offset_
   Instant paused_until_;

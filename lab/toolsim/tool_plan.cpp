@@ -25,9 +25,12 @@ constexpr auto kTrials = std::to_array<Trial>({
     {"import", try_import},
 });
 
+// These two have several clusters.
 constexpr std::string_view kShardTool = "shard";
+constexpr std::string_view kClusterImportTool = "cluster";
 
 constexpr auto kRareForTools = std::to_array<std::string_view>({
+    "tools: a master of the source fails over",
     "tools: a node hangs for good",
     "tools: connections to the other cluster",
     "tools: the source restarts empty",
@@ -74,9 +77,12 @@ bool confuses(std::string_view tool, FaultKind kind) {
   // A node with the disk of another cluster may be the first one that answers a client.
   if (kind == FaultKind::kWrongDisk) return true;
   // A store with shards has the newest rules.
-  if (tool == kShardTool && kind == FaultKind::kOtherVersion) return true;
+  if ((tool == kShardTool || tool == kClusterImportTool) && kind == FaultKind::kOtherVersion)
+    return true;
   // These need the clients or the versions of a plan without a tool.
   if (static_cast<std::size_t>(kind) >= kFaultKinds) return true;
+  // The trial does not add shards again that have replaced all their members.
+  if (tool == kClusterImportTool) return kind > FaultKind::kSnapshotRequested;
   return tool == "member" && (kind > FaultKind::kSnapshotRequested || kind == FaultKind::kBitRot);
 }
 
@@ -94,13 +100,15 @@ void add_faults(Plan& plan, Rng& rng, FaultKind kind, std::uint64_t most, Durati
 
 std::vector<std::string> tool_names() {
   std::vector<std::string> names;
-  names.reserve(kTrials.size() + 1);
+  names.reserve(kTrials.size() + 2);
   for (const Trial& trial : kTrials) names.emplace_back(trial.tool);
   names.emplace_back(kShardTool);
+  names.emplace_back(kClusterImportTool);
   return names;
 }
 
 std::string_view tool_of_seed(std::uint64_t seed) {
+  if (seed % 25 == 0) return kClusterImportTool;
   if (seed % 10 == 9) return kShardTool;
   if (seed % 10 != 3 && seed % 10 != 6) return {};
   return kTrials[seed / 5 % kTrials.size()].tool;
@@ -108,15 +116,21 @@ std::string_view tool_of_seed(std::uint64_t seed) {
 
 void add_tool(Plan& plan, std::string_view name) {
   Rng rng(plan.seed ^ 0x546f6f6c);
-  plan.tool = name == kShardTool ? kShardTool : trial_of(name).tool;
-  plan.run_tool = name == kShardTool ? try_shards : run_trial;
+  if (name == kClusterImportTool) {
+    plan.tool = kClusterImportTool;
+    plan.run_tool = try_cluster_import;
+  } else {
+    plan.tool = name == kShardTool ? kShardTool : trial_of(name).tool;
+    plan.run_tool = name == kShardTool ? try_shards : run_trial;
+  }
   plan.nodes = rng.pick(std::vector<std::size_t>{1, 3, 3, 3, 3, 4, 5});
   if (name == "member") plan.spares = 3;
   plan.restored = false;
   plan.begins_old = false;  // under the oldest rules, there are no feeds and no imports
   plan.has_low_limits = plan.has_small_memory = false;
   // A real node has room for several steps of an import.
-  if (name == "import") plan.replica.pending_bytes_max = replica::Config().pending_bytes_max;
+  if (name == "import" || name == kClusterImportTool)
+    plan.replica.pending_bytes_max = replica::Config().pending_bytes_max;
   // And for the sessions of a slot that moves.
   if (name == kShardTool)
     plan.replica.pending_bytes_max =
@@ -129,7 +143,7 @@ void add_tool(Plan& plan, std::string_view name) {
   plan.duration = kTimeForBirth + stretch * plan.duration;
   std::erase_if(plan.faults, [&](const Fault& fault) { return confuses(name, fault.kind); });
   for (Fault& fault : plan.faults) fault.at = kTimeForBirth + stretch * fault.at;
-  if (name == kShardTool) return;
+  if (name == kShardTool || name == kClusterImportTool) return;
   add_faults(plan, rng, FaultKind::kToolKilled, 6, {});
   add_faults(plan, rng, FaultKind::kAddressReused, 2, 10s);
   add_faults(plan, rng, FaultKind::kPause, 2, 8s);

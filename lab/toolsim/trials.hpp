@@ -25,5 +25,8 @@ void try_import(World& world);
 // shards, an acknowledged change of the catalog holds in all, subscribers miss no message of
 // another shard, and in the end all shards agree. It has a world of its own.
 RunResult try_shards(const Plan& plan, Observer* observer);
+// The same promises as for try_import() hold for a source with up to three masters, which fail
+// over, and a store with up to three shards. It has a world of its own.
+RunResult try_cluster_import(const Plan& plan, Observer* observer);
 
 }  // namespace holdfast::sim

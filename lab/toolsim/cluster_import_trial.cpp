@@ -1,0 +1,222 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <list>
+#include <ranges>
+
+#include "tools/admin/shards.hpp"
+#include "tools/import/import.hpp"
+#include "toolsim/redis_source.hpp"
+#include "toolsim/sharded_world.hpp"
+#include "toolsim/trials.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint16_t kSimulatedRedisPort = 6379;
+
+Address address_of_master(std::size_t master) {
+  return {fmt::format("redis{}", master), kSimulatedRedisPort};
+}
+
+class ClusterImportTrial {
+ public:
+  ClusterImportTrial(const Plan& plan, Observer* observer, Counters& counters)
+      : plan_(plan),
+        counters_(counters),
+        world_(plan, 0, observer, counters, Rng(plan.seed).between(1, 3)) {}
+
+  void carry_out() {
+    world_.begin();
+    for (const ShardId shard : world_.shards() | std::views::drop(1)) add(shard);
+    start_masters(world_.rng().between(1, 3));
+    world_.watch([this] { check_fences(); });
+    const Instant switch_at = world_.events().now() + world_.rng().between(3s, plan_.duration);
+    while (world_.events().now() < switch_at) {
+      supervise();
+      world_.run_for(world_.rng().between(1ms, 600ms));
+      if (world_.rng().chance(0.3)) strike();
+    }
+    switch_over();
+    world_.settle();
+    check_values();
+  }
+
+  ShardedWorld& world() { return world_; }
+
+ private:
+  using Violation = Monitor::Violation;
+  enum class Step : std::uint8_t { kFollow, kSwitch, kBoth };
+
+  void add(ShardId shard) {
+    const auto command = [nodes = world_.addresses_of(shard)](auto& own, auto& store) {
+      return tools::add_shard(own, store, {nodes, true}, {.timeout = 20s});
+    };
+    for (;; world_.run_for(100ms)) {
+      const bool must_succeed = !world_.has_faults();
+      if (must_succeed) world_.recover();
+      const ToolProcess& tool = world_.run("shard", command);
+      if (tool.has_succeeded()) return;
+      if (must_succeed) throw Violation("shard add has failed after the faults:\n" + tool.errors());
+    }
+  }
+
+  // The ranges of slots go to the masters in turn, so each master has keys for several shards.
+  void start_masters(std::size_t count) {
+    constexpr std::size_t kRangeSlots = 1024;
+    std::vector<RedisSource::Range> ranges;
+    for (std::size_t first = 0; first < kSlotCount && count > 1; first += kRangeSlots)
+      ranges.push_back({first, first + kRangeSlots - 1, address_of_master(ranges.size() % count)});
+    std::vector<client::Words> keys(count);
+    for (int number = 0; number < 18; ++number) {
+      const std::string key = fmt::format("key{}", number * 37);
+      keys[key_slot(key) / kRangeSlots % count].push_back(key);
+    }
+    for (std::size_t master = 0; master < count; ++master) {
+      masters_.emplace_back(world_.events(), world_.rng().fork(), keys[master], ranges);
+      routes_[address_of_master(master).to_string()] = {&masters_.back().streams(), NodeId(1)};
+    }
+    for (const ShardId shard : world_.shards()) {
+      for (const Address& address : world_.addresses_of(shard))
+        routes_[address.to_string()] = {&world_.cluster(shard).streams(), *node_at(address)};
+    }
+  }
+
+  // Each run names another node of the source, and another shard.
+  ToolProcess& start(Step step, std::uint64_t waits = UINT64_MAX) {
+    const auto route = [this](const Address& address) -> std::optional<Route> {
+      const auto found = routes_.find(address.to_string());
+      return found == routes_.end() ? std::nullopt : std::optional(found->second);
+    };
+    const auto count_wait = [waits](ToolProcess& waiting) mutable {
+      if (waits-- == 0) waiting.strike(ToolProcess::Blow::kKill);
+    };
+    const client::Server source{address_of_master(world_.rng().below(masters_.size()))};
+    const auto main = [step, source,
+                       nodes = world_.addresses_of(world_.any_shard())](tools::Environment& own) {
+      client::Cluster store(own, {.addresses = nodes});
+      store.accept_shards();
+      tools::importing::Options options;
+      options.replaces = true;
+      return step == Step::kSwitch
+                 ? tools::importing::switch_over(own, source, store)
+                 : tools::importing::follow(own, source, store, options, step == Step::kBoth);
+    };
+    return tools_.emplace_back(world_.cluster(kHomeShard), world_.rng().fork(),
+                               std::make_unique<VirtualDisk>(), route, count_wait, main);
+  }
+
+  void supervise() {
+    if (follower_ == nullptr || follower_->has_ended()) follower_ = &start(Step::kFollow);
+  }
+
+  // The tool can't tell a second failover from a restart, so each master has only one.
+  void strike() {
+    RedisSource& master = masters_[world_.rng().below(masters_.size())];
+    const std::uint64_t draw = world_.rng().below(5);
+    if (draw == 0) master.hang(world_.rng().between(Duration(), 4s));
+    if (draw == 1) master.close_connections();
+    if (draw == 2 && !master.has_failed_over()) {
+      master.fail_over(masters_.size() > 1 ? world_.rng().below(6) : 0);
+      counters_.add("tools: a master of the source fails over");
+    }
+    if (draw > 2) follower_->strike(ToolProcess::Blow::kKill);
+  }
+
+  std::size_t count_open_shards() {
+    return static_cast<std::size_t>(std::ranges::count_if(world_.shards(), [&](ShardId shard) {
+      const kv::StateMachine* state = world_.newest_state(shard);
+      return state != nullptr && state->import_state().phase == kv::ImportState::Phase::kSwitched;
+    }));
+  }
+
+  void check_fences() {
+    if (!std::ranges::all_of(masters_, &RedisSource::refuses_writes) && count_open_shards() > 0)
+      throw Violation("a shard takes writes, and so does a master of the source");
+  }
+
+  // The first attempts are killed at some point, also between the openings of two shards.
+  void switch_over() {
+    const bool is_separate = world_.rng().chance(0.5);
+    for (std::uint64_t kills = world_.rng().below(4), calm_attempts = 0;;) {
+      const bool is_calm = kills == 0 && !world_.has_faults();
+      if (is_calm) world_.recover();
+      is_separate ? supervise() : follower_->strike(ToolProcess::Blow::kKill);
+      const std::uint64_t waits = kills > 0 ? (--kills, world_.rng().below(600)) : UINT64_MAX;
+      ToolProcess& tool = start(is_separate ? Step::kSwitch : Step::kBoth, waits);
+      const bool is_killed_early = !is_calm && world_.rng().chance(0.3);
+      world_.await([&] { return tool.has_ended() || (is_killed_early && count_open_shards() > 0); },
+                   "the switch-over did not end in time");
+      tool.strike(ToolProcess::Blow::kKill);
+      if (tool.has_succeeded()) return counters_.add("tools: cluster has succeeded");
+      if (count_open_shards() % world_.shards().size() != 0)
+        counters_.add("tools: a switch-over has opened only some shards");
+      if (is_calm && ++calm_attempts > 2) {
+        throw Violation("the switch-over has failed after the faults:\n" + tool.errors() +
+                        follower_->errors());
+      }
+      world_.run_for(500ms);
+    }
+  }
+
+  // The command goes to a random node of the key's shard, which may be an unused spare.
+  std::string ask(const client::Words& words) {
+    const kv::SlotMap slots = world_.newest_state(kHomeShard)->shards().slots;
+    for (int tries = 0; tries < 100; ++tries) {
+      const auto reply = world_.ask(slots.range_of(key_slot(words[1])).owner, words);
+      if (reply && !reply->is_error()) return client::text_in(*reply);
+    }
+    throw Violation("after the switch-over, a shard refuses " + words[0]);
+  }
+
+  void check_values() {
+    for (const RedisSource& master : masters_) {
+      for (const std::string& key : master.keys()) {
+        if (const std::string found = ask({"GET", key}); found != master.value(key)) {
+          throw Violation(
+              fmt::format("writes to {} are lost or doubled\nacknowledged: {}\nstored: {}", key,
+                          master.value(key), found));
+        }
+        ask({"SET", key, "newer"});
+      }
+    }
+    const ToolProcess& repeated = start(Step::kFollow);
+    world_.await([&] { return repeated.has_ended(); }, "a repeated import did not end");
+    if (!repeated.has_succeeded() || ask({"GET", masters_.back().keys().back()}) != "newer")
+      throw Violation("a repeated import has failed, or has copied again:\n" + repeated.errors());
+  }
+
+  const Plan& plan_;
+  Counters& counters_;
+  ShardedWorld world_;
+  std::deque<RedisSource> masters_;
+  std::map<std::string, Route> routes_;
+  std::list<ToolProcess> tools_;
+  ToolProcess* follower_ = nullptr;
+};
+
+}  // namespace
+
+RunResult try_cluster_import(const Plan& plan, Observer* observer) {
+  const ChecksThrow checks_throw;
+  RunResult result;
+  ClusterImportTrial trial(plan, observer, result.counters);
+  try {
+    trial.carry_out();
+  } catch (const std::exception& broken) {
+    result.violation = broken.what();
+  }
+  const Events& events = trial.world().events();
+  result.events = events.executed();
+  result.hash = events.hash();
+  result.ended_at = events.now();
+  result.virtual_time = events.now() - Events::kStart;
+  result.counters.merge(trial.world().all_counters());
+  return result;
+}
+
+}  // namespace holdfast::sim
