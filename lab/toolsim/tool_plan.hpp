@@ -11,7 +11,8 @@
 namespace holdfast::sim {
 
 std::vector<std::string> tool_names();
-// One seed in five tries a tool: those that end in 3 or 6. The result is empty for all others.
+// The seeds that end in 3, 6 or 9, and the multiples of 25, try a tool. The result is empty for all
+// others.
 std::string_view tool_of_seed(std::uint64_t seed);
 // Turns a plan from Plan::draw() into one that tries this tool. It keeps the conditions and most
 // faults, and adds those that concern the tool. REQUIRES: `name` is one of tool_names().

@@ -56,7 +56,8 @@ class RedisCluster(contextlib.ExitStack):
         return next(master for master, slots in zip(self.masters, self.ranges) if slot_of(key) in slots)
 
     def keys_of(self, master: int, count: int = 1) -> list[str]:
-        return [key for key in map("k{}".format, range(100 + 10 * count)) if slot_of(key) in self.ranges[master]][:count]
+        keys = map("k{}".format, range(100 + 10 * count))
+        return [key for key in keys if slot_of(key) in self.ranges[master]][:count]
 
     def fill(self, count: int) -> None:
         for number, master in enumerate(self.masters):

@@ -109,7 +109,8 @@ class FromRedisCluster(OneNode):
         second.kill()
         self.assertIn(f"can't be reached: 127.0.0.1:{second.port}", Tool(cluster, "import", source.url).finish(1))
         first.client.must(["CLUSTER DELSLOTS 7"])
-        self.assertIn("no master of the source has the slots 7", Tool(cluster, "import", source.url, "--follow", "--replace").finish(1))
+        refused = Tool(cluster, "import", source.url, "--follow", "--replace").finish(1)
+        self.assertIn("no master of the source has the slots 7", refused)
         self.assertEqual(self.node.do("DBSIZE"), 50)
 
 

@@ -88,9 +88,9 @@ bool ImportRecord::has_followed(const SourceView& source) const {
 void ImportRecord::require_same_masters(const SourceView& source) const {
   if (std::ranges::equal(masters, source.names(), {}, &Master::name)) return;
   throw Failure(
-      fmt::format("the cluster follows {}, and {} has its slots at other masters than when the "
+      fmt::format("the cluster follows {}, and {} has other masters or slots than when the "
                   "import began. An import can't follow moved slots, so nothing was changed. {}",
-                  url, source.url == url ? "that" : source.url, how_to_start_over()));
+                  url, source.url == url ? "that source" : source.url, how_to_start_over()));
 }
 
 std::string ImportRecord::how_to_start_over() const {

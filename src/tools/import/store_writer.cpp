@@ -149,6 +149,7 @@ void StoreWriter::flush() {
 
 std::vector<Position> StoreWriter::positions() const {
   std::vector<Position> all;
+  all.reserve(writers_.size());
   for (const StepWriter& writer : writers_)
     all.push_back({writer.stream(), writer.stored_offset()});
   return all;

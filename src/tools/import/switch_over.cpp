@@ -50,7 +50,7 @@ Words import_end_words(const Positions& positions) {
 
 std::string describe_positions(const Positions& positions) {
   return positions.size() == 1 ? fmt::format("at offset {}", positions.front().offset)
-                               : fmt::format("with {} masters", positions.size());
+                               : fmt::format("at all {} masters", positions.size());
 }
 
 // Hands the right to write from the source to the cluster. The cluster is opened only behind the
