@@ -199,6 +199,7 @@ struct SharedState {
   Waiters waiters;
   LoginDelays login_delays;
   ScriptSources script_sources;
+  std::size_t relayed_bytes = 0;  // of the requests that wait for other shards
   std::optional<Pause> pause;
 };
 

@@ -60,7 +60,20 @@ bool Relay::take(std::uint64_t request, const kv::Call& call, const Route& route
     blocked_ = request;
     c_.is_blocked = true;
   }
-  if (!send(errand)) put_off(std::move(errand));
+  std::size_t& all_bytes = c_.services.shared.relayed_bytes;
+  const bool is_full = all_bytes >= c_.settings.replica.pending_bytes_max;
+  errand.bytes = errand.command.size() + replica::kRequestOverheadBytes;
+  bytes_ += errand.bytes;
+  all_bytes += errand.bytes;
+  if (is_full) {
+    finish(std::move(errand),
+           kv::Reply::error(
+               resp::ErrorCode::kTryAgain,
+               {"too many requests wait for other shards; the command was not executed"}));
+    wake_in({});
+  } else if (!send(errand)) {
+    put_off(std::move(errand));
+  }
   return true;
 }
 
@@ -223,6 +236,8 @@ void Relay::note_executed(std::uint64_t request, std::optional<std::uint16_t> sl
 }
 
 void Relay::finish(Errand errand, kv::Reply reply) {
+  bytes_ -= errand.bytes;
+  c_.services.shared.relayed_bytes -= errand.bytes;
   replica::Timings timings{.asked = errand.since,
                            .command = std::move(errand.command),
                            .was_relayed = errand.may_write && !reply.is_error()};

@@ -18,6 +18,9 @@ namespace holdfast::frontend {
 class Relay {
  public:
   explicit Relay(ConnectionContext& context) : c_(context) {}
+  ~Relay() { c_.services.shared.relayed_bytes -= bytes_; }
+  Relay(const Relay&) = delete;
+  Relay& operator=(const Relay&) = delete;
   // Returns null unless the client needs a relay, or has needed one.
   static Relay* of(ConnectionContext& c);
 
@@ -67,6 +70,7 @@ class Relay {
   std::deque<replica::Completion> finished_;
   std::map<std::uint64_t, Errand> put_off_;  // by request
   std::optional<WholeStoreRequest> whole_;
+  std::size_t bytes_ = 0;      // of all errands
   std::uint64_t version_ = 0;  // of the owners, when the requests under way were routed
   bool is_alone_ = false;      // no further request may begin
   bool may_retry_ = false;

@@ -14,6 +14,7 @@ struct Errand {
   std::string command = {};   // see RelayedRequest
   std::optional<std::uint16_t> slot = {};  // may be kHomeSlot; none: it concerns all shards
   Instant since = {};
+  std::size_t bytes = 0;  // that count for SharedState::relayed_bytes
   bool may_write = false;
   bool is_slot_guessed = false;  // a script has declared no key
   // It must not be sent again, because a later request for its slot was executed.
