@@ -87,7 +87,6 @@ void MoveProbes::await_end_of_moves() {
                "a move did not end after the faults, or has left keys behind");
 }
 
-// The network may still lose connections. Then there is nothing to check.
 void MoveProbes::move_beside_listeners() {
   const std::string key = "listened";
   const ShardId from = owner_of(key), to = other_than(from);

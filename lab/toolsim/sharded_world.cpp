@@ -69,6 +69,7 @@ void ShardedWorld::begin() {
     if (plan_.duration == Duration()) return;  // a scenario starts and stops the nodes by itself
     for (Shard& shard : shards_) shard.faults.end_all();
     backbone_.network().heal();
+    backbone_.network().set_conditions({});
   });
   const auto has_begun = [](const Shard& shard) { return shard.cluster.monitor().has_cluster(); };
   await([&] { return std::ranges::all_of(shards_, has_begun); }, "the clusters did not begin");

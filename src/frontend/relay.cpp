@@ -49,6 +49,8 @@ bool Relay::take(std::uint64_t request, const kv::Call& call, const Route& route
   if (!route.is_for_all && shard_for(c_, route.slot) == c_.services.machine.shards().own)
     return false;
   kv::Call logged = call;
+  if (route.is_for_all)
+    logged.database = 0;  // FLUSHALL is the same in all, but only 0 is everywhere
   logged.sender = sender_of(c_.client, c_.services.machine.rules());
   Errand errand{.request = request,
                 .command = encoded_command(kv::LoggedWords(logged).words()),

@@ -155,7 +155,7 @@ TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
   Delivery delivery(node.context, node.fake.shared, node.clients);
   CrossNodeClients cross_node(node.context, node.fake.shared, node.settings, node.fake.services);
   HealthCollector health(node.context, node.shutdown, node.settings, node.fake.services);
-  Shards shards(node.context, node.clients);
+  Shards shards(node.context, node.clients, node.start);
   Services services(node.context, node.clients, delivery, node.shutdown, cross_node, health, shards,
                     node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());

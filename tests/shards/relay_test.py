@@ -78,8 +78,9 @@ class OneRedis(unittest.TestCase):
         self.client.flushdb()
         self.assertEqual((self.store.contents(), self.client.randomkey()), ({}, None))
         self.assertEqual(self.store[2].plain(db=1).keys(), ["whole"])
-        self.client.flushall()
-        self.assertEqual(self.store[2].plain(db=1).dbsize(), 0)
+        self.client.set(self.far, "v")
+        self.store[2].plain(db=1).flushall()
+        self.assertEqual((self.store[2].plain(db=1).dbsize(), self.client.dbsize()), (0, 0))
 
     def test_TwoSlots_AreRefusedWithBothRemedies(self):
         for words in (["MSET", self.keys[1], 1, self.far, 2],

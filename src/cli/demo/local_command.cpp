@@ -179,8 +179,8 @@ class Supervisor {
     if (servers_.shards() > 1) {
       return tell(fmt::format(
           "Holdfast is ready, with {} shards in {}\n\n{}\n"
-          "Connect to any node with a client in cluster mode:\n\n"
-          "  redis-cli -c -p {}{}\n"
+          "Connect to any node, with or without cluster mode:\n\n"
+          "  redis-cli -p {}{}\n"
           "  export HOLDFAST_ENDPOINTS={}\n"
           "  {} shard status\n\n"
           "Ctrl-C stops the nodes. Their data stays.",
