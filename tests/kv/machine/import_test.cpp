@@ -208,9 +208,12 @@ TEST_F(ImportingMasters, Flush_DeletesOneSlotAndIsUndoneWithItsStep) {
 TEST(ImportCommands, OnAShard_ExcludeMovesOfSlots) {
   Machine machine;
   machine.raise_rules();
+  const auto group = [](std::uint64_t id) {
+    return ShardGroup{id, id, {{NodeId(1), "peer:1", "client:1", "shard:1"}}}.encoded();
+  };
   const auto meet = [&](std::uint64_t other) {
-    return machine.run({std::string(kMeetShard), "1", ShardGroup{1, 1}.encoded(),
-                        std::to_string(other), ShardGroup{other, other}.encoded()});
+    return machine.run(
+        {std::string(kMeetShard), "1", group(1), std::to_string(other), group(other)});
   };
   const Words plan{std::string(kPlanMoves), "100", "1000", "0", "99", "2"};
   const Words cancel(plan.begin(), plan.begin() + 3);
