@@ -114,17 +114,50 @@ class ClusterImportTrial {
     if (follower_ == nullptr || follower_->has_ended()) follower_ = &start(Step::kFollow);
   }
 
-  // The tool can't tell a second failover from a restart, so each master has only one.
   void strike() {
-    RedisSource& master = masters_[world_.rng().below(masters_.size())];
-    const std::uint64_t draw = world_.rng().below(5);
+    const std::size_t index = world_.rng().below(masters_.size());
+    RedisSource& master = masters_[index];
+    const std::uint64_t draw = world_.rng().below(8);
     if (draw == 0) master.hang(world_.rng().between(Duration(), 4s));
     if (draw == 1) master.close_connections();
-    if (draw == 2 && !master.has_failed_over()) {
-      master.fail_over(masters_.size() > 1 ? world_.rng().below(6) : 0);
-      counters_.add("tools: a master of the source fails over");
+    if (draw == 2) fail_over(master, master.offset() - world_.rng().below(master.offset() / 9 + 1));
+    if (draw == 3 || draw == 4) follower_->strike(ToolProcess::Blow::kKill);
+    if (draw > 4) fail_over_between_shards(index);
+  }
+
+  // The tool can't tell a second failover from a restart, so each master has only one. A single
+  // server loses no writes, because the tool would stop for good.
+  void fail_over(RedisSource& master, std::uint64_t kept_offset) {
+    if (master.has_failed_over()) return;
+    master.fail_over(masters_.size() > 1 ? kept_offset : UINT64_MAX);
+    counters_.add("tools: a master of the source fails over");
+  }
+
+  // Kills the tool while a shard has more writes of the master than another, and loses these.
+  void fail_over_between_shards(std::size_t index) {
+    std::vector<std::uint64_t> offsets;
+    const auto differ = [&] {
+      offsets.clear();
+      for (const ShardId shard : world_.shards()) {
+        const kv::StateMachine* state = world_.newest_state(shard);
+        if (state == nullptr || state->import_state().masters.empty() ||
+            state->import_state().phase != kv::ImportState::Phase::kFollowing)
+          return false;
+        offsets.push_back(state->import_state().masters[index].progress.offset);
+      }
+      return std::ranges::min(offsets) < std::ranges::max(offsets);
+    };
+    if (masters_[index].has_failed_over()) return;
+    const ShardId late = world_.any_shard();
+    Streams& streams = world_.cluster(late).streams();
+    for (const NodeId node : world_.cluster(late).nodes()) streams.cut(ToolProcess::kClient, node);
+    world_.run_for(500ms);
+    if (world_.run_until(differ, 1s)) {
+      follower_->strike(ToolProcess::Blow::kKill);
+      fail_over(masters_[index], std::ranges::min(offsets));
+      counters_.add("tools: a failover loses writes that only some shards have");
     }
-    if (draw > 2) follower_->strike(ToolProcess::Blow::kKill);
+    streams.heal();
   }
 
   std::size_t count_open_shards() {
@@ -139,6 +172,15 @@ class ClusterImportTrial {
       throw Violation("a shard takes writes, and so does a master of the source");
   }
 
+  // The follower may still be waiting on a connection that a fault has silenced.
+  void await_begin() {
+    const auto has_begun = [&] {
+      const kv::StateMachine* state = world_.newest_state(kHomeShard);
+      return follower_->has_ended() || (state != nullptr && !state->import_state().source.empty());
+    };
+    world_.await(has_begun, "the import did not begin");
+  }
+
   // The first attempts are killed at some point, also between the openings of two shards.
   void switch_over() {
     const bool is_separate = world_.rng().chance(0.5);
@@ -146,6 +188,7 @@ class ClusterImportTrial {
       const bool is_calm = kills == 0 && !world_.has_faults();
       if (is_calm) world_.recover();
       is_separate ? supervise() : follower_->strike(ToolProcess::Blow::kKill);
+      if (is_calm && is_separate) await_begin();
       const std::uint64_t waits = kills > 0 ? (--kills, world_.rng().below(600)) : UINT64_MAX;
       ToolProcess& tool = start(is_separate ? Step::kSwitch : Step::kBoth, waits);
       const bool is_killed_early = !is_calm && world_.rng().chance(0.3);

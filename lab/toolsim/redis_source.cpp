@@ -73,10 +73,10 @@ std::string RedisSource::snapshot() const {
 }
 
 // The tool recognizes a promoted replica by its backlog. So writes are lost only with a large one.
-void RedisSource::fail_over(std::uint64_t lost_writes) {
+void RedisSource::fail_over(std::uint64_t kept_offset) {
   close_connections();
   const bool has_large_backlog = settings_.at("repl-backlog-size") != "300";
-  for (; lost_writes > 0 && data_.size() > 1 && has_large_backlog; --lost_writes) {
+  while (has_large_backlog && data_.size() > 1 && data_.back().offset >= kept_offset) {
     backlog_.resize(backlog_.size() - (offset_ - data_.back().offset));
     offset_ = data_.back().offset;
     data_.pop_back();

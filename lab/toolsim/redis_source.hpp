@@ -40,8 +40,9 @@ class RedisSource final : private Streams::NodeSide {
   void close_connections();
   // The server comes back empty, with another history and the settings that it has saved.
   void restart();
-  // A replica takes over at the same address. It lacks up to this number of the last writes.
-  void fail_over(std::uint64_t lost_writes);
+  // A replica takes over at the same address. It may lack the writes after this offset.
+  void fail_over(std::uint64_t kept_offset);
+  std::uint64_t offset() const { return offset_; }
   bool has_failed_over() const { return fork_offset_.has_value(); }
 
  private:
