@@ -1,5 +1,7 @@
 #include "scenarios/shard_suite.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 
@@ -120,7 +122,7 @@ void ShardSuite::check_keys(ShardId only) {
     const auto read = call(clerks_.front(), ClerkKind::kRead, {"GET", key});
     demand(read.has_value(), key + " can't be read: " + (read ? "" : read.error().text));
     demand(client::text_in(*read) == value,
-           key + " is '" + client::text_in(*read) + "', not '" + value + "'");
+           fmt::format("{} is '{}', not '{}'", key, client::text_in(*read), value));
   }
 }
 

@@ -12,7 +12,7 @@ RelayedClient::RelayedClient(ShardedWorld& world, Recorder& recorder, Workload w
                              std::uint64_t client, Pace pace, Counters& counters)
     : world_(world),
       recorder_(recorder),
-      workload_(std::move(workload)),
+      workload_(workload),
       client_(client),
       pace_(pace),
       counters_(counters),

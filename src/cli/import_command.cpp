@@ -71,6 +71,7 @@ struct ImportSettings {
   bool follows = false;
   bool switches = false;
   bool ends = false;
+  bool takes_all_masters = false;
   std::shared_ptr<Endpoints> endpoints;
   std::optional<SourceSettings> source;
 };
@@ -90,9 +91,8 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   if (settings.options.only_missing && (settings.follows || settings.switches)) {
     throw CLI::ValidationError("--only-missing excludes --follow and --switch-over");
   }
-  if (settings.options.only_named_node && (settings.follows || settings.switches)) {
-    throw CLI::ValidationError("--source-node-only excludes --follow and --switch-over");
-  }
+  settings.options.only_named_node =
+      !settings.takes_all_masters && !settings.follows && !settings.switches;
   if (!is_server && (settings.follows || settings.switches || settings.options.copies_users)) {
     throw CLI::ValidationError(
         "--follow, --switch-over and --copy-users need a server: redis://HOST:PORT");
@@ -120,8 +120,6 @@ void add_source_parts(CLI::App& command, importing::Options& options) {
                   "Take only this database of the source. It keeps its\nnumber in the cluster")
       ->type_name("N")
       ->check(CLI::Range(0U, kv::kDatabasesMax - 1).description(""));
-  command.add_flag("--source-node-only", options.only_named_node,
-                   "Take only the named node of a Redis Cluster, instead\nof all its masters");
 }
 
 void add_compare_command(CLI::App& app, int& exit_code) {
@@ -136,6 +134,8 @@ void add_compare_command(CLI::App& app, int& exit_code) {
                    "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS")
       ->required();
   add_source_parts(*command, settings->options);
+  command->add_flag("--source-node-only", settings->options.only_named_node,
+                    "Take only the named node of a Redis Cluster, instead\nof all its masters");
   settings->source.emplace(*command);
   settings->endpoints = add_endpoints(*command);
   set_tool(*command, exit_code, [settings](tools::Environment& environment) {
@@ -163,7 +163,6 @@ void add_import_command(CLI::App& app, int& exit_code) {
       ->add_option("FILE", settings->input,
                    "A file, a folder, - for stdin, or a server:\n"
                    "redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS.\n"
-                   "Any node of a Redis Cluster stands for all its masters.\n"
                    "After a sentinel, #NAME chooses one of its masters")
       ->capture_default_str();
   command->add_flag("--allow-truncated", options.allows_truncated,
@@ -173,6 +172,8 @@ void add_import_command(CLI::App& app, int& exit_code) {
   command->add_flag(
       "--only-missing", options.only_missing,
       "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a server");
+  command->add_flag("--all-masters", settings->takes_all_masters,
+                    "Copy the whole Redis Cluster of the named node.\n--follow always does");
   auto* follow = command->add_flag("--follow", settings->follows,
                                    "Copy the server, and then apply its writes until the\n"
                                    "switch-over. The cluster refuses other writers");

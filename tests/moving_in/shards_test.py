@@ -92,7 +92,7 @@ class FromRedisCluster(OneNode):
         source, store = new_source(self, 2), self.enterContext(new_store(cluster.binary, 2)).join()
         first, second = source.masters
         source.fill(50)
-        Tool(store[1], "import", source.replica.url).finish()
+        Tool(store[1], "import", source.replica.url, "--all-masters").finish()
         self.assertIn("100 keys compared, 0 differences", Tool(store[1], "compare", second.url).finish())
 
         kept, *deleted = source.keys_of(0, 5) + source.keys_of(1, 5)
@@ -100,14 +100,15 @@ class FromRedisCluster(OneNode):
         store.client().delete(*deleted)
         for master in source.masters:
             master.client.must(["ACL SETUSER default -psync"])
-        self.assertIn("SCAN and DUMP", Tool(store[1], "import", source.url, "--only-missing").finish())
+        self.assertIn("SCAN and DUMP", Tool(store[1], "import", source.url, "--all-masters", "--only-missing").finish())
         self.assertRegex(Tool(store[1], "compare", source.url).finish(1), f"'{kept}'.*\n100 keys compared, 1 diff")
 
-        Tool(cluster, "import", first.url, "--source-node-only").finish()
+        self.assertIn("--all-masters", Tool(cluster, "import", first.url).finish())
         self.assertEqual(self.node.do("DBSIZE"), 50)
         self.assertIn("other shards", Tool(store[1], "compare", second.url, "--source-node-only").finish())
         second.kill()
-        self.assertIn(f"can't be reached: 127.0.0.1:{second.port}", Tool(cluster, "import", source.url).finish(1))
+        self.assertIn(f"can't be reached: 127.0.0.1:{second.port}",
+                      Tool(cluster, "import", source.url, "--all-masters").finish(1))
         first.client.must(["CLUSTER DELSLOTS 7"])
         refused = Tool(cluster, "import", source.url, "--follow", "--replace").finish(1)
         self.assertIn("no master of the source has the slots 7", refused)

@@ -46,7 +46,8 @@ class OneRedis(unittest.TestCase):
         pipeline = self.client.pipeline(transaction=False)
         for number in range(3000):
             pipeline.incr(f"key{number % 100}").get(f"key{number % 100}")
-        self.assertEqual(pipeline.execute(), [reply for n in range(3000) for reply in (n // 100 + 1, str(n // 100 + 1))])
+        counts = [n // 100 + 1 for n in range(3000)]
+        self.assertEqual(pipeline.execute(), [reply for count in counts for reply in (count, str(count))])
         self.assertEqual(self.store.contents(), {f"key{n}": "30" for n in range(100)})
 
     def test_Replies_HaveTheBytesOfTheOwner(self):
@@ -90,7 +91,8 @@ class OneRedis(unittest.TestCase):
 
     def test_WholeDatabase_SpansSlotsAtAnyShard(self):
         whole = self.store[3].plain(db=1)
-        self.assertEqual(whole.pipeline().mset({"a": 1, "b": 2}).mget("a", "b").dbsize().execute(), [True, ["1", "2"], 2])
+        replies = whole.pipeline().mset({"a": 1, "b": 2}).mget("a", "b").dbsize().execute()
+        self.assertEqual(replies, [True, ["1", "2"], 2])
         self.assertEqual(whole.eval("return redis.call('mget', 'a', 'b')", 0), ["1", "2"])
         self.assertEqual(self.store[1].plain(db=1).get("b"), "2")
 

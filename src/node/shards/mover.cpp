@@ -97,7 +97,8 @@ std::expected<SlotSpan, std::string> Mover::choose(const SlotSet& slots, ShardId
     return std::unexpected(fmt::format("shard {} has too little memory", to.value()));
   for (std::size_t filled = 1; span.last < wanted.last && filled < step_slots_max_; ++span.last) {
     const std::size_t more = keyspace.size_of_slot(static_cast<std::uint16_t>(span.last + 1));
-    if ((keys += more) * key_bytes > std::min(room, kStepBytesMax) && more > 0) break;
+    keys += more;
+    if (keys * key_bytes > std::min(room, kStepBytesMax) && more > 0) break;
     if (more > 0) ++filled;
   }
   return span;

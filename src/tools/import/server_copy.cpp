@@ -135,6 +135,11 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
 int copy_server(Environment& environment, const Server& server, Cluster& cluster,
                 const Options& options) {
   SourceView source = look_at_source(environment, server, options);
+  if (options.only_named_node && source.masters.front().about.is_shard) {
+    environment.notice(source.masters.front().link.name() +
+                       " has only a part of the keys of a Redis Cluster: import each master, or "
+                       "add --all-masters");
+  }
   TargetShards shards(environment, cluster);
   if (!options.only_missing) {
     refuse_after_following(shards, source);
