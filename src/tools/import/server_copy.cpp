@@ -136,7 +136,7 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
                 const Options& options) {
   SourceView source = look_at_source(environment, server, options);
   if (options.only_named_node && source.masters.front().about.is_shard) {
-    environment.notice(source.masters.front().link.name() +
+    environment.notice(source.masters.front().link->name() +
                        " has only a part of the keys of a Redis Cluster: import each master, or "
                        "add --all-masters");
   }
