@@ -51,7 +51,7 @@ holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage resp wire)
 holdfast_module(config   DEPENDS base kv replica tls LINK fmt::fmt)
-holdfast_module(frontend DEPENDS base kv resp replica config health LINK OpenSSL::Crypto fmt::fmt)
+holdfast_module(frontend DEPENDS base script kv resp replica config health LINK OpenSSL::Crypto fmt::fmt)
 holdfast_module(node     DEPENDS base raft kv storage resp wire replica config frontend tls health
                          LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
