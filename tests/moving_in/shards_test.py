@@ -78,7 +78,7 @@ class FromRedisCluster(OneNode):
             giver.client.must([["CLUSTER", "SETSLOT", slot, "MIGRATING", taker_id],
                                ["MIGRATE", "127.0.0.1", taker.port, key, 0, 60000]])
             self.assertRegex(follower.finish(1), f"(?s)keys of slot {slot}.*--start-over")
-        for options in ((), ("--follow",), ("--switch-over",)):
+        for options in (("--all-masters",), ("--follow",), ("--switch-over",)):
             self.assertIn(f"is moving slot {slot}", Tool(cluster, "import", source.url, *options).finish(1))
         for master in (taker, giver):
             master.client.must([["CLUSTER", "SETSLOT", slot, "NODE", taker_id]])

@@ -40,12 +40,12 @@ std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scri
 
 // Keys that have expired are copied, too. The shard that removes them reports their expiry.
 bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
-  constexpr std::size_t kKeysAtOnce = 1000;
+  constexpr std::size_t kKeysFound = 1000;
   std::vector<PositionedKey> keys;
   while (keys.empty() && next_slot_ <= span_.last) {
     next_position_ = keyspace.size_of_slot(next_slot_) == 0
                          ? 0
-                         : keyspace.add_keys(next_slot_, next_position_, kKeysAtOnce, keys, true)
+                         : keyspace.add_keys(next_slot_, next_position_, kKeysFound, keys, true)
                                .next.value_or(0);
     if (next_position_ == 0) ++next_slot_;
   }
