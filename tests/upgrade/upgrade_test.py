@@ -117,9 +117,9 @@ class Upgrade(unittest.TestCase):
             subprocess.run([new, "shard", "add", f"{HOST}:{added.ports[1]}",
                             "--endpoints", f"{HOST}:{cluster.ports[1]}"], check=True)
             found = [[key for key in keys if key.encode() in ask(port, "GET", key)]
-                     for port in (cluster.ports[1], added.ports[1])]
-            self.assertCountEqual(found[0] + found[1], keys)
-            self.assertGreater(min(map(len, found)), 50)
+                     for port in (cluster.ports[1], added.ports[1], shard_port)]
+            self.assertEqual(found[:2], [keys, keys])
+            self.assertIn(len(found[2]), range(50, 150))
 
     def test_downgrade_while_an_old_node_is_left_loses_no_write(self):
         with Mixed(self.old) as cluster:
