@@ -248,16 +248,7 @@ RunResult try_cluster_import(const Plan& plan, Observer* observer) {
   const ChecksThrow checks_throw;
   RunResult result;
   ClusterImportTrial trial(plan, observer, result.counters);
-  try {
-    trial.carry_out();
-  } catch (const std::exception& broken) {
-    result.violation = broken.what();
-  }
-  const Events& events = trial.world().events();
-  result.events = events.executed();
-  result.hash = events.hash();
-  result.ended_at = events.now();
-  result.virtual_time = events.now() - Events::kStart;
+  run_and_record([&] { trial.carry_out(); }, trial.world().events(), result);
   result.counters.merge(trial.world().all_counters());
   return result;
 }

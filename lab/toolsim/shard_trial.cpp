@@ -226,17 +226,8 @@ RunResult try_shards(const Plan& plan, Observer* observer) {
   const ChecksThrow checks_throw;
   RunResult result;
   ShardTrial trial(plan, observer, result.counters);
-  try {
-    trial.carry_out();
-  } catch (const std::exception& broken) {
-    result.violation = broken.what();
-  }
-  const Events& events = trial.world().events();
+  run_and_record([&] { trial.carry_out(); }, trial.world().events(), result);
   result.history = trial.recorder().history();
-  result.events = events.executed();
-  result.hash = events.hash();
-  result.ended_at = events.now();
-  result.virtual_time = events.now() - Events::kStart;
   result.counters.merge(trial.world().all_counters());
   return result;
 }

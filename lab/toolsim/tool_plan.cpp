@@ -55,18 +55,12 @@ RunResult run_trial(const Plan& plan, Observer* observer) {
   const ChecksThrow checks_throw;
   RunResult result;
   World world(plan, observer, result.counters);
-  try {
+  const auto trial = [&] {
     world.begin();
     trial_of(plan.tool).run(world);
-  } catch (const std::exception& broken) {
-    result.violation = broken.what();
-  }
-  Cluster& cluster = world.cluster();
-  result.events = cluster.events().executed();
-  result.hash = cluster.events().hash();
-  result.ended_at = cluster.now();
-  result.virtual_time = cluster.now() - Events::kStart;
-  result.counters.merge(cluster.counters());
+  };
+  run_and_record(trial, world.cluster().events(), result);
+  result.counters.merge(world.cluster().counters());
   return result;
 }
 
@@ -97,6 +91,18 @@ void add_faults(Plan& plan, Rng& rng, FaultKind kind, std::uint64_t most, Durati
 }
 
 }  // namespace
+
+void run_and_record(const std::function<void()>& trial, const Events& events, RunResult& result) {
+  try {
+    trial();
+  } catch (const std::exception& broken) {
+    result.violation = broken.what();
+  }
+  result.events = events.executed();
+  result.hash = events.hash();
+  result.ended_at = events.now();
+  result.virtual_time = events.now() - Events::kStart;
+}
 
 std::vector<std::string> tool_names() {
   std::vector<std::string> names;

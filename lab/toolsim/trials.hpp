@@ -29,4 +29,7 @@ RunResult try_shards(const Plan& plan, Observer* observer);
 // over, and a store with up to three shards. It has a world of its own.
 RunResult try_cluster_import(const Plan& plan, Observer* observer);
 
+// Runs a trial. Writes its violation, if there is one, and the totals of its events to `result`.
+void run_and_record(const std::function<void()>& trial, const Events& events, RunResult& result);
+
 }  // namespace holdfast::sim

@@ -6,7 +6,6 @@
 
 #include "base/integer.hpp"
 #include "frontend/data_checks.hpp"
-#include "frontend/relay_protocol.hpp"
 #include "frontend/text.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "resp/errors.hpp"
@@ -143,7 +142,7 @@ bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
     kv::Call call = wait_->call.with(words);
     call.sender = sender_of(c_.client, c_.services.machine.rules());
     completion.timings = {.asked = wait_->since,
-                          .command = encoded_command(kv::LoggedWords(call).words())};
+                          .command = kv::encoded_command(kv::LoggedWords(call).words())};
   }
   finish();
   c_.client.awaited_index = {};

@@ -4,7 +4,6 @@
 #include <array>
 
 #include "frontend/push.hpp"
-#include "frontend/relay_protocol.hpp"
 
 namespace holdfast::frontend::mirror {
 
@@ -62,7 +61,7 @@ Commands of_all(const ConnectionContext& c, ShardId shard) {
     const auto names = c.services.shared.subscriptions.names_of(c.client.id, topic);
     Views words{kSubscribe.at(static_cast<std::size_t>(topic))};
     words.insert(words.end(), names.begin(), names.end());
-    if (!names.empty()) commands.push_back(encoded_command(words));
+    if (!names.empty()) commands.push_back(kv::encoded_command(words));
   }
   return commands;
 }
@@ -72,19 +71,19 @@ Commands of_tracking(const ConnectionContext& c, ShardId shard) {
   const TrackingMode& mode = c.client.tracking;
   Commands commands;
   if (!mode.is_on || mode.broadcasts)
-    commands.push_back(encoded_command(Views{"client", "tracking", "off"}));
+    commands.push_back(kv::encoded_command(Views{"client", "tracking", "off"}));
   if (!mode.is_on || (mode.broadcasts && is_own(c, shard))) return commands;
   Views words{"client", "tracking", "on", mode.broadcasts ? "bcast" : "optin"};
   if (mode.no_loop) words.emplace_back("noloop");
   for (const std::string& prefix : mode.prefixes) words.insert(words.end(), {"prefix", prefix});
-  commands.push_back(encoded_command(words));
+  commands.push_back(kv::encoded_command(words));
   return commands;
 }
 
 Commands of_reset() {
-  Commands commands{encoded_command(Views{"client", "tracking", "off"})};
+  Commands commands{kv::encoded_command(Views{"client", "tracking", "off"})};
   for (const std::string_view name : {"unsubscribe", "punsubscribe", "sunsubscribe"})
-    commands.push_back(encoded_command(Views{name}));
+    commands.push_back(kv::encoded_command(Views{name}));
   return commands;
 }
 

@@ -9,12 +9,13 @@
 // anyway.
 namespace holdfast::frontend::mirror {
 
-using Commands = std::vector<std::string>;  // by encoded_command()
+using Commands = std::vector<std::string>;  // by kv::encoded_command()
 
 // Whether the client needs a guest at each of the other shards.
 bool is_needed(const ConnectionContext& c);
-// What a new guest must execute, and what one must after CLIENT TRACKING or RESET.
+// Returns the commands that give a new guest the client's subscriptions and tracking mode.
 Commands of_all(const ConnectionContext& c, ShardId shard);
+// These return the commands that update a guest after the client's CLIENT TRACKING or RESET.
 Commands of_tracking(const ConnectionContext& c, ShardId shard);
 Commands of_reset();
 

@@ -53,15 +53,12 @@ bool Relay::take(std::uint64_t request, const kv::Call& call, const Route& route
     logged.database = 0;  // FLUSHALL is the same in all, but only 0 is everywhere
   logged.sender = sender_of(c_.client, c_.services.machine.rules());
   Errand errand{.request = request,
-                .command = encoded_command(kv::LoggedWords(logged).words()),
+                .command = kv::encoded_command(kv::LoggedWords(logged).words()),
                 .slot = route.slot,
                 .since = c_.now,
                 .may_write = may_write,
                 .is_slot_guessed = route.slot == kHomeSlot};
-  if (BlockedCommand::may_wait(call)) {
-    blocked_ = request;
-    c_.is_blocked = true;
-  }
+  if (BlockedCommand::may_wait(call)) set_blocked(request);
   std::size_t& all_bytes = c_.services.shared.relayed_bytes;
   const bool is_full = all_bytes >= c_.settings.replica.pending_bytes_max;
   errand.bytes = errand.command.size() + replica::kRequestOverheadBytes;
@@ -83,16 +80,13 @@ bool Relay::take_back(replica::Completion& completion) {
   const bool is_refusal = completion.reply.is_error() && kv::moved_slot(completion.reply) &&
                           !c_.client.takes_one_shard();
   if (!is_refusal && (put_off_.empty() || completion.reply.is_error())) return false;
-  const auto words = decoded_command(completion.timings.command);
+  const auto words = kv::decoded_command(completion.timings.command);
   if (words.empty()) return false;
   const kv::Call call = kv::parse_logged_call(words);
   const auto slot = route_of(c_, call).slot;
   const bool may_write = call.outer() != nullptr && call.outer()->is_write();
   if (!is_refusal) return note_executed(completion.key.request, slot, may_write), false;
-  if (BlockedCommand::may_wait(call)) {
-    blocked_ = completion.key.request;
-    c_.is_blocked = true;
-  }
+  if (BlockedCommand::may_wait(call)) set_blocked(completion.key.request);
   const Instant asked = completion.timings.asked;
   note_refusal({.request = completion.key.request,
                 .command = std::move(completion.timings.command),
@@ -192,10 +186,7 @@ std::optional<replica::Completion> Relay::next_reply() {
   if (finished_.empty()) return std::nullopt;
   replica::Completion completion = std::move(finished_.front());
   finished_.pop_front();
-  if (completion.key.request == blocked_) {
-    blocked_ = 0;
-    c_.is_blocked = false;
-  }
+  if (completion.key.request == blocked_) set_blocked(0);
   return completion;
 }
 
@@ -255,6 +246,11 @@ void Relay::give_up(Errand errand, const std::string& reason) {
   wake_in({});
 }
 
+void Relay::set_blocked(std::uint64_t request) {
+  blocked_ = request;
+  c_.is_blocked = request != 0;
+}
+
 void Relay::end_wait(kv::Reply reply) {
   if (auto waiting = put_off_.extract(blocked_)) {
     finish(std::move(waiting.mapped()), std::move(reply));
@@ -274,8 +270,7 @@ void Relay::client_is_gone() {
   }
   if (put_off_.erase(blocked_) == 0) return;
   c_.out.replies.drop_last();
-  blocked_ = 0;
-  c_.is_blocked = false;
+  set_blocked(0);
 }
 
 void Relay::await_mirror(const kv::Command& row) {
@@ -290,7 +285,7 @@ void Relay::mirror(const kv::Command& row, kv::Args words) {
     } else if (row.name == "client|tracking") {
       line.send_mirror(mirror::of_tracking(c_, shard));
     } else if (shard != c_.services.machine.shards().own) {
-      line.send_mirror({encoded_command(words)});
+      line.send_mirror({kv::encoded_command(words)});
     }
   }
   open_mirrors(false);

@@ -61,6 +61,7 @@ class Relay {
   void note_executed(std::uint64_t request, std::optional<std::uint16_t> slot, bool may_write);
   void finish(Errand errand, kv::Reply reply);
   void give_up(Errand errand, const std::string& reason);
+  void set_blocked(std::uint64_t request);  // zero ends the waiting
   void open_mirrors(bool is_late);
   void wake_in(Duration time);
 

@@ -62,19 +62,4 @@ void RelayedReply::encode_long(const kv::Reply& reply, PageBuffer& out) {
   out.append("\r\n");
 }
 
-std::string encoded_command(kv::Args words) {
-  std::string command;
-  Writer out(command);
-  kv::put_command(words, out);
-  return command;
-}
-
-std::vector<std::string_view> decoded_command(std::string_view command) {
-  std::vector<std::string_view> words;
-  Reader in(command);
-  kv::get_command(in, words);
-  if (!in.finished()) words.clear();
-  return words;
-}
-
 }  // namespace holdfast::frontend

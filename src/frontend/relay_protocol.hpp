@@ -34,7 +34,4 @@ struct RelayedReply {
   static void encode_long(const kv::Reply& reply, PageBuffer& out);  // a replica::ReplyEncoder
 };
 
-std::string encoded_command(kv::Args words);
-std::vector<std::string_view> decoded_command(std::string_view command);  // empty if malformed
-
 }  // namespace holdfast::frontend

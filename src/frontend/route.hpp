@@ -4,7 +4,8 @@
 
 namespace holdfast::frontend {
 
-// Where the request of a relayed client is executed, and which others may be under way beside it.
+// A route names the slot whose owner executes a request. It also says which other requests of the
+// connection may be in flight at the same time.
 struct Route {
   enum class Company : std::uint8_t {
     kAny,

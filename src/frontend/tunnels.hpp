@@ -27,7 +27,8 @@ struct TunnelEvent {
   std::string_view bytes = {};
 };
 
-// What a Relay needs of its node. No function reports an event before it has returned.
+// A Relay uses this interface of its node to reach other shards. The node never delivers a
+// TunnelEvent during one of these calls.
 class Tunnels {
  public:
   // A guest pauses when it has sent so many bytes that are not confirmed.

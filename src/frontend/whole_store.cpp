@@ -14,7 +14,7 @@ namespace holdfast::frontend {
 
 WholeStoreRequest::WholeStoreRequest(std::string_view command, kv::SlotMap owners)
     : owners_(std::move(owners)) {
-  const auto words = decoded_command(command);
+  const auto words = kv::decoded_command(command);
   const kv::Call call = kv::parse_logged_call(words);
   name_ = call.row->name;
   if (name_ == "scan") {

@@ -107,6 +107,21 @@ void put_command(Args args, Writer& out) {
   });
 }
 
+std::string encoded_command(Args args) {
+  std::string command;
+  Writer out(command);
+  put_command(args, out);
+  return command;
+}
+
+std::vector<std::string_view> decoded_command(std::string_view command) {
+  std::vector<std::string_view> args;
+  Reader in(command);
+  get_command(in, args);
+  if (!in.finished()) args.clear();
+  return args;
+}
+
 void get_command(Reader& in, std::vector<std::string_view>& args) {
   args.clear();
   const auto count = in.u32();

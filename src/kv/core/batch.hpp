@@ -84,6 +84,10 @@ void put_command(Args args, Writer& out);
 // Reads one command into `args`, as views into the reader's input. Fails `in` if the bytes are
 // malformed.
 void get_command(Reader& in, std::vector<std::string_view>& args);
+// These two do the same for a string that holds exactly one command. The second returns no words if
+// the bytes are malformed.
+std::string encoded_command(Args args);
+std::vector<std::string_view> decoded_command(std::string_view command);
 
 void put_batch(const Batch& batch, Writer& out);
 // Writes a batch without its commands. The caller appends these; they take `commands_bytes`.

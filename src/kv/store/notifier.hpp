@@ -54,7 +54,8 @@ class EventSetting {
   std::uint32_t bits_ = 0;  // bit n: has the letter n of kLetters
 };
 
-// Whether this is a channel of keyspace events, or a pattern for some. Events stay in their shard.
+// Whether this is a channel of keyspace events, or a pattern for some. Events are not broadcast
+// to other shards; see frontend/mirror.hpp.
 inline bool is_event_channel(std::string_view channel) {
   return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
          channel.starts_with("__key*");

@@ -31,9 +31,8 @@ bool HeldRequests::take_while_resuming(replica::RequestKey key, const kv::Call& 
   const bool waits = guard.slot() ? resuming_.contains(*guard.slot())
                                   : call.has(kv::flag::kRunsScript | kv::flag::kTransaction);
   if (!waits && std::ranges::none_of(queued_, is_earlier)) return false;
-  Held& held = queued_.emplace_back(Held{key, {}, kHomeSlot, true, Instant::max()});
-  Writer out(held.command);
-  kv::put_command(kv::LoggedWords(call).words(), out);
+  queued_.push_back(
+      {key, kv::encoded_command(kv::LoggedWords(call).words()), kHomeSlot, true, Instant::max()});
   return true;
 }
 
@@ -115,9 +114,7 @@ bool HeldRequests::release(Instant now, Held& held, std::vector<replica::Complet
     return true;
   }
   if (!is_due) return false;
-  std::vector<std::string_view> words;
-  Reader in(held.command);
-  kv::get_command(in, words);
+  const auto words = kv::decoded_command(held.command);
   const kv::Call call = kv::parse_logged_call(words);
   held.is_for_log ? node_.replica.submit_write(node_.submission_time(), held.key, call)
                   : node_.replica.submit_read(node_.submission_time(), held.key, call);

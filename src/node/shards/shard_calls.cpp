@@ -17,19 +17,14 @@ ShardCalls::ShardCalls(Context& node, const ShardLinks& links)
       last_number_(node.unix_ms() << 16) {}
 
 void ShardCalls::call(NodeId peer, kv::Args words, Duration patience, Done done) {
-  std::string bytes;
-  Writer out(bytes);
-  kv::put_command(words, out);
-  node_.send_later({{peer, wire::Question{++last_number_, Payload(std::move(bytes))}}});
+  node_.send_later({{peer, wire::Question{++last_number_, Payload(kv::encoded_command(words))}}});
   open_.emplace(last_number_, Open{peer, node_.now() + patience, std::move(done)});
 }
 
 void ShardCalls::receive(NodeId from, const wire::Question& question) {
-  Reader in(question.words.view());
-  std::vector<std::string_view> words;
-  kv::get_command(in, words);
+  const auto words = kv::decoded_command(question.words.view());
   std::uint64_t& last = last_questions_[from];
-  if (!in.finished() || question.number <= last) return;
+  if (words.empty() || question.number <= last) return;
   last = question.number;
   if (words[0] == kCatalog)
     return answer(from, last, kv::Reply::bulk(node_.replica.machine().catalog()));
