@@ -4,9 +4,20 @@
 
 namespace holdfast::sim {
 
-RelayProbes::Talk::Talk(ShardedWorld& store, ShardId shard)
+namespace {
+
+std::vector<std::string> texts_in(const resp::Value& array) {
+  std::vector<std::string> texts;
+  for (const resp::Value& item : client::items_in(array)) texts.push_back(client::text_in(item));
+  return texts;
+}
+
+}  // namespace
+
+RelayProbes::Talk::Talk(ShardedWorld& store, ShardId shard, NodeId node)
     : world(store),
-      conversation(store.cluster(shard), 0, store.rng().pick(store.cluster(shard).nodes())) {}
+      conversation(store.cluster(shard), 0,
+                   node ? node : store.rng().pick(store.cluster(shard).nodes())) {}
 
 void RelayProbes::Talk::send(const Conversation::Commands& commands) {
   reply.reset();
@@ -55,20 +66,31 @@ void RelayProbes::scan_during_moves() {
   if (keys_.empty()) return;
   Talk talk(world_, world_.any_shard());
   std::vector<std::string> found;
-  const auto note = [&](const resp::Value& keys) {
-    for (const resp::Value& key : client::items_in(keys)) found.push_back(client::text_in(key));
-  };
   std::string cursor = "0";
   for (int moves = 0; moves == 0 || cursor != "0"; ++moves) {
     if (moves == 1 || moves == 3) moves_.move(world_.rng().pick(keys_));
     if (!talk.ask({{"SCAN", cursor, "COUNT", "20"}})) return;
     cursor = client::text_in(client::items_in(*talk.reply).at(0));
-    note(client::items_in(*talk.reply).at(1));
+    for (std::string& key : texts_in(client::items_in(*talk.reply).at(1)))
+      found.push_back(std::move(key));
   }
-  check_keys(std::exchange(found, {}), "SCAN");
-  if (!talk.ask({{"KEYS", "fixed-*"}})) return;
-  note(*talk.reply);
-  check_keys(found, "KEYS");
+  check_keys(found, "SCAN");
+  if (talk.ask({{"KEYS", "fixed-*"}})) check_keys(texts_in(*talk.reply), "KEYS");
+}
+
+void RelayProbes::ask_starting_node() {
+  const ShardId shard = world_.any_shard();
+  Cluster& cluster = world_.cluster(shard);
+  const NodeId node = cluster.leader();
+  if (!node || keys_.empty()) return;
+  cluster.crash(node, false);
+  cluster.start(node);
+  Talk talk(world_, shard, node);
+  if (talk.ask({{"KEYS", "fixed-*"}})) {
+    check_keys(texts_in(*talk.reply), "KEYS after a start");
+  } else if (talk.conversation.error().contains("shard add")) {
+    throw Monitor::Violation("a starting node has answered " + talk.conversation.error());
+  }
 }
 
 void RelayProbes::move_beside_listeners() {

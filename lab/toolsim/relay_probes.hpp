@@ -17,15 +17,17 @@ class RelayProbes {
   // SCAN and KEYS must return each of them once, while their slots move.
   void scan_during_moves();
 
-  // These two are for the time after the faults. A waiting client and a subscriber must follow
-  // their slot. A cache must learn of a change, although its guest's node has crashed.
+  // These three are for the time after the faults. A node that has just started must not answer by
+  // an earlier state. A waiting client and a subscriber must follow their slot. A cache must learn
+  // of a change, although its guest's node has crashed.
+  void ask_starting_node();
   void move_beside_listeners();
   void crash_beside_cache();
 
  private:
   // A connection, and what it has got last.
   struct Talk {
-    Talk(ShardedWorld& world, ShardId shard);
+    Talk(ShardedWorld& world, ShardId shard, NodeId node = {});  // zero: any node
     bool ask(const Conversation::Commands& commands);  // returns whether all has gone well
     void send(const Conversation::Commands& commands);
     void listen();

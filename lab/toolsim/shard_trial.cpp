@@ -83,11 +83,12 @@ class ShardTrial {
   }
 
   void probe_without_faults() {
-    const std::uint64_t draw = world_.rng().below(4);
+    const std::uint64_t draw = world_.rng().below(5);
     if (draw == 0) probes_.move_beside_listeners();
     if (draw == 1) relay_probes_.move_beside_listeners();
     if (draw == 2) relay_probes_.crash_beside_cache();
     if (draw == 3) relay_probes_.scan_during_moves();
+    if (draw == 4) relay_probes_.ask_starting_node();
     probes_.await_end_of_moves();
   }
 

@@ -22,6 +22,14 @@ Plan plan_of_shard(const Plan& whole, ShardId shard) {
   return plan;
 }
 
+std::string describe_node(const replica::Status& status) {
+  return fmt::format(
+      "  node {}{}: term {}, leader {}, entries {} to {}, applied {}. {}\n", status.id.value(),
+      std::ranges::count(status.voters, status.id) > 0 ? " votes" : "", status.term.value(),
+      status.leader.value(), status.first_index.value(), status.last_index.value(),
+      status.applied_index.value(), status.snapshot_trouble);
+}
+
 }  // namespace
 
 ShardedWorld::Shard::Shard(ShardedWorld& world, ShardId id, std::uint64_t clients,
@@ -129,7 +137,13 @@ void ShardedWorld::recover() {
       return !process.is_running() || process.program()->applied_index() >= committed ||
              !cluster.membership().contains(id);
     };
-    await([&] { return std::ranges::all_of(cluster.nodes(), has_caught_up); },
+    // Some plans send snapshots more slowly than the clients write. Then only settle() can wait.
+    const auto is_outrun = [&] {
+      const NodeId leader = cluster.leader();
+      Program* program = leader ? cluster.process(leader).program() : nullptr;
+      return program != nullptr && !program->node()->replica().status().snapshot_trouble.empty();
+    };
+    await([&] { return std::ranges::all_of(cluster.nodes(), has_caught_up) || is_outrun(); },
           "a node did not catch up in time");
   }
 }
@@ -196,11 +210,8 @@ std::string ShardedWorld::describe() {
   for (const ShardId shard : shards()) {
     const kv::StateMachine* state = newest_state(shard);
     if (state == nullptr) continue;
-    text += fmt::format("shard {} has catalog {} and {} ranges; its voters:", shard.value(),
+    text += fmt::format("shard {} has catalog {} and {} ranges", shard.value(),
                         state->shards().catalog_version, state->shards().slots.ranges().size());
-    for (const NodeId node : cluster(shard).nodes()) {
-      if (is_voter(shard, node)) text += fmt::format(" {}", node.value());
-    }
     if (const auto& step = state->shards().moves.outgoing)
       text += fmt::format("; it sends {}, in phase {}", step->span.text(),
                           std::to_underlying(step->phase));
@@ -212,6 +223,11 @@ std::string ShardedWorld::describe() {
         text += fmt::format(" {}/{}@{}", id.value(), node.id.value(), node.peer_address);
     }
     text += "\n";
+    for (const NodeId node : cluster(shard).nodes()) {
+      Process& process = cluster(shard).process(node);
+      if (process.is_running())
+        text += describe_node(process.program()->node()->replica().status());
+    }
   }
   return text;
 }

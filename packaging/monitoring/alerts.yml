@@ -176,7 +176,8 @@ groups:
         expr: >
           max by (job, namespace, shard, check)
           (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
-          or max by (job, namespace, check) (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|slots_unserved"}) > 0
+          or max by (job, namespace, check)
+          (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|slots_unserved|uneven"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

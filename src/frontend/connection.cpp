@@ -126,7 +126,7 @@ void Connection::complete(Instant now, replica::Completion&& completion) {
   const bool is_try = blocked_.exists() && blocked_.request() == completion.key.request;
   if (is_try && blocked_.keeps_waiting(completion)) return;
   // The store may have got its second shard since the request began.
-  Relay* relay = completion.reply.is_error() ? Relay::of(c_) : c_.relay.get();
+  Relay* relay = Relay::of(c_);
   relay != nullptr && relay->take_back(completion) ? process_input() : answer(completion);
 }
 

@@ -41,15 +41,18 @@ void LoginGuard::ask_for_users(bool confirms) {
 // The client may have logged in with a password that was revoked while this node was down or cut
 // off. So before its first command that needs the cluster, the node reads from the cluster and
 // checks the login again. Other commands, such as INFO, must work without a majority.
+//
+// A node of a shard also reads first if it has no passwords, because it routes the command by the
+// shards and slots that it knows.
 LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
   if (!would_log_in_again(c_.client, c_.services)) {
     c_.fail(resp::error_text(resp::ErrorCode::kNoAuth,
                              {"the password or the user of this connection is no longer valid"}));
     return Verdict::kRefused;
   }
-  const bool is_open_to_all = c_.settings.password.empty() && !c_.client.certificate_user &&
-                              !c_.services.replica.has_users();
-  if (confirmation_ ? !confirmation_->is_error() : is_open_to_all) {
+  const bool needs_no_read = c_.settings.password.empty() && !c_.client.certificate_user &&
+                             !c_.services.replica.has_users() && !c_.settings.shard_listen;
+  if (confirmation_ ? !confirmation_->is_error() : needs_no_read) {
     c_.client.is_unconfirmed = !confirmation_ && !c_.services.replica.is_current();
     confirmation_.reset();
     return Verdict::kSuffices;

@@ -76,7 +76,22 @@ bool Relay::take(std::uint64_t request, const kv::Call& call, const Route& route
   return true;
 }
 
+// A command for all keys is executed here only if it began before this node knew of a second shard.
+void Relay::refuse_if_partial(replica::Completion& completion) const {
+  const kv::Command& row = c_.out.replies.row_of(completion.key.request);
+  if (row.reach != kv::Reach::kAllKeys || completion.reply.is_error() || !is_relayed(c_)) return;
+  const auto words = kv::decoded_command(completion.timings.command);
+  const kv::Call call = words.empty() ? kv::Call() : kv::parse_logged_call(words);
+  if (call.row == nullptr || !covers_all_shards(call, call.database) ||
+      c_.services.machine.shards().hidden_slots().empty())
+    return;
+  completion.reply = kv::Reply::error(
+      row.is_write() ? resp::ErrorCode::kUnknownOutcome : resp::ErrorCode::kClusterDown,
+      {"slots have moved to a new shard during the command; send it again"});
+}
+
 bool Relay::take_back(replica::Completion& completion) {
+  refuse_if_partial(completion);
   const bool is_refusal = completion.reply.is_error() && kv::moved_slot(completion.reply) &&
                           !c_.client.takes_one_shard();
   if (!is_refusal && (put_off_.empty() || completion.reply.is_error())) return false;

@@ -52,6 +52,7 @@ class Relay {
   Tunnels& tunnels() const { return *c_.services.tunnels; }
   RelayLine& line_to(ShardId shard) { return lines_.try_emplace(shard, c_, shard).first->second; }
   std::size_t unanswered() const;
+  void refuse_if_partial(replica::Completion& completion) const;
   bool send(Errand& errand);
   bool send_to_all(Errand& errand);
   void put_off(Errand errand);

@@ -26,7 +26,8 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "disk_slow",       "memory",         "clients",         "clock",      "certificate",
      "open_port",       "settings",       "builds",          "import",     "import_stalled",
      "paused",          "address",        "backup",          "archive",    "shard_down",
-     "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved"});
+     "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
+     "uneven"});
 
 struct Problem {
   // Critical: clients are affected, or a voter is missing.

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <ranges>
 
 #include "health/text.hpp"
 
@@ -12,6 +14,7 @@ namespace {
 
 constexpr std::uint64_t kSecondsToConnect = 5;
 constexpr std::int64_t kShardClockMsMax = 5000;
+constexpr std::uint64_t kUnevenBytesMin = 1 << 30;
 
 Problem not_added(std::uint64_t shard, Problem::Severity severity) {
   return {"shard_not_added",
@@ -75,6 +78,26 @@ void examine_moves(const ShardFacts& shard, std::vector<Problem>& found) {
                    "Remove the cause, and the move goes on. `holdfast shard cancel` ends it."});
 }
 
+// A store is full when its fullest shard is. A shard without slots was left empty on purpose.
+void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>& found) {
+  auto serving = shards | std::views::filter([](const ShardFacts& shard) {
+                   return shard.is_up && shard.slots > 0;
+                 });
+  const auto is_giving = [](const ShardFacts& shard) { return shard.moving_slots > 0; };
+  if (serving.empty() || std::ranges::any_of(shards, is_giving)) return;
+  const auto [least, most] = std::ranges::minmax(serving, {}, &ShardFacts::memory_bytes);
+  if (most.memory_bytes < 2 * least.memory_bytes + kUnevenBytesMin) return;
+  found.push_back(
+      {"uneven",
+       Problem::Severity::kWarning,
+       {},
+       fmt::format("Shard {} uses {} of memory for {} slots, and shard {} only {} for {}.",
+                   most.shard, size_text(most.memory_bytes), most.slots, least.shard,
+                   size_text(least.memory_bytes), least.slots),
+       "Run `holdfast shard rebalance`. If the numbers of slots are equal already, "
+       "give some of the fuller shard's away with `holdfast shard move`."});
+}
+
 }  // namespace
 
 std::string spanning_requests(const View& view) {
@@ -115,6 +138,7 @@ std::vector<Problem> examine_store(const View& view) {
     }
     examine_moves(shard, found);
   }
+  examine_balance(own->shards, found);
   return found;
 }
 

@@ -155,6 +155,15 @@ std::vector<Fault> faults_of_one_node() {
        "7 slots"},
       {"move_stuck", beside({.shard = 2, .nodes = 1, .is_up = true, .move_trouble = "no room"}),
        "no room"},
+      {"uneven",
+       [](Member& m, Facts& f) {
+         beside({.shard = 2, .slots = 9, .memory_bytes = 3 * kGiB, .nodes = 1, .is_up = true})(m,
+                                                                                               f);
+         f.shards.push_back(
+             {.shard = 1, .slots = 5, .memory_bytes = kGiB, .nodes = 3, .is_up = true});
+         f.shards.push_back({.shard = 3, .nodes = 3, .is_up = true});
+       },
+       "for 9 slots, and shard 1 only 1"},
   };
 }
 

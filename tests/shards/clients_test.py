@@ -63,6 +63,13 @@ class Serving(unittest.TestCase):
         with self.assertRaisesRegex(redis.ResponseError, "between database 0 and another"):
             whole.move(self.keys[1], 0)
 
+    def test_ScriptThatRefusesClusters_RunsOnlyInAWholeDatabase(self):
+        for flags in ("no-cluster", "no-cluster,no-writes"):
+            script = f"#!lua flags={flags}\nreturn 7"
+            with self.assertRaisesRegex(redis.ResponseError, "'no-cluster' flag is set"):
+                self.store[2].plain().eval(script, 1, self.keys[3])
+            self.assertEqual(self.store[2].plain(db=1).eval(script, 0), 7)
+
     def test_UsersFunctionsScriptsAndSettings_HoldInAllShards(self):
         asked = self.store[3].plain()
         asked.execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")

@@ -8,6 +8,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/executor.hpp"
+#include "kv/request/slot_guard.hpp"
 #include "kv/state/shard_state.hpp"
 #include "resp/errors.hpp"
 #include "script/sha1.hpp"
@@ -59,6 +60,9 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
   if (name && user == nullptr)
     return Reply::error(resp::ErrorCode::kNoPermission, {"the user of this script was deleted"});
   const auto has = [&](script::Flag flag) { return flags && flags->test(flag); };
+  if (has(script::kNoCluster) && reading.slots != nullptr &&
+      reading.slots->is_sharded(reading.database))
+    return Reply::error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
   const bool only_reads = has(script::kNoWrites);
   if (flags && !only_reads && access == Access::kReadOnly) {
     return Reply::error("ERR Can not execute a script with write flag using *_ro command.");

@@ -40,6 +40,7 @@ class SlotGuard {
   std::optional<std::uint16_t> any_slot() const { return slot_; }  // also kHomeSlot
   std::optional<std::uint16_t> slot_of_reply() const;              // see RecordedReply::slot
   bool changes_catalog() const { return changes_catalog_; }
+  bool is_sharded(std::uint32_t database) const { return database == 0 && shards_.has_several(); }
 
  private:
   bool admits_slot(std::uint16_t slot);

@@ -153,6 +153,7 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   const kv::Keyspace& keyspace = machine().keyspace(0);
   if (!step_->frozen_at) {
     step_->frozen_at = now;
+    last_freeze_ = {step_->id, now};
     const kv::SlotCopier::Backlog backlog = step_->copier.backlog(keyspace);
     if (backlog.bytes > 2 * pause_bytes()) return give_up(outgoing, backlog);
     step_->copier.begin_round();
@@ -181,8 +182,11 @@ void Mover::end_if_active(const kv::Outgoing& outgoing) {
   const bool is_active =
       target != nullptr && target->slots.range_of(slot).epoch >= shards.slots.range_of(slot).epoch;
   if (!is_active && shards.groups.contains(outgoing.to)) return;
-  node_.log(LogLevel::kInfo, "the slots {} have moved to shard {}", outgoing.span.text(),
-            outgoing.to.value());
+  const auto pause_ms = (node_.now() - last_freeze_.second) / milliseconds(1);
+  node_.log(
+      LogLevel::kInfo, "the slots {} have moved to shard {}{}", outgoing.span.text(),
+      outgoing.to.value(),
+      last_freeze_.first == outgoing.step ? fmt::format(", with a pause of {} ms", pause_ms) : "");
   write(kv::kEndMove, outgoing.step);
 }
 

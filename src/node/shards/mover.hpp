@@ -50,6 +50,7 @@ class Mover {
   ShardCalls& calls_;
   OwnWrites::TopicId topic_;
   std::optional<Step> step_;
+  std::pair<Index, Instant> last_freeze_;  // its step and its time
   Instant paused_until_;
   std::uint64_t plan_id_ = 0;
   bool is_plan_done_ = false;  // as long as the plan and these slots stay the same
