@@ -57,7 +57,7 @@ void MoveProbes::repeat_across_move() {
   const client::Words request{"ONCE", client::text_in(*session), "1", "INCR", key};
   const auto first = world_.ask(owner_of(key), request);
   if (!first || first->is_error()) return;
-  if (world_.has_faults() && world_.rng().chance(0.2)) {
+  if (world_.has_faults() && world_.rng().chance(0.5)) {
     world_.isolate(owner_of(key), std::chrono::milliseconds(300));
     world_.ask(owner_of(key), {"SESSION", "CLOSE", client::text_in(*session)});
   }

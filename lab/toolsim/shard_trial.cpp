@@ -90,6 +90,9 @@ class ShardTrial {
     if (draw == 3) relay_probes_.scan_during_moves();
     if (draw == 4) relay_probes_.ask_starting_node();
     probes_.await_end_of_moves();
+    if (!copies_) return;
+    copies_->back_up_around([this] { probes_.move("k0"); });
+    probes_.await_end_of_moves();
   }
 
   void run_tool(const std::string& name, const ShardedWorld::Command& command) {

@@ -86,6 +86,21 @@ void StoreCopies::back_up() {
       });
 }
 
+void StoreCopies::back_up_around(const std::function<void()>& move) {
+  constexpr int kSuspensions = 3;
+  back_up();
+  for (int count = 0; count < kSuspensions; ++count) {
+    const Duration runs =
+        world_.rng().mostly_low(Duration(), Duration(std::chrono::milliseconds(200)));
+    if (world_.run_until([&] { return backup_->has_ended(); }, runs)) return;
+    const Instant resumes = world_.events().now() + std::chrono::milliseconds(700);
+    backup_->suspend_until(resumes);
+    move();
+    world_.run_for(std::max(resumes - world_.events().now(), Duration()));
+    counters_.add("shards: backups suspended for a move");
+  }
+}
+
 void StoreCopies::check_backup() {
   if (backup_ == nullptr || !backup_->has_succeeded()) return;
   const auto disk = backup_->disk_after_power_loss();

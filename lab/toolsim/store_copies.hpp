@@ -13,6 +13,8 @@ class StoreCopies {
 
   // Begins a backup, unless the last one still runs.
   void back_up();
+  // Begins a backup, and suspends it a few times. Each time, `move` moves a slot.
+  void back_up_around(const std::function<void()>& move);
   // Ends the tools, and checks what they have written.
   void finish(std::vector<MoveMonitor::Release> releases);
 

@@ -257,6 +257,7 @@ void ToolProcess::resume_at(Thread& thread, Instant when) {
   if (is_dead()) return;
   cluster_.events().at(when, kToolResumes, [this, &thread, turn = thread.turn] {
     if (turn != thread.turn) return;
+    if (cluster_.now() < suspended_until_) return resume_at(thread, suspended_until_);
     resume(thread);
     if (is_dead()) return kill(true);
     // Any other exception than Failure ends the real program, too.

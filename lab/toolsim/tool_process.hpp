@@ -47,6 +47,7 @@ class ToolProcess {
 
   // REQUIRES: the caller is no task of the tool.
   void strike(Blow blow);
+  void suspend_until(Instant when) { suspended_until_ = when; }  // as by SIGSTOP
   bool has_ended() const;
   bool has_succeeded() const { return exit_code_ == 0; }
   // It is empty while the tool runs, and if the tool was killed.
@@ -88,6 +89,7 @@ class ToolProcess {
   bool is_killed_ = false;
   std::uint64_t power_off_at_ = UINT64_MAX;  // an operation of the disk
   Duration time_of_unwinding_{};
+  Instant suspended_until_;
 };
 
 }  // namespace holdfast::sim

@@ -44,9 +44,9 @@ void Guests::follow(Hosted& hosted, frontend::TunnelId tunnel, Trunk::Signal sig
   using enum Trunk::Signal;
   const Instant now = node_.now();
   if (signal == kOpen) {
-    Stream& stream =
-        hosted.streams.try_emplace(tunnel, hosted.trunk, tunnel, hosted.closed).first->second;
-    stream.client = &clients_.accept_guest(now, std::string(bytes), stream);
+    const auto [at, is_new] =
+        hosted.streams.try_emplace(tunnel, hosted.trunk, tunnel, hosted.closed);
+    if (is_new) at->second.client = &clients_.accept_guest(now, std::string(bytes), at->second);
     return;
   }
   const auto found = hosted.streams.find(tunnel);
