@@ -12,15 +12,7 @@ constexpr const char* kNumberScript =
 }  // namespace
 
 FarSubscriber::FarSubscriber(ShardedWorld& world, std::uint64_t client, Counters& counters)
-    : world_(world),
-      client_(client),
-      counters_(counters),
-      rng_(world.rng().fork()),
-      publisher_(world.cluster(kHomeShard), client,
-                 {.deadline = std::chrono::seconds(5),
-                  .try_timeout = std::chrono::seconds(1),
-                  .seed = rng_.seed() | 1,
-                  .database = 1}) {  // which never moves: each shard has an order of its own
+    : world_(world), client_(client), counters_(counters), rng_(world.rng().fork()) {
   publish();
   subscribe();
 }
@@ -47,12 +39,22 @@ void FarSubscriber::later(void (FarSubscriber::*step)()) {
   });
 }
 
+// After a failure, a new Clerk gets the present addresses: all earlier nodes may have been removed.
+// Database 1 never moves, which matters because each shard has an order of its own.
 void FarSubscriber::publish() {
-  publisher_.start(client::ClerkCore::Kind::kWrite, {"EVAL", kNumberScript, "1", "number"},
-                   [this](const client::ClerkResult& result) {
-                     if (result) published_ = client::number_in(*result).value_or(0);
-                     later(&FarSubscriber::publish);
-                   });
+  if (!publisher_ || has_failed_) {
+    publisher_.emplace(world_.cluster(kHomeShard), client_,
+                       client::ClerkOptions{.deadline = std::chrono::seconds(5),
+                                            .try_timeout = std::chrono::seconds(1),
+                                            .seed = rng_.seed() | 1,
+                                            .database = 1});
+  }
+  publisher_->start(client::ClerkCore::Kind::kWrite, {"EVAL", kNumberScript, "1", "number"},
+                    [this](const client::ClerkResult& result) {
+                      has_failed_ = !result;
+                      if (result) published_ = client::number_in(*result).value_or(0);
+                      later(&FarSubscriber::publish);
+                    });
 }
 
 void FarSubscriber::subscribe() {
@@ -77,10 +79,11 @@ void FarSubscriber::stream_connected(StreamId id) {
   streams_->send_to_node(id, bytes);
 }
 
-void FarSubscriber::stream_received(StreamId /*id*/, std::string_view bytes) {
+void FarSubscriber::stream_received(StreamId id, std::string_view bytes) {
   parser_.feed(bytes);
   while (parser_.next() == resp::ReplyParser::Event::kReply) {
     const resp::Value reply = parser_.take();
+    if (reply.is_error()) return streams_->close_by_client(id), stream_closed(id);
     const auto& items = client::items_in(reply);
     if (items.size() != 3 || client::text_in(items[0]) != "message") continue;
     received_ = std::stoull(client::text_in(items[2]));

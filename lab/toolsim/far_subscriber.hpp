@@ -31,7 +31,8 @@ class FarSubscriber final : private StreamEnd {
   std::uint64_t client_;
   Counters& counters_;
   Rng rng_;
-  ClerkDriver publisher_;
+  std::optional<ClerkDriver> publisher_;
+  bool has_failed_ = false;  // the last message
   Streams* streams_ = nullptr;
   StreamId stream_ = 0;
   resp::ReplyParser parser_;

@@ -9,16 +9,24 @@ namespace holdfast::sim {
 
 namespace {
 
-std::uint64_t digest_of_slots(const kv::Keyspace& keyspace, SlotSpan span) {
+struct SlotContents {
+  std::uint64_t digest = 0;
+  std::uint64_t highest_revision = 0;
+};
+
+SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   std::vector<kv::PositionedKey> keys;
   for (std::uint16_t slot = span.first; slot <= span.last; ++slot) {
     if (const std::size_t size = keyspace.size_of_slot(slot))
       keyspace.add_keys(slot, 0, size, keys, true);
   }
-  std::uint64_t sum = 0;
-  for (const kv::PositionedKey& key : keys)
-    sum += digest_of(*keyspace.find_even_if_expired(key.key));
-  return sum;
+  SlotContents contents;
+  for (const kv::PositionedKey& key : keys) {
+    const kv::Entry& entry = *keyspace.find_even_if_expired(key.key);
+    contents.digest += digest_of(entry);
+    contents.highest_revision = std::max(contents.highest_revision, entry.revision());
+  }
+  return contents;
 }
 
 }  // namespace
@@ -55,6 +63,7 @@ void MoveMonitor::look() {
     follow_source(shard, *state, seen);
     follow_target(shard, *state, seen);
     follow_owners(shard, *state, seen);
+    seen.revision = state->keyspace(0).revision();
   }
 }
 
@@ -68,8 +77,9 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
   if (!step || (is_same_step && before->phase == step->phase)) return;
   if (step->phase == Phase::kCopying) return aim_at("start", shard, step->to);
   if (step->phase == Phase::kFrozen) {
-    frozen_[{shard, step->step}] = {digest_of_slots(state.keyspace(0), step->span),
-                                    state.keyspace(0).revision()};
+    // Since the freeze, writes to other slots may have raised the shard's counter.
+    const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
+    frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);
   }
   releases_.push_back({shard, seen.applied, state.shards().slots.last_gift().time_ms});
@@ -87,7 +97,7 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
     aim_at("stage", step->from, shard, 0.01);
   if (!step->is_sealed || was_sealed) return;
   const Frozen& frozen = frozen_.at({step->from, step->step});
-  if (frozen.digest != digest_of_slots(state.keyspace(0), step->span))
+  if (frozen.digest != contents_of(state.keyspace(0), step->span).digest)
     throw Monitor::Violation("the slots " + step->span.text() + " have arrived with other keys");
   if (state.keyspace(0).revision() < frozen.revision)
     throw Monitor::Violation("the revisions of the slots " + step->span.text() + " would fall");
@@ -96,6 +106,11 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
 
 void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Seen& seen) {
   if (state.shards().slots == seen.slots) return;
+  const std::uint64_t given_ms = state.shards().slots.last_gift().time_ms;
+  // A shard whose clock is far behind does not wait; see kv::learn_slots().
+  if (given_ms != seen.slots.last_gift().time_ms && given_ms > state.cluster_time_ms() &&
+      given_ms < state.cluster_time_ms() + 1000)
+    throw Monitor::Violation("a shard knows of a move before its time\n" + world_.describe());
   seen.slots = state.shards().slots;
   const SlotSet before = std::exchange(seen.owned, seen.slots.slots_of(shard));
   for (const auto& [other, its] : seen_) {

@@ -26,6 +26,7 @@ class MoveMonitor {
  private:
   // The newest state that any node of a shard has had.
   struct Seen {
+    std::uint64_t revision = 0;
     Index applied = {};
     kv::SlotMap slots = {};
     SlotSet owned = {};

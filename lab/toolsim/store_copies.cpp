@@ -13,6 +13,17 @@ namespace {
 constexpr const char* kStoreBackup = "/backup";
 constexpr const char* kStoreArchive = "/archive";
 
+std::string describe_owners(const std::vector<kv::ShardState>& shards, const SlotSet& slots) {
+  std::string text;
+  for (const kv::ShardState& shard : shards) {
+    const kv::SlotRange range = shard.slots.range_of(slots.spans().front().first);
+    text += fmt::format("\nshard {} names shard {}, with epoch {}; its last gift was at {}",
+                        shard.own.value(), range.owner.value(), range.epoch,
+                        shard.slots.last_gift().time_ms);
+  }
+  return text;
+}
+
 // Returns an empty text unless two of the shards call a slot their own, or one lacks what it was
 // given.
 std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
@@ -31,7 +42,9 @@ std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
     SlotSet missing = newest.gained_since(shard.slots, shard.own);
     if (const auto& step = shard.moves.incoming; step && step->is_sealed)
       missing.remove(step->span);
-    if (!missing.empty()) return "no shard has the keys of the slots " + missing.text();
+    if (!missing.empty())
+      return "no shard has the keys of the slots " + missing.text() +
+             describe_owners(shards, missing);
   }
   return {};
 }

@@ -17,6 +17,8 @@ using MovePhase = Outgoing::Phase;
 
 // A target that is ahead by more would shorten the locks that it gets.
 constexpr std::uint64_t kMoveClocksApartMaxMs = 1000;
+// From this difference of the clocks on, the doctor's check shard_clock fails.
+constexpr std::uint64_t kHintWaitMaxMs = 5000;
 // After this time without a chunk, a step that is not sealed yields to that of another source.
 constexpr std::uint64_t kMoveSilenceMaxMs = 10'000;
 constexpr std::size_t kKeysSweptAtOnce = 2000;
@@ -277,8 +279,9 @@ constexpr Flags kEndsMove = flag::kAlone | kFrees;
 }  // namespace
 
 // This entry must not have an earlier time than the one that has given the slots. Otherwise expired
-// keys could return, and the slots would have two owners in a store restored to a moment in
-// between.
+// keys could return. And in a store restored to a moment in between, the slots would have two
+// owners, or a third shard would name an owner that lacks their keys. Only such a third shard
+// does not wait if its clock is far behind.
 //
 // Only a restored shard gets slots for which it has no sealed step.
 Reply learn_slots(Execution& execution, const SlotMap& other) {
@@ -286,8 +289,10 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
   Moves& moves = shards.moves;
   const SlotMap merged = shards.slots.merged_with(other);
   SlotSet gained = merged.gained_since(shards.slots, shards.own);
-  if (!gained.empty() && !planted(Bug::kSlotsTakenBeforeGift)) {
-    if (auto wait = wait_until(execution, merged.last_gift().time_ms)) return *wait;
+  const std::uint64_t given_ms = merged.last_gift().time_ms;
+  const bool is_soon = given_ms <= execution.databases[0].now_ms() + kHintWaitMaxMs;
+  if ((is_soon || !gained.empty()) && !planted(Bug::kSlotsTakenBeforeGift)) {
+    if (auto wait = wait_until(execution, given_ms)) return *wait;
   }
   shards.slots = merged;
   if (moves.incoming && moves.incoming->is_sealed && gained.covers(moves.incoming->span)) {
