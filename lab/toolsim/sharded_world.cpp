@@ -137,13 +137,7 @@ void ShardedWorld::recover() {
       return !process.is_running() || process.program()->applied_index() >= committed ||
              !cluster.membership().contains(id);
     };
-    // Some plans send snapshots more slowly than the clients write. Then only settle() can wait.
-    const auto is_outrun = [&] {
-      const NodeId leader = cluster.leader();
-      Program* program = leader ? cluster.process(leader).program() : nullptr;
-      return program != nullptr && !program->node()->replica().status().snapshot_trouble.empty();
-    };
-    await([&] { return std::ranges::all_of(cluster.nodes(), has_caught_up) || is_outrun(); },
+    await([&] { return std::ranges::all_of(cluster.nodes(), has_caught_up); },
           "a node did not catch up in time");
   }
 }

@@ -61,8 +61,10 @@ void ChunkStream::send(NodeId peer, std::uint64_t number, Instant now) {
 
 void ChunkStream::confirm(std::uint64_t number, const kv::Reply& reply, Duration took) {
   const std::uint64_t bytes = unconfirmed_[number - first_].back().size();
-  const auto took_us = static_cast<std::uint64_t>(took / std::chrono::microseconds(1));
-  bytes_per_second_ = std::max(bytes_per_second_, bytes * 1'000'000 / (took_us + 1));
+  if (const auto took_us = took / std::chrono::microseconds(1); took_us > 0) {
+    bytes_per_second_ =
+        std::max(bytes_per_second_, bytes * 1'000'000 / static_cast<std::uint64_t>(took_us));
+  }
   for (; first_ <= number; ++first_) {
     links_.note_sent(unconfirmed_.front().back().size());
     unconfirmed_.pop_front();
