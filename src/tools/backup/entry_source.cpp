@@ -100,13 +100,17 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
   try {
     return cluster_.run({Choice::kAny, Duration()}, [&](Cluster::Node& node) {
       try {
-        if (std::exchange(checked, std::nullopt) != node.link.address()) {
+        const bool is_new = std::exchange(checked, std::nullopt) != node.link.address();
+        if (is_new) {
           is_caught_up_ = false;
           check_history(node.link, head);
         }
         Delivery delivery = read(node, head, confirms);
+        // A node that is cut off from the others answers, too, but has nothing new. It must fail in
+        // this round, or two such nodes could keep the archiver from ever noticing a gap.
+        if (is_new && delivery.entries.empty() && !delivery.skip_to)
+          delivery = read(node, head, true);
         checked_ = node.link.address();
-        // A node that is cut off from the others answers, too, but has nothing new.
         if (!delivery.entries.empty() || delivery.complete_ms != 0) note_success(node.link, head);
         return delivery;
       } catch (const Refusal&) {
