@@ -128,6 +128,7 @@ ClerkClient::ClerkClient(Cluster& cluster, Recorder& recorder, Workload workload
 
 void ClerkClient::next() {
   if (stopped_) return;
+  if (pace_.rests != nullptr && *pace_.rests) return think(Pace::kRest);
   lincheck::Operation operation = workload_.next();
   const auto kind = is_read(operation) ? ClerkCore::Kind::kRead : ClerkCore::Kind::kWrite;
   auto command = command_of(operation);
@@ -159,8 +160,11 @@ void ClerkClient::done(Recorder::OperationId id, const client::ClerkResult& resu
         break;
     }
   }
-  const Duration think = rng_.mostly_low(pace_.think_min, pace_.think_max);
-  cluster_.events().after(think, kThink, [this, alive = alive_] {
+  think(rng_.mostly_low(pace_.think_min, pace_.think_max));
+}
+
+void ClerkClient::think(Duration time) {
+  cluster_.events().after(time, kThink, [this, alive = alive_] {
     if (*alive) next();
   });
 }

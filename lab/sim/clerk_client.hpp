@@ -58,8 +58,11 @@ class ClerkDriver {
 
 // How long a client waits between its operations.
 struct Pace {
+  static constexpr Duration kRest = std::chrono::milliseconds(200);
+
   Duration think_min = std::chrono::milliseconds(0);
   Duration think_max = std::chrono::milliseconds(20);
+  const bool* rests = nullptr;  // while this is true, the client begins no operation
 };
 
 // A client that executes a workload with the logic of the production client.
@@ -74,6 +77,7 @@ class ClerkClient final : public Client {
 
  private:
   void next();
+  void think(Duration time);
   void done(Recorder::OperationId id, const client::ClerkResult& result);
 
   Cluster& cluster_;

@@ -20,6 +20,7 @@ RelayedClient::RelayedClient(ShardedWorld& world, Recorder& recorder, Workload w
 
 void RelayedClient::next() {
   if (is_stopped_) return;
+  if (pace_.rests != nullptr && *pace_.rests) return think(Pace::kRest);
   if (!conversation_ || !conversation_->is_open() || rng_.chance(0.02)) {
     Cluster& cluster = world_.cluster(rng_.pick(world_.shards()));
     conversation_.emplace(cluster, client_, rng_.pick(cluster.nodes()));
@@ -55,10 +56,12 @@ void RelayedClient::finish(const std::optional<resp::Value>& reply) {
   } else {
     throw Monitor::Violation("a client without cluster mode got " + *error);
   }
-  const Duration think = reply && error == nullptr
-                             ? rng_.mostly_low(pace_.think_min, pace_.think_max)
-                             : Duration(std::chrono::milliseconds(200));
-  world_.events().after(think, kRelayedClientEvent, [this, is_alive = is_alive_] {
+  think(reply && error == nullptr ? rng_.mostly_low(pace_.think_min, pace_.think_max)
+                                  : Pace::kRest);
+}
+
+void RelayedClient::think(Duration time) {
+  world_.events().after(time, kRelayedClientEvent, [this, is_alive = is_alive_] {
     if (*is_alive) next();
   });
 }

@@ -24,6 +24,7 @@ class RelayedClient final : public Client {
 
  private:
   void next();
+  void think(Duration time);
   void finish(const std::optional<resp::Value>& reply);
 
   ShardedWorld& world_;

@@ -133,7 +133,10 @@ class ShardTrial {
 
   // Two shards lose each other if both replace all their members while they are apart.
   void add_lost_shards() {
+    // A plan's window for snapshots may be too small for a new node to overtake the clients.
+    clerks_rest_ = true;
     world_.recover();
+    clerks_rest_ = false;
     for (const auto& [shard, group] :
          kv::ShardGroups(world_.newest_state(kHomeShard)->shards().groups)) {
       const auto is_member = [&, id = shard](const kv::ShardNode& node) {
@@ -150,6 +153,8 @@ class ShardTrial {
     Mix mix = plan_.mix;
     mix.mset = mix.mget = mix.list = 0;
     mix.del += mix.put / 2 + 1;
+    Pace pace = plan_.pace;
+    pace.rests = &clerks_rest_;
     for (std::uint64_t number = 1; number <= plan_.clerks; ++number) {
       Rng rng = world_.rng().fork();
       const client::ClerkOptions options{.deadline = std::chrono::seconds(15),
@@ -157,12 +162,11 @@ class ShardTrial {
                                          .seed = rng.seed() | 1};
       const Workload workload(mix, number, rng.fork());
       if (number % 2 == 0) {
-        clerks_.push_back(std::make_unique<RelayedClient>(world_, recorder_, workload, number,
-                                                          plan_.pace, counters_));
+        clerks_.push_back(
+            std::make_unique<RelayedClient>(world_, recorder_, workload, number, pace, counters_));
       } else {
-        clerks_.push_back(std::make_unique<ClerkClient>(world_.cluster(kHomeShard), recorder_,
-                                                        workload, number, options, plan_.pace,
-                                                        rng.fork()));
+        clerks_.push_back(std::make_unique<ClerkClient>(
+            world_.cluster(kHomeShard), recorder_, workload, number, options, pace, rng.fork()));
       }
       clerks_.back()->start();
     }
@@ -220,6 +224,7 @@ class ShardTrial {
   RelayProbes relay_probes_{world_, probes_, counters_};
   std::vector<std::unique_ptr<Client>> clerks_;
   std::optional<StoreCopies> copies_;
+  bool clerks_rest_ = false;
   bool is_removing_ = false;
   std::uint64_t library_version_ = 0;
 };
