@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <ranges>
 
+#include "base/address.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -98,6 +99,29 @@ void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>
        "give some of the fuller shard's away with `holdfast shard move`."});
 }
 
+// Nodes of different shards may share a machine, so it is easy to put two of one shard there, too.
+// Nodes on loopback are a trial.
+void examine_machines(const View& view, std::uint64_t shard, std::vector<Problem>& found) {
+  const auto host_of = [](const Member& member) {
+    const auto address = Address::parse(member.address);
+    return member.is_voter() && address && !address->is_loopback() ? address->host : "";
+  };
+  for (const Member& member : view.members) {
+    const std::string host = host_of(member);
+    const auto is_elsewhere = [&](const Member& other) { return host_of(other) != host; };
+    const auto voters = std::ranges::count(view.members, host, host_of);
+    if (host.empty() || voters < 2 || beyond_majority(view, is_elsewhere) >= 0) continue;
+    found.push_back(
+        {"shared_machine",
+         Problem::Severity::kWarning,
+         {},
+         fmt::format("{} voters of shard {} are at {}, so the shard fails with that host.", voters,
+                     shard, as_text(host)),
+         "Give each voter of a shard its own machine, with `holdfast member replace`."});
+    return;
+  }
+}
+
 }  // namespace
 
 std::string spanning_requests(const View& view) {
@@ -139,6 +163,7 @@ std::vector<Problem> examine_store(const View& view) {
     examine_moves(shard, found);
   }
   examine_balance(own->shards, found);
+  examine_machines(view, own->shard, found);
   return found;
 }
 

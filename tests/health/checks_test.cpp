@@ -164,6 +164,12 @@ std::vector<Fault> faults_of_one_node() {
          f.shards.push_back({.shard = 3, .nodes = 3, .is_up = true});
        },
        "for 9 slots, and shard 1 only 1"},
+      {"shared_machine",
+       [](Member& m, Facts& f) {
+         beside({.shard = 1, .nodes = 3, .is_up = true})(m, f);
+         m.address = "node1:2";
+       },
+       "2 voters of shard 1 are at node1"},
   };
 }
 
