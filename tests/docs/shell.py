@@ -44,7 +44,7 @@ def link_clone(folder, build):
     os.makedirs(f"{folder}/build/release")
     os.symlink("release", f"{folder}/build/demo")
     for name in os.listdir(REPOSITORY):
-        if name not in ("build", "data") and not name.startswith("."):
+        if name not in ("build", "data", "holdfast-data") and not name.startswith("."):
             os.symlink(f"{REPOSITORY}/{name}", f"{folder}/{name}")
     for name in os.listdir(build):
         os.symlink(f"{build}/{name}", f"{folder}/build/release/{name}")
