@@ -123,14 +123,15 @@ TEST(Connection, LargeRecentReplies_LimitPendingRequests) {
 TEST(Connection, LargeValue_IsSentFromWhereItIs) {
   Client client;
   client.send("GET k\r\nPING\r\n");
-  const kv::Value::Shared stored = std::make_shared<std::string>(100'000, 'v');
+  const kv::Value::Shared stored = std::make_shared<kv::LongString>(std::string(100'000, 'v'));
   client.connection->complete(Instant(), {.key = {5, client.node.submitted[0].request},
                                           .reply = {Reply::Bulk{kv::Value(stored)}}});
   EXPECT_GT(client.connection->memory(), stored->size());
   SplicedText output = client.connection->take_output();
   EXPECT_EQ(static_cast<const void*>(output.parts_from(0).at(1).data()), stored->data());
   EXPECT_EQ(stored.use_count(), 2) << "so the store does not change it in place";
-  EXPECT_TRUE(std::move(output).joined() == "$100000\r\n" + *stored + "\r\n+PONG\r\n");
+  EXPECT_TRUE(std::move(output).joined() ==
+              "$100000\r\n" + std::string(stored->view()) + "\r\n+PONG\r\n");
 }
 
 TEST(Connection, UnsentReplies_PauseReading) {

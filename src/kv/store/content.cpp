@@ -57,9 +57,9 @@ void compact(Content& content, collection::Compaction& compaction) {
       [&]<class T>(T& value) {
         if constexpr (std::is_same_v<T, Value::Shared>) {
           if (value.use_count() > 1) return;
-          if (compaction.should_move(value->data())) std::string(*value).swap(*value);
+          if (compaction.should_move(value->data())) *value = LongString(value->view());
           if (compaction.should_move(value.get())) {
-            value = std::make_shared<std::string>(std::move(*value));
+            value = std::make_shared<LongString>(std::move(*value));
           }
         } else if constexpr (requires { value->compact(compaction); }) {
           if (compaction.should_move(value.get())) {

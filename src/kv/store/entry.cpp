@@ -7,7 +7,6 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
-#include "base/reserve.hpp"
 #include "collection/block_size.hpp"
 
 namespace holdfast::kv {
@@ -18,10 +17,7 @@ constexpr std::size_t kLongStringHeadBytes = 48;  // the block of its shared poi
 using collection::allocated_for;
 
 Value::Shared new_string(std::string_view bytes, std::size_t capacity) {
-  auto string = std::make_shared<std::string>();
-  reserve(*string, capacity);
-  string->append(bytes);
-  return string;
+  return std::make_shared<LongString>(bytes, capacity);
 }
 
 // Returns the address after the number, which need not be aligned.
@@ -57,7 +53,7 @@ std::uint64_t memory_of(const Entry& entry) {
     return places + EntryHandle::block_bytes(entry.key().size(), expires, value);
   }
   return places + EntryHandle::block_bytes(entry.key().size(), expires, std::nullopt) +
-         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value + 1) : value);
+         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value) : value);
 }
 
 // The sizes are those that the allocator would round up to anyway. So an entry needs no field for
@@ -76,8 +72,8 @@ std::size_t EntryHandle::block_bytes(std::size_t key_bytes, bool has_expiry,
 bool EntryHandle::is_short(std::size_t key_bytes, bool has_expiry, std::size_t size) {
   constexpr std::size_t kAlwaysShortBelow = 384;
   if (size < kAlwaysShortBelow || size >= Value::kSharedFrom) return size < kAlwaysShortBelow;
-  const std::size_t apart = block_bytes(key_bytes, has_expiry, std::nullopt) +
-                            kLongStringHeadBytes + allocated_for(size + 1);
+  const std::size_t apart =
+      block_bytes(key_bytes, has_expiry, std::nullopt) + kLongStringHeadBytes + allocated_for(size);
   return block_bytes(key_bytes, has_expiry, size) <= apart;
 }
 
@@ -170,7 +166,7 @@ char* EntryHandle::extend(std::size_t size, Sharing sharing) const {
     if (bytes == nullptr || bytes->use_count() > (sharing == Sharing::kWithJournal ? 2 : 1)) {
       set_long(new_string(entry_->view(), size), entry_->expires_ms());
     }
-    std::string& string = *entry_->long_string();
+    LongString& string = *entry_->long_string();
     string.resize(size);
     return string.data();
   }

@@ -52,7 +52,7 @@ class [[gnu::packed]] Entry {
 
   // The value of a string. REQUIRES: type() == Type::kString.
   std::string_view view() const {
-    return is_short_ ? std::string_view(value_begin(), short_bytes_) : *long_string();
+    return is_short_ ? std::string_view(value_begin(), short_bytes_) : long_string()->view();
   }
   Value value() const { return is_short_ ? Value(std::string(view())) : Value(long_string()); }
   // The length of a string, or the memory that a collection takes.

@@ -69,7 +69,7 @@ Sharing KeyJournal::save_patch(const Entry& entry, std::size_t offset, std::size
   const auto* saved_string = std::get_if<Value::Shared>(&(*saved)->content());
   if (saved_string == nullptr || *saved_string != *shared) return Sharing::kWithNobody;
 
-  std::string& string = **shared;
+  LongString& string = **shared;
   const std::string_view old = entry.view().substr(std::min(offset, string.size()), length);
   const std::size_t bytes = patch_bytes_ + sizeof(Patch) + old.size();
   if (bytes > string.size()) return Sharing::kWithNobody;  // a copy of the string is smaller
@@ -111,10 +111,11 @@ KeyJournal::Saved KeyJournal::undo_patches() {
   const std::vector<Patch>& patches = saved_.patches;
   for (const Patch& patch : patches | std::views::reverse) {
     patch.string->resize(patch.size);
-    patch.string->replace(patch.offset, patch.bytes.size(), patch.bytes);
+    patch.bytes.copy(patch.string->data() + patch.offset, patch.bytes.size());
   }
   for (const Patch& patch : patches) {
-    if (patch.string->capacity() / 2 > patch.string->size()) patch.string->shrink_to_fit();
+    LongString& string = *patch.string;
+    if (string.capacity() / 2 > string.size()) string = LongString(string.view());
   }
   return std::exchange(*this, {}).saved_;
 }

@@ -37,8 +37,8 @@ class KeyJournal {
     std::uint64_t revision;
   };
   struct Patch {
-    std::string* string;  // is owned by a saved entry
-    std::size_t size;     // of the string before the change
+    LongString* string;  // is owned by a saved entry
+    std::size_t size;    // of the string before the change
     std::size_t offset;
     std::string bytes;
   };

@@ -12,6 +12,24 @@ namespace {
 
 const std::string kLong(Value::kSharedFrom, 'x');
 
+TEST(LongString, PowerOfTwo_TakesNoLargerBlock) {
+  for (const std::size_t size : {1024U, 4096U, 16384U}) {
+    const EntryHandle entry("key", std::string(size, 'x'));
+    EXPECT_EQ(std::get<Value::Shared>(entry->content())->capacity(), size);
+    EXPECT_LT(memory_of(*entry), size + 128);
+  }
+}
+
+TEST(LongString, ShortenedAndExtended_HasZerosThere) {
+  LongString string("abcd");
+  string.resize(1);
+  string.resize(3);
+  EXPECT_EQ(string.view(), std::string_view("a\0\0", 3));
+  string.resize(5);
+  EXPECT_EQ(string.view(), std::string_view("a\0\0\0\0", 5));
+  EXPECT_EQ(string.capacity(), 8U);
+}
+
 TEST(Value, CopyOfALongOne_SharesItsBytes) {
   const Value value(kLong);
   const Value copy = value;
