@@ -4,6 +4,9 @@
 // at the end of the queue, and returns a fixed time after they have passed. So the bytes of one file
 // delay the sync of another. The real disk is never synced, and reads come from the page cache.
 //
+// The machine's one real disk can't keep up with three such disks, and would stall all nodes at
+// once. So a disk whose files nobody reads again may discard what is written to it.
+//
 // CLOUD_DISK names a file with a `struct Disk`, through which bench/cloud-disk sets and reads it.
 #define _GNU_SOURCE
 #include <errno.h>
@@ -25,6 +28,7 @@ static struct Disk {
   _Atomic int64_t bytes_per_second;  // zero: a sync takes no time
   _Atomic int64_t sync_ns;
   _Atomic int64_t written_bytes;
+  _Atomic int64_t discards;
 } * disk;
 static _Atomic int64_t busy_until_ns;
 
@@ -51,20 +55,23 @@ static ssize_t count(int fd, off_t offset, ssize_t bytes) {
   return bytes;
 }
 
-ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
-  return count(fd, offset, syscall(SYS_pwrite64, fd, bytes, size, offset));
-}
-
-ssize_t pwritev(int fd, const struct iovec* parts, int size, off_t offset) {
-  return count(fd, offset, syscall(SYS_pwritev, fd, parts, size, offset, 0L));
-}
-
 // The real disk gets the pages late, and gigabytes at once. A real fallocate() would wait behind
 // them for the file system's bitmaps, for more than a second.
 int posix_fallocate(int fd, off_t offset, off_t size) {
   struct stat status;
   if (fstat(fd, &status) != 0) return errno;
   return status.st_size >= offset + size || ftruncate(fd, offset + size) == 0 ? 0 : errno;
+}
+
+ssize_t pwritev(int fd, const struct iovec* parts, int size, off_t offset) {
+  if (!disk->discards) return count(fd, offset, syscall(SYS_pwritev, fd, parts, size, offset, 0L));
+  ssize_t bytes = 0;
+  for (int i = 0; i < size; ++i) bytes += (ssize_t)parts[i].iov_len;
+  return posix_fallocate(fd, offset, bytes) == 0 ? count(fd, offset, bytes) : -1;
+}
+
+ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
+  return pwritev(fd, &(struct iovec){(void*)bytes, size}, 1, offset);
 }
 
 int fdatasync(int fd) {
