@@ -77,6 +77,13 @@ class Output(unittest.TestCase):
             self.assertIn(f"*.{name}-nodes.shop.svc", objects["Certificate", "db"]["spec"]["dnsNames"])
         self.assertEqual(output.count("holdfast shard add"), 2)
 
+    def test_second_shard_restarts_no_node_that_has_a_shard_port(self):
+        def first_nodes(shards):
+            output = run("helm", "template", "db", CHART, f"--set=shards={shards},settings.shard-listen=0.0.0.0:7379")
+            return next(each for each in yaml.safe_load_all(output) if each and each["kind"] == "StatefulSet")
+
+        self.assertEqual(first_nodes(1), first_nodes(2))
+
     def test_wrong_values_are_refused(self):
         for value, named in (("replicas=2", "/replicas"), ("replica=5", "'replica'"), ("tls.secret=mine", "'secret'"),
                              ("settings.password=mine", "settings.password")):
@@ -138,7 +145,8 @@ class Operating(unittest.TestCase):
         """Waits until all pods are up to date and are the voters, and checks that each has the data."""
         def is_rolled_out():
             nodes = self.get("statefulsets", "holdfast", "apis/apps/v1")
-            pods = [pod.description["metadata"] for pod in self.kubelet.nodes().values()]
+            pods = [pod.description["metadata"] for name, pod in self.kubelet.nodes().items()
+                    if not name.startswith("holdfast-s")]
             return (nodes["status"].get("observedGeneration") == nodes["metadata"]["generation"]
                     and len(pods) == replicas and all(map(self.is_ready, range(replicas)))
                     and all(pod["labels"]["controller-revision-hash"] == nodes["status"]["updateRevision"]
@@ -195,6 +203,25 @@ class Operating(unittest.TestCase):
         self.fill(7)
         self.helm("replicas=3")
         self.settle(3)
+
+    def test_shards_go_up_down_and_up(self):
+        def slots():
+            return re.findall(r"(?m)^\d+ +(\d+) +3 of 3", self.holdfast("shard", "status")[1])
+
+        def set_shards(count):
+            self.helm(f"shards={count}")
+            wait("the pods of these shards", lambda: len(self.kubelet.nodes()) == 3 * count)
+            wait("even shares of the slots", lambda: slots() == [str(16384 // count)] * count)
+            self.settle(3)
+            values = self.redis(0, stdin="".join(f"GET key:{number}\n" for number in range(KEYS)))
+            self.assertEqual(values.split(), [f"value:{number}" for number in range(KEYS)])
+
+        self.helm()
+        self.fill()
+        set_shards(2)
+        set_shards(1)
+        self.kubectl("delete", "pvc", "--selector=app.kubernetes.io/name=holdfast-s2")
+        set_shards(2)
 
     def test_update_with_a_sick_pod_takes_no_second_voter(self):
         self.helm()

@@ -1,8 +1,8 @@
 """A stand-in for the scheduler, the kubelet, the volumes and the DNS of Kubernetes.
 
 It runs the command line of each pod as a process, with the pod's variables and volumes, and asks its probes. Each pod
-gets a new address of the loopback interface, which takes the place of 0.0.0.0 in its command line. Users, images and
-limits are not imitated.
+gets a new address of the loopback interface, which takes the place of 0.0.0.0 in its command line and variables.
+Users, images and limits are not imitated.
 """
 
 import base64
@@ -189,7 +189,7 @@ class Kubelet:
             name = variable["name"]
             ((kind, source),) = variable.get("valueFrom", {"value": None}).items()
             if kind == "value":
-                variables[name] = expand(variable["value"], variables)
+                variables[name] = expand(variable["value"], variables).replace("0.0.0.0", pod.address)
             elif kind == "fieldRef":
                 variables[name] = pod.description["metadata"][source["fieldPath"].removeprefix("metadata.")]
             elif kind == "configMapKeyRef":

@@ -108,15 +108,17 @@ spec:
             - name: HOLDFAST_ENDPOINTS  # for `kubectl exec`, because the certificate has no IP address
               value: $(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:6379
             {{- end }}
-            {{- if gt (int .Values.shards) 1 }}
+            {{- $defaults := dict "log-format" "json" }}
+            {{- /* With that setting, a second shard restarts no node, so they remember requests that span slots. */}}
+            {{- if or (gt (int .Values.shards) 1) (hasKey .Values.settings "shard-listen") }}
             - {name: HOLDFAST_SHARD, value: "{{ add1 $at }}"}
-            - {name: HOLDFAST_SHARD_LISTEN, value: "0.0.0.0:7379"}
+            {{- $_ := set $defaults "shard-listen" "0.0.0.0:7379" }}
             {{- end }}
             - {name: HOLDFAST_MEMORY_LIMIT, value: auto}
             {{- with .Values.memory.maxmemory }}
             - {name: HOLDFAST_MAXMEMORY, value: {{ . }}}
             {{- end }}
-            {{- range $key, $value := merge (deepCopy .Values.settings) (dict "log-format" "json") }}
+            {{- range $key, $value := merge (deepCopy .Values.settings) $defaults }}
             {{- if regexMatch "^(maxmemory|memory-limit|shard|password|.*cluster-secret|tls-.*-file)$" $key }}
             {{- fail (print "settings." $key " is set by the values memory, shards, secretName or tls") }}
             {{- else if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}
