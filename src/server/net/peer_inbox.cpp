@@ -15,7 +15,7 @@ namespace {
 constexpr int kReadsMax = 16;  // in one call of read()
 // A follower that catches up always has more to read. Each fresh megabyte costs page faults, which
 // may take milliseconds, so the rest waits for the next turn.
-constexpr std::size_t kReadInTurn = 1 << 20;
+constexpr std::size_t kReadInTurn = 256 << 10;
 // After a shorter read the socket is probably empty, so another one would be wasted.
 constexpr std::size_t kLongReadBytes = 32 << 10;
 constexpr std::size_t kFrameBytesMax = 1 << 30;
