@@ -22,6 +22,7 @@ void ChunkStream::add(std::string_view name, std::vector<std::string> arguments)
   arguments.insert(arguments.begin(),
                    {std::string(name), std::to_string(node_.replica.machine().shards().own.value()),
                     std::to_string(step_.value()), std::to_string(first_ + unconfirmed_.size())});
+  window_.added(arguments.back().size());
   unconfirmed_.push_back(std::move(arguments));
 }
 
@@ -67,6 +68,7 @@ void ChunkStream::confirm(std::uint64_t number, const kv::Reply& reply, Duration
   }
   for (; first_ <= number; ++first_) {
     links_.note_sent(unconfirmed_.front().back().size());
+    window_.confirmed(unconfirmed_.front().back().size(), took);
     unconfirmed_.pop_front();
   }
   if (number > 0) links_.note_trouble({});

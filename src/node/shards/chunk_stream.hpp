@@ -3,6 +3,7 @@
 #include <deque>
 #include <memory>
 
+#include "node/shards/chunk_window.hpp"
 #include "node/shards/shard_calls.hpp"
 
 namespace holdfast::node {
@@ -19,7 +20,9 @@ class ChunkStream {
   void end_turn(Instant now);
   Instant next_deadline() const;
 
-  bool has_room() const { return unconfirmed_.size() < kWindow; }
+  bool has_room() const { return unconfirmed_.size() < kChunksMax; }
+  // Whether a further chunk would delay the clients of the target.
+  bool is_target_busy() const { return !window_.has_room(); }
   bool is_confirmed() const { return unconfirmed_.empty(); }
   const std::string& last_reply() const { return last_reply_; }
   const std::string& failure() const { return failure_; }  // not empty if the step must end
@@ -27,7 +30,7 @@ class ChunkStream {
   std::uint64_t bytes_per_second() const { return bytes_per_second_; }
 
  private:
-  static constexpr std::size_t kWindow = 8;
+  static constexpr std::size_t kChunksMax = 8;
 
   void send(NodeId peer, std::uint64_t number, Instant now);
   void confirm(std::uint64_t number, const kv::Reply& reply, Duration took);
@@ -37,6 +40,7 @@ class ChunkStream {
   ShardCalls& calls_;
   ShardId to_;
   Index step_;
+  ChunkWindow window_;
   std::deque<std::vector<std::string>> unconfirmed_;
   std::uint64_t first_ = 0;  // the number of the first of them
   std::uint64_t next_ = 0;   // the number of the next one to be sent

@@ -121,6 +121,7 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
       machine().keyspace(0).size_of(SlotSet(outgoing.span)) > 0)
     return abort(outgoing, "it has too little memory");
   if (!step_->stream.has_room() || now < step_->next_chunk_at) return;
+  if (step_->rounds == 0 && step_->stream.is_target_busy()) return;
   const std::size_t bytes = add_chunk(node_.options.replica.state_chunk_bytes);
   if (bytes == 0) return step_->stream.is_confirmed() ? end_round(outgoing) : void();
   node_.has_work = true;
