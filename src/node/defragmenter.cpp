@@ -10,14 +10,23 @@ constexpr Duration kHeapLookPause = std::chrono::seconds(1);
 constexpr Duration kLastingWasteTime = std::chrono::minutes(5);
 constexpr std::uint64_t kBlocksInStep = 1000;  // these take about half a millisecond
 
+// Each step of a move leaves holes in all slabs, so a walk would be repeated after each, and would
+// move keys that are about to leave. A shard that also receives keys needs the room at once.
+bool is_giving_keys_away(const kv::StateMachine& machine) {
+  const auto& moves = machine.shards().moves;
+  return moves.outgoing && moves.outgoing->phase == kv::Outgoing::Phase::kCopying &&
+         !moves.incoming;
+}
+
 }  // namespace
 
 void Defragmenter::end_turn(Instant now) {
   if (now < next_at_) return;
   next_at_ = now + kHeapLookPause;
   is_walking_ = node_.options.defragments && (is_walking_ || is_worthwhile(now));
+  const kv::StateMachine& machine = node_.replica.machine();
   // A snapshot in progress points into the tables.
-  if (is_walking_ && !node_.replica.machine().is_taking_snapshot()) step();
+  if (is_walking_ && !machine.is_taking_snapshot() && !is_giving_keys_away(machine)) step();
 }
 
 bool Defragmenter::is_worthwhile(Instant now) {
