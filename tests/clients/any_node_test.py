@@ -1,12 +1,11 @@
 """Tests that clients of different nodes see each other, as on one server."""
 
-import signal
 import subprocess
 import unittest
 
 import redis
 
-from cluster import HOST, Cluster, wait_until
+from cluster import HOST, Cluster, suspend, wait_until
 from sentinels import HERE, call, client
 
 cluster = None  # set by `run`; only names the program
@@ -82,7 +81,7 @@ class AnyNode(unittest.TestCase):
 
     def test_frozen_node_has_no_lag_of_zero_and_wait_says_so(self):
         leader, follower = self.servers.leader_and_follower()
-        self.servers.processes[follower].send_signal(signal.SIGSTOP)
+        suspend(self.servers.processes[follower])
         self.addCleanup(self.servers.kill, follower)
 
         def lag_and_connected():

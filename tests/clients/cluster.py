@@ -42,6 +42,12 @@ def wait_until(what, holds, seconds=60):
     return result
 
 
+def suspend(process):
+    """Returns when all threads of a child have stopped. They run on until one of them takes the signal."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def ask(port, *args):
     """Sends one command over a new connection and returns the bytes of its reply."""
     request = b"*%d\r\n" % len(args)

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from watching import ALERTS, HOST, ROOT, Browser, Prometheus, Watched, free_ports, wait_until
-from cluster import ask
+from cluster import ask, suspend
 
 MARKUP = "<img/src=x/onerror=document.title='broken'>"
 
@@ -35,7 +35,7 @@ class Failures(unittest.TestCase):
             self.assertEqual(cluster.doctor().returncode, 1)
             cluster.wait_until_ready()
 
-            cluster.processes[2].send_signal(signal.SIGSTOP)
+            suspend(cluster.processes[2])
             wait_until("the alerts", lambda: prometheus.firing("HoldfastNoMajority")
                        and prometheus.firing("HoldfastNodeFrozen"))
             wait_until("the doctor", lambda: {("no_majority", None), ("node_frozen", 2)} <= cluster.problems())

@@ -4,12 +4,11 @@ import contextlib
 import json
 import pathlib
 import shutil
-import signal
 import subprocess
 import unittest
 
 from watching import HOST, Watched, free_ports, wait_until
-from cluster import ask
+from cluster import ask, suspend
 
 
 class Slipping(Watched):
@@ -188,7 +187,7 @@ class Writes(unittest.TestCase):
             with running(cluster.binary, "import", f"redis://{HOST}:{port}", "--follow", at):
                 wait_until("the copy", lambda: ask(cluster.ports[1], "EXISTS", "k") == b":1\r\n")
                 cluster.await_problem("import", "READONLY")
-                source.send_signal(signal.SIGSTOP)
+                suspend(source)
                 wait_until("the metric", lambda: cluster.metrics(1)['holdfast_problems{check="import_stalled"}'], 120)
                 self.assertIn("import --end", cluster.await_problem("import_stalled", "source is gone")["advice"])
                 ask(cluster.ports[1], "CONFIG", "SET", "maxmemory", "4096")

@@ -17,7 +17,7 @@ import tempfile
 import time
 import unittest
 
-from servers import Client, Cluster, Redis, Tool, contents, encoded, wait_until
+from servers import Client, Cluster, Redis, Tool, contents, encoded, suspend, wait_until
 from workload import LATER, fill
 
 cluster = None  # one node that takes values of up to VALUE_BYTES
@@ -329,7 +329,7 @@ class Sending(Files):
             await_length(1500)
             leader = three.leader()
             hung = three.processes.pop(leader)
-            hung.send_signal(signal.SIGSTOP)
+            suspend(hung)
             try:
                 pipe.write(parts[1])
                 await_length(3000)

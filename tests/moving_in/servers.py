@@ -14,11 +14,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[1:1] = [os.path.join(HERE, "..", folder) for folder in ("clients", "differential", "shards")]
 
 import store  # noqa: E402
-from cluster import HOST, Cluster, free_ports, wait_until  # noqa: E402
+from cluster import HOST, Cluster, free_ports, suspend, wait_until  # noqa: E402
 from wire import Connection, encode, parse  # noqa: E402
 
 __all__ = ["Client", "Cluster", "Proxy", "Redis", "Sentinel", "Tool", "ask", "contents", "encoded", "free_ports",
-           "new_store", "wait_until"]
+           "new_store", "suspend", "wait_until"]
 
 used_ports: set[int] = set()
 

@@ -1,10 +1,9 @@
 """Whatever happens to a switch-over, the two sides never both take writes."""
 
-import signal
 import threading
 
 from server_test import OneNode
-from servers import Client, Cluster, Proxy, Redis, Tool, ask, wait_until
+from servers import Client, Cluster, Proxy, Redis, Tool, ask, suspend, wait_until
 
 cluster = None  # one node
 program = None
@@ -29,7 +28,7 @@ class Switching(OneNode):
         return self.enterContext(Proxy(port, word, passes.wait)), passes
 
     def stall_follower(self):
-        self.follower.process.send_signal(signal.SIGSTOP)
+        suspend(self.follower.process)
         self.source.client.must(["CLIENT UNPAUSE", "INCR n"])
 
     def open_sides(self):
@@ -108,7 +107,7 @@ class Switching(OneNode):
             leader, other = three.leader_and_follower()
 
             def hang():
-                three.processes[leader].send_signal(signal.SIGSTOP)
+                suspend(three.processes[leader])
                 self.source.client.must(["INCR n"])
 
             with Proxy(self.source.port, b"PAUSE", hang) as line, \

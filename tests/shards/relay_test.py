@@ -1,7 +1,6 @@
 """What clients without cluster mode see at --listen of a store with shards."""
 
 import contextlib
-import signal
 import socket
 import threading
 import time
@@ -10,7 +9,7 @@ import unittest
 import redis
 from redis.crc import key_slot
 
-from cluster import HOST, ask, wait_until
+from cluster import HOST, ask, suspend, wait_until
 from store import Store
 
 
@@ -248,7 +247,7 @@ class Changing(unittest.TestCase):
         writer, subscriber = raw(self, store[1]), raw(self, store[1])
         say(subscriber, "SSUBSCRIBE", lost)
         say(writer, "SET", lost, 0)
-        store[3].processes[1].send_signal(signal.SIGSTOP)
+        suspend(store[3].processes[1])
         writer.send_command("INCR", lost)
         self.assertEqual(client.incr(key), 1)
         store[3].kill_all()
