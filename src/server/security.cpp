@@ -68,6 +68,7 @@ std::expected<std::optional<Security>, std::string> client_security(const node::
                    *fault);
     }
   }
+  if (security) (*security)->handshakes_yield = true;
   return security;
 }
 

@@ -1,5 +1,6 @@
 """A store with shards is reached as one cluster is: over TLS, and through a sentinel."""
 
+import os
 import tempfile
 import unittest
 
@@ -67,3 +68,10 @@ class WaysIn(unittest.TestCase):
         store[1].kill(store[1].leader())
         wait_until("all keys are written again", lambda: write_all(client))
         self.assertEqual((client.dbsize(), store.contents()), (len(DATA), DATA))
+
+    def test_HandshakesWithNodes_DoNotYieldToOtherWork(self):
+        secret = self.enterContext(tempfile.NamedTemporaryFile(buffering=0))
+        secret.write(os.urandom(32).hex().encode())
+        store = self.enterContext(Store(2, options=[f"--cluster-secret-file={secret.name}"])).join()
+        threads = os.listdir(f"/proc/{store[2].processes[1].pid}/task")
+        self.assertEqual({os.getpriority(os.PRIO_PROCESS, int(thread)) for thread in threads}, {os.nice(0)})

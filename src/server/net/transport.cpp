@@ -98,7 +98,8 @@ class Transport::Secure {
       watch_certificate();
     }
     thread_ = std::thread([this] {
-      ::setpriority(PRIO_PROCESS, 0, kHandshakePriority);  // of this thread only
+      if (security_.handshakes_yield)
+        ::setpriority(PRIO_PROCESS, 0, kHandshakePriority);  // of this thread only
       io_.run();
     });
   }

@@ -31,6 +31,8 @@ struct Security {
   // Also accepts connections without TLS, while a cluster changes from one to the other.
   bool allows_plaintext = false;
   std::size_t handshakes_max = 128;  // with others that have connected, unfinished
+  // The handshakes have a low priority, so they may take seconds on a busy machine.
+  bool handshakes_yield = false;
   // If set, is called on another thread when `files` have made a new context.
   std::function<void(const tls::Context&)> renewed = {};
 };
