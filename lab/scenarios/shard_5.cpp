@@ -63,20 +63,31 @@ void static_shards(ScenarioRun& run) {
   suite.check_keys();
 }
 
-void rejection(ScenarioRun& run) {
-  ShardSuite suite(run);
-  suite.put_keys(kLab5Keys);
-  suite.configure({1, 2});
-  suite.world().settle();
+void check_redirects(ShardSuite& suite, ShardId asked, ShardId owner) {
   for (const auto& [key, value] : suite.values()) {
-    Conversation talk(suite.world().cluster(suite.owner_of(key) == kGroup2 ? kHomeShard : kGroup2),
-                      0, NodeId(1));
+    if (suite.owner_of(key) != owner) continue;
+    Conversation talk(suite.world().cluster(asked), 0, NodeId(1));
     std::optional<resp::Value> reply;
     talk.ask({{"SHARD", "ONLY"}, {"GET", key}}, [&](auto answer) { reply = std::move(answer); });
     suite.pass(1s);
     ShardSuite::demand(reply && client::is_error(*reply, resp::ErrorCode::kMoved),
                        "a shard serves a key of another");
+    const Address leader = address_of(suite.world().cluster(owner).leader(), owner);
+    ShardSuite::demand(client::error_in(*reply)->ends_with(leader.to_string()),
+                       "a redirect does not name the owner's leader");
   }
+}
+
+void rejection(ScenarioRun& run) {
+  ShardSuite suite(run);
+  suite.put_keys(kLab5Keys);
+  suite.configure({1, 2});
+  suite.world().settle();
+  check_redirects(suite, kHomeShard, kGroup2);
+  check_redirects(suite, kGroup2, kHomeShard);
+  suite.world().isolate(kHomeShard, 1min, suite.world().cluster(kHomeShard).leader());
+  suite.pass(10s);
+  check_redirects(suite, kGroup2, kHomeShard);
 }
 
 void join_leave(ScenarioRun& run) {
@@ -189,7 +200,8 @@ constexpr auto kShardScenarios = std::to_array<Scenario>({
     {"ControllerMulti5A", "shard", "several groups join at once; the plan survives a restart",
      controller_multi},
     {"StaticShards5A", "shard", "a shard that is down takes only its own keys", static_shards},
-    {"Rejection5A", "shard", "a shard refuses the keys of others", rejection},
+    {"Rejection5A", "shard", "a shard redirects to the owner's leader, even without a link to it",
+     rejection},
     {"JoinLeave5B", "shard", "keys move when groups join and leave", join_leave},
     {"Snapshot5B", "shard", "all shards restart from snapshots after moves", shard_snapshot},
     {"MissChange5B", "shard", "nodes miss moves while they are down", miss_change},

@@ -103,9 +103,10 @@ void ShardedWorld::cut_between_shards() {
   events_.after(lasts, kBackboneFault, [this] { backbone_.network().heal(); });
 }
 
-void ShardedWorld::isolate(ShardId shard, Duration lasts) {
+void ShardedWorld::isolate(ShardId shard, Duration lasts, NodeId only) {
   const std::vector<NodeId> nodes = backbone_.nodes();
   for (const NodeId from : nodes) {
+    if (only && node_in_shard(from) != only) continue;
     for (const NodeId to : nodes) {
       if (shard_of(from) == shard && shard_of(to) != shard) backbone_.network().cut_both(from, to);
     }

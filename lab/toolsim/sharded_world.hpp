@@ -39,8 +39,8 @@ class ShardedWorld {
   void strike(ShardId shard, const Fault& fault) {
     shards_.at(shard.value() - 1).faults.strike(fault);
   }
-  // Cuts the shard off from all others for this time.
-  void isolate(ShardId shard, Duration lasts);
+  // Cuts the shard, or only one of its nodes, off from all other shards for this time.
+  void isolate(ShardId shard, Duration lasts, NodeId only = {});
   // Throws if the condition is still false long after the faults have ended.
   void await(const Condition& condition, const std::string& complaint);
 

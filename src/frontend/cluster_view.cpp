@@ -56,7 +56,7 @@ ShardView view_far_shard(ShardId shard, const NodeServices& services) {
   for (const kv::ShardNode& node : status.group.nodes) {
     const auto address =
         Address::parse(node.shard_address.empty() ? node.client_address : node.shard_address);
-    const bool is_up = status.up.contains(node.id);
+    const bool is_up = status.up.contains(node.id) || node.id == status.contact;
     if (address) view.nodes.push_back({node.id, *address, false, false, {is_up, is_up}});
   }
   std::ranges::stable_partition(view.nodes,

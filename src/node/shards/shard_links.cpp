@@ -71,6 +71,7 @@ const ShardReport* ShardLinks::receive(NodeId from, std::string_view encoded) {
 ShardReport::Standing ShardLinks::standing() const {
   return {.term = node_.raft().term(),
           .leads = node_.raft().is_leader(),
+          .leader = node_.raft().leader(),
           .is_cut_off = node_.link == frontend::Link::kCutOff,
           .catalog_version = state().catalog_version,
           .script_flushes = state().script_flushes,
@@ -265,6 +266,9 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     status.up.insert(node_in_shard(peer));
     if (peer == contact) {
       take(report);
+      // A follower would redirect again, and phpredis 5 crashes at a second MOVED to a new node.
+      if (std::ranges::count(status.group.nodes, report.standing.leader, &kv::ShardNode::id) > 0)
+        status.contact = report.standing.leader;
       status.disagrees_for = node_.now() - nodes_.at(peer).agreed_at;
       status.clock_ahead_ms = nodes_.at(peer).clock_ahead_ms;
     }

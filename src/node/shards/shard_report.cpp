@@ -8,6 +8,7 @@ std::string ShardReport::encoded() const {
   out.put(number);
   out.put(standing.term);
   out.put(std::uint8_t{standing.leads});
+  out.put(standing.leader);
   out.put(std::uint8_t{standing.is_cut_off});
   out.put(standing.catalog_version);
   out.put(standing.script_flushes);
@@ -26,18 +27,18 @@ std::string ShardReport::encoded() const {
 
 std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
   Reader in(bytes);
-  ShardReport report{
-      .number = in.u64(),
-      .standing = {in.id<Term>(), in.u8() != 0, in.u8() != 0, in.u64(), in.u64(), in.u64()},
-      .slots = kv::SlotMap::decode(in),
-      .group = kv::ShardGroup::decode(in),
-      .published = in.u64(),
-      .keys = in.u64(),
-      .memory_bytes = in.u64(),
-      .applied = in.id<Index>(),
-      .unix_ms = in.u64(),
-      .moves = kv::MoveStatus::decode(in),
-      .process = in.u64()};
+  ShardReport report{.number = in.u64(),
+                     .standing = {in.id<Term>(), in.u8() != 0, in.id<NodeId>(), in.u8() != 0,
+                                  in.u64(), in.u64(), in.u64()},
+                     .slots = kv::SlotMap::decode(in),
+                     .group = kv::ShardGroup::decode(in),
+                     .published = in.u64(),
+                     .keys = in.u64(),
+                     .memory_bytes = in.u64(),
+                     .applied = in.id<Index>(),
+                     .unix_ms = in.u64(),
+                     .moves = kv::MoveStatus::decode(in),
+                     .process = in.u64()};
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

@@ -14,6 +14,7 @@ struct ShardReport {
   struct Standing {
     Term term;
     bool leads = false;
+    NodeId leader = {};       // as far as it knows
     bool is_cut_off = false;  // from its shard's majority
     std::uint64_t catalog_version = 0;
     std::uint64_t script_flushes = 0;
