@@ -459,7 +459,8 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   Relay* relay = Relay::of(c_);
   const Route route = relay != nullptr ? route_of(c_, call) : Route();
   if (relay != nullptr && relay->must_wait(route.company)) return Hold::kUntilAllAnswered;
-  auto refusal = guest_ ? guest_->refuse(call) : refuse_data(c_, call);
+  const bool checks_slot = !route.slot;  // otherwise route_of() has done that
+  auto refusal = guest_ ? guest_->refuse(call) : refuse_data(c_, call, checks_slot);
   if (!refusal) refusal = refuse_for_memory(call, c_);
   if (refusal) {
     c_.note_command(spec);

@@ -164,8 +164,8 @@ void Relay::send_again() {
 
 void Relay::go_on() {
   for (RelayLine& line : lines_ | std::views::values) line.confirm(!put_off_.empty());
-  const bool may_retry = may_retry_ || version_ != tunnels().owners_version();
-  if (!put_off_.empty() && may_retry && unanswered() == put_off_.size()) send_again();
+  const bool are_all_back = !put_off_.empty() && unanswered() == put_off_.size();
+  if (are_all_back && (may_retry_ || version_ != tunnels().owners_version())) send_again();
   if (mirrored_ == 0 || unanswered() > 1) return;
   for (RelayLine& line : lines_ | std::views::values) {
     if (line.is_idle()) continue;

@@ -80,7 +80,8 @@ bool SlotGuard::admits(const Command& command, Args args, std::uint32_t database
       break;
   }
   if (!shards_.has_several()) return !refusal_;
-  if (database == 0) admits_patterns(command, args);
+  if (database == 0 && command.has(flag::kReadsPrefix | flag::kKeyPatterns))
+    admits_patterns(command, args);
   if (command.names_database_from != nullptr) admits_other_databases(command, args, database);
   return !refusal_;
 }
@@ -95,15 +96,15 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   slot_ = slot;
   if (!checks_owner_) return !refusal_;
   if (refusal_ || !admits_moving(slot)) return false;
-  // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
-  const auto ranges = shards_.slots.ranges();
-  const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
-  const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
-  const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(named).owner;
+  const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(slot).owner;
   if (owner == shards_.own) return admits_in_session(slot);
   if (planted(Bug::kReadsAfterRelease) && !source_ && shards_.moves.outgoing &&
       shards_.moves.outgoing->span.contains(slot))
     return true;
+  // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
+  const auto ranges = shards_.slots.ranges();
+  const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
+  const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
   return refuse(Reply::error(resp::ErrorCode::kMoved,
                              {std::to_string(named), std::to_string(owner.value())}));
 }
