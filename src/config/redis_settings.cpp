@@ -70,7 +70,7 @@ std::string peers_use_tls(const Situation& now) {
   return yes_if(peer_proof(now.options) != PeerProof::kNone);
 }
 std::string cluster_enabled(const Situation& now) {
-  return yes_if(!now.options.is_standalone);
+  return yes_if(!now.options.is_standalone || now.is_at_shard_port);
 }
 std::string node_timeout(const Situation& now) {
   return std::to_string(down_after(now.options) / std::chrono::milliseconds(1));

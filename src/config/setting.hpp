@@ -68,6 +68,7 @@ struct Situation {
   const replica::Status& status;
   Address address = {};        // at which clients reach this node
   std::uint32_t database = 0;  // of the client that asks
+  bool is_at_shard_port = false;
 };
 
 // The error is the reason as CONFIG SET gives it.

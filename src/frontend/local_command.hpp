@@ -21,6 +21,9 @@ struct LocalCall {
   const Settings& settings;
   NodeServices& services;
   Instant now;
+
+  // Whether the node describes itself to this client as a single Redis.
+  bool is_standalone() const { return settings.is_standalone && !client.is_at_shard_port; }
 };
 
 using LocalHandler = kv::Reply (*)(LocalCall&);

@@ -188,7 +188,7 @@ Reply do_asking(LocalCall&) {
 
 template <LocalHandler kRun>
 Reply in_cluster_mode(LocalCall& call) {
-  if (!call.settings.is_standalone) return kRun(call);
+  if (!call.is_standalone()) return kRun(call);
   return Reply::error("ERR This instance has cluster support disabled");
 }
 

@@ -15,7 +15,7 @@ namespace {
 config::Situation situation_of(const LocalCall& call, const replica::Status& status) {
   return {call.settings, status,
           call.services.cluster.client_address(call.settings.node).value_or(Address()),
-          call.client.database};
+          call.client.database, call.client.is_at_shard_port};
 }
 
 // CONFIG GET pattern …: returns a setting once, even if several patterns match it.

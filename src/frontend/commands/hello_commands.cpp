@@ -93,7 +93,7 @@ Reply describe_server(const LocalCall& call) {
   if (call.services.is_sentinel()) {
     fields.add("mode", "sentinel");
   } else {
-    fields.add("mode", call.settings.is_standalone ? "standalone" : "cluster");
+    fields.add("mode", call.is_standalone() ? "standalone" : "cluster");
     fields.add("role", is_master ? "master" : "replica");
   }
   fields.add("modules", Reply::array({}));

@@ -96,7 +96,7 @@ ClientTotals client_totals(const Facts& facts) {
 }
 
 void server(const Facts& facts, Section& section) {
-  const char* const mode = facts.call.settings.is_standalone ? "standalone" : "cluster";
+  const char* const mode = facts.call.is_standalone() ? "standalone" : "cluster";
   section.add("redis_version", kRedisVersion);
   section.add("redis_git_sha1", "00000000");  // Redis shows this if it is unknown
   section.add("redis_mode", mode);
@@ -318,7 +318,7 @@ void replication(const Facts& facts, Section& section) {
 }
 
 void cluster(const Facts& facts, Section& section) {
-  section.add("cluster_enabled", facts.call.settings.is_standalone ? 0 : 1);
+  section.add("cluster_enabled", facts.call.is_standalone() ? 0 : 1);
 }
 
 void keyspace(const Facts& facts, Section& section) {

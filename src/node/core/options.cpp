@@ -81,9 +81,6 @@ std::optional<std::string> check_advertised(const Options& options) {
     return std::string(options.shard > 1 ? "--shard" : "--advertise-shard") +
            " needs --shard-listen";
   }
-  if (options.shard_listen && options.is_standalone) {
-    return "--shard-listen and --redis-mode standalone can't be used together";
-  }
   const auto own = options.cluster.find(options.id);
   if (options.advertise_peer && own != options.cluster.end() &&
       own->second != *options.advertise_peer) {

@@ -24,6 +24,7 @@ struct ComparedServer {
   KeyReader reader{link};
   std::size_t index;
   SlotSet slots;
+  bool is_info_partial = false;
 };
 
 // The two sides are read at different moments, so a key may expire or be written in between. A key
@@ -36,6 +37,7 @@ class Comparison {
       const SlotSet& slots = master.source.slots();
       masters_.emplace_back(std::move(*master.link), masters_.size(),
                             slots.empty() ? SlotSet(SlotSpan()) : slots);
+      masters_.back().is_info_partial = master.about.is_partial();
     }
     for (std::size_t shard = 0; shard < shards.size(); ++shard)
       shards_.emplace_back(connect(shards[shard]), shard, shards.slots_of(shard));
@@ -66,7 +68,8 @@ class Comparison {
     std::set<std::uint32_t> databases;
     for (auto* side : {&masters_, &shards_}) {
       for (Server& server : *side) {
-        for (const std::uint32_t database : databases_of(server.link)) databases.insert(database);
+        for (const std::uint32_t database : databases_of(server.link, server.is_info_partial))
+          databases.insert(database);
       }
     }
     for (const std::uint32_t database : databases) {

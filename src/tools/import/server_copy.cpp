@@ -30,11 +30,12 @@ void copy_functions(Link& source, Translator& translator, const LeaveOut& leave_
   translator.add_words({.count = 1}, {"FUNCTION", "RESTORE", payload, "REPLACE"});
 }
 
-void copy_keys(Environment& environment, Link& source, Translator& translator) {
+void copy_keys(Environment& environment, Link& source, const SourceInfo& about,
+               Translator& translator) {
   KeyReader reader(source);
   StatusLine line(environment);
   std::uint64_t count = 0;
-  for (const std::uint32_t database : databases_of(source)) {
+  for (const std::uint32_t database : databases_of(source, about.is_partial())) {
     const std::string place = "database " + std::to_string(database);
     translator.add_words({}, {"SELECT", std::to_string(database)});
     scan(source, database, [&](const Words& keys) {
@@ -113,7 +114,7 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
     try {
       for (auto& [from, before] : masters) {
         if (!options.only_missing) copy_functions(from, translator, leave_out);
-        copy_keys(environment, from, translator);
+        copy_keys(environment, from, source.masters.front().about, translator);
       }
     } catch (const Failure&) {
       environment.forget_interruption();

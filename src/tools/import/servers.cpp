@@ -122,10 +122,10 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
   return items_in(reply).size() == 2 ? std::optional(text_in(items_in(reply)[1])) : std::nullopt;
 }
 
-std::vector<std::uint32_t> databases_of(Link& link) {
+std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
-  if (!text_in(info).contains("# Keyspace")) return probe_databases(link);
+  if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link);
   const Fields keyspace = Fields::of_info(info);
   for (const auto& [name, counts] : keyspace.fields) {
     const auto number =

@@ -20,7 +20,8 @@ bool lacks_command(const resp::Value& reply);
 std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
-std::vector<std::uint32_t> databases_of(Link& link);  // those that have keys
+// Those that have keys.
+std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial = false);
 // Returns the sorted sources in a reply to FUNCTION DUMP, or none if it is an error.
 Words libraries_in(const resp::Value& reply);
 // Selects the database, and passes all its keys in groups. Some may come twice.

@@ -32,6 +32,10 @@ struct SourceInfo {
   bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
   // The fence of a server before Redis 7 makes it a replica of port 0, which does not count.
   bool is_replica() const { return info.number("master_port") != 0; }
+  // Such a node may serve the keys of several shards, while its INFO counts only those of its own.
+  bool is_partial() const {
+    return info.text("server_name") == "holdfast" && info.text("cluster_enabled") == "0";
+  }
 };
 
 // Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
