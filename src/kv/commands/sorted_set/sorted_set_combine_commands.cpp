@@ -241,15 +241,19 @@ Reply combine(const Keyspace& keyspace, std::uint32_t rules, Args args, Combine 
 }
 
 // The result as a sorted set. A union begins with a copy of the largest source, which shares its
-// memory. So to add a few members to a large set takes little time.
+// memory. So to add a few members to a large set takes little time. To change most of its scores
+// would take longer than to build a new set.
 SortedSet combined(Combination combination, Combine how) {
   SortedSet result;
   Source copied;
   if (how == Combine::kUnion) {
     std::ranges::stable_sort(combination.sources, {}, &Source::count);
     const Source& largest = combination.sources.back();
+    std::uint64_t all = 0;
+    for (const Source& source : combination.sources) all += source.count();
+    const std::uint64_t others = all - largest.count();
     if (largest.scored != nullptr && largest.weight == 1 && !largest.ignores_scores &&
-        largest.count() > SortedSet::kFewMax) {
+        largest.count() > std::max(SortedSet::kFewMax, 2 * others)) {
       copied = largest;
       result = copied.scored->clone();
       combination.sources.pop_back();
