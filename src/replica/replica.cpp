@@ -444,6 +444,7 @@ void Replica::State::run_core() {
   if (!snapshots.has_keys()) return;
   if (committed.empty() && !next_load) return;
   const Instant began = config.stopwatch();
+  Duration taken{};
   std::size_t done = 0;
   while (done < committed.size() && work_in_turn < config.turn_work_max) {
     // This node doesn't know how to execute the entry.
@@ -452,12 +453,14 @@ void Replica::State::run_core() {
     show_in_execution(committed[done].index);
     const bool is_complete = apply(committed[done]);
     show_in_execution(Index());
+    taken = config.stopwatch() - began;
     if (!is_complete) break;
     ++done;
     // Some turns must end between two entries, because only there a snapshot can begin.
-    const bool is_late = config.stopwatch() - began >= kApplyTimeMax;
+    const bool is_late = taken >= kApplyTimeMax;
     if (was_paused || is_late) work_in_turn = std::max(work_in_turn, config.turn_work_max);
   }
+  snapshots.applying_took(taken);
   committed.erase(committed.begin(), committed.begin() + static_cast<std::ptrdiff_t>(done));
   // The disk may be faster than the state machine, and would then fill the memory with the log.
   if (committed.empty() && next_load)

@@ -22,6 +22,11 @@ Duration time_for(std::size_t bytes) {
 
 }  // namespace
 
+void SnapshotMaker::applying_took(Duration time) {
+  const auto work = static_cast<std::uint64_t>(std::chrono::nanoseconds(time).count()) / 2;
+  if (work > work_since_step_) applied(0, work - work_since_step_);
+}
+
 void SnapshotMaker::request(RequestKey key) {
   waiting_.push_back({.key = key});
 }

@@ -39,6 +39,9 @@ class SnapshotMaker {
     work_ += work;
     work_since_step_ += work;
   }
+  // The entries of this turn took this long. Their work is an estimate, which is far too low on a
+  // slow machine, so at least half of this time counts.
+  void applying_took(Duration time);
   // Makes a snapshot even if the log is small. The request is completed when a snapshot of the
   // present state, or of a later one, is durable.
   void request(RequestKey key);

@@ -48,6 +48,7 @@ class Snapshots {
   void link_reset(NodeId peer) { sender_.link_reset(peer); }
   // The state machine has applied an entry that takes this many bytes in the log.
   void applied(std::size_t log_bytes) { maker_.applied(log_bytes, machine_.work_of_last_entry()); }
+  void applying_took(Duration time) { maker_.applying_took(time); }
   // Has another thread free what the state machine has dropped. Returns false if there is nothing.
   bool free_dropped();
   // False while the keys are freed for a received snapshot. The state machine must then neither

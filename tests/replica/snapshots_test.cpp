@@ -322,7 +322,7 @@ TEST_F(SnapshotIsWhole, StateCannotBeBuiltAndAnEntryMustBeApplied_NodeStops) {
 }
 
 // The node has a set of 1000 members, and a snapshot is due after little work.
-template <std::uint64_t kWorkPerByte>
+template <std::uint64_t kWorkPerByte, int kMicrosecondsPerReading = 0>
 class SnapshotAfterWork : public SnapshotSent {
  protected:
   SnapshotAfterWork() : SnapshotSent(config()) {
@@ -336,6 +336,9 @@ class SnapshotAfterWork : public SnapshotSent {
     Config config;
     config.snapshot_work = 500'000;
     config.snapshot_work_per_byte = kWorkPerByte;
+    config.stopwatch = [watch = Instant()]() mutable {
+      return watch += std::chrono::microseconds(kMicrosecondsPerReading);
+    };
     return config;
   }
   void write(const std::vector<std::string_view>& args) {
@@ -357,12 +360,17 @@ class SnapshotAfterWork : public SnapshotSent {
 };
 using SnapshotOfASmallState = SnapshotAfterWork<0>;
 using SnapshotOfALargeState = SnapshotAfterWork<1'000'000>;
+using SnapshotOnASlowMachine = SnapshotAfterWork<0, 100>;
 
 // Kills: only the bytes of the log count, so a restart repeats hours of work.
 TEST_F(SnapshotOfASmallState, ShortCommandsThatTakeLong_MakeItDue) {
   EXPECT_EQ(repeat({"SET", "k", "v"}), 0);
   EXPECT_GT(repeat({"SUNIONSTORE", "copy", "set", "set"}), 1);
   EXPECT_LE(repeat({"SET", "k", "v"}), 1);
+}
+
+TEST_F(SnapshotOnASlowMachine, CommandsThatTakeLongerThanEstimated_MakeItDue) {
+  EXPECT_GT(repeat({"SET", "k", "v"}), 1);
 }
 
 TEST_F(SnapshotOfALargeState, WorkIsLessThanThatOfTheCopy_IsNotDue) {
