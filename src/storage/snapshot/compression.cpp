@@ -15,6 +15,12 @@ namespace {
 // processor time is scarcer than disk space.
 constexpr int kLevel = -1;
 
+// The search for matches is half of the CPU time of a snapshot, also if the values are compressed
+// or encrypted already. So after many pieces that hardly shrank, only a sample is searched.
+constexpr std::size_t kMissesMax = 32;
+constexpr std::size_t kSampleInterval = 8;
+constexpr std::size_t kTellingBytes = 4096;  // shorter text may not shrink either
+
 }  // namespace
 
 void Compressor::Free::operator()(ZSTD_CCtx_s* context) const {
@@ -28,13 +34,16 @@ Compressor::Compressor() : context_(ZSTD_createCCtx()) {
 void Compressor::append(std::string& out, std::string_view bytes) {
   const std::size_t before = out.size();
   const std::size_t room = before + ZSTD_compressBound(bytes.size());
+  const bool searches = misses_ < kMissesMax || misses_ % kSampleInterval == 0;
   std::size_t result = 0;  // the compressed size, or an error code
   out.resize_and_overwrite(room, [&](char* to, std::size_t) {
     result = ZSTD_compressCCtx(context_.get(), to + before, room - before, bytes.data(),
-                               bytes.size(), kLevel);
+                               bytes.size(), searches ? kLevel : ZSTD_minCLevel());
     return ZSTD_isError(result) ? before : before + result;
   });
   CHECK_MSG(!ZSTD_isError(result), ZSTD_getErrorName(result));
+  const bool is_miss = bytes.size() >= kTellingBytes && result > bytes.size() - bytes.size() / 16;
+  misses_ = is_miss ? misses_ + 1 : 0;
 }
 
 std::optional<std::string> decompress(std::string_view compressed, std::size_t size) {

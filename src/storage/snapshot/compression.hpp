@@ -24,6 +24,7 @@ class Compressor {
     void operator()(ZSTD_CCtx_s* context) const;
   };
   std::unique_ptr<ZSTD_CCtx_s, Free> context_;
+  std::size_t misses_ = 0;  // pieces in a row that shrank by less than a sixteenth
 };
 
 // Decompresses the output of a Compressor for `size` bytes. Returns nothing if `compressed` is
