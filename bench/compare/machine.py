@@ -46,8 +46,9 @@ def sync_ms() -> float:
 
 def describe() -> str:
     model = re.search(r"(?m)^model name\s*:\s*(.*)$", pathlib.Path("/proc/cpuinfo").read_text())
+    name = re.sub(r"\(R\)|\(TM\)| Processor", "", model[1]) if model else platform.machine()
     memory_gb = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 1e9
-    return (f"{model[1] if model else platform.machine()}, {os.cpu_count()} cores, {memory_gb:.0f} GB, "
+    return (f"{name}, {os.cpu_count()} cores, {memory_gb:.0f} GB, "
             f"{platform.freedesktop_os_release()['PRETTY_NAME']}, Linux {platform.release()},\n"
             f"{file_system()}, on which `fdatasync` of 4 KiB takes {sync_ms():.2f} ms")
 
