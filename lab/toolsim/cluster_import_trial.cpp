@@ -86,6 +86,16 @@ class ClusterImportTrial {
     }
   }
 
+  // Until they have a leader, the nodes may not have applied the entry that made them a shard.
+  void restart(Cluster& shard) {
+    for (const NodeId node : shard.nodes()) {
+      if (!shard.process(node).is_running()) continue;
+      shard.crash(node, false);
+      shard.start(node);
+    }
+    counters_.add("tools: an import meets a shard that is starting");
+  }
+
   // Each run names another node of the source, and another shard.
   ToolProcess& start(Step step, std::uint64_t waits = UINT64_MAX) {
     const auto route = [this](const Address& address) -> std::optional<Route> {
@@ -96,8 +106,9 @@ class ClusterImportTrial {
       if (waits-- == 0) waiting.strike(ToolProcess::Blow::kKill);
     };
     const client::Server source{address_of_master(world_.rng().below(masters_.size()))};
-    const auto main = [step, source,
-                       nodes = world_.addresses_of(world_.any_shard())](tools::Environment& own) {
+    const ShardId entry = world_.any_shard();
+    if (world_.rng().chance(step == Step::kSwitch ? 0.5 : 0.1)) restart(world_.cluster(entry));
+    const auto main = [step, source, nodes = world_.addresses_of(entry)](tools::Environment& own) {
       client::Cluster store(own, {.addresses = nodes});
       store.accept_shards();
       tools::importing::Options options;
@@ -247,7 +258,10 @@ class ClusterImportTrial {
 RunResult try_cluster_import(const Plan& plan, Observer* observer) {
   const ChecksThrow checks_throw;
   RunResult result;
-  ClusterImportTrial trial(plan, observer, result.counters);
+  // With rare snapshots, a node that starts knows nothing of shards until it has applied its log.
+  Plan adjusted = plan;
+  if (Rng(~plan.seed).chance(0.5)) adjusted.replica.snapshot_log_bytes = 1 << 20;
+  ClusterImportTrial trial(adjusted, observer, result.counters);
   run_and_record([&] { trial.carry_out(); }, trial.world().events(), result);
   result.counters.merge(trial.world().all_counters());
   return result;

@@ -60,7 +60,7 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   node.link.notice_hangs(hang_time_, {});
   try {
     node.link.log_in(access_);
-    if (shard) node.link.call({"SHARD", "ONLY"});
+    if (group_.shard) node.link.call({"SHARD", "ONLY"});  // a starting node may name no shard
     if (asks || !cluster) ask_about_cluster(node);
   } catch (const Failure& failure) {
     const bool may_be_foreign = !cluster && !group_.is_given(address);

@@ -1,10 +1,21 @@
 #include "client/store.hpp"
 
-namespace holdfast::client {
+#include <utility>
 
-Store::Store(Environment& environment, Cluster& entry, Attempts attempts) {
+namespace holdfast::client {
+namespace {
+
+ShardMap ask_for_map(Cluster& entry, Attempts attempts) {
   entry.accept_shards();
-  map_ = ShardMap::of(entry.demand({"SHARD", "STATUS"}, attempts));
+  return ShardMap::of(entry.demand({"SHARD", "STATUS"}, attempts));
+}
+
+}  // namespace
+
+Store::Store(Environment& environment, Cluster& entry, Attempts attempts)
+    : Store(environment, entry, ask_for_map(entry, attempts)) {}
+
+Store::Store(Environment& environment, Cluster& entry, ShardMap map) : map_(std::move(map)) {
   std::size_t slots = 0;
   for (const ShardMap::Shard& shard : map_.shards) {
     slots += shard.slots.size();

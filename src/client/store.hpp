@@ -10,8 +10,9 @@ namespace holdfast::client {
 // A Cluster for each shard of a store, for the tools that work on all of it.
 class Store {
  public:
-  // Asks `entry`, which may be any shard, for the others. Throws Failure.
+  // Asks `entry`, which may be any shard, for the others. Its map may be old. Throws Failure.
   Store(Environment& environment, Cluster& entry, Attempts attempts = {});
+  Store(Environment& environment, Cluster& entry, ShardMap map);
 
   const ShardMap& map() const { return map_; }
   // Throws Failure if the shard was restored and not added again, so that its nodes are unknown.

@@ -136,6 +136,9 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
   }
   const auto [source, summary] =
       stream_backup(environment, cluster, [&](std::string_view bytes) { output.write(bytes); });
+  // A node that is starting may not have known of the other shards yet.
+  if (const std::string shard = name_of_shard(summary); !shard.empty())
+    throw Failure("the output has only " + shard + "; all shards need room in a temporary folder");
   output.finish();
   report_saved(environment, cluster);
   return describe_backup(output.name(), source, summary);

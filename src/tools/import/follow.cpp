@@ -239,7 +239,7 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
 
 int follow(Environment& environment, const Server& server, Cluster& cluster, const Options& options,
            bool switches) {
-  TargetShards shards(environment, cluster);
+  TargetShards shards(environment, cluster, kUntilItServes);
   FollowedImport job(environment, server, shards, options, switches);
   try {
     job.run();

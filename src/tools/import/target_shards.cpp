@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "frontend/local_command.hpp"
@@ -9,10 +10,27 @@
 namespace holdfast::tools::importing {
 namespace {
 
-TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry) {
+// Returns nothing if the cluster is no shard. A node tells of shards by its own state, which is old
+// while it starts or lags. The read waits until it is up to date.
+std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {
+  return cluster.run(attempts, [](Cluster::Node& node) -> std::optional<client::ShardMap> {
+    const resp::Value read = node.link.call({"IMPORT", "STATUS"});
+    // An old version or a user without this command can't follow a server, or switch over.
+    if (read.is_error() && resp::classify_error(*error_in(read)).is_passing())
+      node.link.throw_if_error(read, "IMPORT");
+    if (!client::shard_in(node.link.call({"RAFT", "ID"}))) return std::nullopt;
+    return client::ShardMap::of(node.link.demand({"SHARD", "STATUS"}));
+  });
+}
+
+TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry, Attempts attempts) {
   if (!entry.group().cluster()) entry.run({}, [](Cluster::Node&) {});
-  if (!entry.shard()) return {{entry.group()}, {SlotSet(SlotSpan())}, entry.access()};
-  Store store(environment, entry);
+  const std::optional<client::ShardMap> map = ask_for_present_map(entry, attempts);
+  if (!map) return {{entry.group()}, {SlotSet(SlotSpan())}, entry.access()};
+  // Only the home shard is sure to know all others.
+  Store known(environment, entry, *map);
+  Store store(environment, entry,
+              ask_for_present_map(known.at(kHomeShard), attempts).value_or(*map));
   std::vector<client::ShardMap::Shard> shards = store.map().shards;
   std::ranges::sort(shards, {}, &client::ShardMap::Shard::id);
   TargetShards::Layout layout{{}, {}, entry.access()};
@@ -25,8 +43,8 @@ TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry) {
 
 }  // namespace
 
-TargetShards::TargetShards(Environment& environment, Cluster& entry)
-    : TargetShards(environment, ask_for_shards(environment, entry)) {}
+TargetShards::TargetShards(Environment& environment, Cluster& entry, Attempts attempts)
+    : TargetShards(environment, ask_for_shards(environment, entry, attempts)) {}
 
 TargetShards::TargetShards(Environment& environment, Layout layout)
     : slots_(std::move(layout.slots)) {

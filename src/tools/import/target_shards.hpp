@@ -20,7 +20,7 @@ class TargetShards {
   };
 
   // Asks `entry`, which may be any shard, for the others. Throws Failure.
-  TargetShards(Environment& environment, Cluster& entry);
+  TargetShards(Environment& environment, Cluster& entry, Attempts attempts = {});
   TargetShards(Environment& environment, Layout layout);
   Layout layout();
 
