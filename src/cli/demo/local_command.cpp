@@ -179,7 +179,7 @@ class Supervisor {
     if (servers_.shards() > 1) {
       return tell(fmt::format(
           "Holdfast is ready, with {} shards in {}\n\n{}\n"
-          "Connect to any node, with or without cluster mode:\n\n"
+          "Connect to any node:\n\n"
           "  redis-cli -p {}{}\n"
           "  export HOLDFAST_ENDPOINTS={}\n"
           "  {} shard status\n\n"
