@@ -216,7 +216,7 @@ function(holdfast_test name)
     set_source_files_properties(${ARG_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endif()
   set(seconds 300)
-  if(HOLDFAST_SANITIZE)
+  if(HOLDFAST_SANITIZE OR HOLDFAST_PLANTED_BUGS)
     set(seconds 1200)
   endif()
   gtest_discover_tests(test_${name} TEST_PREFIX "${name}/" DISCOVERY_TIMEOUT 60
