@@ -87,6 +87,21 @@ void MoveProbes::await_end_of_moves() {
                "a move did not end after the faults, or has left keys behind");
 }
 
+void MoveProbes::read_at_former_owner() {
+  const std::string key = "probe" + std::to_string(++probes_);
+  const ShardId from = owner_of(key), to = other_than(from);
+  world_.ask(from, {"SET", key, "old"});
+  if (!plan(key, to)) return;
+  world_.await([&] { return moves_.owner_of(key_slot(key)) == to; }, "a slot did not move");
+  world_.isolate(from, std::chrono::milliseconds(300));
+  const auto written = world_.ask(to, {"SET", key, "new"});
+  if (!written || written->is_error()) return;
+  const auto read = world_.ask(from, {"GET", key});
+  if (read && !read->is_error() && client::text_in(*read) != "new")
+    throw Monitor::Violation("a shard has answered a read of a slot that it had given away");
+  counters_.add("moves: reads at the former owner");
+}
+
 void MoveProbes::move_beside_listeners() {
   const std::string key = "listened";
   const ShardId from = owner_of(key), to = other_than(from);

@@ -21,6 +21,8 @@ class MoveProbes {
   // on, and a subscriber at the target must see no event.
   void await_end_of_moves();
   void move_beside_listeners();
+  // The source does not hear that its move has ended, and must not answer with the old value.
+  void read_at_former_owner();
 
   ShardId owner_of(const std::string& key);
   ShardId other_than(ShardId shard);

@@ -90,8 +90,11 @@ class ShardTrial {
     if (draw == 3) relay_probes_.scan_during_moves();
     if (draw == 4) relay_probes_.ask_starting_node();
     probes_.await_end_of_moves();
-    if (!copies_) return;
-    copies_->back_up_around([this] { probes_.move("k0"); });
+    if (copies_) {
+      copies_->back_up_around([this] { probes_.move("k0"); });
+    } else {
+      probes_.read_at_former_owner();
+    }
     probes_.await_end_of_moves();
   }
 
