@@ -478,12 +478,13 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
     // The command is sent later.
   } else if (path == Path::kLog) {
     c_.note_work(call);
-    c_.services.replica.submit(key, Write{call, c_.now});
+    c_.services.replica.submit(key, Request(std::in_place_type<Write>, call, c_.now));
   } else {
     // A read that follows a pending WATCH must not return older data than the version WATCH
     // records.
     const Duration max_stale = c_.pending_watches == 0 ? c_.client.max_stale : Duration();
-    c_.services.replica.submit(key, Read{call, max_stale, c_.long_read_encoder(), c_.now});
+    c_.services.replica.submit(
+        key, Request(std::in_place_type<Read>, call, max_stale, c_.long_read_encoder(), c_.now));
   }
   if (watch != nullptr) {
     c_.out.replies.purpose_of(key.request).kind = std::move(*watch);

@@ -96,9 +96,9 @@ void splice_reply(const Reply& reply, resp::Protocol protocol, SplicedText& out)
   constexpr std::size_t kSplicedFrom = 16 << 10;
   static_assert(kSplicedFrom >= kv::Value::kSharedFrom);
   const auto* bulk = std::get_if<Reply::Bulk>(&reply.value);
-  if (bulk == nullptr || bulk->bytes.size() < kSplicedFrom) {
-    return write_reply(reply, protocol, out.text());
-  }
+  if (bulk == nullptr) return write_reply(reply, protocol, out.text());
+  if (bulk->bytes.size() < kSplicedFrom)
+    return resp::ReplyWriter(out.text(), protocol).bulk(bulk->bytes.view());
   const auto value = std::make_shared<const kv::Value>(bulk->bytes);
   out.text().append("$").append(std::to_string(value->size())).append("\r\n");
   out.splice(value->view(), value);

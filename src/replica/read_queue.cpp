@@ -30,6 +30,7 @@ std::size_t long_read_bytes(const Completion& completion) {
 
 std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                         Duration max_stale, ReplyEncoder encode) {
+  CHECK(!call.once);
   if (bytes_ >= config_.pending_bytes_max) {
     return kv::Reply::error(resp::ErrorCode::kTryAgain, {"too many reads are waiting"});
   }
@@ -38,6 +39,7 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
   if (unrequested_.empty()) unrequested_.reserve(last_group_size_);
   Read& read = (is_fresh_enough ? ready_ : unrequested_).emplace_back();
   read.key = key;
+  read.row = call.row;
   read.deadline = now + config_.request_timeout;
   read.encode = encode;
   read.is_no_touch = call.is_no_touch;
@@ -133,7 +135,9 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
-  const kv::Call call = kv::parse_logged_call(args_);
+  kv::Call call = kv::read_markers(args_);
+  call.row = read.row;
+  call.args = call.words;
   if (read.time_ms != 0 && state.may_see_due_key(call, std::exchange(read.time_ms, 0))) {
     BusyClient& waiting = busy_[read.key.client];
     waiting.expiry_round = last_expiry_round_ + 1;

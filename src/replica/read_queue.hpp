@@ -83,6 +83,7 @@ class ReadQueue {
   struct Read {
     RequestKey key;
     std::string command;
+    const kv::Command* row;
     Instant deadline;
     ReplyEncoder encode;
     bool is_no_touch;           // see kv::ReadContext

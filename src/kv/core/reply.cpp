@@ -169,6 +169,8 @@ Reply decode_reply(Reader& in, int depth_max) {
 
 std::size_t full_bytes(const Reply& reply) {
   constexpr std::size_t kOverheadBytes = 48;
+  if (const auto* bulk = std::get_if<Reply::Bulk>(&reply.value))
+    return bulk->bytes.size() + kOverheadBytes;
   const auto of_items = [](const std::vector<Reply>& items) {
     std::size_t bytes = 0;
     for (const Reply& item : items) {
@@ -181,7 +183,6 @@ std::size_t full_bytes(const Reply& reply) {
       std::visit(Overload{
                      [](const Reply::Status& status) { return status.text.size(); },
                      [](const Reply::Error& error) { return error.text.size(); },
-                     [](const Reply::Bulk& bulk) { return bulk.bytes.size(); },
                      [](const Reply::Verbatim& verbatim) { return verbatim.text.size(); },
                      [](const Reply::Receivers& receivers) { return receivers.channel.size(); },
                      [](const Reply::Decimal& decimal) { return decimal.text.size(); },

@@ -324,8 +324,9 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
     reading.databases[call.database].note_use(*command, args, true);
   }
   if (detached) return Reply::null();
+  if (!guard) return reading.executor.read(*command, reading, args);  // saves a move
   Reply reply = reading.executor.read(*command, reading, args);
-  if (guard && guard->refusal()) reply = *guard->refusal();
+  if (guard->refusal()) reply = *guard->refusal();
   return reply;
 }
 

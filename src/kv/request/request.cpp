@@ -189,6 +189,14 @@ Reply write_with_undo(const Command& command, Execution& execution, Args args) {
                    : execute_single(command, execution, args);
 }
 
+// With only one return statement, the reply is not moved.
+Reply read_and_count(const Command& command, const Reading& reading, Args args,
+                     std::uint64_t estimate) {
+  Reply reply = execute(command, reading, args);
+  if (std::uint64_t* done = reading.context.work_done) *done += estimate + full_bytes(reply);
+  return reply;
+}
+
 Reply read_within_limits(const Command& command, const Reading& reading, Args args) {
   std::uint64_t* const done = reading.context.work_done;
   if (is_script(command)) {
@@ -203,9 +211,7 @@ Reply read_within_limits(const Command& command, const Reading& reading, Args ar
   const std::uint64_t estimate =
       work_of(command, reading.databases[reading.database], kRules, args);
   if (estimate > reading.request_limits.work()) return too_much_work(command);
-  Reply reply = execute(command, reading, args);
-  if (done != nullptr) *done += estimate + full_bytes(reply);
-  return reply;
+  return read_and_count(command, reading, args, estimate);
 }
 
 Limit limit_of(script::LimitReached reached) {
