@@ -21,6 +21,15 @@ bool reports_a_bug(const std::string& line) {
 
 }  // namespace
 
+Servers::Servers(std::vector<std::string> args, int count)
+    : LocalCluster(count, std::move(args), HOLDFAST_BINARY), leader_at_start(start()) {
+  // A node can know the leader before it has the entry that makes it a member.
+  for (int id = 1; id <= count; ++id) {
+    cli::wait_until("each node to apply the first entry", kPatience,
+                    [&] { return status(id).number("applied_index") > 0; });
+  }
+}
+
 Servers::~Servers() {
   for (int id = 1; id <= servers().count(); ++id) {
     servers().kill9(id);

@@ -17,10 +17,7 @@ namespace holdfast::e2e {
 // server has logged a failed CHECK or the report of a sanitizer.
 class Servers : public cli::LocalCluster {
  public:
-  explicit Servers(std::vector<std::string> args = {}, int count = 3)
-      : LocalCluster(count, std::move(args), HOLDFAST_BINARY) {
-    leader_at_start = start();
-  }
+  explicit Servers(std::vector<std::string> args = {}, int count = 3);
   ~Servers();
 
   client::Connection connect(int id) { return connect_to(servers().client_address(id)); }
