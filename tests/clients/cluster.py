@@ -1,5 +1,6 @@
 """Starts Holdfast servers on the loopback interface for one test run, and stops them."""
 
+import atexit
 import collections
 import contextlib
 import os
@@ -17,6 +18,12 @@ RESERVED_MAX = 256  # more ports than any program uses at one time
 _reserved = collections.deque()
 
 
+@atexit.register
+def _release_ports(kept=0):
+    while len(_reserved) > kept:
+        _reserved.popleft().close()
+
+
 def free_ports(count):
     """Returns ports that stay reserved, also while their server is down.
 
@@ -28,8 +35,7 @@ def free_ports(count):
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind((HOST, 0))
     _reserved.extend(holders)
-    while len(_reserved) > RESERVED_MAX:
-        _reserved.popleft().close()
+    _release_ports(RESERVED_MAX)
     return [holder.getsockname()[1] for holder in holders]
 
 

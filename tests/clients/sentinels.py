@@ -7,6 +7,8 @@ import threading
 import time
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from cluster import HOST, Cluster, free_ports, wait_until
 
@@ -28,8 +30,9 @@ class SentinelCluster(Cluster):
 
 
 def client(port, **options):
-    """A client without a library's translation of replies, on one connection."""
-    made = redis.Redis(HOST, port, decode_responses=True, socket_timeout=60, single_connection_client=True, **options)
+    """A client without a library's retries and translation of replies, on one connection."""
+    made = redis.Redis(HOST, port, decode_responses=True, socket_timeout=60, single_connection_client=True,
+                       retry=Retry(NoBackoff(), 0), **options)
     made.response_callbacks.clear()
     return made
 

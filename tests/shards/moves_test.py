@@ -17,6 +17,15 @@ from store import Shard, Store, run, succeeded
 DATA = {f"key{n}": f"value {n}" for n in range(3000)}
 
 
+def error_of(function, *args):
+    try:
+        return f"no error: {function(*args)}"
+    except redis.exceptions.MovedError as error:  # newer versions of redis-py remove the first word
+        return f"MOVED {error}"
+    except redis.ResponseError as error:
+        return str(error)
+
+
 def slots_of(store):
     rows = json.loads(store.must("shard", "status", "--json"))
     return {row["shard"]: sum(last - first + 1 for first, last in row["slots"]) for row in rows}
@@ -66,7 +75,7 @@ class Growing(unittest.TestCase):
                 store.must("shard", "remove", number)
         self.assertEqual(store[1].plain().mget(list(DATA)), list(DATA.values()))
         self.assertEqual(store[1].plain().dbsize(), len(DATA) + len(counts))
-        self.assertRaisesRegex(redis.ResponseError, "MOVED", store[3].direct().get, "key0")
+        self.assertRegex(error_of(store[3].direct().get, "key0"), "^MOVED ")
         self.assertIn("was removed", store.tool("shard", "add", store[3].address(), "--force").stderr)
 
         again = self.enterContext(Shard(2))
@@ -150,7 +159,7 @@ class Belongings(unittest.TestCase):
         self.source.get(self.tag)
         wait_until("the client waits", lambda: self.source.info()["blocked_clients"] == 1)
         succeeded(self.move())
-        self.assertRaisesRegex(redis.ResponseError, f"MOVED {self.slot} ", waiter.read_response)
+        self.assertRegex(error_of(waiter.read_response), f"^MOVED {self.slot} ")
         self.assertEqual(subscriber.read_response(), ["sunsubscribe", self.tag, 0])
         self.assertEqual(cache.read_response(), ["message", "__redis__:invalidate", None])
 
@@ -236,7 +245,7 @@ class Failures(unittest.TestCase):
         wait_until("it is missed", lambda: "0 of 1" in store.tool("shard", "status").stdout)
         self.assertIn("--accept-loss", store.tool("shard", "replace", spare.address()).stderr)
         self.assertEqual(spare.direct().get(kept), self.data[kept])
-        self.assertRaisesRegex(redis.ResponseError, "MOVED", spare.direct().get, gone)
+        self.assertRegex(error_of(spare.direct().get, gone), "^MOVED ")
         self.assertRaisesRegex(redis.RedisError, "are lost", spare.direct().get, gained)
         store.must("shard", "replace", spare.address(), "--accept-loss")
         self.assertEqual((spare.direct().get(gained), store[1].direct().get(gone)), (None, "newer"))
