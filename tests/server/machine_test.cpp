@@ -174,8 +174,14 @@ TEST_F(MachineTest, FollowerWhoseDiskHangs_AnswersItsLeader) {
   const Term term(1'000);
   ASSERT_TRUE(follows_in(term));
   const std::uint64_t votes_asked = other_.votes_asked;
-  disk_.block_syncs();
   raft::AppendRequest append{.term = term};
+  append.entries.push_back({term, raft::EntryKind::kNoop, {}});
+  // Entries use another connection than heartbeats, and are dropped until it is up.
+  ASSERT_TRUE(other_.reaches([&] {
+    other_.send(append);
+    return other_.acknowledged == Index(1);
+  }));
+  disk_.block_syncs();
   append.entries.push_back({term, raft::EntryKind::kNoop, {}});
   other_.send(append);
   disk_.wait_for_blocked_sync();
@@ -185,9 +191,9 @@ TEST_F(MachineTest, FollowerWhoseDiskHangs_AnswersItsLeader) {
     for (const Instant end = now() + kHeartbeat; now() < end;) other_.io.run_until(end);
   }
   EXPECT_EQ(other_.votes_asked, votes_asked);
-  EXPECT_EQ(other_.acknowledged, Index()) << "the entry is not on disk";
+  EXPECT_EQ(other_.acknowledged, Index(1)) << "the second entry is not on disk";
   disk_.unblock_syncs();
-  EXPECT_TRUE(other_.reaches([&] { return other_.acknowledged == Index(1); }));
+  EXPECT_TRUE(other_.reaches([&] { return other_.acknowledged == Index(2); }));
 }
 
 }  // namespace
