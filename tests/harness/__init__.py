@@ -1,0 +1,18 @@
+"""Starts servers and talks to them, for the tests and the benchmarks. CONTRIBUTING.md has an example.
+
+Only `marks` and `plugin` need pytest, and only tests of the protocol itself need `wire`.
+"""
+
+from .client import Client, Error, ask, encode
+from .cluster import STEADY, Cluster
+from .node import Node
+from .ports import HOST, free_port, free_ports
+from .process import Process
+from .program import ROOT, Program
+from .server import Redis, Server
+from .shapes import Shape
+from .store import Store
+from .waiting import repeating, wait_until
+
+__all__ = ["HOST", "ROOT", "STEADY", "Client", "Cluster", "Error", "Node", "Process", "Program", "Redis", "Server",
+           "Shape", "Store", "ask", "encode", "free_port", "free_ports", "repeating", "wait_until"]

@@ -1,0 +1,137 @@
+"""The nodes of one Raft group."""
+
+import contextlib
+import tempfile
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any, Self
+
+from .node import Node
+from .program import Program
+from .waiting import wait_until
+
+# With these options, no delay on a busy machine causes an election or an error. A killed leader is still replaced at
+# once, but a suspended one only after the timeout.
+STEADY = ("--election-timeout-min=5s", "--election-timeout-max=7500ms", "--request-timeout=30s")
+
+
+class Servers(contextlib.ExitStack):
+    """Nodes that `with` starts, and that its end kills and removes."""
+
+    def __enter__(self) -> Self:
+        with contextlib.ExitStack() as unless_started:
+            unless_started.push(self)
+            self.start()
+            unless_started.pop_all()
+        return self
+
+    def start(self) -> None:
+        raise NotImplementedError
+
+
+class Cluster(Servers):
+    """`cluster[2]` is node 2. Before the start, a test may change each node, or fill its data folder."""
+
+    def __init__(self, program: Program, size: int = 3, options: Iterable[str] = (), *, listeners: Iterable[str] = (),
+                 password: str | None = None, certs: Path | None = None, parent: Path | str | None = None) -> None:
+        """`certs` is a folder of `holdfast certs`, which turns on TLS. The data goes below `parent`."""
+        super().__init__()
+        self.program = program.having(HOLDFAST_PASSWORD=password) if password else program
+        self.options = tuple(options)
+        self.listeners = tuple(listeners)
+        self.password = password
+        self.certs = certs
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="holdfast-", dir=parent)))
+        self.nodes: dict[int, Node] = {}
+        for id in range(1, size + 1):
+            self._new_node(id)
+        # With --id, a single node would wait two seconds for members that it may once have had.
+        members = "--cluster=" + ",".join(f"{node.id}={node.peer_address}" for node in self)
+        for node in self:
+            node.options.insert(0, members if size > 1 else "--id=")
+
+    def __getitem__(self, id: int) -> Node:
+        return self.nodes[id]
+
+    def __iter__(self) -> Iterator[Node]:
+        return iter(list(self.nodes.values()))
+
+    def __len__(self) -> int:
+        return len(self.nodes)
+
+    @property
+    def endpoints(self) -> str:
+        return ",".join(node.address for node in self)
+
+    @property
+    def tool(self) -> Program:
+        """The program with the endpoints of all nodes, and their login."""
+        return self.tool_at(*self)
+
+    def tool_at(self, *nodes: Node) -> Program:
+        tls = {f"HOLDFAST_{name}".upper().replace("-", "_"): file for name, file in self._tls_files(1).items()}
+        return self.program.having(HOLDFAST_ENDPOINTS=",".join(node.address for node in nodes), **tls)
+
+    def launch(self) -> None:
+        """Starts the nodes that do not run, without waiting."""
+        for node in self:
+            if not node.is_running():
+                node.start()
+
+    def start(self) -> None:
+        """Starts the nodes that do not run, and waits until all serve and one leads."""
+        self.launch()
+        for node in self:
+            node.await_ready()
+        self.leader()
+
+    def kill(self) -> None:
+        for node in self:
+            node.kill()
+
+    def add(self, *options: str) -> Node:
+        """Returns a further node, which joins the others when it is started."""
+        return self._new_node(max(self.nodes) + 1, f"--join={self.endpoints}", *options)
+
+    def forget(self, node: Node) -> None:
+        """Kills a node for good. It stays a member until a command removes it."""
+        self.nodes.pop(node.id).kill()
+
+    def running(self) -> list[Node]:
+        """Returns the nodes that are neither killed nor suspended."""
+        return [node for node in self if node.is_awake()]
+
+    def leader(self) -> Node:
+        """Waits for a leader. Without STEADY, an election may begin at any time."""
+        def find() -> Node | None:
+            statuses = [(node, node.status()) for node in self]
+            term = max(status.get("term", 0) for _, status in statuses)
+            return next((node for node, status in statuses
+                         if status.get("role") == "leader" and status["term"] == term), None)
+
+        return wait_until("a leader", find)
+
+    def followers(self) -> list[Node]:
+        return self.leader_first()[1:]
+
+    def leader_first(self) -> list[Node]:
+        """Returns the running nodes."""
+        leader = self.leader()
+        return sorted(self.running(), key=lambda node: node is not leader)
+
+    def _new_node(self, id: int, *options: str) -> Node:
+        tls = [f"--{name}={file}" for name, file in self._tls_files(id).items()]
+        node = Node(self.program, self.folder / f"node-{id}", id, [*tls, *self.options, *options], self.listeners)
+        node.login = self._login()
+        self.nodes[id] = self.enter_context(node)
+        return node
+
+    def _login(self) -> dict[str, Any]:
+        login: dict[str, Any] = {"password": self.password} if self.password else {}
+        if self.certs:
+            login.update(zip(("ssl_ca_certs", "ssl_certfile", "ssl_keyfile"), self._tls_files(1).values()), ssl=True)
+        return login
+
+    def _tls_files(self, id: int) -> dict[str, str]:
+        files = {"tls-ca-cert-file": "ca.crt", "tls-cert-file": f"node-{id}.crt", "tls-key-file": f"node-{id}.key"}
+        return {name: f"{self.certs}/{file}" for name, file in files.items() if self.certs}

@@ -1,0 +1,60 @@
+"""One server of Holdfast."""
+
+import shutil
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from .client import Error
+from .ports import HOST, free_port
+from .program import Program
+from .server import Server
+
+
+class Node(Server):
+    """A test may change the attributes before each start."""
+
+    def __init__(self, program: Program, data: Path, id: int = 1, options: Iterable[str] = (),
+                 listeners: Iterable[str] = ()) -> None:
+        """`listeners` are further ports: http, sentinel, replica or shard."""
+        super().__init__()
+        self.program = program
+        self.wrapper: list[object] = []  # the words before the program, such as those of `prlimit`
+        self.data = data
+        self.id = id
+        self.options = list(options)
+        self.ports = {name: free_port() for name in ("peer", *listeners)}
+
+    def __repr__(self) -> str:
+        return " ".join([f"node {self.id} at {self.address}", *(o for o in self.options if o.startswith("--shard="))])
+
+    @property
+    def peer_address(self) -> str:
+        return f"{HOST}:{self.ports['peer']}"
+
+    def flags(self, *options: str) -> list[str]:
+        """An option is one word, `--name=value` or `--name`. It replaces an earlier one; `--name=` only removes it."""
+        listeners = (f"--{name}-listen={HOST}:{port}" for name, port in self.ports.items())
+        words = (f"--id={self.id}", f"--data={self.data}", f"--listen={self.address}", *listeners, *self.options,
+                 *options)
+        assert all(word.startswith("--") for word in words), words
+        by_name = {word.partition("=")[0]: word for word in words}
+        return [word for name, word in by_name.items() if word != name + "="]
+
+    def start(self, *options: str) -> None:
+        """Does not wait. The options hold only for this start."""
+        self.launch([*self.wrapper, self.program, "server", *self.flags(*options)], env=self.program.environment())
+
+    def await_ready(self) -> None:
+        """Waits until the node is a member and knows a leader."""
+        self.await_answer("PING")
+
+    def wipe(self) -> None:
+        """Kills the node, and gives it an empty disk."""
+        self.kill()
+        shutil.rmtree(self.data)
+
+    def status(self) -> dict[str, Any]:
+        """Returns the fields of RAFT STATUS, or none if the node does not answer."""
+        reply = self.ask("RAFT", "STATUS") if self.is_awake() else []
+        return {} if isinstance(reply, Error) else dict(zip(reply[::2], reply[1::2]))

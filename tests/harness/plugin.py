@@ -1,0 +1,123 @@
+"""The options and fixtures of pytest, and the choice of shapes."""
+
+import argparse
+import contextlib
+import logging
+from collections.abc import Callable, Generator, Iterator
+from typing import Any
+
+import pytest
+
+from . import process
+from .program import ROOT, Program
+from .shapes import NAMES, PLAIN, WITH_SHARDS, Shape
+
+LOG_LINES = 25
+
+
+def read_shapes(text: str) -> tuple[str, ...]:
+    names = NAMES if text == "all" else tuple(text.split(","))
+    if not set(names) <= set(NAMES):
+        raise argparse.ArgumentTypeError(f"write `all`, or some of {','.join(NAMES)}")
+    return names
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--binary", default=str(ROOT / "build/release/holdfast"), help="the program to test")
+    parser.addoption("--shapes", type=read_shapes, default=(), help="`all`, or some of " + ",".join(NAMES))
+    parser.addoption("--argument", action="append", default=[], help="a word for one suite, such as a page")
+    parser.addoption("--title", default="tests", help="the first word of the last line")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    for name in ("started_with", "not_in", "fails_in", "shapeless"):
+        config.addinivalue_line("markers", f"{name}: see tests/harness/marks.py")
+    config.addinivalue_line("markers", "long: starts early, so that it does not run alone at the end")
+    logging.getLogger("redis.cluster").disabled = True  # it reports each redirect
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if "shape_name" not in metafunc.fixturenames:
+        return
+    test = metafunc.definition
+    names = [name for name in NAMES if not any(name in mark.args for mark in test.iter_markers("not_in"))]
+    metafunc.parametrize("shape_name", [
+        pytest.param(name, marks=[pytest.mark.xfail(strict=True, **mark.kwargs)
+                                  for mark in test.iter_markers("fails_in") if name in mark.args])
+        for name in names])
+
+
+def is_chosen(test: Any, shapes: tuple[str, ...]) -> bool:
+    if "shape_name" not in getattr(test, "fixturenames", ()):
+        return shapes in ((), NAMES)
+    name = test.callspec.params["shape_name"]
+    if shapes:
+        return name in shapes
+    first = (PLAIN if name in PLAIN else WITH_SHARDS)[0]
+    return name == first or any(first in mark.args for mark in test.iter_markers("not_in"))
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    items[:] = [test for test in items if is_chosen(test, tuple(config.option.shapes))]
+    items.sort(key=lambda test: not test.get_closest_marker("long"))
+
+
+def pytest_runtest_setup(item: pytest.Function) -> None:
+    process.launched.clear()
+    if "shape_name" not in item.fixturenames and not item.get_closest_marker("shapeless"):
+        pytest.fail("use the fixture `shape`, or say with @shapeless why this test has none", pytrace=False)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport() -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    if report.when == "setup" and hasattr(report, "wasxfail"):  # no known defect keeps a shape from starting
+        del report.wasxfail
+        report.outcome = "failed"
+    if report.failed:
+        for one in list(process.launched):
+            report.sections.append((f"Captured log of {one}", "\n".join(one.log().splitlines()[-LOG_LINES:])))
+
+
+def pytest_unconfigure(config: pytest.Config) -> None:
+    """Prints the last line. An expected failure has proven nothing, so it counts as skipped."""
+    stats = getattr(config.pluginmanager.get_plugin("terminalreporter"), "stats", None)
+    if stats is None or hasattr(config, "workerinput") or config.option.collectonly:
+        return
+    passed, failed, skipped = ({report.nodeid for kind in kinds for report in stats.get(kind, ())}
+                               for kinds in (["passed"], ["failed", "error"], ["skipped", "xfailed"]))
+    print(f"{config.option.title}: {len(passed - failed)} passed, {len(failed)} failed, {len(skipped)} skipped")
+
+
+@pytest.fixture(scope="session")
+def holdfast(pytestconfig: pytest.Config) -> Program:
+    return Program(pytestconfig.option.binary)
+
+
+@pytest.fixture
+def cleanup() -> Iterator[contextlib.ExitStack]:
+    """Ends with the test."""
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def new_shape(request: pytest.FixtureRequest, shape_name: str, holdfast: Program,
+              cleanup: contextlib.ExitStack) -> Callable[..., Shape]:
+    """Makes servers in the test's shape, with further arguments as for @started_with. The test calls start()."""
+    def make(*options: str, **setup: Any) -> Shape:
+        for mark in request.node.iter_markers("started_with"):
+            options, setup = (*mark.args, *options), {**mark.kwargs, **setup}
+        made = Shape(shape_name, setup.pop("program", holdfast), options, **setup)
+        cleanup.push(made)
+        return made
+
+    return make
+
+
+@pytest.fixture
+def shape(new_shape: Callable[..., Shape]) -> Shape:
+    """A running, empty store that belongs to this test alone."""
+    made = new_shape()
+    made.start()
+    return made

@@ -1,0 +1,34 @@
+"""Ports on the loopback interface that no other test gets."""
+
+import atexit
+import collections
+import socket
+
+HOST = "127.0.0.1"
+RESERVED_MAX = 400  # more ports than any program uses at one time
+
+_reserved: collections.deque[socket.socket] = collections.deque()
+
+
+@atexit.register
+def _release_ports(kept: int = 0) -> None:
+    while len(_reserved) > kept:
+        _reserved.popleft().close()
+
+
+def free_port() -> int:
+    """Returns a port that stays reserved, also while its server is down.
+
+    It has a socket that is bound with SO_REUSEADDR and never listens. Linux then lets a server
+    listen on the port, but does not give it to a program that asks for any free one.
+    """
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind((HOST, 0))
+    _reserved.append(holder)
+    _release_ports(RESERVED_MAX)
+    return int(holder.getsockname()[1])
+
+
+def free_ports(count: int) -> list[int]:
+    return [free_port() for _ in range(count)]

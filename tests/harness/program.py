@@ -1,0 +1,50 @@
+"""The program `holdfast`, and its commands."""
+
+import os
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from .process import Process
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+class Program:
+    """A binary, with the variables that each of its runs gets. Those of the user's own Holdfast are left out."""
+
+    def __init__(self, path: str | os.PathLike[str], **variables: object) -> None:
+        self.path = Path(path).absolute()
+        self.variables = variables
+
+    def __fspath__(self) -> str:
+        return str(self.path)
+
+    __str__ = __fspath__
+
+    def having(self, **variables: object) -> "Program":
+        """Returns the program with further variables. None removes one."""
+        return Program(self.path, **{**self.variables, **variables})
+
+    def environment(self) -> dict[str, str]:
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("HOLDFAST_")}
+        return {name: str(value) for name, value in {**inherited, **self.variables}.items() if value is not None}
+
+    def run(self, *words: object, binary: bool = False, **options: Any) -> "subprocess.CompletedProcess[Any]":
+        """Input and output are text, or bytes with `binary`. The options are those of subprocess.run."""
+        usual: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "timeout": 300}
+        if options.get("input") is None:
+            usual.update(stdin=subprocess.DEVNULL)
+        if not binary:
+            usual.update(encoding="utf-8", errors="surrogateescape")
+        return subprocess.run([self.path, *map(str, words)], env=self.environment(), **{**usual, **options})
+
+    def must(self, *words: object, **options: Any) -> Any:
+        """Returns the standard output of a command that must succeed."""
+        done = self.run(*words, **options)
+        assert done.returncode == 0, f"{words}: exit code {done.returncode}: {done.stderr} {done.stdout!s:.2000}"
+        return done.stdout
+
+    def start(self, *words: object, **options: Any) -> Process:
+        """Runs a command in the background."""
+        return Process([self.path, *words], env=self.environment(), **options)

@@ -1,0 +1,145 @@
+"""The shapes in which a test runs. Each one starts a store, and says where the test connects and what it may break.
+
+| shape    | servers                           | `entry`    | `cluster`, which has the keys of database 0 |
+|----------|-----------------------------------|------------|---------------------------------------------|
+| single   | one node                          | that node  | that node                                   |
+| follower | three nodes                       | a follower | all three                                   |
+| sharded  | shards with 1, 1 and 3 nodes      | shard 2    | shard 3                                     |
+| moving   | the same                          | shard 2    | shard 3, but all slots keep going round     |
+"""
+
+import contextlib
+import itertools
+import threading
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from .client import Client
+from .cluster import STEADY, Cluster, Servers
+from .node import Node
+from .program import Program
+from .store import ALL_SLOTS, Store
+from .waiting import repeating, wait_until
+
+# Of each pair, a run without --shapes takes the first one in which the test has a meaning.
+PLAIN = ("follower", "single")
+WITH_SHARDS = ("sharded", "moving")
+NAMES = (*PLAIN, *WITH_SHARDS)
+OWNER = 3
+
+
+class Shape(Servers):
+    entry: Node  # where the test connects; known after the start
+
+    def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, steady: bool = True,
+                 sizes: Iterable[int] = (1, 1, 3), **setup: Any) -> None:
+        """`sizes` counts the nodes of the three shards, if there are shards. `setup` has the arguments of Cluster."""
+        super().__init__()
+        assert name in NAMES, f"there is no shape '{name}'"
+        self.name = name
+        self.has_shards = name in WITH_SHARDS
+        # A request whose keys span slots needs this database. With shards, it is at shard 1.
+        self.whole_db = int(self.has_shards)
+        options = (*(STEADY if steady else ()), *options)
+        if self.has_shards:
+            self.store = Store(program, sizes, options, **setup)
+            self.clusters = list(self.store)
+        else:
+            self.clusters = [Cluster(program, 1 if name == "single" else 3, options, **setup)]
+        self.cluster = self.clusters[-1]
+        self._servers: Servers = self.store if self.has_shards else self.cluster
+        self.push(self._servers)
+        self._mover: Mover | None = None
+        self.callback(self._stop_moving)
+
+    @property
+    def nodes(self) -> list[Node]:
+        """The nodes of all shards."""
+        return [node for cluster in self.clusters for node in cluster]
+
+    @property
+    def tool(self) -> Program:
+        """The program with the endpoints of all nodes of the entry's cluster, the entry first."""
+        cluster = self.cluster_of(self.entry)
+        return cluster.tool_at(*sorted(cluster, key=lambda node: node is not self.entry))
+
+    def cluster_of(self, node: Node) -> Cluster:
+        return next(cluster for cluster in self.clusters if node in cluster)
+
+    def start(self) -> None:
+        """A further call starts the nodes that were killed."""
+        self._servers.start()
+        if hasattr(self, "entry"):
+            return
+        if self.has_shards:
+            self.store.join("--no-rebalance")
+            self._gather_slots()
+        self.entry = (self.store[2] if self.has_shards else self.cluster).leader_first()[-1]
+        for node in self.nodes:
+            node.await_answer("EXISTS", "k")
+        if self.name == "moving":
+            self._mover = Mover(self.store)
+            self.await_move()
+
+    def connect(self, **options: Any) -> Client:
+        return self.entry.connect(**options)
+
+    def redis(self, **options: Any) -> Any:
+        return self.entry.redis(**options)
+
+    def ask(self, *words: object, **options: Any) -> Any:
+        return self.entry.ask(*words, **options)
+
+    def await_move(self) -> None:
+        """If the slots are moving, waits until each of them has changed its shard since this call."""
+        if self._mover:
+            self._mover.await_move()
+
+    @contextlib.contextmanager
+    def at_rest(self) -> Iterator[None]:
+        """Within this block, `cluster` has all slots, and none of them moves."""
+        was_moving = self._stop_moving()
+        if was_moving:
+            self._gather_slots()
+        yield
+        if was_moving:
+            self._mover = Mover(self.store)
+
+    def _gather_slots(self) -> None:
+        self.store.move(ALL_SLOTS, OWNER)
+
+    def _stop_moving(self) -> bool:
+        mover, self._mover = self._mover, None
+        if mover:
+            mover.close()
+        return mover is not None
+
+
+class Mover(contextlib.ExitStack):
+    """Moves all slots from shard to shard until it is closed. It repeats a move that a fault of the test has ended."""
+
+    def __init__(self, store: Store) -> None:
+        super().__init__()
+        self._store = store
+        self._targets = itertools.cycle(store.shards)
+        self._target = next(self._targets)
+        self._moves = 0
+        self._is_closing = threading.Event()
+        self.enter_context(repeating(self._move, pause_s=0.01))
+        self.callback(self._is_closing.set)
+
+    def await_move(self) -> None:
+        wanted = self._moves + 2  # the move that is under way may be as good as done
+        wait_until("a move of all slots", lambda: self._moves >= wanted)
+
+    def _move(self) -> None:
+        with self._store.tool.start("shard", "move", ALL_SLOTS, "--to", self._target) as command:
+            while command.is_running():
+                if self._is_closing.wait(0.01):
+                    return
+        if command.wait() == 0:
+            self._moves += 1
+            self._target = next(self._targets)
+        else:
+            self._last_failure = command  # the report of a failed test shows the log of each process that exists
+            self._is_closing.wait(0.2)
