@@ -12,7 +12,7 @@ import shlex
 import subprocess
 from collections.abc import Iterator
 
-from servers import Server, ask, background, wait_until
+from harness import Process, Server, wait_until
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Generator:
     program: tuple[str, ...]  # the command that starts bench_load
 
     def command(self, server: Server, load: Load, *options: str) -> list[str]:
-        return [*self.program, f"127.0.0.1:{server.port}", f"--keys={load.keys}", f"--clients={load.clients}",
+        return [*self.program, server.address, f"--keys={load.keys}", f"--clients={load.clients}",
                 f"--pipeline={load.pipeline}", f"--seed={random.getrandbits(60)}", *load.options, *options,
                 "--", *shlex.split(load.commands)]
 
@@ -56,7 +56,8 @@ class Generator:
         return found
 
     def prepare(self, server: Server, workload: Workload) -> None:
-        server.execute(b"FLUSHALL SYNC\r\n")
+        with server.connect() as client:
+            client.must("FLUSHALL", "SYNC")
         for load in workload.before:
             self.run(server, load, "--fill")
 
@@ -69,13 +70,15 @@ class Generator:
         name = "|".join(load.commands.split()[:2 if load.commands.startswith("CLIENT") else 1]).lower()
 
         def connected() -> int:
-            return int(ask(server.port, "CLIENT", "LIST").count(f" cmd={name} "))
+            with server.connect() as client:
+                return int(client.must("CLIENT", "LIST").count(f" cmd={name} "))
 
-        with background(self.command(server, load, "--seconds=86400")) as process:
-            wait_until(f"{load.clients} clients that send {name}", lambda: connected() == load.clients)
+        with Process(self.command(server, load, "--seconds=86400")) as process:
+            wanted = load.clients
+            wait_until(f"{wanted} clients that send {name}", lambda: connected() == wanted)
             yield
-            if process.poll() is not None:
-                raise Failed(f"the clients that send {name} were disconnected")
+            if not process.is_running():
+                raise Failed(f"the clients that send {name} were disconnected: {process.log()}")
         wait_until(f"the end of the clients that send {name}", lambda: connected() == 0)
 
 

@@ -16,7 +16,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
-from servers import background, wait_until
+from harness import Process, wait_until
 from systems import Programs, System
 from workloads import SHAPES, WORKLOADS, Failed, Generator, Load, Workload
 
@@ -104,7 +104,8 @@ def settle(system: System) -> None:
             return
 
 
-def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: float, figure: str) -> dict[str, Rounds]:
+def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: float, figure: str,
+               tries: int = STRETCH_MAX) -> dict[str, Rounds]:
     """Returns the rounds by load, which go on until they agree on `figure`. A turn is charged with the CPU time until
     its system's next turn, so that late work such as the expiry of keys counts."""
     count = max(1, round(seconds / turn_seconds))
@@ -134,7 +135,7 @@ def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: flo
         return [round_of(cell.turns[1 + n::rounds]) for n in range(rounds)]
 
     work(1 + rounds * count, cells)  # The first turn of each cell only warms it up.
-    for _ in range(STRETCH_MAX - 1):
+    for _ in range(tries - 1):
         unsteady = {cell.load for cell in cells
                     if cell.name != ALONE and spread_of(rounds_of(cell), figure) >= SPREAD_MAX}
         work(rounds * count, [cell for cell in cells if cell.load in unsteady])
@@ -152,11 +153,12 @@ def bullmq(system: System) -> Iterator[Work]:
     install = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--silent", f"--prefix={folder}"]
     if not (folder / "node_modules/.package-lock.json").exists() and subprocess.call([*install, BULLMQ_PACKAGE]):
         raise Failed(f"npm could not install {BULLMQ_PACKAGE}")
-    with background(["env", f"NODE_PATH={folder}/node_modules", "node", HERE / "jobs.cjs", system.servers[0].port],
-                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+    with Process(["env", f"NODE_PATH={folder}/node_modules", "node", HERE / "jobs.cjs", system.servers[0].port],
+                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, bufsize=0) as process:
         def work(seconds: float) -> Figures:
-            process.stdin.write(b"%f\n" % seconds)
-            if not (line := process.stdout.readline()):
+            assert process.popen.stdin and process.popen.stdout
+            process.popen.stdin.write(b"%f\n" % seconds)
+            if not (line := process.popen.stdout.readline()):
                 raise Failed("BullMQ has ended")
             return dict(json.loads(line))
 
@@ -166,8 +168,9 @@ def bullmq(system: System) -> Iterator[Work]:
 class Measuring:
     """Each part takes the names of its loads, and adds to `found` or to `failures`."""
 
-    def __init__(self, programs: Programs, systems: set[str], rounds: int, seconds: float | None) -> None:
+    def __init__(self, programs: Programs, systems: set[str], rounds: int, seconds: float | None, tries: int) -> None:
         self.programs, self.systems, self.rounds, self.seconds = programs, systems, rounds, seconds
+        self.tries = tries
         self.generator = Generator((f"{programs.tools}/bench_load",))
         self.found: dict[str, dict[str, Rounds]] = {part: {} for part in PARTS}
         self.failures: list[str] = []
@@ -206,13 +209,15 @@ class Measuring:
                     reads = f"--reads={100 if case.command == 'GET' else 0}"
                     load = Load("", KEYS, case.clients, case.pipeline, (reads,))
                     cells.append(Cell(case.name, name, running[key], self.work_of(running[key], load)))
+            if not cells:
+                raise Failed("none of the chosen systems can run here")
             seconds = self.seconds or THROUGHPUT_SECONDS
-            self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN, "rate")
+            self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN, "rate", self.tries)
 
     def workloads(self, names: list[str]) -> None:
         with contextlib.ExitStack() as started:
             running = {name: started.enter_context(self.programs.start(name))
-                       for name in (*BOTH, ALONE) if name in self.systems}
+                       for name in (*BOTH, ALONE) if name in (*BOTH, *self.systems)}
             for load in names:
                 with self.step(load) as stack:
                     cells = []
@@ -225,7 +230,7 @@ class Measuring:
                         cells.append(Cell(load, name, system, work))
                     turn = LARGE_VALUE_TURN if workload.has_large_values else WORKLOAD_TURN
                     seconds = self.seconds or WORKLOAD_SECONDS
-                    self.found["workloads"] |= take_turns(cells, self.rounds, seconds, turn, "leader")
+                    self.found["workloads"] |= take_turns(cells, self.rounds, seconds, turn, "leader", self.tries)
 
     def memory(self, names: list[str]) -> None:
         for shape in names:

@@ -7,7 +7,7 @@ import statistics
 import string
 from collections.abc import Iterable
 
-from measuring import ALONE, SPREAD_MAX, Rounds, spread_of
+from measuring import ALONE, BOTH, SPREAD_MAX, Rounds, spread_of
 
 
 @dataclasses.dataclass
@@ -22,6 +22,17 @@ class Result:
     def as_json(self) -> str:
         """Has one line for each load."""
         return json.dumps(dataclasses.asdict(self)).replace("}]}, ", "}]},\n") + "\n"
+
+
+def together(results: list[Result]) -> Result:
+    """Takes each row from the last run that has it, because a ratio is valid only within one run."""
+    def all_of(texts: Iterable[str]) -> str:
+        return "; ".join(dict.fromkeys(texts))
+
+    return Result({name: all_of(each.facts[name] for each in results) for name in results[0].facts},
+                  all_of(each.peer for each in results), [failure for each in results for failure in each.failures],
+                  {part: {load: rounds for each in results for load, rounds in each.found[part].items()}
+                   for part in results[0].found})
 
 
 def number(value: float) -> str:
@@ -65,7 +76,7 @@ def throughput(found: dict[str, Rounds], peer: str) -> str:
 
     return table(("operations/s (spread)", "Holdfast", peer, "ratio", "Holdfast by lease", "`WAITAOF`", "etcd"), [
         [load, rate(rounds, "holdfast"), rate(rounds, "peer"),
-         f"**{ratio(rounds, 'rate'):.2f}**" if "peer" in rounds else "",
+         f"**{ratio(rounds, 'rate'):.2f}**" if set(BOTH) <= set(rounds) else "",
          *(rate(rounds, system) for system in ("lease", "waitaof", "etcd"))] for load, rounds in found.items()])
 
 
@@ -93,7 +104,7 @@ def memory(found: dict[str, Rounds], peer: str) -> str:
 def steadiness(result: Result) -> str:
     measured = [(rounds, figure) for part, figure in (("throughput", "rate"), ("workloads", "leader"))
                 for rounds in result.found[part].values()]
-    if not any(len(rounds["holdfast"]) > 1 for rounds, _ in measured):
+    if not any(len(each) > 1 for rounds, _ in measured for each in rounds.values()):
         return "No load has several rounds, so the spreads tell nothing."
     count = sum(largest_spread(rounds, figure) >= SPREAD_MAX for rounds, figure in measured)
     if count == 0:
@@ -118,9 +129,9 @@ def for_terminal(result: Result) -> str:
     return "\n\n".join([*texts, f"{steadiness(result)} Other work took {result.facts['others']} of the CPUs."])
 
 
-def text_of(result: Result) -> str:
+def text_of(result: Result, note: str = "") -> str:
     failures = "".join(f"- {failure}\n" for failure in result.failures)
     template = string.Template(pathlib.Path(__file__).with_name("page.template").read_text())
     return template.substitute(
-        result.facts | tables(result), kind=result.peer, steadiness=steadiness(result),
+        result.facts | tables(result), kind=result.peer, steadiness=steadiness(result), note=note and f" {note}",
         failures=failures and f"**These measurements failed** and are missing below:\n\n{failures}\n")

@@ -3,12 +3,12 @@
 import contextlib
 import dataclasses
 import re
-import subprocess
 import tempfile
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from servers import PATIENT, Server, background, encode, free_port, holdfast, holdfast_cluster, redis_server, wait_until
+from harness import HOST, Redis, Server, free_port, wait_until
+from servers import PATIENT, holdfast, holdfast_cluster, start_relay
 
 # The file is never rewritten, because that would slow the server down.
 SYNCING = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
@@ -16,7 +16,7 @@ SYNCING = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite
 
 @dataclasses.dataclass(frozen=True)
 class System:
-    servers: list[Server]  # The first one gets the load.
+    servers: Sequence[Server]  # The first one gets the load.
     options: tuple[str, ...] = ()  # for bench_load
 
     def cpu_s(self) -> list[float]:
@@ -39,12 +39,7 @@ class Programs:
         """Runs a system. A delay is 1 ms in each direction between its servers."""
         with contextlib.ExitStack() as stack:
             def route(port: int) -> int:
-                if not is_delayed:
-                    return port
-                relayed: int = free_port()
-                stack.enter_context(background([f"{self.tools}/bench_relay", 1000, relayed, port],
-                                               stderr=subprocess.DEVNULL))
-                return relayed
+                return int(start_relay(stack, f"{self.tools}/bench_relay", 1000, port)) if is_delayed else port
 
             if name == "etcd":
                 yield System(start_etcd(stack), ("--etcd",))
@@ -54,44 +49,46 @@ class Programs:
                 # The nodes share the machine, so threads for sockets would only take each other's cores.
                 settings = ["--io-threads=0", *["--read-mode=lease"] * (name == "lease")]
                 binary = self.peer if name == "peer" else self.holdfast
-                yield System(stack.enter_context(holdfast_cluster(binary, *settings, route=route)))
+                yield System(stack.enter_context(holdfast_cluster(binary, *settings, route=route)).leader_first())
             elif name == "peer":
-                yield System([stack.enter_context(redis_server(*SYNCING, program=self.peer))])
+                yield System([stack.enter_context(Redis(*SYNCING, program=self.peer))])
             else:
                 # A replica that lags must not be dropped, or the primary would have less to do.
-                primary = stack.enter_context(redis_server(
+                primary = stack.enter_context(Redis(
                     *SYNCING, "--repl-diskless-sync-delay", 0, "--client-output-buffer-limit", "replica 0 0 0",
                     program=self.peer))
-                replicas = [stack.enter_context(redis_server(
-                    *SYNCING, "--replicaof", "127.0.0.1", route(primary.port), program=self.peer)) for _ in range(2)]
+                replicas = [stack.enter_context(Redis(
+                    *SYNCING, "--replicaof", HOST, route(primary.port), program=self.peer)) for _ in range(2)]
                 wait_until("both replicas", lambda: all(
                     replica.info()["master_link_status"] == "up" for replica in replicas))
-                primary.execute(encode("SET", "probe", 1) + encode("WAITAOF", 1, 2, 0))
+                primary.connect().must_all(["SET probe 1", "WAITAOF 1 2 0"])
                 yield System([primary, *replicas], ("--waitaof",))
 
     @contextlib.contextmanager
     def start_single(self, name: str) -> Iterator[Server]:
         """Runs one server that keeps little but its data in memory."""
         binary = self.peer if name == "peer" else self.holdfast
-        with (redis_server(program=binary) if name == "peer" and not self.is_peer_holdfast else
-              holdfast(binary, "--log-memory=64kb", "--snapshot-log-bytes=2gb")) as server:
-            yield server
+        with contextlib.ExitStack() as stack:
+            if name == "peer" and not self.is_peer_holdfast:
+                yield stack.enter_context(Redis(program=binary))
+            else:
+                yield stack.enter_context(holdfast(binary, "--log-memory=64kb", "--snapshot-log-bytes=2gb"))
 
 
-def start_etcd(stack: contextlib.ExitStack) -> list[Server]:
-    """Returns three members, the leader first."""
+def start_etcd(stack: contextlib.ExitStack, size: int = 3) -> list[Server]:
+    """Returns the members, the leader first."""
     folder = stack.enter_context(tempfile.TemporaryDirectory())
-    peers = {f"n{number}": f"http://127.0.0.1:{free_port()}" for number in range(3)}
+    peers = {f"n{number}": f"http://{HOST}:{free_port()}" for number in range(size)}
     members = []
     for name, peer in peers.items():
-        member = Server([], free_port())
-        clients = f"http://127.0.0.1:{member.port}"
-        member.process = stack.enter_context(background([
+        member = stack.enter_context(Server())
+        clients = f"http://{member.address}"
+        member.launch([
             "etcd", f"--name={name}", f"--data-dir={folder}/{name}", f"--listen-client-urls={clients}",
             f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
             "--initial-cluster=" + ",".join(map("=".join, peers.items())),
             # etcd keeps overwritten values, and would stop at 2 GiB by default.
-            f"--quota-backend-bytes={8 << 30}"], stderr=subprocess.DEVNULL))
+            f"--quota-backend-bytes={8 << 30}"])
         members.append(member)
     leader = wait_until("a leader of etcd", lambda: list(filter(leads_etcd, members)))[0]
     return sorted(members, key=lambda member: member is not leader)
@@ -99,7 +96,7 @@ def start_etcd(stack: contextlib.ExitStack) -> list[Server]:
 
 def leads_etcd(member: Server) -> bool:
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{member.port}/metrics", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://{member.address}/metrics", timeout=10) as answer:
             return bool(re.search(rb"(?m)^etcd_server_is_leader 1$", answer.read()))
     except OSError:
         return False

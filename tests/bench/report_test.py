@@ -1,18 +1,15 @@
-#!/usr/bin/python3 -B
 """Tests how scripts/bench turns measurements into rounds, tables and a page."""
 
 import json
-import pathlib
-import sys
-import unittest
 
-BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
-sys.path += [str(BENCH), str(BENCH / "compare")]
+import pytest
 
-import page  # noqa: E402
-from measuring import Cell, take_turns  # noqa: E402
-from workloads import Failed  # noqa: E402
+import page
+from harness.marks import shapeless
+from measuring import Cell, take_turns
+from workloads import Failed
 
+pytestmark = shapeless("no server runs")
 FACTS = dict.fromkeys(("command", "date", "machine", "holdfast", "peer", "etcd", "rounds", "others"), "x")
 
 
@@ -47,61 +44,67 @@ class FakeSystem:
         return {"seconds": seconds, "offered": count, "answered": count, "p50": 1, "p99": 2}
 
 
-class Turns(unittest.TestCase):
+class Turns:
     def test_rounds_take_alternate_turns_after_the_first_and_share_a_drift(self):
         system = FakeSystem(1, 100, 200, 300, 200)
         found = take_turns([Cell("load", "holdfast", system, system.work)], 2, 2, 1, "rate")
         expected = {"rate": 200, "leader": 8, "follower": 3, "p50": 1, "p99": 2}
-        self.assertEqual(found, {"load": {"holdfast": [expected, expected]}})
+        assert found == {"load": {"holdfast": [expected, expected]}}
 
     def test_rounds_that_differ_go_on_until_they_agree_or_are_four_times_as_long(self):
         for answered, rates in (([100, 200, 200, 100], [150, 150]), ([100, 200] * 4, [100, 200])):
             system = FakeSystem(1, *answered, 7)
             found = take_turns([Cell("load", "holdfast", system, system.work)], 2, 1, 1, "rate")
-            self.assertEqual([each["rate"] for each in found["load"]["holdfast"]], rates)
-            self.assertEqual(system.answered, [7])
+            assert [each["rate"] for each in found["load"]["holdfast"]] == rates
+            assert system.answered == [7]
+
+    def test_rounds_that_differ_end_after_the_given_tries(self):
+        system = FakeSystem(1, 100, 200, 7)
+        take_turns([Cell("load", "holdfast", system, system.work)], 2, 1, 1, "rate", tries=1)
+        assert system.answered == [7]
 
     def test_an_election_or_a_round_without_answers_fails(self):
         system = FakeSystem(1, 0, 1, 1)
-        with self.assertRaisesRegex(Failed, "no operation"):
+        with pytest.raises(Failed, match="no operation"):
             take_turns([Cell("load", "holdfast", system, system.work)], 1, 1, 1, "rate")
 
         def elect(seconds):
             system.elections += 1
             return system.work(seconds)
 
-        with self.assertRaisesRegex(Failed, "election"):
+        with pytest.raises(Failed, match="election"):
             take_turns([Cell("load", "holdfast", system, elect)], 1, 1, 1, "rate")
 
 
-class Page(unittest.TestCase):
+class Page:
     def test_workloads_have_ratios_of_medians_and_their_geometric_mean(self):
         text = page.text_of(result(workloads={"a": workload([39, 40, 41], [10] * 3), "b": workload([5] * 3, [5] * 3)}))
-        self.assertIn("| a | 40.0 | 10.0 | **4.00** | 5% | 1.00 | 0.50 |", text)
-        self.assertIn("| **geometric mean** |  |  | **2.00** |  |  | 0.50 |", text)
-        self.assertIn("Every spread is below a tenth.", text)
+        assert "| a | 40.0 | 10.0 | **4.00** | 5% | 1.00 | 0.50 |" in text
+        assert "| **geometric mean** |  |  | **2.00** |  |  | 0.50 |" in text
+        assert "Every spread is below a tenth." in text
 
     def test_one_node_has_a_ratio_of_its_own_and_no_part_in_the_spread(self):
         found = workload([12] * 3, [10] * 3) | {"alone": rounds(leader=[5, 9, 20])}
         text = page.text_of(result(workloads={"a": found}))
-        self.assertIn("| a | 12.0 | 10.0 | **1.20** | 0% | 0.90 | 1.00 | 0.50 |", text)
+        assert "| a | 12.0 | 10.0 | **1.20** | 0% | 0.90 | 1.00 | 0.50 |" in text
 
     def test_a_spread_of_a_tenth_is_marked_and_absent_systems_have_no_column(self):
         found = result(throughput={"a": {"holdfast": rounds(rate=[1000, 1099, 1000]),
                                          "peer": rounds(rate=[2000, 2200, 2000])}})
-        self.assertIn("| Holdfast | Valkey | ratio |\n|---|--:|--:|--:|\n| a | 1,000 (9%) | 2,000 (10%†) | **0.50** |",
-                      page.text_of(found))
-        self.assertIn("In 1 of 1 rows, a spread is a tenth or more", page.for_terminal(found))
+        assert ("| Holdfast | Valkey | ratio |\n|---|--:|--:|--:|\n| a | 1,000 (9%) | 2,000 (10%†) | **0.50** |"
+                in page.text_of(found))
+        assert "In 1 of 1 rows, a spread is a tenth or more" in page.for_terminal(found)
 
     def test_one_round_claims_no_steadiness(self):
-        self.assertIn("the spreads tell nothing", page.text_of(result(workloads={"a": workload([1], [1])})))
+        assert "the spreads tell nothing" in page.text_of(result(workloads={"a": workload([1], [1])}))
 
     def test_failures_and_figures_survive_their_file(self):
         shapes = {name: {"holdfast": rounds(bytes=[30]), "peer": rounds(bytes=[20])} for name in "ab"}
         text = page.text_of(page.Result(**json.loads(result(["it broke"], memory=shapes).as_json())))
-        self.assertIn("- it broke\n", text)
-        self.assertIn("| b | 30.0 | 20.0 | **1.50** |", text)
+        assert "- it broke\n" in text
+        assert "| b | 30.0 | 20.0 | **1.50** |" in text
 
-
-if __name__ == "__main__":
-    unittest.main()
+    def test_each_row_comes_from_the_last_run_that_has_it(self):
+        old, new = workload([1], [1]), workload([2], [1])
+        both = page.together([result(["it broke"], workloads={"a": old, "b": old}), result(workloads={"b": new})])
+        assert both == result(["it broke"], workloads={"a": old, "b": new})

@@ -1,20 +1,23 @@
-#!/usr/bin/python3 -B
 """Tests which files scripts/lint gives to which linter. No linter runs."""
 
 import shutil
 import subprocess
-import tempfile
-import unittest
-from pathlib import Path
 
-SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
+import pytest
+
+from harness import ROOT
+from harness.marks import shapeless
+
+pytestmark = shapeless("no server runs")
+SCRIPTS = ROOT / "scripts"
 
 
-class Selection(unittest.TestCase):
+class Selection:
     """Each test has a repository without any history, with a copy of scripts/lint that Git ignores."""
 
-    def setUp(self):
-        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+    @pytest.fixture(autouse=True)
+    def repository(self, tmp_path):
+        self.root = tmp_path
         subprocess.run(["git", "init", "-q", self.root], check=True)
         shutil.copytree(SCRIPTS, self.root / "scripts", ignore=shutil.ignore_patterns("node_modules"))
         self.write({".gitignore": "/scripts/\n/build/\n"})
@@ -34,38 +37,34 @@ class Selection(unittest.TestCase):
 
     def chosen(self, *args, **options):
         done = self.lint(*args, **options)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        assert done.returncode == 0, done.stderr
         return dict(line.split(": ") for line in done.stdout.splitlines())
 
     def test_FileEnding_ChoosesTheLinters(self):
         wanted = {"a.cpp": "clang-tidy", "a.hpp": "clang-tidy", "tests/a.cpp": "clang-tidy", "a.py": "flake8 mypy",
                   "tests/a.py": "flake8", "a b.sh": "shellcheck", "a.js": "eslint", "a.mjs": "eslint"}
         self.write(dict.fromkeys([*wanted, "a.md", "build/a.cpp"], ""))
-        self.assertEqual(self.chosen(), wanted)
+        assert self.chosen() == wanted
 
     def test_NoFileEnding_FirstLineChoosesTheLinters(self):
         self.write({"a": "#!/usr/bin/env bash\n", "b": "#!/bin/sh -e\n", "c": "#!/usr/bin/python3 -B\n",
                     "d": "#!/usr/bin/env node\n", "e": "#!/usr/bin/fish\n", "f": "text\n#!/bin/sh\n"})
-        self.assertEqual(self.chosen(), {"a": "shellcheck", "b": "shellcheck", "c": "flake8 mypy", "d": "eslint"})
+        assert self.chosen() == {"a": "shellcheck", "b": "shellcheck", "c": "flake8 mypy", "d": "eslint"}
 
     def test_ExemptFile_IsLeftOutEvenIfNamed(self):
         self.write({"old.cpp": "", "new/old.cpp": ""})
         self.exempt("old.cpp")
-        self.assertEqual(list(self.chosen()), ["new/old.cpp"])
-        self.assertEqual(self.chosen("old.cpp"), {})
+        assert list(self.chosen()) == ["new/old.cpp"]
+        assert self.chosen("old.cpp") == {}
 
     def test_Paths_CountFromTheCurrentFolder(self):
         self.write(dict.fromkeys(["src/kv/a.cpp", "src/kv2/a.cpp", "src/b.cpp", "src/c.cpp"], ""))
-        self.assertEqual(list(self.chosen("kv", "b.cpp", folder="src")), ["src/b.cpp", "src/kv/a.cpp"])
+        assert list(self.chosen("kv", "b.cpp", folder="src")) == ["src/b.cpp", "src/kv/a.cpp"]
 
     def test_MissingFileOrWrongOption_IsAnError(self):
         runs = {name: self.lint(name) for name in ("typo.cpp", "..", "--fix")}
         self.exempt("moved.cpp")
         runs["moved.cpp"] = self.lint()
         for name, done in runs.items():
-            self.assertEqual(done.returncode, 2)
-            self.assertIn(name, done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()
+            assert done.returncode == 2
+            assert name in done.stderr

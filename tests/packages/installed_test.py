@@ -1,98 +1,129 @@
-#!/usr/bin/python3 -B
 """Tests an installed Holdfast: the man page, the completion, the files for systemd, and the C++ client."""
 
-import argparse
-import contextlib
+import fcntl
 import gzip
 import pathlib
 import re
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
-import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "clients"))
+import pytest
 
-from cluster import HOST, Cluster  # noqa: E402
+from harness import ROOT, Cluster, Program
+from harness.marks import not_in, shapeless
+
+only_files = shapeless("no server runs")
 
 
 def output(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def options_in_help(*words):
-    return set(re.findall(r"^  (?:-\w,)?(--[a-z-]+)", output(program, *words, "--help"), re.MULTILINE))
+@pytest.fixture(scope="session")
+def prefix(holdfast):
+    """Installs the program's build folder into a temporary one, unless the program is an installed one."""
+    build = holdfast.path.parent
+    if not (build / "CMakeCache.txt").exists():
+        yield build.parent
+        return
+    with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:
+        with open(build / "CMakeCache.txt") as cache:
+            if re.search(r"(?m)^HOLDFAST_SANITIZE:\w+=.", cache.read()):
+                pytest.skip("other projects can't link a client with sanitizers")
+            fcntl.flock(cache, fcntl.LOCK_EX)  # an installation also writes into the build folder
+            output("cmake", "--install", build, "--prefix", folder)
+        yield pathlib.Path(folder)
 
 
-def completions(*words):
+@pytest.fixture
+def program(prefix):
+    return Program(prefix / "bin/holdfast")
+
+
+def options_in_help(program, *words):
+    return set(re.findall(r"^  (?:-\w,)?(--[a-z-]+)", program.must(*words, "--help"), re.MULTILINE))
+
+
+def completions(prefix, *words):
     script = """source "$0"; COMP_WORDS=(holdfast "$@"); COMP_CWORD=$#; _holdfast; echo "${COMPREPLY[@]}" """
     return set(output("bash", "-c", script, prefix / "share/bash-completion/completions/holdfast", *words).split())
 
 
-class Installed(unittest.TestCase):
-    def test_ManPage_HasTheCommandsAndTheirOptions(self):
+class Installed:
+    @only_files
+    def test_ManPage_HasTheCommandsAndTheirOptions(self, prefix, program):
         (file,) = (prefix / "share/man/man1").glob("holdfast.1*")
         text = (gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()).decode()
         sections = text.replace("\\-", "-").split("\n.SS holdfast ")
         for command in ("server", "put", "member add"):
             (section,) = [section for section in sections if re.match(command + r"\s", section)]
-            self.assertEqual(set(re.findall(r"\.TP\n\\fB(--[a-z-]+)", section)) | {"--help"},
-                             options_in_help(*command.split()))
+            assert (set(re.findall(r"\.TP\n\\fB(--[a-z-]+)", section)) | {"--help"}
+                    == options_in_help(program, *command.split()))
 
-    def test_Completion_OffersCommandsOptionsAndChoices(self):
-        self.assertEqual(completions("ser"), {"server"})
-        self.assertLessEqual({"add", "remove", "list"}, completions("member", ""))
-        self.assertEqual(completions("server", "--"), options_in_help("server"))
-        self.assertEqual(completions("member", "add", "--endp"), {"--endpoints"})
-        self.assertEqual(completions("server", "--log-level", ""), {"debug", "info", "warn", "error"})
-        self.assertEqual(completions("server", "--read-mode", "=", "le"), {"lease"})
-        self.assertEqual(completions("server", "--data", ""), set())
+    @only_files
+    def test_Completion_OffersCommandsOptionsAndChoices(self, prefix, program):
+        assert completions(prefix, "ser") == {"server"}
+        assert {"add", "remove", "list"} <= completions(prefix, "member", "")
+        assert completions(prefix, "server", "--") == options_in_help(program, "server")
+        assert completions(prefix, "member", "add", "--endp") == {"--endpoints"}
+        assert completions(prefix, "server", "--log-level", "") == {"debug", "info", "warn", "error"}
+        assert completions(prefix, "server", "--read-mode", "=", "le") == {"lease"}
+        assert completions(prefix, "server", "--data", "") == set()
 
-    def test_CommentedConfiguration_NamesOnlySettingsThatExist(self):
+    @only_files
+    def test_CommentedConfiguration_NamesOnlySettingsThatExist(self, prefix, program):
         text = (prefix / "share/holdfast/holdfast.toml").read_text()
         named = {"--" + name for name in re.findall(r"^#?([a-z-]+) = ", text, re.MULTILINE)}
-        self.assertIn("--cluster", named)
-        self.assertLessEqual(named, options_in_help("server"))
+        assert "--cluster" in named
+        assert named <= options_in_help(program, "server")
 
-    def test_Manual_LinksOnlyToFilesThatAreInstalled(self):
+    @only_files
+    def test_Manual_LinksOnlyToFilesThatAreInstalled(self, prefix):
         links = [page.parent / target for page in (prefix / "share/doc/holdfast").rglob("*.md")
                  for target in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text())]
-        self.assertIn((prefix / "share/holdfast/alerts.yml").resolve(), [link.resolve() for link in links])
-        self.assertEqual([link for link in links if not link.exists()], [])
+        assert (prefix / "share/holdfast/alerts.yml").resolve() in [link.resolve() for link in links]
+        assert [link for link in links if not link.exists()] == []
 
-    def test_NodeWithoutLeader_NotifiesTheServiceManager(self):
-        for name in (f"{scratch}/notify", f"@{scratch}/notify"):
+    @shapeless("one node of three runs, so that there is no leader")
+    def test_NodeWithoutLeader_NotifiesTheServiceManager(self, program, cleanup):
+        for kind in ("", "@"):
+            cluster = cleanup.push(Cluster(program))
+            node, name = cluster[1], f"{kind}{cluster.folder}/notify"
+            node.program = program.having(NOTIFY_SOCKET=name)
             with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
                 manager.bind(name.replace("@", "\0"))
                 manager.settimeout(60)
-                cluster = Cluster(program, environment={"NOTIFY_SOCKET": name})
-                self.addCleanup(cluster.__exit__)
-                cluster.start(1)
-                self.assertEqual(manager.recv(100), b"READY=1")
-                cluster.processes[1].terminate()
-                self.assertEqual(manager.recv(100), b"STOPPING=1")
-                self.assertEqual(cluster.processes[1].wait(), 0)
+                node.start()
+                assert manager.recv(100) == b"READY=1"
+                assert node.stop() == 0
+                assert manager.recv(100) == b"STOPPING=1"
 
-    def test_ClientByFindPackage_SurvivesAFailover(self):
-        self.run_example(self.build_example("find_package", f"-DCMAKE_PREFIX_PATH={prefix}"))
+    @not_in("single", reason="one node has no failover")
+    def test_ClientByFindPackage_SurvivesAFailover(self, prefix, program, tmp_path, new_shape):
+        example = self.build_example(tmp_path, f"-DCMAKE_PREFIX_PATH={prefix}")
+        shape = new_shape(program=program)
+        shape.start()
+        self.run_example(example, shape.cluster_of(shape.entry), shape.cluster, shape.await_move)
 
-    def test_ClientByFetchContent_SurvivesAFailover(self):
-        from_this_tree = [] if arguments.fetch else [f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={ROOT}"]
-        self.run_example(self.build_example("FetchContent", *from_this_tree))
+    @pytest.mark.long
+    @shapeless("this is another way to build the client that the test with find_package runs in the shapes")
+    def test_ClientByFetchContent_SurvivesAFailover(self, program, tmp_path, pytestconfig):
+        fetch = pytestconfig.getoption("fetch", None)
+        from_this_tree = [] if fetch else [f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={ROOT}"]
+        example = self.build_example(tmp_path, *from_this_tree, repository=fetch or (ROOT, "main"))
+        with Cluster(program) as cluster:
+            self.run_example(example, cluster, cluster)
 
-    def build_example(self, way, *options):
+    def build_example(self, project, *options, repository=None):
         """Makes a project of the lines that docs/install.md shows."""
         blocks = re.findall(r"```cmake\n(.*?)```", (ROOT / "docs/install.md").read_text(), re.DOTALL)
         text = blocks[0]
-        if way == "FetchContent":
-            url, branch = arguments.fetch or (ROOT, "main")
+        if repository:
+            url, branch = repository
             fetch = re.sub(r"GIT_REPOSITORY \S+ GIT_TAG \w+", f"GIT_REPOSITORY {url} GIT_TAG {branch}", blocks[1])
             text = re.sub(r"find_package.*\n", fetch, text)
-        project = scratch / way
-        project.mkdir()
         (project / "CMakeLists.txt").write_text(text)
         shutil.copy(ROOT / "examples/clerk.cpp", project)
         generator = ["-G", "Ninja"] if shutil.which("ninja") else []
@@ -100,35 +131,18 @@ class Installed(unittest.TestCase):
         output("cmake", "--build", project / "build")
         return project / "build/clerk"
 
-    def run_example(self, example):
+    def run_example(self, example, entry, failing, await_move=lambda: None):
         words = [f"{number}\n" for number in range(200)]
-        with Cluster(program) as cluster:
-            endpoints = [f"{HOST}:{port}" for port in cluster.ports.values()]
-            leader = cluster.leader()
-            with subprocess.Popen([example, *endpoints], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                  text=True) as clerk:
-                clerk.stdin.writelines(words[:150])
-                clerk.stdin.flush()
-                self.assertEqual(clerk.stdout.readline(), "appended 0: 2 bytes\n")
-                cluster.kill(leader)
-                clerk.stdin.writelines(words[150:])
-                clerk.stdin.close()
-                self.assertEqual(clerk.stdout.readlines()[-2:], [f"appended 199: {len(''.join(words))} bytes\n",
-                                                                 "the value has every word exactly once\n"])
-            self.assertEqual(clerk.returncode, 0)
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    source = parser.add_mutually_exclusive_group(required=True)
-    source.add_argument("--build", help="install this build folder into a temporary one")
-    source.add_argument("--prefix", type=pathlib.Path, help="Holdfast is installed here")
-    parser.add_argument("--fetch", nargs=2, metavar=("URL", "BRANCH"), help="for FetchContent, instead of this tree")
-    arguments = parser.parse_args()
-    with contextlib.ExitStack() as stack:
-        scratch = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        prefix = arguments.prefix or scratch / "prefix"
-        if arguments.build:
-            output("cmake", "--install", arguments.build, "--prefix", prefix)
-        program = prefix / "bin/holdfast"
-        unittest.main(argv=sys.argv[:1])
+        leader = failing.leader()
+        with subprocess.Popen([example, *(node.address for node in entry)], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as clerk:
+            clerk.stdin.writelines(words[:150])
+            clerk.stdin.flush()
+            assert clerk.stdout.readline() == "appended 0: 2 bytes\n"
+            leader.kill()
+            await_move()
+            clerk.stdin.writelines(words[150:])
+            clerk.stdin.close()
+            assert clerk.stdout.readlines()[-2:] == [f"appended 199: {len(''.join(words))} bytes\n",
+                                                     "the value has every word exactly once\n"]
+        assert clerk.returncode == 0
