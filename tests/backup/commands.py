@@ -1,0 +1,61 @@
+"""Runs the commands for backups, with or without shards."""
+
+import json
+import shlex
+
+from harness import Shape
+
+
+def endpoints(shape):
+    return "--endpoints=" + shape.tool.variables["HOLDFAST_ENDPOINTS"]
+
+
+def shard_option(shape, cluster=None):
+    """Returns the words with which `restore` chooses a cluster, by default the one that has the keys."""
+    return [f"--shard={shape.clusters.index(cluster or shape.cluster) + 1}"] if shape.has_shards else []
+
+
+def do(client, *commands):
+    """Returns the reply to the last command. Words are quoted as in a shell."""
+    return [client.must(*shlex.split(command)) for command in commands][-1]
+
+
+def kill(shape):
+    for node in shape.nodes:
+        node.kill()
+
+
+def reports_in(output):
+    """Returns what `verify --json` has said of each cluster."""
+    report = json.loads(output)
+    return report.get("shards", [report])
+
+
+class Commands:
+    def __init__(self, program, cleanup):
+        self.program = program
+        self.cleanup = cleanup
+
+    def run(self, *words, code=0, env=None, **options):
+        """Checks the exit code unless `code` is None. Input and output are bytes, but stderr is text."""
+        done = self.program.having(**env or {}).run(*words, binary=True, **options)
+        done.stderr = done.stderr.decode()
+        assert code in (None, done.returncode), f"{words}: exit code {done.returncode}: {done.stderr}"
+        return done
+
+    def keys_in(self, backup, name="-"):
+        """Verifies these bytes, or the file `name`."""
+        return sum(report["keys"] for report in reports_in(self.run("verify", name, "--json", input=backup).stdout))
+
+    def restored(self, like, *words, nodes=None, **options):
+        """Restores and starts a store in the shape of `like`. `nodes` is the size of the cluster with the keys."""
+        nodes = nodes or len(like.cluster)
+        name = like.name if like.has_shards else {1: "single", 3: "follower"}[nodes]
+        shape = Shape(name, self.program, sizes=(1, 1, nodes))
+        self.cleanup.push(shape)
+        for cluster in shape.clusters:
+            for node in cluster:
+                self.run("restore", *words, *shard_option(shape, cluster), "--id", node.id, "--data", node.data,
+                         **options)
+        shape.start()
+        return shape

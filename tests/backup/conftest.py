@@ -1,0 +1,60 @@
+"""Tests backups in pipes, exports, archives and restores. They need redis-server, redis-tools and a C compiler.
+
+Each WORD chooses a class, or one of its tests as CLASS.TEST. $REDIS_SERVER names another server than redis-server.
+"""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from backup.archive import Archive
+from backup.commands import Commands
+from harness import Redis
+
+
+def pytest_collection_modifyitems(config, items):
+    if config.option.title == "backup" and (words := set(config.option.argument)):
+        items[:] = [test for test in items if words & {test.parent.name, f"{test.parent.name}.{test.originalname}"}]
+
+
+@pytest.fixture
+def tool(holdfast, cleanup, tmp_path, monkeypatch):
+    """Also makes an empty folder the current one."""
+    monkeypatch.chdir(tmp_path)
+    return Commands(holdfast, cleanup)
+
+
+@pytest.fixture
+def archive(tool, shape):
+    return Archive(tool, shape)
+
+
+@pytest.fixture
+def redis_server():
+    with Redis(program=os.environ.get("REDIS_SERVER", "redis-server")) as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def fault_library(tmp_path_factory):
+    library = tmp_path_factory.mktemp("faults") / "faults.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("faults.c")], check=True)
+    return library
+
+
+@pytest.fixture
+def faulty(holdfast, fault_library, tmp_path):
+    """This program meets the faults of faults.c."""
+    return holdfast.having(LD_PRELOAD=fault_library, FAULTS=tmp_path,
+                           ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+
+
+@pytest.fixture
+def set_fault(tmp_path):
+    def switch(name, value):
+        (tmp_path / "next").symlink_to(str(value))
+        (tmp_path / "next").rename(tmp_path / name)
+
+    return switch
