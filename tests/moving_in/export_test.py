@@ -1,24 +1,18 @@
-"""Exports a cluster to a real server, and puts exports back."""
+"""Exports a store to a real server, and puts exports back."""
 
 import os
+import re
 import subprocess
-import tempfile
-import unittest
 
-from servers import Client, Redis, Tool, contents
-from workload import LATER, LIBRARY
-
-cluster = None
-program = None
-
-
-def named(reply):
-    return dict(zip(reply[::2], reply[1::2]))
+from harness.marks import shapeless
+from moving_in.contents import named
+from moving_in.servers import Source
+from moving_in.workload import LATER, LIBRARY
 
 
 def stream_details(client, key):
     """Returns the counters and the consumers of a stream, which `holdfast compare` does not look at."""
-    stream = named(client.do(["XINFO", "STREAM", key, "FULL", "COUNT", 0]))
+    stream = named(client.do("XINFO", "STREAM", key, "FULL", "COUNT", 0))
     groups = [(group[b"name"], group[b"entries-read"], group[b"pending"],
                [(one[b"name"], one[b"seen-time"], one[b"pending"]) for one in map(named, group[b"consumers"])])
               for group in map(named, stream[b"groups"])]
@@ -49,134 +43,135 @@ SMALL = [["SET", b"\0\r\n\xff", b""], "SET number -70000", f"SET soon v PXAT {LA
          ["FUNCTION", "LOAD", LIBRARY]]
 
 
-class Exports(unittest.TestCase):
-    def setUp(self):
-        self.node = self.enterContext(Client(cluster.ports[1]))
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.file = f"{self.folder}/dump.rdb"
-        self.node.must(["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH"])
-
-    def export(self, *options, code=0):
-        return Tool(cluster, "export", "-o", self.file, *options).finish(code)
-
-    def loaded(self):
-        """Returns a server that has loaded the file."""
-        return self.enterContext(Redis(program, "--dir", self.folder, "--sanitize-dump-payload", "yes"))
-
-    def assert_equal_to(self, server):
-        self.assertIn(" 0 differences", Tool(cluster, "compare", server.url).finish())
-        ours, theirs = contents(cluster.ports[1], server), contents(server.port, server)
-        self.assertEqual([key for key in ours.keys() | theirs.keys() if ours.get(key) != theirs.get(key)], [])
-
-    def assert_importable(self, server):
-        self.node.must(["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH"])
-        Tool(cluster, "import", self.file).finish()
-        self.assert_equal_to(server)
+def file_of(target):
+    return target.folder / "dump.rdb"
 
 
-class RdbFiles(Exports):
-    def name_of_the_server(self):
-        with Redis(program) as server:
-            if valkey := server.client.info("valkey_version", "server"):
-                return "valkey-9.0" if valkey.startswith("9.0") else "valkey-9.1"
-            return "redis-" + ("8.8" if server.version >= (8, 8) else "7.4" if server.version >= (7, 4) else "7.0")
+def export(target, *options, code=0):
+    return target.run("export", "-o", file_of(target), *options, code=code)
 
-    def test_AllTypes_AreEqualInTheServerAndInHoldfast(self):
-        self.node.must(SMALL + large_collections())
-        script = self.node.do(["SCRIPT", "LOAD", "return 1"])
-        self.assertIn("SCRIPT LOAD", self.export("--format", "rdb"))
-        server = self.loaded()
-        self.assert_equal_to(server)
+
+def loaded(target, program):
+    """Returns a server that has loaded the file."""
+    return target.enter_context(Source(program, "--dir", target.folder, "--sanitize-dump-payload", "yes"))
+
+
+def assert_equal(target, server):
+    assert " 0 differences" in target.run("compare", server.url)
+    target.assert_like(server)
+
+
+def assert_importable(target, server):
+    target.client.must_all(["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH"])
+    target.run("import", file_of(target))
+    assert_equal(target, server)
+
+
+def name_of(server):
+    if valkey := server.info().get("valkey_version"):
+        return "valkey-9.0" if valkey.startswith("9.0") else "valkey-9.1"
+    return "redis-" + ("8.8" if server.version >= (8, 8) else "7.4" if server.version >= (7, 4) else "7.0")
+
+
+def pipe(target, server):
+    with open(file_of(target), "rb") as file:
+        return subprocess.run(["redis-cli", "-p", str(server.port), "--pipe"], stdin=file).returncode
+
+
+class RdbFiles:
+    def test_AllTypes_AreEqualInTheServerAndInHoldfast(self, target, client, program):
+        client.must_all(SMALL + large_collections())
+        script = client.do("SCRIPT", "LOAD", "return 1")
+        assert "SCRIPT LOAD" in export(target, "--format", "rdb")
+        server = loaded(target, program)
+        assert_equal(target, server)
         for key in ("long-stream", "empty", "emptied", "far"):
-            self.assertEqual(stream_details(server.client, key), stream_details(self.node, key), key)
-        self.assertEqual(server.client.do("FCALL one 0"), 1)
-        self.assert_importable(server)
-        self.assertEqual(self.node.do(["EVALSHA", script, 0]), 1)
+            assert stream_details(server.client, key) == stream_details(client, key), key
+        assert server.client.do("FCALL", "one", 0) == 1
+        assert_importable(target, server)
+        assert client.do("EVALSHA", script, 0) == 1
 
-    def test_BackupToAPipe_GivesTheSameFile(self):
-        self.node.must(SMALL)
-        Tool(cluster, "backup", f"{self.folder}/backup").finish()
-        self.export("--format", "rdb", f"{self.folder}/backup")
-        with open(f"{self.folder}/backup", "rb") as backup, open(self.file, "rb") as file:
-            piped = subprocess.run([cluster.binary, "export", "-", "--format=rdb"], stdin=backup, capture_output=True)
-            self.assertEqual(piped.stdout, file.read(), piped.stderr)
+    def test_BackupToAPipe_GivesTheSameFile(self, target, client, holdfast, tmp_path):
+        client.must_all(SMALL)
+        target.run("backup", f"{tmp_path}/backup")
+        export(target, "--format", "rdb", f"{tmp_path}/backup")
+        with open(f"{tmp_path}/backup", "rb") as backup, open(file_of(target), "rb") as file:
+            piped = holdfast.run("export", "-", "--format=rdb", stdin=backup, binary=True)
+            assert piped.stdout == file.read(), piped.stderr
 
-    def test_FieldsThatExpire_NeedTheServerOrTheOptionToDropThem(self):
-        self.node.must(large_collections())
-        fields = self.node.do("HKEYS long-hash")
-        self.node.must(["HSET h a 1 b 2", f"HPEXPIREAT h {LATER} FIELDS 1 a",
-                        ["HPEXPIREAT", "long-hash", LATER + 5, "FIELDS", 1, fields[1500]],
-                        ["HPEXPIREAT", "long-hash", LATER, "FIELDS", 1, fields[-1]]])
+    def test_FieldsThatExpire_NeedTheServerOrTheOptionToDropThem(self, target, client, source, program, tmp_path):
+        client.must_all(large_collections())
+        fields = client.do("HKEYS", "long-hash")
+        client.must_all(["HSET h a 1 b 2", f"HPEXPIREAT h {LATER} FIELDS 1 a",
+                         ["HPEXPIREAT", "long-hash", LATER + 5, "FIELDS", 1, fields[1500]],
+                         ["HPEXPIREAT", "long-hash", LATER, "FIELDS", 1, fields[-1]]])
         for options in ((), ("--for", "redis-7.0")):
-            self.assertIn("--drop-field-expiries", self.export("--format", "rdb", *options, code=1))
-            self.assertEqual(os.listdir(self.folder), [])
+            assert "--drop-field-expiries" in export(target, "--format", "rdb", *options, code=1)
+            assert os.listdir(tmp_path) == []
         times = [["HPEXPIRETIME", "long-hash", "FIELDS", 3, fields[0], fields[1500], fields[-1]],
                  "HPEXPIRETIME h FIELDS 2 a b"]
         for name in ("redis-7.4", "valkey-9.0"):
-            self.export("--format", "rdb", "--for", name)
-            self.node.must(["FLUSHALL"])
-            Tool(cluster, "import", self.file).finish()
-            self.assertEqual(self.node.do_all(times), [[-1, LATER + 5, LATER], [LATER, -1]])
-        if (name := self.name_of_the_server()) != "redis-7.0":
-            self.export("--format", "rdb", "--for", name)
-            self.assert_equal_to(self.loaded())
-        self.assertIn("never expire", self.export("--format", "rdb", "--drop-field-expiries"))
-        self.assertEqual(self.loaded().client.do_all(["HLEN long-hash", "HMGET h a b"]), [3000, [b"1", b"2"]])
+            export(target, "--format", "rdb", "--for", name)
+            client.must_all(["FLUSHALL"])
+            target.run("import", file_of(target))
+            assert client.do_all(times) == [[-1, LATER + 5, LATER], [LATER, -1]]
+        if (name := name_of(source)) != "redis-7.0":
+            export(target, "--format", "rdb", "--for", name)
+            assert_equal(target, loaded(target, program))
+        assert "never expire" in export(target, "--format", "rdb", "--drop-field-expiries")
+        assert loaded(target, program).client.do_all(["HLEN long-hash", "HMGET h a b"]) == [3000, [b"1", b"2"]]
 
-    def test_StreamThatServersStoreDifferently_NeedsTheServer(self):
-        self.node.must([["XADD", "s", "1-1", "f", "x" * 16378, "g", "y"], ["XADD", "s", "2-1", "n" * 16378, "v"]])
-        self.assertIn("--for", self.export("--format", "rdb", code=1))
-        self.export("--format", "rdb", "--for", self.name_of_the_server())
-        server = self.loaded()
-        self.assert_equal_to(server)
-        self.assert_importable(server)
+    def test_StreamThatServersStoreDifferently_NeedsTheServer(self, target, client, source, program):
+        client.must_all([["XADD", "s", "1-1", "f", "x" * 16378, "g", "y"], ["XADD", "s", "2-1", "n" * 16378, "v"]])
+        assert "--for" in export(target, "--format", "rdb", code=1)
+        export(target, "--format", "rdb", "--for", name_of(source))
+        server = loaded(target, program)
+        assert_equal(target, server)
+        assert_importable(target, server)
 
-    def test_OptionOfTheOtherFormatOrUnknownName_IsAUsageError(self):
+    @shapeless("the options are checked before a node is asked")
+    def test_OptionOfTheOtherFormatOrUnknownName_IsAUsageError(self, one_node):
         for options in (["--format=json"], ["--format=rdb", "--for=redis"], ["--for=redis-7.0"],
                         ["--drop-field-expiries"]):
-            self.export(*options, code=2)
+            export(one_node, *options, code=2)
 
 
-class PuttingBack(Exports):
-    def pipe(self, port):
-        with open(self.file, "rb") as file:
-            return subprocess.run(["redis-cli", "-p", str(port), "--pipe"], stdin=file, capture_output=True).returncode
-
-    def create_feed(self, key, *options):
-        self.node.must([["FEED", "CREATE", key, "price:", *options]])
-        self.addCleanup(self.node.do, ["FEED", "DROP", key])
-
-    def test_Prefixes_BringBackOnlyTheirKeys(self):
+class PuttingBack:
+    def test_Prefixes_BringBackOnlyTheirKeys(self, target, client):
         for form in ("commands", "rdb"):
-            self.node.must(["FLUSHALL", "MSET a:1 old a old b:1 old c:1 old", "SELECT 3", "SADD a:2 x", "SELECT 0",
-                            ["FUNCTION", "LOAD", "REPLACE", LIBRARY]])
-            self.assertRegex(self.export("--format", form, "--prefix", "a:", "--prefix", "b"),
-                             "(?s)functions.*exported 3 keys")
-            self.node.must(["FLUSHALL", "FUNCTION FLUSH", "MSET a:1 new c:1 new"])
-            Tool(cluster, "import", self.file).finish()
-            self.assertEqual(self.node.do_all(["MGET a:1 a b:1 c:1", "FUNCTION LIST", "SELECT 3", "SCARD a:2",
-                                               "SELECT 0"]), [[b"old", None, b"old", b"new"], [], b"+OK", 1, b"+OK"])
+            client.must_all(["FLUSHALL", "SELECT 3", "SADD a:2 x", "SELECT 0"])
+            client.must("FUNCTION", "LOAD", "REPLACE", LIBRARY)
+            target.set("a:1 a b:1 c:1", "old")
+            output = export(target, "--format", form, "--prefix", "a:", "--prefix", "b")
+            assert re.search("(?s)functions.*exported 3 keys", output)
+            client.must_all(["FLUSHALL", "FUNCTION FLUSH"])
+            target.set("a:1 c:1", "new")
+            target.run("import", file_of(target))
+            assert target.values("a:1 a b:1 c:1") == [b"old", None, b"old", b"new"]
+            assert (client.do("FUNCTION", "LIST"), target.shape.ask("SCARD", "a:2", db=3)) == ([], 1)
 
-    def test_LiveFeed_KeepsItsEntriesAndGetsOneForTheKey(self):
-        self.create_feed("price:changes")
-        for options, is_piped in (((), False), ((), True), (("--prefix=price:",), False), (("--format=rdb",), False)):
-            with self.subTest(options=options, is_piped=is_piped):
-                self.node.must(["FLUSHALL", "SET price:tea 3"])
-                self.assertIn("price:changes", self.export(*options))
-                self.node.must(["DEL price:tea", "SET price:coffee 4"])
-                before = self.node.do("XRANGE price:changes - +")
-                self.pipe(cluster.ports[1]) if is_piped else Tool(cluster, "import", self.file).finish()
-                *kept, (_, added) = self.node.do("XRANGE price:changes - +")
-                self.assertEqual((kept, named(added)[b"key"]), (before, b"price:tea"))
+    def test_LiveFeed_KeepsItsEntriesAndGetsOneForTheKey(self, target, client):
+        client.must("FEED", "CREATE", "{price}:changes", "{price}:")
+        for options, is_piped in (((), False), ((), True), (("--prefix={price}:",), False), (("--format=rdb",), False)):
+            client.must_all(["FLUSHALL", "SET {price}:tea 3"])
+            assert "{price}:changes" in export(target, *options)
+            client.must_all(["DEL {price}:tea", "SET {price}:coffee 4"])
+            before = client.do("XRANGE", "{price}:changes", "-", "+")
+            if is_piped:
+                pipe(target, target.shape.entry)
+            else:
+                target.run("import", file_of(target))
+            *kept, (_, added) = client.do("XRANGE", "{price}:changes", "-", "+")
+            assert (kept, named(added)[b"key"]) == (before, b"{price}:tea")
 
-    def test_FeedMovedToTheServer_IsAStreamWithItsGroupsUnlessItIsTemporary(self):
-        self.create_feed("changes")
-        self.create_feed("temporary", "TTL", 10000)
-        server = self.enterContext(Redis(program))
-        self.node.must(["XGROUP CREATE changes g 0"])
+    def test_FeedMovedToTheServer_IsAStreamWithItsGroupsUnlessItIsTemporary(self, target, client, program, cleanup):
+        client.must("FEED", "CREATE", "changes", "{changes}:")
+        client.must("FEED", "CREATE", "{changes}temporary", "{changes}:", "TTL", 10000)
+        server = cleanup.enter_context(Source(program))
+        client.must_all(["XGROUP CREATE changes g 0"])
         for price in range(2):
-            self.node.must([f"SET price:tea {price}", "XREADGROUP GROUP g c STREAMS changes >"])
-            self.assertIn("'temporary'", self.export())
-            self.assertEqual(self.pipe(server.port), 0)
-            self.assertEqual(stream_details(server.client, "changes"), stream_details(self.node, "changes"))
-        self.assertEqual(sorted(server.client.do("KEYS *")), [b"changes", b"price:tea"])
+            client.must_all([["SET", "{changes}:tea", price], "XREADGROUP GROUP g c STREAMS changes >"])
+            assert "'{changes}temporary'" in export(target)
+            assert pipe(target, server) == 0
+            assert stream_details(server.client, "changes") == stream_details(client, "changes")
+        assert sorted(server.client.do("KEYS", "*")) == [b"changes", b"{changes}:tea"]

@@ -3,11 +3,11 @@
 import binascii
 import contextlib
 import random
-import threading
 from typing import Any, Iterator
 
-from servers import Client, Redis, free_ports, wait_until
-from workload import SCRIPT
+from harness import Client, Error, free_ports, repeating, wait_until
+from moving_in.servers import Source
+from moving_in.workload import SCRIPT
 
 SLOTS = 16384
 
@@ -23,8 +23,8 @@ class RedisCluster(contextlib.ExitStack):
     def __init__(self, program: str, masters: int = 3, *options: str) -> None:
         super().__init__()
         self.buses = free_ports(masters + 1)
-        self.nodes = [Redis(program, "--cluster-enabled", "yes", "--cluster-port", str(bus),
-                            "--repl-backlog-size", "256mb", *options) for bus in self.buses]
+        self.nodes = [Source(program, "--cluster-enabled", "yes", "--cluster-port", str(bus),
+                             "--repl-backlog-size", "256mb", *options) for bus in self.buses]
         *self.masters, self.replica = self.nodes
         self.ranges = [range(SLOTS * n // masters, SLOTS * (n + 1) // masters) for n in range(masters)]
         self.url = self.masters[0].url
@@ -33,26 +33,26 @@ class RedisCluster(contextlib.ExitStack):
         with contextlib.ExitStack() as cleanup:
             cleanup.push(self)
             for epoch, node in enumerate(self.nodes, 1):
-                self.enter_context(node).client.must([["CLUSTER", "SET-CONFIG-EPOCH", epoch]])
+                self.enter_context(node).client.must_all([["CLUSTER", "SET-CONFIG-EPOCH", epoch]])
             for master, slots in zip(self.masters, self.ranges):
-                master.client.must([["CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1]]])
+                master.client.must_all([["CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1]]])
             for at, node in enumerate(self.nodes):
-                node.client.must([["CLUSTER", "MEET", "127.0.0.1", other.port, bus]
-                                  for other, bus in zip(self.nodes[:at], self.buses)])
+                node.client.must_all([["CLUSTER", "MEET", "127.0.0.1", other.port, bus]
+                                      for other, bus in zip(self.nodes[:at], self.buses)])
             self.await_agreement(self.nodes)
-            self.replica.client.must([["CLUSTER", "REPLICATE", self.masters[-1].client.do("CLUSTER MYID")]])
-            wait_until("the replica is linked", lambda: self.replica.client.info("master_link_status") == "up")
+            self.replica.client.must_all([["CLUSTER", "REPLICATE", self.masters[-1].client.do("CLUSTER", "MYID")]])
+            wait_until("the replica is linked", lambda: self.replica.info().get("master_link_status") == "up")
             cleanup.pop_all()
         return self
 
-    def await_agreement(self, nodes: list[Redis]) -> None:
-        def agrees(node: Redis) -> bool:
-            ports = [row[2][1] for row in sorted(node.client.do("CLUSTER SLOTS"))]
-            return ports == [one.port for one in self.masters] and b"state:ok" in node.client.do("CLUSTER INFO")
+    def await_agreement(self, nodes: list[Source]) -> None:
+        def agrees(node: Source) -> bool:
+            ports = [row[2][1] for row in sorted(node.client.do("CLUSTER", "SLOTS"))]
+            return ports == [one.port for one in self.masters] and b"state:ok" in node.client.do("CLUSTER", "INFO")
 
         wait_until("all nodes know the masters", lambda: all(map(agrees, nodes)))
 
-    def master_of(self, key: str) -> Redis:
+    def master_of(self, key: str) -> Source:
         return next(master for master, slots in zip(self.masters, self.ranges) if slot_of(key) in slots)
 
     def keys_of(self, master: int, count: int = 1) -> list[str]:
@@ -61,13 +61,13 @@ class RedisCluster(contextlib.ExitStack):
 
     def fill(self, count: int) -> None:
         for number, master in enumerate(self.masters):
-            master.client.must([["RPUSH", key, key] for key in self.keys_of(number, count)])
+            master.client.must_all([["RPUSH", key, key] for key in self.keys_of(number, count)])
 
     def fail_over(self) -> None:
         """Kills the last master, and promotes its replica."""
         self.masters[-1].kill()
         self.masters[-1] = self.replica
-        self.replica.client.must(["CLUSTER FAILOVER TAKEOVER"])
+        self.replica.client.must_all(["CLUSTER FAILOVER TAKEOVER"])
         self.await_agreement(self.masters)
 
 
@@ -82,27 +82,20 @@ def tagged_writes(dice: random.Random, tag: str) -> list[Any]:
 def writing_to_all(source: RedisCluster, tags: list[str]) -> Iterator[dict[str, int]]:
     """Writes all the time, and counts the rounds in which all masters have acknowledged or refused all writes."""
     counts = {"acknowledged": 0, "refused": 0}
-    ends = threading.Event()
+    dice = random.Random(2)
 
     def write() -> None:
-        dice = random.Random(2)
-        while not ends.wait(0.01):
-            replies = []
-            for master in list(source.masters):
-                commands = [command for tag in tags if source.master_of(tag) is master
-                            for command in tagged_writes(dice, tag)]
-                try:
-                    with Client(master.port) as client:
-                        replies.append(client.do_all(commands)[-1])
-                except (OSError, AssertionError):  # the master was killed
-                    replies.append(None)
-            counts["acknowledged"] += all(isinstance(reply, int) for reply in replies)
-            counts["refused"] += all(isinstance(reply, bytes) and b"NOREPLICAS" in reply for reply in replies)
+        replies = []
+        for master in list(source.masters):
+            commands = [command for tag in tags if source.master_of(tag) is master
+                        for command in tagged_writes(dice, tag)]
+            try:
+                with Client(master.port) as client:
+                    replies.append(client.do_all(commands)[-1])
+            except OSError:  # the master was killed
+                replies.append(None)
+        counts["acknowledged"] += all(isinstance(reply, int) for reply in replies)
+        counts["refused"] += all(isinstance(reply, Error) and "NOREPLICAS" in reply for reply in replies)
 
-    thread = threading.Thread(target=write)
-    thread.start()
-    try:
+    with repeating(write, pause_s=0.01):
         yield counts
-    finally:
-        ends.set()
-        thread.join()

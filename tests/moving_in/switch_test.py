@@ -2,120 +2,116 @@
 
 import threading
 
-from server_test import OneNode
-from servers import Client, Cluster, Proxy, Redis, Tool, ask, suspend, wait_until
+import pytest
 
-cluster = None  # one node
-program = None
+from harness import wait_until
+from harness.marks import not_in, started_with
+from moving_in.servers import Proxy
 
 
-class Switching(OneNode):
-    def setUp(self):
-        super().setUp()
-        self.source = self.enterContext(Redis(program))
-        if self.source.version < (6, 2):
-            self.skipTest("this server can't pause only its writers")
-        self.source.client.must(["SET n 0"])
+@pytest.fixture(autouse=True)
+def follower(source, target):
+    if source.version < (6, 2):
+        pytest.skip("this server can't pause only its writers")
+    source.client.must("SET", "n", 0)
+    tool = target.start("import", source.url, "--follow")
+    tool.await_log("following at offset")
+    return tool
 
-    def follow(self, nodes):
-        self.follower = self.enterContext(Tool(nodes, "import", self.source.url, "--follow"))
-        self.follower.await_output("following at offset")
 
-    def held_back(self, port, word):
-        """Returns a proxy, and the event that lets the request pass."""
-        passes = threading.Event()
-        self.addCleanup(passes.set)
-        return self.enterContext(Proxy(port, word, passes.wait)), passes
+def held_back(target, port, word):
+    """Returns a proxy, and the event that lets the request pass."""
+    passes = threading.Event()
+    target.callback(passes.set)
+    return target.enter_context(Proxy(port, word, passes.wait)), passes
 
-    def stall_follower(self):
-        suspend(self.follower.process)
-        self.source.client.must(["CLIENT UNPAUSE", "INCR n"])
 
-    def open_sides(self):
-        sides = {"source": self.source.port, "cluster": cluster.ports[1]}
-        return [name for name, port in sides.items() if isinstance(ask(port, "INCR n"), int)]
+def stall(follower, source):
+    follower.suspend()
+    source.connect().must_all(["CLIENT UNPAUSE", "INCR n"])
 
-    def test_LastWritesDoNotArrive_WritersOnlyWait(self):
-        self.follow(cluster)
-        with Proxy(self.source.port, b"PAUSE", self.stall_follower) as line, \
-                Tool(cluster, "import", line.url, "--switch-over") as switch:
+
+def open_sides(source, target):
+    sides = {"source": source, "cluster": target.shape}
+    return [name for name, side in sides.items() if isinstance(side.ask("INCR", "n"), int)]
+
+
+class Switching:
+    def test_LastWritesDoNotArrive_WritersOnlyWait(self, target, source, follower):
+        with Proxy(source.port, b"PAUSE", lambda: stall(follower, source)) as line, \
+                target.start("import", line.url, "--switch-over") as switch:
             wait_until("the writers are paused", line.has_passed.is_set)
-            while switch.process.poll() is None:
-                self.source.client.must(["INCR n"])
-            self.assertIn("Nothing was switched", switch.finish(1))
-        self.assertEqual(self.open_sides(), ["source"])
+            while switch.is_running():
+                source.client.must_all(["INCR n"])
+            assert "Nothing was switched" in switch.finish(1)
+        assert open_sides(source, target) == ["source"]
 
-    def test_WriteSlipsInBeforeTheFence_ItIsAwaitedAndTheFenceIsLifted(self):
-        self.follow(cluster)
-        with Proxy(self.source.port, b"1000000", self.stall_follower) as line:
-            self.assertIn("Nothing was switched", Tool(cluster, "import", line.url, "--switch-over").finish(1))
-        self.assertEqual(self.open_sides(), ["source"])
+    def test_WriteSlipsInBeforeTheFence_ItIsAwaitedAndTheFenceIsLifted(self, target, source, follower):
+        with Proxy(source.port, b"1000000", lambda: stall(follower, source)) as line:
+            assert "Nothing was switched" in target.run("import", line.url, "--switch-over", code=1)
+        assert open_sides(source, target) == ["source"]
 
-    def test_InterruptedBehindTheFence_TheSourceIsOpened(self):
-        self.follow(cluster)
-        line, passes = self.held_back(self.source.port, b"REWRITE")
-        with Tool(cluster, "import", line.url, "--switch-over") as switch:
+    def test_InterruptedBehindTheFence_TheSourceIsOpened(self, target, source):
+        line, passes = held_back(target, source.port, b"REWRITE")
+        with target.start("import", line.url, "--switch-over") as switch:
             wait_until("the fence stands", line.has_come.is_set)
-            switch.process.terminate()
+            switch.popen.terminate()
             passes.set()
             switch.finish(1)
-        self.assertEqual(self.open_sides(), ["source"])
+        assert open_sides(source, target) == ["source"]
 
-    def test_KilledWhileItsEndIsUnderWay_TheNextOneKeepsTheFence(self):
-        self.follow(cluster)
-        line, passes = self.held_back(cluster.ports[1], b"END")
-        with Tool(cluster, "import", self.source.url, "--switch-over", via=line.port):
+    def test_KilledWhileItsEndIsUnderWay_TheNextOneKeepsTheFence(self, target, source, follower):
+        line, passes = held_back(target, target.home.leader().port, b"END")
+        with target.start("import", source.url, "--switch-over", via=line):
             wait_until("IMPORT END is under way", line.has_come.is_set)
-        second, may_pause = self.held_back(self.source.port, b"PAUSE")
-        with Tool(cluster, "import", second.url, "--switch-over") as switch:
+        second, may_pause = held_back(target, source.port, b"PAUSE")
+        with target.start("import", second.url, "--switch-over") as switch:
             wait_until("the second one has begun", second.has_come.is_set)
-            switch.process.terminate()
+            switch.popen.terminate()
             may_pause.set()
-            self.assertIn("outcome is unknown", switch.finish(4))
-        self.assertEqual(self.open_sides(), [])
+            assert "outcome is unknown" in switch.finish(4)
+        assert open_sides(source, target) == []
         passes.set()
-        self.follower.finish()
-        Tool(cluster, "import", self.source.url, "--switch-over").finish()
-        self.assertEqual(self.open_sides(), ["cluster"])
+        follower.finish()
+        target.run("import", source.url, "--switch-over")
+        assert open_sides(source, target) == ["cluster"]
 
-    def test_NodeDiesAtTheEnd_TheFenceStaysAndTheToolGoesOn(self):
-        self.follow(cluster)
-        with Proxy(cluster.ports[1], b"END", cluster.kill_all) as line, \
-                Tool(cluster, "import", self.source.url, "--switch-over", via=line.port) as switch:
+    @pytest.mark.long
+    def test_NodeDiesAtTheEnd_TheFenceStaysAndTheToolGoesOn(self, target, source):
+        with Proxy(target.home.leader().port, b"END", target.home.kill) as line, \
+                target.start("import", source.url, "--switch-over", via=line) as switch:
             try:
-                switch.await_output("may have been opened")
-                self.assertIn(b"NOREPLICAS", self.source.client.do("INCR n"))
+                switch.await_log("may have been opened")
+                assert "NOREPLICAS" in source.client.do("INCR", "n")
             finally:
-                cluster.start_all()
+                target.shape.start()
             switch.finish()
-        self.assertEqual(self.open_sides(), ["cluster"])
+        assert open_sides(source, target) == ["cluster"]
 
-    def test_FirstOneHangsBehindItsFence_ItCannotLiftItAfterTheSecond(self):
-        self.follow(cluster)
-        line, passes = self.held_back(self.source.port, b"REWRITE")
-        with Tool(cluster, "import", line.url, "--switch-over") as first:
+    @pytest.mark.long
+    def test_FirstOneHangsBehindItsFence_ItCannotLiftItAfterTheSecond(self, target, source):
+        line, passes = held_back(target, source.port, b"REWRITE")
+        with target.start("import", line.url, "--switch-over") as first:
             wait_until("the fence stands", line.has_come.is_set)
-            first.process.terminate()
-            self.assertIn("another switch-over", Tool(cluster, "import", self.source.url, "--switch-over").finish())
+            first.popen.terminate()
+            assert "another switch-over" in target.run("import", source.url, "--switch-over")
             passes.set()
             first.finish(4)
-        self.assertEqual(self.open_sides(), ["cluster"])
+        assert open_sides(source, target) == ["cluster"]
 
-    def test_LeaderHangsDuringThePause_TheOthersTakeOver(self):
-        with Cluster(cluster.binary) as three:
-            self.follow(three)
-            leader, other = three.leader_and_follower()
+    @not_in("single", reason="there is no other node")
+    @started_with(steady=False)
+    def test_LeaderHangsDuringThePause_TheOthersTakeOver(self, target, source, follower):
+        leader, other, _ = target.shape.cluster.leader_first()
 
-            def hang():
-                suspend(three.processes[leader])
-                self.source.client.must(["INCR n"])
+        def hang():
+            leader.suspend()
+            source.client.must("INCR", "n")
 
-            with Proxy(self.source.port, b"PAUSE", hang) as line, \
-                    Tool(three, "import", line.url, "--switch-over") as switch:
-                # On a busy machine, the election may take all of the ten seconds.
-                if "Nothing was switched" in switch.outcome():
-                    Tool(three, "import", line.url, "--switch-over").finish()
-            self.follower.finish()
-            with Client(three.ports[other]) as node:
-                self.assertEqual(node.do("GET n"), b"1")
-            self.assertIn(b"NOREPLICAS", self.source.client.do("INCR n"))
+        with Proxy(source.port, b"PAUSE", hang) as line, target.start("import", line.url, "--switch-over") as switch:
+            switch.wait()
+            if "Nothing was switched" in switch.log():  # on a busy machine, the election may take all ten seconds
+                target.run("import", line.url, "--switch-over")
+        follower.finish()
+        assert other.ask("GET", "n") == "1"
+        assert "NOREPLICAS" in source.client.do("INCR", "n")

@@ -1,9 +1,11 @@
 """Commands that give a Redis keys of all types and encodings, and make it log most forms of commands."""
 
+import contextlib
 import random
-from typing import Any
+from typing import Any, Iterator
 
-from servers import Redis
+from harness import repeating, wait_until
+from moving_in.servers import Source
 
 LATER = 4_102_444_800_000  # the year 2100
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
@@ -29,8 +31,9 @@ XADD s 1-1 a 1 | XADD s 2-1 a 2 b 3 | XADD s 3-1 a 1 | XADD s MAXLEN ~ 100 LIMIT
 XGROUP CREATE s g 0 | XREADGROUP GROUP g c COUNT 4 STREAMS s > | XREADGROUP GROUP g d NOACK STREAMS s > | XACK s g 1-1
 XCLAIM s g e 0 2-1 | XNACK s g SILENT IDS 1 3-1 | XNACK s g FATAL IDS 1 4-1 | XTRIM s MINID ~ 1 LIMIT 1000 | XDEL s 5-1
 XADD far 1-1 a 1 | XADD far 18446744073709551614-0 a 2 | XGROUP CREATE empty g $ MKSTREAM
-COPY hash copied DB 3 | RENAME soon renamed | MOVE sooner 2 | SELECT 5 | SET five 5 EX 100000 | SELECT 0 | SWAPDB 5 6
-MULTI | INCR first | SELECT 7 | INCR second | EXEC | INCR third | SELECT 0
+RENAME soon renamed | SELECT {whole_db} | HSETNX hash a 1 | SET sooner v PX 100000000 NX
+COPY hash copied DB 3 | MOVE sooner 2 | SELECT 5 | SET five 5 EX 100000 | SELECT {db} | SWAPDB 5 6
+MULTI | INCR first | SELECT 7 | INCR second | EXEC | INCR third | SELECT {db}
 """
 
 
@@ -50,15 +53,18 @@ def large_values(size: int) -> list[Any]:
     return commands + ["XGROUP CREATE large-stream g 0", "XREADGROUP GROUP g c STREAMS large-stream >"]
 
 
-def fill(source: Redis, size: int = 5000) -> None:
+def fill(source: Source, size: int = 5000, db: int = 0, whole_db: int = 0) -> None:
+    """Most keys go into `db`. Only those of `whole_db` are copied or moved to another database."""
     client = source.client
-    client.must(large_values(size))
-    client.do(["HPEXPIREAT", "large-hash", LATER, "FIELDS", 1, client.do("HKEYS large-hash")[0]])
-    client.do_all([form for line in FORMS.strip().splitlines() for form in line.split("|")])
-    client.must([["EVAL", SCRIPT, 2, "scripted", "scripted-list", "x"], ["SET", b"\0\r\n\xff", b""],
-                 ["RESTORE", "restored", 100_000_000, client.do("DUMP hash")],
-                 ["RESTORE", "restored-large", 0, client.do("DUMP large-zset")]])
-    client.do(["FUNCTION", "LOAD", LIBRARY])
+    client.must("SELECT", db)
+    client.must_all(large_values(size))
+    client.do("HPEXPIREAT", "large-hash", LATER, "FIELDS", 1, client.do("HKEYS", "large-hash")[0])
+    forms = FORMS.format(db=db, whole_db=whole_db)
+    client.do_all([form for line in forms.strip().splitlines() for form in line.split("|")])
+    client.must_all([["EVAL", SCRIPT, 2, "scripted", "scripted-list", "x"], ["SET", b"\0\r\n\xff", b""],
+                     ["RESTORE", "restored", 100_000_000, client.do("DUMP", "hash")],
+                     ["RESTORE", "restored-large", 0, client.do("DUMP", "large-zset")]])
+    client.do("FUNCTION", "LOAD", LIBRARY)
 
 
 def writes(dice: random.Random, count: int) -> list[Any]:
@@ -76,3 +82,22 @@ def writes(dice: random.Random, count: int) -> list[Any]:
             [["SADD", "pool", n, n + 100], "SPOP pool", ["ZINCRBY", "ranks", 0.1, n]],
         ])
     return commands
+
+
+@contextlib.contextmanager
+def writing(source: Source) -> Iterator[dict[str, int]]:
+    """Writes all the time, and counts the acknowledged increments of the key `acknowledged`."""
+    counts = {"acknowledged": 0, "refused": 0}
+    dice = random.Random(2)
+
+    def write() -> None:
+        reply = client.do_all([*writes(dice, 10), "INCR acknowledged"])[-1]
+        counts["acknowledged" if isinstance(reply, int) else "refused"] += 1
+
+    with source.connect() as client, repeating(write, pause_s=0.01):
+        yield counts
+
+
+def await_more(counts: dict[str, int], name: str) -> None:
+    enough = counts[name] + 10
+    wait_until(f"more writes are {name}", lambda: counts[name] >= enough)

@@ -1,0 +1,43 @@
+"""Tests `holdfast import`, `export` and `compare` with real servers.
+
+WORD is the program of Redis or Valkey; the default is redis-server.
+"""
+
+import pytest
+
+from harness import Shape
+from moving_in.servers import Source
+from moving_in.target import LIMITS, Target
+
+
+@pytest.fixture(scope="session")
+def program(pytestconfig):
+    return [*pytestconfig.option.argument, "redis-server"][0]
+
+
+@pytest.fixture
+def source(program):
+    with Source(program) as server:
+        yield server
+
+
+@pytest.fixture
+def new_target(new_shape, cleanup, tmp_path):
+    """Takes the arguments of `new_shape`."""
+    return lambda *options, **setup: cleanup.enter_context(Target(new_shape(*options, **setup), tmp_path))
+
+
+@pytest.fixture
+def target(new_target):
+    return new_target(*LIMITS)
+
+
+@pytest.fixture
+def one_node(holdfast, cleanup, tmp_path):
+    """The target of a test that has no shape."""
+    return cleanup.enter_context(Target(cleanup.push(Shape("single", holdfast, LIMITS)), tmp_path))
+
+
+@pytest.fixture
+def client(target):
+    return target.client
