@@ -2,7 +2,7 @@
 
 import random
 
-from wire import parse
+from harness.wire import parse
 
 RULES = [
     "on", "off", "nopass", "resetpass", ">one", ">two", "<one", "<two",
@@ -78,18 +78,18 @@ def first_difference(pair, seed, rounds=400):
     dice = random.Random(seed)
     sent = []
 
-    def differs(*command):
-        replies = [worded_as_in_7_0(server.ask(*command)) for server in pair]
-        return replies[0] != replies[1] and f"{' '.join(command)} after {sent[-20:]}: {replies}"
+    def differs(*commands):
+        answers = [map(worded_as_in_7_0, server.ask_all(commands)) for server in pair]
+        return next((f"{' '.join(command)} after {sent[-20:]}: {replies}"
+                     for command, *replies in zip(commands, *answers) if replies[0] != replies[1]), None)
 
     for _ in range(rounds):
         rules = dice.choices(RULES, k=dice.randint(1, 3))
-        found = differs("ACL", "SETUSER", "ann", *rules)
+        found = differs(["ACL", "SETUSER", "ann", *rules])
         sent.append(" ".join(rules))
         if not found and rights(pair[0]) != rights(pair[1]):
             found = f"ACL GETUSER after {sent[-20:]}: {[rights(server) for server in pair]}"
-        for command in dice.sample(COMMANDS, 12):
-            found = found or differs("ACL", "DRYRUN", "ann", *command.split())
+        found = found or differs(*(f"ACL DRYRUN ann {command}".split() for command in dice.sample(COMMANDS, 12)))
         if found:
             return found
     return None

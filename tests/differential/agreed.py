@@ -5,20 +5,20 @@ They are written down, so that Holdfast is also checked where neither server is 
 
 import shlex
 
-from wire import Connection
+from harness.wire import Connection
 
 ABORTED = "-EXECABORT Transaction discarded because of: "
 IN_SCRIPT = "-ERR ACL failure in script: "
 # A command, and a part of its reply.
 DIALOGUE = [
-    ("ZADD five 5 m", ":1"),
-    ("ZADD endless inf m", ":1"),
-    ("ZINTER 2 five endless WEIGHTS 1 0 WITHSCORES", "\n0\r"),
-    ("ZINTER 2 five endless WEIGHTS 1 0 AGGREGATE MIN WITHSCORES", "\n5\r"),
-    ("ZINTER 2 five endless WEIGHTS -1 0 AGGREGATE MAX WITHSCORES", "\n-5\r"),
-    ("ZUNION 2 five endless WEIGHTS 1 0 WITHSCORES", "\n5\r"),
-    ("ZINTERSTORE both 2 five endless WEIGHTS 1 0", ":1"),
-    ("ZSCORE both m", "\n0\r"),
+    ("ZADD {t}five 5 m", ":1"),
+    ("ZADD {t}endless inf m", ":1"),
+    ("ZINTER 2 {t}five {t}endless WEIGHTS 1 0 WITHSCORES", "\n0\r"),
+    ("ZINTER 2 {t}five {t}endless WEIGHTS 1 0 AGGREGATE MIN WITHSCORES", "\n5\r"),
+    ("ZINTER 2 {t}five {t}endless WEIGHTS -1 0 AGGREGATE MAX WITHSCORES", "\n-5\r"),
+    ("ZUNION 2 {t}five {t}endless WEIGHTS 1 0 WITHSCORES", "\n5\r"),
+    ("ZINTERSTORE {t}both 2 {t}five {t}endless WEIGHTS 1 0", ":1"),
+    ("ZSCORE {t}both m", "\n0\r"),
     ("MULTI", "+OK"),
     ("EXEC please", ABORTED + "wrong number of arguments for 'exec' command"),
     ("EXEC", "-ERR EXEC without MULTI"),

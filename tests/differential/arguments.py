@@ -2,7 +2,21 @@
 
 import time
 
-KEYS = [b"a", b"b", b"c", b"{t}1", b"", bytes([0, 255, 13, 10, 42])]
+
+class Key(bytes):
+    """An argument that names a key."""
+
+
+def as_keys(*names):
+    return [Key(name) for name in names]
+
+
+def tagged(command):
+    """Returns the command with all its keys in one slot."""
+    return [b"{t}" + arg if isinstance(arg, Key) else arg for arg in command]
+
+
+KEYS = as_keys(b"a", b"b", b"c", b"{t}1", b"", bytes([0, 255, 13, 10, 42]))
 INTEGERS = [
     b"0", b"1", b"-1", b"2", b"7", b"8", b"10", b"63", b"64", b"-8", b"-100", b"100", b"1000",
     b"9223372036854775807", b"-9223372036854775808", b"9223372036854775808", b"4294967295",
@@ -28,11 +42,11 @@ def mixed_case(rng, word):
 
 # Each type of collections has some keys of its own, and its commands use these most of the time. So they rarely find
 # another type.
-LISTS = [b"l1", b"l2", b"l3"]
-SETS = [b"s1", b"s2", b"s3"]
-SORTED_SETS = [b"z1", b"z2", b"z3"]
-HASHES = [b"h1", b"h2", b"h3"]
-STREAMS = [b"x1", b"x2", b"x3"]
+LISTS = as_keys(b"l1", b"l2", b"l3")
+SETS = as_keys(b"s1", b"s2", b"s3")
+SORTED_SETS = as_keys(b"z1", b"z2", b"z3")
+HASHES = as_keys(b"h1", b"h2", b"h3")
+STREAMS = as_keys(b"x1", b"x2", b"x3")
 
 
 def key(rng):

@@ -1,15 +1,7 @@
 """Generates random commands. GENERATORS has a generator of arguments for each command name."""
 
-import dump
-import hashes
-import lists
-import places
-import scripts
-import sets
-import sorted_sets
-import sorting
-import streams
-from arguments import (
+from differential import dump, hashes, lists, places, scripts, sets, sorted_sets, sorting, streams
+from differential.arguments import (
     EXPIRY, EXPIRY_IF, PATTERNS, SET_EXPIRY, WORDS, bit, database, floating, integer, key, lifetime, many, maybe,
     mixed_case, moment, offset, one_of, seq, some_of, value, word)
 

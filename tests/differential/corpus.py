@@ -8,10 +8,9 @@ its own version of Holdfast has answered, to reads as well.
 import random
 import re
 
-import commands
-import newer
-from cluster import wait_until
-from wire import Connection, parse
+from differential import commands, newer
+from harness import wait_until
+from harness.wire import Connection, parse
 
 BATCH = 50
 IN_A_SCRIPT = [b"EVAL", b"return redis.pcall(unpack(ARGV))", b"0"]
@@ -60,7 +59,7 @@ def transactions(session, first_request, batch):
         yield [b"ONCE", session, b"%d" % request, b"ACK", b"%d" % first_request, b"EXEC"]
 
 
-def first_difference(ports, count, seed):
+def first_difference(ports, count, seed, rewrite=list):
     """Returns a description of the first command that the two nodes execute differently, or None."""
     dice = random.Random(seed)
     with Connection(ports[0]) as one, Connection(ports[1]) as other:
@@ -69,7 +68,7 @@ def first_difference(ports, count, seed):
             node.ask("HELLO", "3")
         session = b"%d" % parse(one.ask("SESSION", "OPEN"))
         for first_request in range(1, count, BATCH):
-            batch = random_batch(dice, names)
+            batch = [rewrite(command) for command in random_batch(dice, names)]
             requests = list(transactions(session, first_request, batch))
             answers = [node.ask_all(requests)[2::3] for node in (one, other)]
             for command, *replies in zip(batch, *answers):

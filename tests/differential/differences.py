@@ -2,9 +2,9 @@
 
 import re
 
-from dump import TYPES
-from streams import description, has_same_fields, without_idle_times
-from wire import parse
+from differential.dump import TYPES
+from differential.streams import description, has_same_fields, without_idle_times
+from harness.wire import parse
 
 
 def is_error(raw):
@@ -190,7 +190,7 @@ DIFFERENCES = [
     ({"ttl", "expiretime"}, near(10), CLOCKS),
     ({"pttl", "pexpiretime"}, near(10_000), CLOCKS),
     ({"keys"}, same_members, "the order of keys depends on the hash table"),
-    ({"scan"}, both_are_arrays, "cursors depend on the hash table; `run` compares complete scans"),
+    ({"scan"}, both_are_arrays, "cursors depend on the hash table; trails.py compares complete scans"),
     ({"eval", "eval_ro", "evalsha", "evalsha_ro"}, lacks_command, "Holdfast does not have all commands"),
     ({"function"}, same_libraries, "the order of libraries depends on the hash table"),
     ({"smembers", "sinter", "sunion", "sdiff"}, same_members, "sets have no order"),
@@ -241,6 +241,14 @@ WITH_REDIS_8_0 = WITH_OLD_REDIS + [
      "Holdfast answers these wrong calls as Redis 7.0 does"),
     (has_unusual_float, lambda r, h: is_error(r), "it refuses hexadecimal numbers and leading spaces"),
     (has_negative_offset, lambda r, h: h in (b"*0\r\n", b":0\r\n"), "it counts from the end in large sorted sets"),
+]
+
+WITH_SHARDS = [
+    ({"function"}, lambda r, h: r == b"-ERR Library '%s' already exists\r\n" % h[4:-2] and h[:1] == b"$",
+     "cluster clients send FUNCTION LOAD to each shard, so it may be repeated"),
+    ({"function"}, lambda r, h: (r, h) == (b"-ERR Library not found\r\n", b"+OK\r\n"), "so may FUNCTION DELETE"),
+    ({"script"}, lambda r, h: same_size(r, h) and all(a >= b for a, b in zip(parse(r), parse(h))),
+     "SCRIPT EXISTS misses a script that ran at another shard; replies_test.py has a test of this defect"),
 ]
 
 

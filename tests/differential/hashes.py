@@ -1,6 +1,7 @@
 """Generates the arguments of hash commands."""
 
-from arguments import HASHES, PATTERNS, floating, integer, key_of, many, maybe, one_of, seq, some_of, value, word
+from differential.arguments import (
+    HASHES, PATTERNS, floating, integer, key_of, many, maybe, one_of, seq, some_of, value, word)
 
 key = key_of(HASHES)
 

@@ -2,7 +2,7 @@
 
 from fnmatch import fnmatch
 
-from wire import parse
+from harness.wire import parse
 
 # The fields of INFO that Holdfast does not have, by the reason. docs/internals/protocol.md lists them.
 ABSENT = {

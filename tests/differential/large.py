@@ -24,12 +24,12 @@ def in_parts(command, items, size=10_000):
 
 
 def lists(count):
-    yield [words("RPUSH list", *names(count))]
+    yield [words("RPUSH {t}list", *names(count))]
     yield [words(text) for text in (
-        "LRANGE list 0 -1", f"LINDEX list {count // 2}", f"LPOS list element:{count - 1}",
-        f"LINSERT list BEFORE element:{count // 2} new", "LREM list -1 element:1", "COPY list copy",
-        "SORT list ALPHA DESC STORE sorted", "LRANGE sorted 0 99", f"LPOP list {count // 2}", "LTRIM copy 10 20",
-        "LRANGE copy 0 -1", "LLEN list")]
+        "LRANGE {t}list 0 -1", f"LINDEX {{t}}list {count // 2}", f"LPOS {{t}}list element:{count - 1}",
+        f"LINSERT {{t}}list BEFORE element:{count // 2} new", "LREM {t}list -1 element:1", "COPY {t}list {t}copy",
+        "SORT {t}list ALPHA DESC STORE {t}sorted", "LRANGE {t}sorted 0 99", f"LPOP {{t}}list {count // 2}",
+        "LTRIM {t}copy 10 20", "LRANGE {t}copy 0 -1", "LLEN {t}list")]
 
 
 def hashes(count):
@@ -39,21 +39,23 @@ def hashes(count):
 
 
 def sets(count):
-    yield in_parts("SADD all", names(count)) + in_parts("SADD some", names(2 * count)[::3])
+    yield in_parts("SADD {t}all", names(count)) + in_parts("SADD {t}some", names(2 * count)[::3])
     yield [words(text) for text in (
-        "SINTER all some", "SINTERCARD 2 all some", "SUNIONSTORE union all some", "SDIFFSTORE rest union some",
-        "SMEMBERS rest", "DEL all some union")]
+        "SINTER {t}all {t}some", "SINTERCARD 2 {t}all {t}some", "SUNIONSTORE {t}union {t}all {t}some",
+        "SDIFFSTORE {t}rest {t}union {t}some", "SMEMBERS {t}rest", "DEL {t}all {t}some {t}union")]
 
 
 def sorted_sets(count):
     dice = random.Random(1)
     scores = [lambda: dice.randrange(1000), dice.random, lambda: 1.7e9 + dice.random(), lambda: dice.getrandbits(63),
               lambda: struct.unpack("d", struct.pack("Q", dice.randrange(0x7FE << 52)))[0]]
-    yield in_parts("ZADD scores", [text for name in names(count) for text in (b"%r" % dice.choice(scores)(), name)])
+    yield in_parts("ZADD {t}scores",
+                   [text for name in names(count) for text in (b"%r" % dice.choice(scores)(), name)])
     yield [words(text) for text in (
-        "ZRANGE scores 0 -1 WITHSCORES", "ZCOUNT scores 1 1e10", f"ZRANK scores element:{count // 2}",
-        f"ZRANGESTORE half scores 0 {count // 2}", "ZUNIONSTORE sum 2 scores half", "ZINTERSTORE both 2 sum half",
-        "ZREMRANGEBYSCORE scores 0 500", "ZPOPMAX both 1000", "ZDIFFSTORE rest 2 sum scores")]
+        "ZRANGE {t}scores 0 -1 WITHSCORES", "ZCOUNT {t}scores 1 1e10", f"ZRANK {{t}}scores element:{count // 2}",
+        f"ZRANGESTORE {{t}}half {{t}}scores 0 {count // 2}", "ZUNIONSTORE {t}sum 2 {t}scores {t}half",
+        "ZINTERSTORE {t}both 2 {t}sum {t}half", "ZREMRANGEBYSCORE {t}scores 0 500", "ZPOPMAX {t}both 1000",
+        "ZDIFFSTORE {t}rest 2 {t}sum {t}scores")]
 
 
 def streams(count):
@@ -68,12 +70,12 @@ def streams(count):
 def long_values(_):
     dice = random.Random(1)
     one, other = dice.randbytes(8 * MEGABYTE), dice.randbytes(5 * MEGABYTE)
-    yield [words("MSET", b"one", one, b"other", other), words("APPEND other", one),
-           words("SETRANGE one 7000000", other),
-           words("BITOP XOR mixed one other"), words("BITCOUNT mixed"), words("GET mixed"),
+    yield [words("MSET", b"{t}one", one, b"{t}other", other), words("APPEND {t}other", one),
+           words("SETRANGE {t}one 7000000", other),
+           words("BITOP XOR {t}mixed {t}one {t}other"), words("BITCOUNT {t}mixed"), words("GET {t}mixed"),
            words("RPUSH list", one, other), words("LPOP list 2"), words("HSET hash field", other),
            words("HGET hash field"), words("XADD stream 1-1 field", other), words("XRANGE stream - +"),
-           words("EVAL", b"return redis.sha1hex(ARGV[1] .. redis.call('get', 'one'))", b"0", other)]
+           words("EVAL", b"return redis.sha1hex(ARGV[1] .. redis.call('get', '{t}one'))", b"0", other)]
 
 
 def transaction(count):
@@ -128,12 +130,15 @@ def scans(count):
 
 CASES = [lists, hashes, sets, sorted_sets, streams, scans, long_values, transaction, transaction_of_scripts,
          transaction_with_long_replies, long_scripts, pipeline]
+# A request of these cases has keys of many slots.
+SPANNING = [scans, transaction, transaction_of_scripts, long_scripts]
 
 
 def first_difference(panel, case, count):
     """Returns a description of the first wrong reply of the case, or None."""
     panel.reset()
     for batch in case(count):
+        panel.await_move()
         if found := panel.first_difference(batch):
             at, replies = found
             return f"{[arg[:40] for arg in batch[at][:6]]}: {excerpts(replies)}"

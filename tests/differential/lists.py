@@ -1,6 +1,6 @@
 """Generates the arguments of list commands."""
 
-from arguments import INTEGERS, LISTS, key_of, many, maybe, one_of, seq, some_of, value, word
+from differential.arguments import INTEGERS, LISTS, key_of, many, maybe, one_of, seq, some_of, value, word
 
 key = key_of(LISTS)
 end = one_of(word("LEFT"), word("RIGHT"))

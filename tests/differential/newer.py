@@ -1,8 +1,7 @@
 """Generates commands and options that Redis 7.0 does not have."""
 
-import hashes
-import streams
-from arguments import SET_EXPIRY, future, integer, key, many, maybe, one_of, seq, some_of, value, word
+from differential import hashes, streams
+from differential.arguments import SET_EXPIRY, future, integer, key, many, maybe, one_of, seq, some_of, value, word
 
 
 def counted(name, part):

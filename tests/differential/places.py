@@ -1,9 +1,9 @@
 """Generates the arguments of geo commands and of HyperLogLog commands."""
 
-from arguments import KEYS, floating, many, maybe, one_of, seq, some_of, value, word
+from differential.arguments import KEYS, as_keys, floating, many, maybe, one_of, seq, some_of, value, word
 
-PLACES = [b"g1", b"g2"]
-COUNTERS = [b"p1", b"p2", b"p3"]
+PLACES = as_keys(b"g1", b"g2")
+COUNTERS = as_keys(b"p1", b"p2", b"p3")
 
 
 def key(rng):

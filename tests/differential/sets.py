@@ -1,6 +1,6 @@
 """Generates the arguments of set commands."""
 
-from arguments import PATTERNS, SETS, integer, key_of, many, maybe, one_of, seq, some_of, value, word
+from differential.arguments import PATTERNS, SETS, integer, key_of, many, maybe, one_of, seq, some_of, value, word
 
 key = key_of(SETS)
 

@@ -1,6 +1,6 @@
 """Compares the types of replies in which a server describes itself, and errors for unknown commands."""
 
-from wire import AGGREGATES
+from harness.wire import AGGREGATES
 
 # Sent to both servers in this order. The database contains only the key `k`.
 QUESTIONS = [
@@ -27,11 +27,12 @@ QUESTIONS = [
     "SADD s a b c d", "SPOP s", "SPOP s 0", "SPOP s 2", "SPOP s 9", "SPOP s", "SPOP s 1", "SPOP s -1", "SPOP s 1 2",
     "XADD x * f v", "XADD x 99-* f v", "XGROUP CREATE x g 0", "XREADGROUP GROUP g c STREAMS x >", "XINFO CONSUMERS x g",
     "XINFO STREAM x FULL", "XINFO HELP", "XGROUP HELP", "XGROUP NOSUCH x", "COMMAND INFO xread xreadgroup xgroup",
-    "RPUSH q a b c d e f", "BLPOP none q 0", "BRPOP q 0", "BLMOVE q p LEFT RIGHT 0", "BRPOPLPUSH q p 0",
-    "BLMPOP 0 2 none q LEFT COUNT 2", "ZADD z 1 a 2 b 3 c 4 d", "BZPOPMIN none z 0", "BZPOPMAX z 0",
-    "BZMPOP 0 1 z MIN COUNT 2", "BLPOP none 0.001", "BLMOVE none p LEFT LEFT 0.001", "BZPOPMIN none 0.001",
-    "XREAD BLOCK 1 STREAMS x $", "BLPOP k 0", "BLPOP q -1", "BLPOP q soon", "BLMPOP 0 0 q LEFT", "BLMOVE q p UP UP 0",
-    "MULTI", "BLPOP none 0", "BLMOVE none p LEFT LEFT 0", "BZMPOP 0 1 none MIN", "EXEC",
+    "RPUSH {t}q a b c d e f", "BLPOP {t}none {t}q 0", "BRPOP {t}q 0", "BLMOVE {t}q {t}p LEFT RIGHT 0",
+    "BRPOPLPUSH {t}q {t}p 0", "BLMPOP 0 2 {t}none {t}q LEFT COUNT 2", "ZADD {t}z 1 a 2 b 3 c 4 d",
+    "BZPOPMIN {t}none {t}z 0", "BZPOPMAX {t}z 0", "BZMPOP 0 1 {t}z MIN COUNT 2", "BLPOP {t}none 0.001",
+    "BLMOVE {t}none {t}p LEFT LEFT 0.001", "BZPOPMIN {t}none 0.001", "XREAD BLOCK 1 STREAMS x $", "BLPOP k 0",
+    "BLPOP {t}q -1", "BLPOP {t}q soon", "BLMPOP 0 0 {t}q LEFT", "BLMOVE {t}q {t}p UP UP 0", "MULTI", "BLPOP {t}none 0",
+    "BLMOVE {t}none {t}p LEFT LEFT 0", "BZMPOP 0 1 {t}none MIN", "EXEC",
     "COMMAND INFO blpop blmove blmpop bzpopmin bzmpop", "CLIENT PAUSE 1", "CLIENT PAUSE x", "CLIENT UNPAUSE",
     "ROLE", "TIME", "DBSIZE", "LOLWUT", "LOLWUT VERSION 5", "PING", "PING hello", "ECHO hello",
     "WAIT 0 1", "WAIT 0 -1", "SELECT 0", "SELECT 9", "SELECT x", "FUNCTION FLUSH",

@@ -5,10 +5,10 @@ Their collections have the same elements, but trees of other shapes. No reply ma
 
 import random
 
-import corpus
-from arguments import HASHES, LISTS, SETS, SORTED_SETS, STREAMS
-from cluster import Cluster, wait_until
-from wire import Connection
+from differential import corpus
+from differential.arguments import HASHES, LISTS, SETS, SORTED_SETS, STREAMS, tagged
+from harness import wait_until
+from harness.wire import Connection
 
 
 def grow_and_shrink(dice):
@@ -31,16 +31,20 @@ def grow_and_shrink(dice):
     return commands
 
 
-def first_difference(binary, seed, rounds=15):
+def first_difference(shape, seed, rounds=15):
     dice = random.Random(seed)
-    with Cluster(binary, nodes=2, options=["--max-value-bytes=1048576"]) as cluster:
-        for _ in range(rounds):
-            with Connection(cluster.ports[2]) as node:
-                wait_until("the rules for collections", lambda: corpus.status(node)["rules"] > 1)
-                node.ask_all(grow_and_shrink(dice))
-                assert node.ask("SAVE") == b"+OK\r\n"
-            cluster.kill(2)
-            cluster.start_all()
-            if found := corpus.first_difference(list(cluster.ports.values()), 500, dice.random()):
+    rewrite = tagged if shape.has_shards else list
+    leader, _, restarted = shape.cluster.leader_first()
+    for _ in range(rounds):
+        with Connection(restarted.port) as node:
+            wait_until("the rules for collections", lambda: corpus.status(node)["rules"] > 1)
+            node.ask_all([rewrite(command) for command in grow_and_shrink(dice)])
+            shape.await_move()
+            assert node.ask("SAVE") == b"+OK\r\n"
+        restarted.kill()
+        shape.start()
+        # Nodes that forward a request would both show the reply of the same other node.
+        with shape.at_rest():
+            if found := corpus.first_difference([leader.port, restarted.port], 500, dice.random(), rewrite):
                 return found
     return None

@@ -1,7 +1,7 @@
 """Generates the arguments of commands for sorted sets."""
 
-from arguments import (
-    INTEGERS, PATTERNS, SETS, SORTED_SETS, floating, integer, key_of, many, maybe, one_of, seq, some_of, value,
+from differential.arguments import (
+    INTEGERS, PATTERNS, SETS, SORTED_SETS, Key, floating, integer, key_of, many, maybe, one_of, seq, some_of, value,
     word)
 
 key = key_of(SORTED_SETS)
@@ -37,7 +37,7 @@ def border(rng):
 
 
 # Only members with equal scores have an order by name. All members of this key have the score 0.
-BY_NAME = b"znames"
+BY_NAME = Key(b"znames")
 
 
 def named(_):

@@ -4,8 +4,8 @@ Redis sorts by the locale, and leaves the elements of a set in any order, but no
 stored results are compared exactly: later commands read them.
 """
 
-from arguments import LISTS, SETS, SORTED_SETS, key_of, many, maybe, one_of, seq, some_of, word
-from lists import number
+from differential.arguments import LISTS, SETS, SORTED_SETS, key_of, many, maybe, one_of, seq, some_of, word
+from differential.lists import number
 
 key = key_of(LISTS + SETS + SORTED_SETS)
 # The elements are often part of the name of a key.

@@ -4,7 +4,7 @@ The ids of entries do not depend on the time, because the servers' clocks differ
 idle for any time, or for longer than the test takes; XCLAIM makes some entries as old as that.
 """
 
-from arguments import STREAMS, integer, key_of, many, maybe, one_of, seq, some_of, word
+from differential.arguments import STREAMS, integer, key_of, many, maybe, one_of, seq, some_of, word
 
 key = key_of(STREAMS)
 

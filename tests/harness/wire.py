@@ -2,13 +2,15 @@
 
 import socket
 
-HOST = "127.0.0.1"
+from . import client
+from .ports import HOST
+
 # The first byte of each aggregate type, and how many replies follow for each element it announces.
 AGGREGATES = {b"*": 1, b"~": 1, b">": 1, b"%": 2}
 
 
 def encode(args):
-    return b"*%d\r\n" % len(args) + b"".join(b"$%d\r\n%s\r\n" % (len(a), a) for a in args)
+    return client.encode(*args)
 
 
 class Connection:
@@ -24,7 +26,7 @@ class Connection:
         self.socket.close()
 
     def ask(self, *args):
-        return self.ask_all([[a if isinstance(a, bytes) else a.encode() for a in args]])[0]
+        return self.ask_all([args])[0]
 
     def ask_all(self, commands):
         self.socket.sendall(b"".join(map(encode, commands)))
