@@ -10,21 +10,37 @@
     <!-- not run: REASON -->             before a block that a test can't run
     <!-- run instead: COMMAND -->        before a block for which a test runs this command
     <!-- run first: PAGE#HEADING -->     the page begins with that section's blocks
+
+A page that begins with the README's quick start runs in each shape; stage.py says where its ports
+lead. SHAPES is a list such as `sharded, moving`. All but the first of these stand before a block:
+
+    <!-- page not in SHAPES: REASON -->  the whole page has no meaning there
+    <!-- not in SHAPES: REASON -->       the block has no meaning there
+    <!-- fails in SHAPES: REASON -->     a known defect makes the block fail there, so it must fail
+    <!-- no slots move: REASON -->       the shape `moving` rests during the block
+    <!-- with shards, `A` is `B` -->     a change of the block or its output that the text asks for
 """
 
 import difflib
 import os
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+
+from harness.shapes import NAMES
 
 NOT_RUN = re.compile(r"<!-- not run: .+ -->")
 RUN_INSTEAD = re.compile(r"<!-- run instead: (.+) -->")
 RUN_FIRST = re.compile(r"<!-- run first: (\S+)#(\S+) -->")
+IN_SHAPES = r"<!-- {} in ([a-z, ]+): (.+) -->"
+AT_REST = re.compile(r"<!-- no slots move: .+ -->")
+WITH_SHARDS = re.compile(r"<!-- with shards, `(.+)` is `(.+)` -->")
 # Commands in blocks of these kinds would not be tested.
 OTHER_SHELLS = {"bash", "shell", "console", "shell-session", "zsh"}
 REPLY = "# => "
 # A command prints these notices only if it has to wait, so they depend on the machine's speed.
 DELAY_NOTICE = re.compile(r"holdfast: (no node answers yet|sending again)|node \d+: (waiting|[a-z-]+, has )")
+# With shards, each command for members prints this line.
+SHARD_NOTICE = re.compile(r"holdfast: this concerns shard \d+")
 
 
 @dataclass
@@ -36,6 +52,17 @@ class Block:
     lines: list[str] = field(default_factory=list)
     output: list[str] | None = None  # the lines of the output block that follows
     instead: str | None = None
+    comments: str = ""  # those that stand directly before it
+
+    def with_shards(self):
+        block = self
+        for old, new in WITH_SHARDS.findall(self.comments):
+            changed = replace(block, lines=[line.replace(old, new) for line in block.lines],
+                              output=block.output and [line.replace(old, new) for line in block.output])
+            if changed == block:
+                raise ValueError(f"{self.place}: there is no `{old}`")
+            block = changed
+        return block
 
     def replies(self):
         return [line.split(REPLY, 1)[1] for line in self.lines if REPLY in line]
@@ -49,22 +76,30 @@ class Block:
         return self.lines
 
 
+def reasons(kind, text):
+    """Returns the reason for each shape that a comment of this kind names: `page not`, `not` or `fails`."""
+    found = {name: reason for names, reason in re.findall(IN_SHAPES.format(kind), text) for name in names.split(", ")}
+    if unknown := set(found) - set(NAMES):
+        raise ValueError(f"there is no shape '{unknown.pop()}'")
+    return found
+
+
 def link_name(heading):
     return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
 
 
 def read_blocks(text, name):
     """All fenced blocks of a page, in order."""
-    blocks, heading, previous, block = [], "", "", None
+    blocks, heading, previous, comments, block = [], "", "", "", None
     for number, line in enumerate(text.splitlines(), 1):
         if block is not None:
             if line == "```":
-                block, previous = None, line
+                block, previous, comments = None, line, ""
             else:
                 block.lines.append(line)
         elif line.startswith("```"):
-            block = Block(f"{name}:{number}", line[3:], heading, not NOT_RUN.fullmatch(previous))
-            if instead := RUN_INSTEAD.fullmatch(previous):
+            block = Block(f"{name}:{number}", line[3:], heading, not NOT_RUN.search(comments), comments=comments)
+            if instead := RUN_INSTEAD.search(comments):
                 block.instead = instead[1]
             if block.kind in OTHER_SHELLS:
                 raise ValueError(f"{block.place}: ```{block.kind} is not tested: use ```sh")
@@ -73,6 +108,7 @@ def read_blocks(text, name):
             blocks.append(block)
         elif line:
             previous = line
+            comments = f"{comments}{line}\n" if line.startswith("<!--") else ""
             if line.startswith("#"):
                 heading = link_name(line.lstrip("# "))
     return blocks
@@ -113,7 +149,7 @@ def matches(expected, printed):
 
 def difference(block, printed):
     """Returns how the printed lines differ from those on the page, or None."""
-    printed = [line for line in printed if not DELAY_NOTICE.match(line)]
+    printed = [line for line in printed if not DELAY_NOTICE.match(line) and not SHARD_NOTICE.fullmatch(line)]
     if block.replies():
         expected = block.replies()
     elif block.output is not None:

@@ -1,55 +1,79 @@
 """Whether the test of the pages would notice."""
 
-import unittest
+import pytest
 
-from page import difference, read_blocks
+from docs.page import difference, read_blocks, reasons
+from harness.marks import shapeless
+
+pytestmark = shapeless("these tests only read text")
 
 
 def block(text):
     return read_blocks(text, "page.md")[0]
 
 
-class Reply(unittest.TestCase):
+class Reply:
     INCR = block("```sh\nredis-cli INCR n    # => (integer) 2\n```")
 
     def test_that_is_as_shown_passes(self):
-        self.assertIsNone(difference(self.INCR, ["(integer) 2"]))
+        assert difference(self.INCR, ["(integer) 2"]) is None
 
     def test_with_another_number_fails(self):
-        self.assertIn("+(integer) 3", difference(self.INCR, ["(integer) 3"]))
+        assert "+(integer) 3" in difference(self.INCR, ["(integer) 3"])
 
     def test_that_is_missing_fails(self):
-        self.assertIsNotNone(difference(self.INCR, []))
+        assert difference(self.INCR, []) is not None
 
 
-class Output(unittest.TestCase):
+class Output:
     STATUS = block("```sh\nholdfast verify x\n```\n\n```output\nkeys   3, of 1,024 bytes\n…\nid …\n```")
 
     def test_with_other_numbers_passes(self):
-        self.assertIsNone(difference(self.STATUS, ["keys 12, of 7 bytes", "more", "id a"]))
+        assert difference(self.STATUS, ["keys 12, of 7 bytes", "more", "id a"]) is None
 
     def test_with_another_word_fails(self):
-        self.assertIn("+names N, of N bytes", difference(self.STATUS, ["names 3, of 7 bytes", "id a"]))
+        assert "+names N, of N bytes" in difference(self.STATUS, ["names 3, of 7 bytes", "id a"])
 
     def test_with_notices_of_a_delay_passes(self):
         notices = ["node 4: learner, has 0 of 9 log entries", "holdfast: no node answers yet, trying again: x"]
-        self.assertIsNone(difference(self.STATUS, [*notices, "keys 3, of 7 bytes", "id a"]))
+        assert difference(self.STATUS, [*notices, "keys 3, of 7 bytes", "id a"]) is None
 
     def test_with_more_lines_fails(self):
-        self.assertIsNotNone(difference(self.STATUS, ["keys 3, of 7 bytes", "id a", "error"]))
+        assert difference(self.STATUS, ["keys 3, of 7 bytes", "id a", "error"]) is not None
 
 
-class Pages(unittest.TestCase):
+class Pages:
     def test_command_without_its_output_is_not_compared(self):
-        self.assertIsNone(difference(block("```sh\nls\n```"), ["a", "b"]))
+        assert difference(block("```sh\nls\n```"), ["a", "b"]) is None
 
     def test_block_that_cannot_run_says_why(self):
-        self.assertFalse(block("<!-- not run: it takes an hour -->\n```sh\nscripts/soak\n```").is_run)
-        self.assertTrue(block("<!-- not run: -->\n```sh\nscripts/soak\n```").is_run)
+        assert not block("<!-- not run: it takes an hour -->\n```sh\nscripts/soak\n```").is_run
+        assert block("<!-- not run: -->\n```sh\nscripts/soak\n```").is_run
 
     def test_block_with_a_substitute_runs_that(self):
-        self.assertEqual(block("<!-- run instead: true -->\n```sh\nscripts/local\n```").commands(), ["true"])
+        assert block("<!-- run instead: true -->\n```sh\nscripts/local\n```").commands() == ["true"]
 
     def test_block_that_no_test_would_run_is_refused(self):
-        with self.assertRaises(ValueError):
+        with pytest.raises(ValueError):
             block("```console\n$ ls\n```")
+
+
+class Shapes:
+    def test_comments_concern_only_the_next_block(self):
+        text = "<!-- not in single: a -->\n<!-- fails in sharded, moving: b -->\n```sh\nls\n```\n```sh\nls\n```"
+        first, second = read_blocks(text, "page.md")
+        assert reasons("not", first.comments) == {"single": "a"}
+        assert reasons("fails", first.comments) == {"sharded": "b", "moving": "b"}
+        assert second.comments == ""
+
+    def test_shape_is_left_out_only_with_a_reason(self):
+        assert reasons("not", "<!-- not in single: -->") == {}
+
+    def test_unknown_shape_is_refused(self):
+        with pytest.raises(ValueError):
+            reasons("not", "<!-- not in shards: a -->")
+
+    def test_change_for_shards_must_fit_the_block(self):
+        assert block("<!-- with shards, `ls` is `ls -l` -->\n```sh\nls\n```").with_shards().commands() == ["ls -l"]
+        with pytest.raises(ValueError):
+            block("<!-- with shards, `cat` is `ls -l` -->\n```sh\nls\n```").with_shards()

@@ -1,6 +1,7 @@
 """A bash into which blocks are pasted, in a folder like a fresh clone that was built."""
 
 import contextlib
+import fcntl
 import functools
 import os
 import pty
@@ -13,10 +14,11 @@ import tempfile
 import termios
 import time
 
-REPOSITORY = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+from harness import ROOT
+
 PASTE_SECONDS_MAX = 300  # far more than a block takes, for a machine that has much else to do
 # The pages use these ports.
-PORTS = (6379, 16379, 6380, *(port for first in range(7001, 7402, 100) for port in range(first, first + 31)))
+PORTS = (6379, 16379, 6380, *(port for first in range(7001, 7502, 100) for port in range(first, first + 31)))
 
 END = "end of the block"
 FAILED = "failed with exit code"
@@ -30,22 +32,30 @@ def private_network():
         command = ["unshare", *who, "--net", "--pid", "--fork", "--kill-child"]
         if subprocess.run([*command, "ip", "link", "set", "lo", "up"], capture_output=True).returncode == 0:
             return command
-    print("docs: no private network (unshare --net is not allowed), so the ports of the pages must be free")
-    for port in PORTS:
-        try:
-            socket.create_server(("127.0.0.1", port)).close()
-        except OSError as error:
-            raise SystemExit(f"docs: the pages need port {port}: {error.strerror}") from None
     return []
+
+
+@contextlib.contextmanager
+def ports_of_the_pages():
+    """Without private networks, the pages take turns, and their ports must be free."""
+    with open(__file__) as lock:
+        if not private_network():
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            for port in PORTS:
+                try:
+                    socket.create_server(("127.0.0.1", port)).close()
+                except OSError as error:
+                    raise OSError(f"without `unshare --net`, the pages need port {port}: {error.strerror}") from None
+        yield
 
 
 def link_clone(folder, build):
     """Links to all that is in the repository, and to what was built."""
     os.makedirs(f"{folder}/build/release")
     os.symlink("release", f"{folder}/build/demo")
-    for name in os.listdir(REPOSITORY):
+    for name in os.listdir(ROOT):
         if name not in ("build", "data", "holdfast-data") and not name.startswith("."):
-            os.symlink(f"{REPOSITORY}/{name}", f"{folder}/{name}")
+            os.symlink(f"{ROOT}/{name}", f"{folder}/{name}")
     for name in os.listdir(build):
         os.symlink(f"{build}/{name}", f"{folder}/build/release/{name}")
 
@@ -57,16 +67,16 @@ def as_shown(output):
 
 
 class Shell:
-    def __init__(self, build):
+    def __init__(self, program):
         self.folder = tempfile.TemporaryDirectory(prefix="holdfast-docs-")
-        link_clone(self.folder.name, build)
+        link_clone(self.folder.name, program.path.parent)
         # On a terminal, as redis-cli prints replies differently into a pipe.
         self.terminal, bash_side = pty.openpty()
         settings = termios.tcgetattr(bash_side)
         settings[1] &= ~termios.OPOST
         termios.tcsetattr(bash_side, termios.TCSANOW, settings)
         # Debian's Python has the packages that scripts/setup installs; another one may not.
-        environment = dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}", HOME=self.folder.name)
+        environment = dict(program.environment(), PATH=f"/usr/bin:{os.environ['PATH']}", HOME=self.folder.name)
         self.bash = subprocess.Popen(
             [*private_network(), "bash"], cwd=self.folder.name, env=environment,
             stdin=subprocess.PIPE, stdout=bash_side, stderr=bash_side, start_new_session=True)

@@ -1,0 +1,51 @@
+"""Runs a shape in place of the README's `scripts/local`, in the network and the folder of a page.
+
+usage: python3 -m docs.stage SHAPE
+
+With shards, the ports of the quick start lead to the three nodes of shard 2, and the keys are at shard 3. Shard 1 has
+the port 7010.
+
+The program reads the lines `move` and `rest`. It repeats each one when all slots have moved, or have come to rest.
+"""
+
+import contextlib
+import sys
+from pathlib import Path
+
+from harness import Program, Shape
+
+FOLDER = Path("holdfast-data")
+PORTS = {"peer": 7100, "sentinel": 7200, "replica": 7300, "http": 7400}  # each node adds its id
+
+
+def arrange_like_the_quick_start(cluster):
+    for node in cluster:
+        node.port = 7000 + node.id
+        node.ports.update({name: port + node.id for name, port in PORTS.items()})
+        node.data = FOLDER / f"node{node.id}"
+    if len(cluster) > 1:
+        for node in cluster:
+            node.options.append("--cluster=" + ",".join(f"{one.id}={one.peer_address}" for one in cluster))
+
+
+def main(name):
+    FOLDER.mkdir()
+    shape = Shape(name, Program("build/demo/holdfast"), sizes=(1, 3, 1), parent=FOLDER)
+    arrange_like_the_quick_start(shape.store[2] if shape.has_shards else shape.cluster)
+    if shape.has_shards:
+        shape.store[1][1].port = 7010
+    for number, cluster in enumerate(shape.clusters, 1):
+        for node in cluster:
+            node.wrapper = ["sh", "-c", f'exec "$@" 2>{FOLDER}/shard{number}-node{node.id}.log', "sh"]
+    with shape, contextlib.ExitStack() as resting:
+        for line in sys.stdin:
+            if line == "rest\n":
+                resting.enter_context(shape.at_rest())
+            else:
+                resting.close()
+                shape.await_move()
+            print(line, end="", flush=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
