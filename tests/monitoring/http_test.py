@@ -1,60 +1,55 @@
 """The HTTP port of a node: its routes, its limits, and who may see keys."""
 
-import contextlib
 import json
-import os
-import pathlib
+import signal
 import socket
 import ssl
 import subprocess
 import time
-import unittest
 
-from watching import HOST, Watched, free_ports, get, wait_until
-from cluster import ask
+from harness import HOST, Node, free_port, wait_until
+from harness.marks import not_in, shapeless, started_with
+from monitoring.doctor import await_doctor, keeper, problems
+from monitoring.watching import await_readyz, fetch, get, metrics, shorten_certificate
+
+pytestmark = started_with(listeners=["http"])
 
 
-def raw(port, request):
-    with socket.create_connection((HOST, port), timeout=60) as connection:
+def raw(node, request):
+    with socket.create_connection((HOST, node.ports["http"]), timeout=60) as connection:
         connection.sendall(request)
         return connection.makefile("rb").read()
 
 
-def started(test, cluster):
-    test.addCleanup(cluster.__exit__)
-    cluster.start(1)
-    cluster.wait_until_ready()
-    return cluster
+class OneNode:
+    def test_Commands_AreCountedByTheNextScrape(self, shape):
+        with shape.at_rest():
+            node = keeper(shape)
+            before = {one: metrics(one) for one in shape.nodes}
+            shape.ask("INCR", "counted")
+            node.ask("CONFIG", "SET", "maxmemory", 1)
+            assert shape.ask("SET", "k", "v").startswith("OOM")
+            node.ask("CONFIG", "SET", "maxmemory", 0)
+            after = {one: metrics(one) for one in shape.nodes}
 
+        def growth(one, name):
+            return after[one].get(f"holdfast_{name}", 0) - before[one].get(f"holdfast_{name}", 0)
 
-class OneNode(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Watched(1, ["--enable-debug-command"]))
-        cls.cluster.wait_until_ready()
-        cls.port, cls.http = cls.cluster.ports[1], cls.cluster.http[1]
-
-    def test_Commands_AreCountedByTheNextScrape(self):
-        before = self.cluster.metrics(1)
-        ask(self.port, "INCR", "counted")
-        ask(self.port, "CONFIG", "SET", "maxmemory", "1")
-        self.assertIn(b"-OOM", ask(self.port, "SET", "k", "v"))
-        ask(self.port, "CONFIG", "SET", "maxmemory", "0")
-        after = self.cluster.metrics(1)
         for name in ('command_duration_seconds_count{command="incr"}', 'refusals_total{cause="memory"}',
-                     'command_duration_seconds_bucket{command="incr",le="+Inf"}', "keys"):
-            self.assertEqual(after[f"holdfast_{name}"] - before.get(f"holdfast_{name}", 0), 1, name)
+                     'command_duration_seconds_bucket{command="incr",le="+Inf"}'):
+            assert growth(shape.entry, name) == 1, name
+        assert growth(node, "keys") == 1
         for name in ("log_sync_duration_seconds_sum", "raft_commit_duration_seconds_sum", "raft_applied_index"):
-            self.assertGreater(after[f"holdfast_{name}"], before[f"holdfast_{name}"], name)
+            assert max(growth(one, name) for one in shape.cluster) > 0, name
 
-    def test_Metrics_PassPromtoolAndHaveNoTextOfUsers(self):
-        ask(self.port, "EVAL", "return redis.error_reply(ARGV[1])", 0, b'SECRET"\xff\\ x')
-        text = self.cluster.get(1, "/metrics")[1]
+    def test_Metrics_PassPromtoolAndHaveNoTextOfUsers(self, shape):
+        shape.ask("EVAL", "return redis.error_reply(ARGV[1])", 0, b'SECRET"\xff\\ x')
+        text = get(shape.entry, "/metrics")[1]
         check = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True)
-        self.assertEqual((check.returncode, check.stdout + check.stderr), (0, ""))
-        self.assertNotIn("SECRET", text)
+        assert (check.returncode, check.stdout + check.stderr) == (0, "")
+        assert "SECRET" not in text
 
-    def test_BadRequests_GetTheirStatus(self):
+    def test_BadRequests_GetTheirStatus(self, shape):
         for request, status in ((b"POST /metrics HTTP/1.1\r\nContent-Length: 2\r\n\r\nab", b"405"),
                                 (b"GET /livez HTTP/1.1\r\nContent-Length: 2\r\n\r\nab", b"413"),
                                 (b"GET /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", b"413"),
@@ -63,131 +58,127 @@ class OneNode(unittest.TestCase):
                                 (b"GET /../identity HTTP/1.1\r\n\r\n", b"404"),
                                 (b"*1\r\n$4\r\nPING\r\n", b"400"),
                                 (b"GET /livez?verbose HTTP/1.0\r\n\r\n", b"200")):
-            self.assertEqual(raw(self.http, request)[:12], b"HTTP/1.1 " + status, request[:40])
-        self.assertTrue(raw(self.http, b"HEAD / HTTP/1.1\r\n\r\n").endswith(b"\r\n\r\n"))
+            assert raw(shape.entry, request)[:12] == b"HTTP/1.1 " + status, request[:40]
+        assert raw(shape.entry, b"HEAD / HTTP/1.1\r\n\r\n").endswith(b"\r\n\r\n")
 
-    def test_ClientsThatStall_DoNotKeepAProbeOut(self):
-        with contextlib.ExitStack() as stack:
-            stalled = [stack.enter_context(socket.create_connection((HOST, self.http), 60)) for _ in range(200)]
-            self.assertEqual(self.cluster.get(1, "/readyz")[0], 200)
-            self.assertEqual(stalled[0].recv(1), b"")
+    def test_ClientsThatStall_DoNotKeepAProbeOut(self, shape, cleanup):
+        await_readyz([shape.entry])
+        address = (HOST, shape.entry.ports["http"])
+        stalled = [cleanup.enter_context(socket.create_connection(address, 60)) for _ in range(200)]
+        assert get(shape.entry, "/readyz")[0] == 200
+        assert stalled[0].recv(1) == b""
 
-    def test_ForeignHostName_SeesNoKeysWithoutAPassword(self):
-        self.assertEqual(self.cluster.get(1, "/slowlog")[0], 200)
+    def test_ForeignHostName_SeesNoKeysWithoutAPassword(self, shape):
+        assert get(shape.entry, "/slowlog")[0] == 200
         for login in (None, "default:any"):
-            self.assertEqual(self.cluster.get(1, "/slowlog", login=login, headers={"Host": "a.example:80"})[0], 401)
+            assert get(shape.entry, "/slowlog", login=login, headers={"Host": "a.example:80"})[0] == 401
 
 
-class Starts(unittest.TestCase):
-    def test_BlockedNode_IsAliveAndSaysThatItIsBusy(self):
-        cluster = started(self, Watched(1, ["--enable-debug-command"]))
-        with socket.create_connection((HOST, cluster.ports[1])) as client:
-            client.sendall(b"DEBUG SLEEP 600\r\n")
-            wait_until("a busy node", lambda: cluster.metrics(1)["holdfast_busy_seconds"] > 0.5)
-            self.assertEqual(cluster.get(1, "/livez"), (200, "ok\n"))
+class Starts:
+    @started_with("--enable-debug-command")
+    def test_BlockedNode_IsAliveAndSaysThatItIsBusy(self, shape):
+        shape.connect().send("DEBUG", "SLEEP", 600)
+        wait_until("a busy node", lambda: metrics(shape.entry)["holdfast_busy_seconds"] > 0.5)
+        assert get(shape.entry, "/livez") == (200, "ok\n")
 
-    def test_NodeThatHasNotJoinedYet_IsAliveButNotReady(self):
-        cluster = Watched(1)
-        self.addCleanup(cluster.__exit__)
-        cluster.processes[1] = subprocess.Popen(
-            [cluster.binary, "server", "--id=4", f"--data={cluster.folder}/4", f"--listen={HOST}:{cluster.ports[1]}",
-             f"--peer-listen={HOST}:{cluster.peers[1]}", f"--http-listen={HOST}:{cluster.http[1]}",
-             f"--join={HOST}:{free_ports(1)[0]}"], stderr=subprocess.DEVNULL)
-        wait_until("the port", lambda: cluster.get(1, "/livez")[0] == 200)
-        self.assertEqual(cluster.get(1, "/readyz"), (503, "[-]running failed: this node is reading its data, or "
-                                                     "joining its cluster\nnot ready\n"))
-        self.assertEqual(cluster.metrics(1)["holdfast_starting"], 1)
+    @shapeless("the node never reaches a cluster")
+    def test_NodeThatHasNotJoinedYet_IsAliveButNotReady(self, holdfast, tmp_path):
+        with Node(holdfast, tmp_path / "data", id=4, listeners=["http"]) as node:
+            node.start(f"--join={HOST}:{free_port()}")
+            wait_until("the port", lambda: get(node, "/livez")[0] == 200)
+            assert get(node, "/readyz") == (
+                503, "[-]running failed: this node is reading its data, or joining its cluster\nnot ready\n")
+            assert metrics(node)["holdfast_starting"] == 1
 
-    def test_FirstNodeOfACluster_NamesThoseItWaitsFor(self):
-        cluster = Watched(3)
-        self.addCleanup(cluster.__exit__)
-        cluster.start(1)
-        wait_until("the reason", lambda: "majority failed: this node belongs to no" in cluster.get(1, "/readyz")[1])
-        self.assertIn("It waits for nodes 2 and 3.", cluster.get(1, "/status")[1])
+    @not_in("single", "moving", reason="it needs several nodes, whose cluster never begins")
+    def test_FirstNodeOfACluster_NamesThoseItWaitsFor(self, new_shape):
+        node = new_shape().cluster[1]
+        node.start()
+        wait_until("the reason", lambda: "majority failed: this node belongs to no" in get(node, "/readyz")[1])
+        assert "It waits for nodes 2 and 3." in get(node, "/status")[1]
 
-    def test_PortInUse_EndsTheServerBeforeItTouchesItsFolder(self):
-        cluster = Watched(1)
-        self.addCleanup(cluster.__exit__)
-        with socket.create_server((HOST, cluster.http[1])):
-            cluster.start(1)
-            self.assertEqual(cluster.processes[1].wait(), 1)
-        self.assertIn("(--http-listen): another program uses this port", cluster.log(1))
-        self.assertFalse(os.path.exists(f"{cluster.folder}/node-1"))
+    @shapeless("the node never reaches a cluster")
+    def test_PortInUse_EndsTheServerBeforeItTouchesItsFolder(self, holdfast, tmp_path):
+        node = Node(holdfast, tmp_path / "data", options=["--id="], listeners=["http"])
+        with node, socket.create_server((HOST, node.ports["http"])):
+            node.start()
+            assert "(--http-listen): another program uses this port" in node.finish(code=1)
+        assert not node.data.exists()
 
 
-class Rights(unittest.TestCase):
-    def test_SlowLog_NeedsAUserWhoMaySeeIt(self):
-        cluster = started(self, Watched(1, ["--password=pä:ss"]))
-        subprocess.run(["redis-cli", "-p", str(cluster.ports[1])], check=True, stdout=subprocess.DEVNULL,
-                       env={**os.environ, "REDISCLI_AUTH": "pä:ss"},
-                       input=b"ACL SETUSER app on >a ~* +@read\nACL SETUSER ops on >oo +slowlog|get\n"
-                             b'CONFIG SET slowlog-log-slower-than 0\nSET "hidden\\xff\\n" 1\n')
+class Rights:
+    @started_with(password="pä:ss")
+    def test_SlowLog_NeedsAUserWhoMaySeeIt(self, shape, cleanup):
+        cleanup.enter_context(shape.at_rest())  # the slow log is that of the node which executes the command
+        client, node = shape.connect(), keeper(shape)
+        client.must_all(["ACL SETUSER app on >a ~* +@read", "ACL SETUSER ops on >oo +slowlog|get"])
+        node.ask("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        client.must("SET", b"hidden\xff\n", 1)
         for login, status in ((None, 401), ("default:pä:ss", 200), ("ops:oo", 200), ("app:a", 403),
                               ("ops:o", 401), ("nobody:a", 401)):
-            code, body = cluster.get(1, "/slowlog", login=login)
-            self.assertEqual((code, "hidden" in body), (status, status == 200), login)
-        self.assertEqual(json.loads(cluster.get(1, "/slowlog", login="ops:oo")[1])[0]["command"],
-                         ["SET", "hidden\\xff\\x0a", "1"])
-        wait_until("the warning", lambda: "sent a wrong password for the user 'ops'" in cluster.log(1))
+            code, body = get(node, "/slowlog", login=login)
+            assert (code, "hidden" in body) == (status, status == 200), login
+        assert json.loads(get(node, "/slowlog", login="ops:oo")[1])[0]["command"] == ["SET", "hidden\\xff\\x0a", "1"]
+        node.await_log("sent a wrong password for the user 'ops'")
         for path in ("/", "/metrics", "/status"):
-            code, body = cluster.get(1, path)
-            self.assertEqual((code, "hidden\\" in body), (200, False))
+            code, body = get(node, path)
+            assert (code, "hidden\\" in body) == (200, False)
 
-    def test_NodeThatDemandsCertificates_ServesProbesButNoKeysWithoutOne(self):
-        cluster = Watched(1, ["--tls-auth-clients=yes"])
-        cluster.use_tls()
-        started(self, cluster)
-        self.assertEqual(get(cluster.http[1], "/metrics"), (400, "this port speaks HTTPS only\n"))
-        self.assertEqual(cluster.get(1, "/slowlog")[0], 403)
-        context = ssl.create_default_context(cafile=cluster.certs / "ca.crt")
-        context.load_cert_chain(cluster.certs / "node-1.crt", cluster.certs / "node-1.key")
-        self.assertEqual(cluster.get(1, "/slowlog", context=context)[0], 200)
+    def test_NodeThatDemandsCertificates_ServesProbesButNoKeysWithoutOne(self, new_shape, certs):
+        shape = new_shape("--tls-auth-clients=yes", certs=certs)
+        shape.start()
+        await_readyz([shape.entry])
+        assert fetch(shape.entry.ports["http"], "/metrics") == (400, "this port speaks HTTPS only\n")
+        assert get(shape.entry, "/slowlog")[0] == 403
+        context = ssl.create_default_context(cafile=certs / "ca.crt")
+        context.load_cert_chain(certs / "node-1.crt", certs / "node-1.key")
+        assert get(shape.entry, "/slowlog", context=context)[0] == 200
 
-    def test_RenewedCertificate_ShowsItsEnd(self):
-        cluster = Watched(1)
-        cluster.use_tls()
-        started(self, cluster)
-        self.assertNotIn(("certificate", 1), cluster.problems())
-        cluster.shorten_certificate(1, days=7)
-        wait_until("the warning", lambda: "'node-1' of node 1 ends in 7 days" in cluster.doctor().stdout)
-        end = cluster.metrics(1)['holdfast_certificate_expiry_timestamp_seconds{depth="0",name="node-1"}']
-        self.assertEqual(round((end - time.time()) / 86400), 7)
+    def test_RenewedCertificate_ShowsItsEnd(self, new_shape, certs):
+        shape = new_shape(certs=certs)
+        shape.start()
+        node = shape.nodes[-1]
+        assert "certificate" not in [problem["check"] for problem in problems(shape)]
+        shorten_certificate(certs, node, days=7)
+        await_doctor(shape, f"'node-{node.id}' of node {node.id} ends in 7 days")
+        end = metrics(node)[f'holdfast_certificate_expiry_timestamp_seconds{{depth="0",name="node-{node.id}"}}']
+        assert round((end - time.time()) / 86400) == 7
 
 
-class Logs(unittest.TestCase):
-    def test_JsonLog_HasOneObjectWithTheNodeInEachLine(self):
-        cluster = started(self, Watched(1, ["--log-format=json"]))
-        ask(cluster.ports[1], "ACL", "SETUSER", b'"\\\xff')
-        cluster.processes[1].terminate()
-        cluster.processes[1].wait()
-        lines = [json.loads(line) for line in cluster.log(1).splitlines()]
-        self.assertEqual({(*line, line["node"]) for line in lines}, {("time", "level", "node", "message", 1)})
-        self.assertTrue(any("SETUSER" in line["message"] for line in lines))
+class Logs:
+    @started_with("--log-format=json")
+    def test_JsonLog_HasOneObjectWithTheNodeInEachLine(self, shape):
+        node = shape.entry
+        node.ask("ACL", "SETUSER", b'"\\\xff')
+        node.stop()
+        lines = [json.loads(line) for line in node.log().splitlines()]
+        assert {(*line, line["node"]) for line in lines} == {("time", "level", "node", "message", node.id)}
+        assert any("SETUSER" in line["message"] for line in lines)
 
-    def test_Hangup_AppliesWhatChangedOrNothing(self):
-        cluster = Watched(1)
-        config = pathlib.Path(cluster.folder, "node.toml")
+    def test_Hangup_AppliesWhatChangedOrNothing(self, new_shape, tmp_path):
+        config = tmp_path / "node.toml"
         config.write_text('maxmemory = "1gb"\ntimeout = "1h"\n')
-        cluster.options = [f"--config={config}"]
-        started(self, cluster)
+        shape = new_shape(f"--config={config}")
+        shape.start()
+        node = shape.entry
 
         def reload(text, answer):
             config.write_text(text)
-            seen = len(cluster.log(1))
-            cluster.processes[1].send_signal(1)
-            wait_until(answer, lambda: answer in cluster.log(1)[seen:])
+            seen = len(node.log())
+            node.popen.send_signal(signal.SIGHUP)
+            wait_until(answer, lambda: answer in node.log()[seen:])
 
         def setting(name):
-            return int(ask(cluster.ports[1], "CONFIG", "GET", name).split()[-1])
+            return int(node.ask("CONFIG", "GET", name)[1])
 
-        ask(cluster.ports[1], "CONFIG", "SET", "maxmemory", "3gb")
+        node.ask("CONFIG", "SET", "maxmemory", "3gb")
         reload('maxmemory = "1gb"\nmax-clients = 77\ndatabases = 4\n', "max-clients=77 timeout=(default)")
-        self.assertIn("warning node=1 SIGHUP: these changes need a restart: databases\n", cluster.log(1))
-        wait_until("the new limit", lambda: cluster.metrics(1)["holdfast_clients_max"] == 77)
-        self.assertEqual((setting("maxmemory"), setting("timeout"), setting("databases")), (3 << 30, 0, 16))
+        assert f"warning node={node.id} SIGHUP: these changes need a restart: databases\n" in node.log()
+        wait_until("the new limit", lambda: metrics(node)["holdfast_clients_max"] == 77)
+        assert (setting("maxmemory"), setting("timeout"), setting("databases")) == (3 << 30, 0, 16)
         reload('maxmemory = "2gb"\ntimeout = "soon"\n', "all settings stay as they are: " + f"{config}:2: timeout")
         reload('maxmemory = "2gb"\nmaxmemory-clients = 1\n', "stay as they are: --maxmemory-clients must be")
         reload("maxmemory = \n", f"stay as they are: {config}:1")
-        self.assertEqual(setting("maxmemory"), 3 << 30)
+        assert setting("maxmemory") == 3 << 30
         reload('maxmemory = "2gb"\nlog-level = "error"\nlog-format = "json"\n', '"message":"SIGHUP: reloaded')
         wait_until("the new maxmemory", lambda: setting("maxmemory") == 2 << 30)

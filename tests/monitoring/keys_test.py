@@ -1,107 +1,119 @@
 """The survey of the keys at /keys: its numbers, and what each user may see of them."""
 
 import json
-import unittest
 
-from watching import Watched, wait_until
-from cluster import ask
+import pytest
 
-FILL = """
-for i = 1, 300 do redis.call('SET', string.format('user:%03d:name', i), 'ab') end
-for i = 1, 900 do redis.call('SET', string.format('{one}:%03d', i), '') end
-for i = 1, 30 do redis.call('RPUSH', 'app:queue:mail', i) redis.call('XADD', 'app:orders', i .. '-0', 'n', i) end
-redis.call('RPUSH', 'app:queue:sms', 1)
-redis.call('SET', 'plain', string.rep('x', 50000))
-redis.call('XGROUP', 'CREATE', 'app:orders', 'audit', '27')
-redis.call('XGROUP', 'CREATE', 'app:orders', 'billing', '0')
-redis.call('XREADGROUP', 'GROUP', 'billing', 'worker', 'COUNT', 4, 'STREAMS', 'app:orders', '>')
-redis.call('SELECT', 3)
-redis.call('SET', 'app:elsewhere', 'abc')
-return 1
-"""
+from harness import wait_until
+from harness.marks import started_with
+from monitoring.doctor import keeper
+from monitoring.watching import get
+
+pytestmark = started_with(listeners=["http"])
+
+FILL = [*(f"SET user:{i:03}:name ab" for i in range(300)),
+        *(["SET", f"{{one}}:{i:03}", ""] for i in range(900)),
+        *(f"RPUSH app:queue:mail {i}" for i in range(1, 31)),
+        *(f"XADD app:orders {i}-0 n {i}" for i in range(1, 31)),
+        "RPUSH app:queue:sms 1",
+        "SET plain " + "x" * 50000,
+        "XGROUP CREATE app:orders audit 27",
+        "XGROUP CREATE app:orders billing 0",
+        "XREADGROUP GROUP billing worker COUNT 4 STREAMS app:orders >",
+        "SELECT 3",
+        "SET app:elsewhere abc"]
 
 
-def survey(cluster, login=None, holds=lambda report: True):
+@pytest.fixture
+def node(shape):
+    """A node that has the keys of database 0. It surveys only its own shard, so the slots rest after one move."""
+    shape.connect().must_all(FILL)
+    shape.await_move()
+    with shape.at_rest():
+        yield keeper(shape)
+
+
+def user(shape, name, rules):
+    assert shape.ask("ACL", "SETUSER", name, "reset", "on", ">pw", *rules.split()) == "OK"
+    return f"{name}:pw"
+
+
+def survey(node, login=None, holds=lambda report: True):
     def whole():
-        code, body = cluster.get(1, "/keys", login=login)
+        code, body = get(node, "/keys", login=login)
         assert code == 200, (code, body)
         report = json.loads(body)
         return report["share"] == 1 and holds(report) and report
     return wait_until("a whole survey", whole)
 
 
-def amounts(report):
-    return {(row["database"], row["prefix"]): (row["keys"], row["bytes"]) for row in report["prefixes"]}
+def amounts(shape, login=None):
+    """Returns the prefixes that all shards list together. No two of them may list the same."""
+    nodes = [shape.entry if shape.entry in cluster else cluster.leader() for cluster in shape.clusters]
+    rows = [row for node in nodes for row in survey(node, login)["prefixes"]]
+    found = {(row["database"], row["prefix"]): (row["keys"], row["bytes"]) for row in rows}
+    assert len(found) == len(rows), rows
+    return found
 
 
 def names(rows):
     return [row["key"] for row in rows]
 
 
-class Survey(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Watched(1))
-        cls.cluster.wait_until_ready()
-        cls.port = cls.cluster.ports[1]
-        assert ask(cls.port, "EVAL", FILL, 0) == b":1\r\n"
+class Survey:
+    def test_WholeSurvey_CountsEachKeyOnceAndRanksThem(self, shape, node):
+        report = survey(node)
+        found = amounts(shape)
+        assert found.pop((0, "app:"))[0] == 3
+        assert found == {
+            (0, ""): (1, 50005), (0, "{one}:"): (900, 8100), (0, "user:"): (300, 4500), (3, "app:"): (1, 16)}
+        assert [part["prefix"] for row in report["prefixes"] for part in row.get("parts", [])] == ["app:queue:"]
+        assert report["largest"][0] == {"database": 0, "key": "plain", "type": "string", "bytes": 50005}
+        assert [(row["key"], row["length"]) for row in report["lists"] + report["streams"]] == [
+            ("app:queue:mail", 30), ("app:queue:sms", 1), ("app:orders", 30)]
+        assert report["streams"][0]["groups"] == [
+            {"name": "billing", "lag": 26, "pending": 4, "consumers": 1},
+            {"name": "audit", "lag": 3, "pending": 0, "consumers": 0}]
+        assert not report["restricted"]
 
-    def user(self, name, rules):
-        self.assertEqual(ask(self.port, "ACL", "SETUSER", name, "reset", "on", ">pw", *rules.split()), b"+OK\r\n")
-        return f"{name}:pw"
-
-    def test_WholeSurvey_CountsEachKeyOnceAndRanksThem(self):
-        report = survey(self.cluster)
-        found = amounts(report)
-        self.assertEqual(found.pop((0, "app:"))[0], 3)
-        self.assertEqual(found, {(0, ""): (1, 50005), (0, "{one}:"): (900, 8100), (0, "user:"): (300, 4500),
-                                 (3, "app:"): (1, 16)})
-        self.assertEqual([part["prefix"] for row in report["prefixes"] for part in row.get("parts", [])],
-                         ["app:queue:"])
-        self.assertEqual(report["largest"][0], {"database": 0, "key": "plain", "type": "string", "bytes": 50005})
-        self.assertEqual([(row["key"], row["length"]) for row in report["lists"] + report["streams"]],
-                         [("app:queue:mail", 30), ("app:queue:sms", 1), ("app:orders", 30)])
-        self.assertEqual(report["streams"][0]["groups"], [{"name": "billing", "lag": 26, "pending": 4, "consumers": 1},
-                                                          {"name": "audit", "lag": 3, "pending": 0, "consumers": 0}])
-        self.assertFalse(report["restricted"])
-
-    def test_UserWithoutTheCommands_IsRefused(self):
+    def test_UserWithoutTheCommands_IsRefused(self, shape, node):
         for rules in ("~* +@all -scan", "~* +@all -memory|usage", "~* +slowlog|get"):
-            self.assertEqual(self.cluster.get(1, "/keys", login=self.user("few", rules)),
-                             (403, "this user may not run SCAN and MEMORY USAGE\n"))
-        self.assertEqual(self.cluster.get(1, "/keys", login="few:wrong")[0], 401)
-        self.assertEqual(self.cluster.get(1, "/keys", headers={"Host": "a.example:80"})[0], 401)
+            assert get(node, "/keys", login=user(shape, "few", rules)) == (
+                403, "this user may not run SCAN and MEMORY USAGE\n")
+        assert get(node, "/keys", login="few:wrong")[0] == 401
+        assert get(node, "/keys", headers={"Host": "a.example:80"})[0] == 401
 
-    def test_RestrictedUser_SeesOnlyWhatItsCommandsWouldShow(self):
-        survey(self.cluster)
-        report = survey(self.cluster, self.user("app", "~app:* +@read"))
-        self.assertEqual((list(amounts(report)), report["other_keys"], report["restricted"]), ([(0, "app:")], 0, True))
-        self.assertEqual(sorted(names(report["largest"])), ["app:orders", "app:queue:mail", "app:queue:sms"])
-        self.assertEqual(report["streams"][0]["group_count"], 2)
+    def test_RestrictedUser_SeesOnlyWhatItsCommandsWouldShow(self, shape, node):
+        survey(node)
+        login = user(shape, "app", "~app:* +@read")
+        report = survey(node, login)
+        assert (list(amounts(shape, login)), report["other_keys"], report["restricted"]) == ([(0, "app:")], 0, True)
+        assert sorted(names(report["largest"])) == ["app:orders", "app:queue:mail", "app:queue:sms"]
+        assert report["streams"][0]["group_count"] == 2
 
         # The survey for the user's earlier rights is not shown any more.
-        login = self.user("app", "%W~app:o* ~app:queue:* ~app:e* +@read -llen +select|3")
-        report = survey(self.cluster, login)
-        self.assertEqual((set(amounts(report)), report["lists"]), ({(0, "app:"), (3, "app:")}, []))
-        self.assertEqual(report["streams"][0].keys() & {"length", "groups", "group_count"}, {"length"})
+        login = user(shape, "app", "%W~app:o* ~app:queue:* ~app:e* +@read -llen +select|3")
+        report = survey(node, login)
+        assert (set(amounts(shape, login)), report["lists"]) == ({(0, "app:"), (3, "app:")}, [])
+        assert report["streams"][0].keys() & {"length", "groups", "group_count"} == {"length"}
 
-    def test_RoutesWithoutALogin_NameNoKey(self):
-        survey(self.cluster)
+    def test_RoutesWithoutALogin_NameNoKey(self, node):
+        survey(node)
         for path in ("/status", "/history", "/events", "/metrics"):
-            code, body = self.cluster.get(1, path)
-            self.assertEqual((code, "app:" in body), (200, False), path)
+            code, body = get(node, path)
+            assert (code, "app:" in body) == (200, False), path
 
 
-class Changes(unittest.TestCase):
-    def test_OddAndManyNames_StayWithinLimitsAndTheNextSurveyFollows(self):
-        with Watched(1) as cluster:
-            port = cluster.ports[1]
-            self.assertEqual(survey(cluster)["largest"], [])
-            ask(port, "MSET", b"\xff\x00\x1b:" + b"k" * 1000, "", "", "x" * 100,
-                *(word for i in range(600) for word in (f"{i}:k", "")))
-            report = survey(cluster, holds=lambda report: report["largest"])
-            self.assertEqual(names(report["largest"])[:2], ["\\xff\\x00\\x1b:" + "k" * 196 + "…", ""])
-            self.assertEqual((len(report["prefixes"]), report["other_keys"]), (10, 592))
-            ask(port, "FLUSHALL")
-            self.assertEqual(survey(cluster)["largest"], [])
-            survey(cluster, holds=lambda report: not report["prefixes"])
+class Changes:
+    def test_OddAndManyNames_StayWithinLimitsAndTheNextSurveyFollows(self, shape):
+        with shape.at_rest():
+            node = keeper(shape)
+            assert survey(node)["largest"] == []
+            shape.connect().must_all([["SET", b"\xff\x00\x1b:" + b"k" * 1000, ""], ["SET", "", "x" * 100],
+                                      *(["SET", f"{i}:k", ""] for i in range(600))])
+            report = survey(node, holds=lambda report: report["largest"])
+            assert names(report["largest"])[:2] == ["\\xff\\x00\\x1b:" + "k" * 196 + "…", ""]
+            assert (len(report["prefixes"]), report["other_keys"]) == (10, 592)
+            shape.ask("FLUSHALL")
+            assert survey(node)["largest"] == []
+            survey(node, holds=lambda report: not report["prefixes"])

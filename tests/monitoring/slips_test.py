@@ -1,211 +1,166 @@
-"""An operator makes a slip on a real cluster, and the doctor names its cause."""
+"""An operator makes a slip on a real cluster, and the doctor names its cause, also from another shard."""
 
-import contextlib
-import json
-import pathlib
 import shutil
-import subprocess
-import unittest
 
-from watching import HOST, Watched, free_ports, wait_until
-from cluster import ask, suspend
+import pytest
 
+from harness import HOST, Redis, free_port, wait_until
+from harness.marks import not_in, shapeless, started_with
+from monitoring.doctor import await_doctor, await_problem, bystander, doctor, keeper, needs_peers
+from monitoring.watching import metrics
 
-class Slipping(Watched):
-    """Two nodes with sentinels, of which the test restarts the second with other options."""
-
-    def __init__(self, nodes=2, options=()):
-        super().__init__(nodes, options)
-        self.sentinels = dict(zip(self.ports, free_ports(nodes)))
-        self.login = []
-
-    def start(self, node, *options):
-        super().start(node, f"--sentinel-listen={HOST}:{self.sentinels[node]}", *options)
-
-    def start_all(self):
-        for node in self.ports:
-            self.start(node)
-        self.wait_until_ready()
-
-    def restart(self, node, *options):
-        self.kill(node)
-        self.start(node, *options)
-
-    def file(self, name, text):
-        pathlib.Path(self.folder, name).write_text(text)
-        return f"{self.folder}/{name}"
-
-    def await_problem(self, check, *words, options=()):
-        """Returns the problem of this check whose text has all the words."""
-        seen = []
-
-        def find():
-            seen[:] = json.loads(self.doctor("--json", *self.login, *options).stdout)["problems"]
-            return next((one for one in seen if one["check"] == check and all(w in one["text"] for w in words)), None)
-        try:
-            return wait_until(f"{check} with {words}", find)
-        except AssertionError as error:
-            raise AssertionError(f"{error}; the doctor sees {seen}") from None
-
-    def await_health(self, *options):
-        wait_until("no problem", lambda: self.doctor(*self.login, *options).returncode == 0)
+pytestmark = started_with(listeners=["http", "sentinel"])
 
 
-@contextlib.contextmanager
-def running(*command):
-    with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
+def restart(node, *options):
+    node.kill()
+    node.start(*options)
 
 
-class Addresses(unittest.TestCase):
-    def test_WrongAddressesOfOneNode_AreNamed(self):
-        with Slipping() as cluster:
-            cluster.await_health()
-            closed = f"{HOST}:{free_ports(1)[0]}"
-            for option, check, words in (
-                    (f"--advertise={closed}", "no_answer", ("Node 2", closed, "refused")),
-                    (f"--advertise={HOST}:{cluster.ports[1]}", "address", ("same address", "nodes 1 and 2")),
-                    (f"--advertise=localhost:{cluster.ports[1]}", "address", ("Node 2", "node 1 answers there")),
-                    (f"--advertise={HOST}:{cluster.sentinels[2]}", "no_answer", ("Node 2", "not the client port")),
-                    (f"--advertise-sentinel={closed}", "sentinel", ("node 2", closed, "refused")),
-                    (f"--advertise-sentinel={HOST}:{cluster.sentinels[1]}", "address", ("node 1 answers there",)),
-                    (f"--replica-listen={HOST}:0 --advertise-replica={closed}", "no_answer", ("Node 2", closed))):
-                with self.subTest(option):
-                    cluster.restart(2, *option.split())
-                    problem = cluster.await_problem(check, *words)
-                    self.assertIn(option.split()[-1].split("=")[0], problem["advice"])
-
-    def test_PeerPortChangedOnOneNode_TheFailingConnectionIsNamed(self):
-        with Slipping() as cluster:
-            cluster.kill(2)
-            stored, cluster.peers[2] = cluster.peers[2], free_ports(1)[0]
-            cluster.relayed[2] = stored
-            cluster.start(2)
-            wait_until("the reason", lambda: f"to node 2 fails at {HOST}:{stored}: Connection refused"
-                       in " ".join(cluster.doctor().stdout.split()))
+def written(file, text):
+    file.write_text(text)
+    return file
 
 
-class Settings(unittest.TestCase):
-    def test_SettingsOfOneNode_AreNamed(self):
-        with Slipping() as cluster:
-            cluster.restart(2, "--sentinel-name=shop", "--redis-mode=standalone", "--sentinel-password=other")
-            cluster.await_problem("settings", "sentinel-name differs", "shop on node 2")
-            cluster.await_problem("settings", "redis-mode differs", "standalone on node 2")
-            cluster.await_problem("settings", "sentinel-password differs", "not set on node 1")
-            cluster.await_problem("sentinel", "node 2", "WRONGPASS",
-                                  options=["--sentinel-password-file", cluster.file("sentinel", "usual")])
-
-    def test_SecretOrPasswordOfOneNode_AreNamed(self):
-        cluster = Slipping()
-        secret = "--cluster-secret-file=" + cluster.file("secret", "the secret of the nodes")
-        cluster.options, cluster.login = (secret, "--password=clients"), ["--user=default", "--password=clients"]
-        with cluster:
-            cluster.options = (secret,)
-            cluster.restart(2)
-            cluster.await_problem("settings", "password differs", "not set on node 2")
-            cluster.options = ("--password=clients",)
-            cluster.restart(2, "--cluster-secret-file=" + cluster.file("other", "another secret for nodes"))
-            wait_until("the reason", lambda: "same secret" in " ".join(cluster.doctor(*cluster.login).stdout.split()))
-
-    def test_LearnerNeverPromoted_IsNamed(self):
-        port, peer = free_ports(2)
-        with Slipping() as cluster, running(
-                cluster.binary, "server", "--id=3", f"--data={cluster.folder}/node-3", "--join-as=learner",
-                f"--listen={HOST}:{port}", f"--peer-listen={HOST}:{peer}", f"--join={HOST}:{cluster.ports[1]}"):
-            wait_until("the note", lambda: "Node 3 is a learner, and has no vote" in cluster.doctor().stdout)
-
-    def test_ClusterNamesDiffer_TheFirstStartSaysWhy(self):
-        cluster = Slipping()
-        self.addCleanup(cluster.__exit__)
-        cluster.start(1, "--cluster-name=shop")
-        cluster.start(2, "--cluster-name=shops")
-        cluster.await_problem("no_cluster", "--cluster-name must be the same")
+def both(*nodes):
+    return "nodes {} and {}".format(*sorted(node.id for node in nodes))
 
 
-class Certificates(unittest.TestCase):
-    def test_CertificateLacksTheNameOrAuthority_IsNamed_AndANewAuthorityWorksAsTheDocsSay(self):
-        cluster = Slipping()
-        cluster.use_tls()
-        with cluster:
-            cluster.restart(2, f"--advertise=127.1:{cluster.ports[2]}")  # another name of 127.0.0.1
-            cluster.await_problem("no_answer", "Node 2", "certificate")
-            cluster.restart(2)
+@needs_peers
+class Addresses:
+    def test_WrongAddressesOfOneNode_AreNamed(self, shape):
+        await_doctor(shape, code=0)
+        node, other = bystander(shape), shape.cluster.leader()
+        name, wrong, closed = f"Node {node.id}", f"node {other.id} answers there", f"{HOST}:{free_port()}"
+        for option, check, words in (
+                (f"--advertise={closed}", "no_answer", (name, closed, "refused")),
+                (f"--advertise={other.address}", "address", ("same address", both(node, other))),
+                (f"--advertise=localhost:{other.port}", "address", (name, wrong)),
+                (f"--advertise={HOST}:{node.ports['sentinel']}", "no_answer", (name, "not the client port")),
+                (f"--advertise-sentinel={closed}", "sentinel", (name.lower(), closed, "refused")),
+                (f"--advertise-sentinel={HOST}:{other.ports['sentinel']}", "address", (wrong,)),
+                (f"--replica-listen={HOST}:0 --advertise-replica={closed}", "no_answer", (name, closed))):
+            restart(node, *option.split())
+            assert option.split()[-1].split("=")[0] in await_problem(shape, check, *words)["advice"]
 
-            new = pathlib.Path(cluster.folder, "new")
-            subprocess.run([cluster.binary, "certs", new], check=True, stdout=subprocess.DEVNULL)
-            authorities = cluster.certs / "ca.crt"
-            only_old = cluster.file("old.crt", authorities.read_text())
-            authorities.write_text(authorities.read_text() + (new / "ca.crt").read_text())
-            cluster.await_health()
-            for name in ("node-2.key", "node-2.crt"):
-                shutil.copy(new / name, cluster.certs)
-            old_client = [cluster.binary, "doctor", f"--endpoints={HOST}:{cluster.ports[1]}",
-                          f"--tls-ca-cert-file={only_old}"]
-            wait_until("the authority", lambda: all(words in " ".join(subprocess.run(
-                old_client, capture_output=True, text=True).stdout.split()) for words in ("Node 2 runs", "authority")))
-            for name in ("node-1.key", "node-1.crt", "ca.crt"):
-                shutil.copy(new / name, cluster.certs)
-            cluster.await_health()
-
-    def test_CertificatesRenewed_KeepTheirPermissions(self):
-        cluster = Slipping()
-        self.addCleanup(cluster.__exit__)
-        cluster.use_tls()
-        (cluster.certs / "node-1.key").chmod(0o640)
-        cluster.use_tls()
-        self.assertEqual([(cluster.certs / f"node-{node}.key").stat().st_mode & 0o777 for node in (1, 2)],
-                         [0o640, 0o600])
+    def test_PeerPortChangedOnOneNode_TheFailingConnectionIsNamed(self, shape):
+        node = bystander(shape)
+        restart(node, f"--peer-listen={HOST}:{free_port()}")
+        await_doctor(shape, f"to node {node.id} fails at {node.peer_address}: Connection refused")
 
 
-class Writes(unittest.TestCase):
-    def test_PauseLeftBehind_IsNamedAndCanBeEndedWithAPassword(self):
-        with Slipping(1, ["--password=clients"]) as cluster:
-            cluster.login = ["--password=clients"]
-            client = ["redis-cli", "-p", str(cluster.ports[1]), "--no-auth-warning", "-a", "clients", "CLIENT"]
-            for mode, words in (("WRITE", "all writes"), ("ALL", "all commands")):
-                subprocess.run([*client, "PAUSE", "3600000", mode], check=True, stdout=subprocess.DEVNULL)
-                self.assertIn("CLIENT UNPAUSE", cluster.await_problem("paused", words)["advice"])
-            subprocess.run([*client, "UNPAUSE"], check=True, stdout=subprocess.DEVNULL, timeout=60)
-            cluster.await_health()
+class Settings:
+    @needs_peers
+    def test_SettingsOfOneNode_AreNamed(self, shape, tmp_path):
+        node = bystander(shape)
+        restart(node, "--sentinel-name=shop", "--redis-mode=standalone", "--sentinel-password=other")
+        await_problem(shape, "settings", "sentinel-name differs", f"shop on node {node.id}")
+        await_problem(shape, "settings", "redis-mode differs", f"standalone on node {node.id}")
+        await_problem(shape, "settings", "sentinel-password differs", f"not set on {both(*{*shape.cluster} - {node})}")
+        await_problem(shape, "sentinel", f"node {node.id}", "WRONGPASS",
+                      options=["--sentinel-password-file", written(tmp_path / "sentinel", "usual")])
 
-    def test_MaxmemoryWithoutItsUnit_IsNamed(self):
-        with Slipping(1) as cluster:
-            ask(cluster.ports[1], "CONFIG", "SET", "maxmemory", "4096")
-            self.assertEqual(cluster.await_problem("memory", "4.0 KiB", "OOM")["severity"], "critical")
+    @needs_peers
+    def test_SecretOrPasswordOfOneNode_AreNamed(self, new_shape, holdfast, tmp_path):
+        secret = written(tmp_path / "secret", "the secret of the nodes")
+        shape = new_shape(f"--cluster-secret-file={secret}", password="clients")
+        shape.start()
+        node = bystander(shape)
+        node.program = holdfast  # it has no password
+        restart(node)
+        await_problem(shape, "settings", "password differs", f"not set on node {node.id}", options=["--user=default"])
+        other = written(tmp_path / "other", "another secret for nodes")
+        restart(node, "--password=clients", f"--cluster-secret-file={other}")
+        await_doctor(shape, "same secret")
 
-    def test_SourceOfAnImportFreezes_IsNamed_AndNoDeleteIsAdvised(self):
-        (port,) = free_ports(1)
-        with Slipping(1) as cluster, running("redis-server", "--port", port, "--bind", HOST, "--dir", cluster.folder,
-                                             "--save", "", "--repl-diskless-sync-delay", 0) as source:
-            cluster.ports["source"] = port
-            wait_until("the source", lambda: cluster.is_up("source"))
-            ask(port, "SET", "k", "v")
-            at = f"--endpoints={HOST}:{cluster.ports[1]}"
-            with running(cluster.binary, "import", f"redis://{HOST}:{port}", "--follow", at):
-                wait_until("the copy", lambda: ask(cluster.ports[1], "EXISTS", "k") == b":1\r\n")
-                cluster.await_problem("import", "READONLY")
-                suspend(source)
-                wait_until("the metric", lambda: cluster.metrics(1)['holdfast_problems{check="import_stalled"}'], 120)
-                self.assertIn("import --end", cluster.await_problem("import_stalled", "source is gone")["advice"])
-                ask(cluster.ports[1], "CONFIG", "SET", "maxmemory", "4096")
-                self.assertNotIn("delete", cluster.await_problem("memory")["advice"].lower())
+    def test_LearnerNeverPromoted_IsNamed(self, shape):
+        # The doctor names learners only if their votes would let the cluster survive more.
+        for _ in range(2):
+            learner = shape.cluster.add("--join-as=learner")
+            learner.start()
+            learner.await_ready()
+        await_doctor(shape, f"Node {learner.id} is a learner, and has no vote")
+
+    @not_in("single", "moving", reason="it needs several nodes, whose cluster never begins")
+    def test_ClusterNamesDiffer_TheFirstStartSaysWhy(self, new_shape):
+        shape = new_shape()
+        for node, name in zip(shape.cluster, ("shop", "shops", "shop")):
+            node.start(f"--cluster-name={name}")
+        await_problem(shape, "no_cluster", "--cluster-name must be the same", at=shape.cluster[1])
 
 
-class Report(unittest.TestCase):
-    def test_Report_HasEachMemberButNoKeyValueOrSecret(self):
-        options = ["--password=canary1", "--sentinel-password=canary2", "--slowlog-log-slower-than=0"]
-        with Slipping(2, options) as cluster:
-            commands = ("SET canary3 canary4\nACL SETUSER u >canary5\nEVAL \"return {err='canary6'}\" 0\n"
-                        "CONFIG SET caches 'prefix=canary7 budget=1mb'\n")
-            subprocess.run(["redis-cli", "-p", str(cluster.ports[1]), "--no-auth-warning", "-a", "canary1"],
-                           input=commands, text=True, check=True, stdout=subprocess.DEVNULL)
-            path = pathlib.Path(cluster.folder, "report")
-            cluster.doctor("--password=canary1", f"--report={path}")
-            text = path.read_text()
-            self.assertNotIn("canary", text)
-            self.assertEqual([text.count(f"\n{line}") for line in ("used_memory: ", "max-clients: ")], [2, 2])
-            self.assertIn("SET took", text)
-            self.assertEqual(cluster.doctor("--password=canary1", f"--report={path}/below").returncode, 1)
+class Certificates:
+    @needs_peers
+    def test_CertificateLacksTheNameOrAuthority_IsNamed_AndANewAuthorityWorksAsTheDocsSay(
+            self, new_shape, holdfast, certs, tmp_path):
+        shape = new_shape(certs=certs)
+        shape.start()
+        node = bystander(shape)
+        restart(node, f"--advertise=127.1:{node.port}")  # another name of 127.0.0.1
+        await_problem(shape, "no_answer", f"Node {node.id}", "certificate")
+        # Nodes of other shards have the same id, so this one gets its own copies.
+        own, new, name = shutil.copytree(certs, tmp_path / "own"), tmp_path / "new", f"node-{node.id}"
+        restart(node, f"--tls-cert-file={own}/{name}.crt", f"--tls-key-file={own}/{name}.key")
+
+        holdfast.must("certs", new)
+        authorities = certs / "ca.crt"
+        only_old = written(tmp_path / "old.crt", authorities.read_text())
+        authorities.write_text(authorities.read_text() + (new / "ca.crt").read_text())
+        await_doctor(shape, code=0)
+        for file in new.glob(f"{name}.*"):
+            shutil.copy(file, own)
+        await_doctor(shape, f"Node {node.id} runs", "authority", options=[f"--tls-ca-cert-file={only_old}"])
+        for file in (*new.glob("node-*"), new / "ca.crt"):
+            shutil.copy(file, certs)
+        await_doctor(shape, code=0)
+
+    @shapeless("it needs no server")
+    def test_CertificatesRenewed_KeepTheirPermissions(self, holdfast, certs):
+        (certs / "node-1.key").chmod(0o640)
+        holdfast.must("certs", certs)
+        assert [(certs / f"node-{node}.key").stat().st_mode & 0o777 for node in (1, 2)] == [0o640, 0o600]
+
+
+class Writes:
+    @started_with(password="clients")
+    def test_PauseLeftBehind_IsNamedAndCanBeEndedWithAPassword(self, shape):
+        node = keeper(shape)
+        for mode, words in (("WRITE", "all writes"), ("ALL", "all commands")):
+            assert node.ask("CLIENT", "PAUSE", 3600000, mode) == "OK"
+            assert "CLIENT UNPAUSE" in await_problem(shape, "paused", words)["advice"]
+        assert node.ask("CLIENT", "UNPAUSE") == "OK"
+        await_doctor(shape, code=0)
+
+    def test_MaxmemoryWithoutItsUnit_IsNamed(self, shape):
+        keeper(shape).ask("CONFIG", "SET", "maxmemory", 4096)
+        assert await_problem(shape, "memory", "4.0 KiB", "OOM")["severity"] == "critical"
+
+    @pytest.mark.long
+    @not_in("moving", reason="no slot moves while the store follows a source")
+    def test_SourceOfAnImportFreezes_IsNamed_AndNoDeleteIsAdvised(self, shape, cleanup):
+        source, node = cleanup.enter_context(Redis("--repl-diskless-sync-delay", 0)), keeper(shape)
+        source.ask("SET", "k", "v")
+        with shape.tool.start("import", source.url, "--follow"):
+            wait_until("the copy", lambda: shape.ask("EXISTS", "k") == 1)
+            await_problem(shape, "import", "READONLY")
+            source.suspend()
+            wait_until("the metric", lambda: metrics(node)['holdfast_problems{check="import_stalled"}'])
+            assert "import --end" in await_problem(shape, "import_stalled", "source is gone")["advice"]
+            node.ask("CONFIG", "SET", "maxmemory", 4096)
+            assert "delete" not in await_problem(shape, "memory")["advice"].lower()
+
+
+class Report:
+    @started_with("--sentinel-password=canary2", "--slowlog-log-slower-than=0", password="canary1")
+    def test_Report_HasEachMemberButNoKeyValueOrSecret(self, shape, tmp_path):
+        client, path = shape.connect(), tmp_path / "report"
+        with shape.at_rest():  # the commands of moves would push the SET out of the slow log
+            client.must_all(["ACL SETUSER u >canary5", ["CONFIG", "SET", "caches", "prefix=canary7 budget=1mb"],
+                             "SET canary3 canary4"])
+            client.do("EVAL", "return {err='canary6'}", 0)
+            doctor(shape, f"--report={path}")
+        text = path.read_text()
+        assert "canary" not in text
+        assert [text.count(f"\n{line}") for line in ("used_memory: ", "max-clients: ")] == [len(shape.nodes)] * 2
+        assert "SET took" in text
+        assert doctor(shape, f"--report={path}/below").returncode == 1

@@ -1,107 +1,94 @@
 """What must be noticed while nobody looks: backups that stop, and nodes that return after their removal."""
 
-import os
-import pathlib
 import re
 import socket
-import subprocess
-import unittest
 
-from slips_test import Slipping, running
-from watching import HOST, Watched, free_ports, wait_until
-from cluster import ask
+import pytest
 
-
-def tool(cluster, *words, node=1):
-    return subprocess.run([cluster.binary, *map(str, words), f"--endpoints={HOST}:{cluster.ports[node]}"],
-                          capture_output=True, text=True)
+from harness import Node, wait_until
+from harness.marks import shapeless, started_with
+from monitoring.doctor import await_doctor, await_problem, needs_peers
+from monitoring.watching import metrics
 
 
-def info(cluster, node, name):
-    return int(re.search(name + r":(\d+)", ask(cluster.ports[node], "INFO", "persistence").decode())[1])
+def newest(cluster, name):
+    return max(int(node.info("persistence")[name]) for node in cluster)
 
 
-class Backups(unittest.TestCase):
-    def test_OnlyAStoredBackupCounts_AtAllNodesAndAfterTheirRestart(self):
-        with Slipping(2, ["--backup-max-age=1"]) as cluster:
-            self.assertEqual(tool(cluster, "export").returncode, 0)
-            self.assertNotEqual(tool(cluster, "backup", "/dev/full").returncode, 0)
-            self.assertEqual([info(cluster, node, "backup_last_save_time") for node in (1, 2)], [0, 0])
-            self.assertEqual(tool(cluster, "backup", f"{cluster.folder}/backup").returncode, 0)
-            saved = max(info(cluster, node, "backup_last_save_time") for node in (1, 2))
-            self.assertGreater(saved, 0)
-            wait_until("the records", lambda: len(list(pathlib.Path(cluster.folder).glob("node-*/backups"))) == 2)
-            cluster.kill_all()
-            cluster.start_all()
-            cluster.await_problem("backup", "The last backup was saved")
-            for node in (1, 2):
-                wait_until("the time", lambda: int(cluster.metrics(node)["holdfast_backup_timestamp_seconds"]) == saved)
-                ask(cluster.ports[node], "CONFIG", "SET", "backup-max-age", 0)
-            cluster.await_health()
+class Backups:
+    @started_with("--backup-max-age=1", listeners=["http"], steady=False)
+    def test_OnlyAStoredBackupCounts_AtAllNodesAndAfterTheirRestart(self, shape, tmp_path):
+        shape.tool.must("export")
+        assert shape.tool.run("backup", "/dev/full").returncode != 0
+        assert newest(shape.nodes, "backup_last_save_time") == 0
+        shape.tool.must("backup", tmp_path / "backup")
+        saved = {node: newest(shape.cluster_of(node), "backup_last_save_time") for node in shape.nodes}
+        assert min(saved.values()) > 0
+        wait_until("the records", lambda: all((node.data / "backups").exists() for node in shape.nodes))
+        for node in shape.nodes:
+            node.kill()
+        shape.start()
+        await_problem(shape, "backup", "The last backup was saved")
+        for node in shape.nodes:
+            wait_until("the time", lambda: int(metrics(node)["holdfast_backup_timestamp_seconds"]) == saved[node])
+            node.ask("CONFIG", "SET", "backup-max-age", 0)
+        await_doctor(shape, code=0)
 
-    def test_ArchiverDies_TheDoctorNamesItsLastEntry(self):
-        with Slipping(1, ["--archive-max-lag=1"]) as cluster:
-            with running(cluster.binary, "backup", "--follow", f"{cluster.folder}/archive",
-                         f"--endpoints={HOST}:{cluster.ports[1]}"):
-                wait_until("a base backup", lambda: info(cluster, 1, "backup_last_save_time"))
-                before = info(cluster, 1, "archive_last_index")
-                ask(cluster.ports[1], "SET", "k", "v")
-                wait_until("the entry", lambda: info(cluster, 1, "archive_last_index") > before)
-            cluster.await_problem("archive", "The archive ends", "with log entry")
+    @started_with("--archive-max-lag=1")
+    def test_ArchiverDies_TheDoctorNamesItsLastEntry(self, shape, tmp_path):
+        with shape.clusters[0].tool.start("backup", "--follow", tmp_path / "archive"):
+            wait_until("a base backup", lambda: newest(shape.cluster, "backup_last_save_time"))
+            before = newest(shape.cluster, "archive_last_index")
+            shape.ask("SET", "k", "v")
+            wait_until("the entry", lambda: newest(shape.cluster, "archive_last_index") > before)
+        await_problem(shape, "archive", "The archive ends", "with log entry")
 
-    def test_ArchiverLosesItsCluster_WasReadyAndFails(self):
-        with Slipping(1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-            manager.bind(f"{cluster.folder}/notify")
-            manager.settimeout(60)
-            archiver = subprocess.Popen(
-                [cluster.binary, "backup", "--follow", f"{cluster.folder}/archive", "--max-stall=5s",
-                 f"--endpoints={HOST}:{cluster.ports[1]}"], stderr=subprocess.PIPE, text=True,
-                env={**os.environ, "NOTIFY_SOCKET": manager.getsockname()})
-            self.addCleanup(archiver.kill)
-            self.assertEqual(manager.recv(100), b"READY=1")
-            cluster.kill(1)
-            self.assertIn("has not advanced", archiver.communicate(timeout=60)[1])
-            self.assertEqual(archiver.returncode, 1)
+    def test_ArchiverLosesItsCluster_WasReadyAndFails(self, shape, tmp_path, cleanup):
+        manager = cleanup.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(f"{shape.cluster.folder}/notify")
+        manager.settimeout(60)
+        tool = shape.clusters[0].tool.having(NOTIFY_SOCKET=manager.getsockname())
+        with tool.start("backup", "--follow", tmp_path / "archive", "--max-stall=5s") as archiver:
+            assert manager.recv(100) == b"READY=1"
+            shape.cluster.kill()
+            assert "has not advanced" in archiver.finish(code=1)
 
 
-class Nodes(unittest.TestCase):
-    def test_RemovedNodeKnowsOnlyAFollower_SaysSoAndEnds(self):
-        with Watched(3) as cluster:
-            cluster.kill(3)
-            port, peer = free_ports(2)
-            with running(cluster.binary, "server", "--id=4", f"--data={cluster.folder}/node-4", "--join-as=learner",
-                         f"--listen={HOST}:{port}", f"--peer-listen={HOST}:{peer}",
-                         f"--join={HOST}:{cluster.ports[1]}"):
-                wait_until("the learner", lambda: f"{HOST}:{port}" in tool(cluster, "member", "list").stdout)
-                self.assertEqual(tool(cluster, "member", "replace", 3, 4, f"{HOST}:{peer}").returncode, 0)
-                self.assertEqual(tool(cluster, "transfer", 4).returncode, 0)
-                cluster.start(3)
-                self.assertEqual(cluster.processes[3].wait(60), 0)
-                self.assertIn("was removed from the cluster", cluster.log(3))
+class Nodes:
+    @needs_peers
+    @started_with(steady=False)  # the removed node needs several election timeouts to find out
+    def test_RemovedNodeKnowsOnlyAFollower_SaysSoAndEnds(self, shape):
+        tool, removed = shape.cluster.tool_at(shape.cluster[1]), shape.cluster[3]
+        removed.kill()
+        new = shape.cluster.add("--join-as=learner")
+        new.start()
+        wait_until("the learner", lambda: new.address in tool.run("member", "list").stdout)
+        tool.must("member", "replace", removed.id, new.id, new.peer_address)
+        tool.must("transfer", new.id)
+        removed.start()
+        assert "was removed from the cluster" in removed.finish()
 
-    def test_LogInTheJournal_HasPrioritiesOnlyThere(self):
-        for is_journal in (True, False):
-            cluster = Watched(1, ["--maxmemory-clients=1mb"])
-            self.addCleanup(cluster.__exit__)
-            log = pathlib.Path(cluster.folder, "1.log")
-            log.touch()
-            cluster.environment["JOURNAL_STREAM"] = f"{log.stat().st_dev}:{log.stat().st_ino if is_journal else 0}"
-            cluster.start(1)
+    @shapeless("a process chooses the form of its log before it knows a cluster")
+    @pytest.mark.parametrize("is_journal", (True, False))
+    def test_LogInTheJournal_HasPrioritiesOnlyThere(self, holdfast, tmp_path, cleanup, is_journal):
+        log = tmp_path / "log"
+        output = cleanup.enter_context(log.open("w"))
+        program = holdfast.having(JOURNAL_STREAM=f"{log.stat().st_dev}:{log.stat().st_ino if is_journal else 0}")
+        flags = Node(program, tmp_path / "data").flags("--id=", "--maxmemory-clients=1mb")
+        with program.start("server", *flags, stderr=output):
             wait_until("the start", lambda: "ready" in log.read_text())
-            self.assertEqual(set(re.findall(r"(?m)^(<\d>)?\S+ (\w+) node=1", log.read_text())),
-                             {("<6>", "info"), ("<4>", "warning")} if is_journal else {("", "info"), ("", "warning")})
+        assert set(re.findall(r"(?m)^(<\d>)?\S+ (\w+) node=1", log.read_text())) == (
+            {("<6>", "info"), ("<4>", "warning")} if is_journal else {("", "info"), ("", "warning")})
 
 
-class Keys(unittest.TestCase):
-    def test_CommandsOnKeys_KeepToTheirDatabase(self):
-        with Watched(1) as cluster:
-            for words, output in ((("put", "k", "zero"), "OK\n"), (("put", "k", "one", "--database=1"), "OK\n"),
-                                  (("append", "k", "!", "--database=1"), "4\n"), (("get", "k", "--database=1"), "one!"),
-                                  (("put", "l", "two", "--database=2"), "OK\n"),
-                                  (("del", "k", "l", "--database=1"), "1\n"), (("del", "k", "--database=1"), "0\n"),
-                                  (("get", "k"), "zero")):
-                done = tool(cluster, *words)
-                self.assertEqual((done.returncode, done.stdout), (0, output), words)
-            self.assertEqual(re.findall("zero|two", tool(cluster, "export", "--database=2").stdout), ["two"])
-            done = tool(cluster, "del", "k", "--database=16")
-            self.assertEqual((done.returncode, "out of range" in done.stderr), (1, True))
+class Keys:
+    def test_CommandsOnKeys_KeepToTheirDatabase(self, shape):
+        for words, output in ((("put", "k", "zero"), "OK\n"), (("put", "k", "one", "--database=1"), "OK\n"),
+                              (("append", "k", "!", "--database=1"), "4\n"), (("get", "k", "--database=1"), "one!"),
+                              (("put", "l", "two", "--database=2"), "OK\n"),
+                              (("del", "k", "l", "--database=1"), "1\n"), (("del", "k", "--database=1"), "0\n"),
+                              (("get", "k"), "zero")):
+            assert shape.tool.must(*words) == output, words
+        assert re.findall("zero|two", shape.tool.must("export", "--database=2")) == ["two"]
+        done = shape.tool.run("del", "k", "--database=16")
+        assert (done.returncode, "out of range" in done.stderr) == (1, True)

@@ -1,33 +1,27 @@
-"""A cluster with HTTP ports, and the programs that watch it: Prometheus and a browser."""
+"""The HTTP port of a node, and the programs that watch it: Prometheus and a browser."""
 
 import base64
 import http.client
 import json
-import pathlib
 import re
 import ssl
 import subprocess
-import sys
 import urllib.parse
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "clients"))
-
-from cluster import HOST, Cluster, free_ports, wait_until  # noqa: E402
+from harness import HOST, ROOT, Process, free_port, wait_until
 
 ALERTS = ROOT / "packaging/monitoring/alerts.yml"
-binary = "holdfast"  # the program that runs the tests sets it
 
 
-def get(port, path, login=None, headers=None, method="GET", context=None, host=HOST):
+def fetch(port, path, login=None, headers=None, context=None):
     """Returns the status and the body. The status is zero if the server does not answer."""
     headers = dict(headers or {})
     if login:
         headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
-    connection = (http.client.HTTPSConnection(host, port, timeout=60, context=context) if context
-                  else http.client.HTTPConnection(host, port, timeout=60))
+    connection = (http.client.HTTPSConnection(HOST, port, timeout=60, context=context) if context
+                  else http.client.HTTPConnection(HOST, port, timeout=60))
     try:
-        connection.request(method, path, headers=headers)
+        connection.request("GET", path, headers=headers)
         response = connection.getresponse()
         return response.status, response.read().decode()
     except (ConnectionError, ssl.SSLEOFError):
@@ -36,92 +30,55 @@ def get(port, path, login=None, headers=None, method="GET", context=None, host=H
         connection.close()
 
 
-def problems_in(status):
-    return {(problem["check"], problem["node"]) for problem in status["problems"]}
+def get(node, path, **arguments):
+    authority = node.login.get("ssl_ca_certs")
+    arguments.setdefault("context", authority and ssl.create_default_context(cafile=authority))
+    return fetch(node.ports["http"], path, **arguments)
 
 
-class Watched(Cluster):
-    def __init__(self, nodes=3, options=(), environment=None):
-        super().__init__(binary, nodes, options, environment)
-        self.http = dict(zip(self.ports, free_ports(nodes)))
-        self.certs = None
-        self.context = None
-
-    def use_tls(self):
-        """To be called before the nodes start. Cluster's own functions can't ask them then."""
-        self.certs = pathlib.Path(self.folder, "certs")
-        subprocess.run([self.binary, "certs", self.certs], check=True, stdout=subprocess.DEVNULL)
-        self.context = ssl.create_default_context(cafile=self.certs / "ca.crt")
-
-    def shorten_certificate(self, node, days):
-        certs, own = self.certs, self.certs / f"node-{node}.crt"
-        common = ["openssl", "x509", "-copy_extensions", "copy"]
-        request = subprocess.run([*common, "-x509toreq", "-in", own, "-key", own.with_suffix(".key")],
-                                 check=True, capture_output=True).stdout
-        own.write_bytes(subprocess.run(
-            [*common, "-req", "-CA", certs / "ca.crt", "-CAkey", certs / "ca.key", "-days", str(days)],
-            input=request, check=True, capture_output=True).stdout)
-
-    def tls_options(self, name):
-        return [] if not self.certs else [
-            f"--tls-ca-cert-file={self.certs}/ca.crt", f"--tls-cert-file={self.certs}/{name}.crt",
-            f"--tls-key-file={self.certs}/{name}.key"]
-
-    def start(self, node, *options):
-        super().start(node, f"--http-listen={HOST}:{self.http[node]}", *self.tls_options(f"node-{node}"), *options)
-
-    def get(self, node, path, **arguments):
-        return get(self.http[node], path, **{"context": self.context, **arguments})
-
-    def url(self, node):
-        return f"{'https' if self.certs else 'http'}://{HOST}:{self.http[node]}/"
-
-    def wait_until_ready(self):
-        wait_until("all nodes to be ready", lambda: all(self.get(node, "/readyz")[0] == 200 for node in self.processes))
-
-    def metrics(self, node):
-        lines = self.get(node, "/metrics")[1].splitlines()
-        return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}
-
-    def log(self, node):
-        return pathlib.Path(self.folder, f"{node}.log").read_text()
-
-    def doctor(self, *options, node=1):
-        command = [self.binary, "doctor", f"--endpoints={HOST}:{self.ports[node]}", *self.tls_options(f"node-{node}")]
-        return subprocess.run([*command, *options], stdout=subprocess.PIPE, text=True, env=self.environment)
-
-    def problems(self):
-        return problems_in(json.loads(self.doctor("--json").stdout))
+def url(node):
+    return f"{'https' if node.login.get('ssl') else 'http'}://{HOST}:{node.ports['http']}/"
 
 
-class Prometheus:
-    """Scrapes a cluster every second. Without `patience`, an alert fires as soon as its condition holds."""
+def await_readyz(nodes):
+    wait_until("all nodes to be ready", lambda: all(get(node, "/readyz")[0] == 200 for node in nodes))
 
-    def __init__(self, cluster, patience):
-        folder = pathlib.Path(cluster.folder)
+
+def metrics(node):
+    """Leaves out the label with the node's shard."""
+    lines = re.sub(r'\{shard="\d+"\}|shard="\d+",', "", get(node, "/metrics")[1]).splitlines()
+    return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}
+
+
+def shorten_certificate(certs, node, days):
+    own = certs / f"node-{node.id}.crt"
+    common = ["openssl", "x509", "-copy_extensions", "copy"]
+    request = subprocess.run([*common, "-x509toreq", "-in", own, "-key", own.with_suffix(".key")],
+                             check=True, capture_output=True).stdout
+    own.write_bytes(subprocess.run(
+        [*common, "-req", "-CA", certs / "ca.crt", "-CAkey", certs / "ca.key", "-days", str(days)],
+        input=request, check=True, capture_output=True).stdout)
+
+
+class Prometheus(Process):
+    """Scrapes the nodes every second. Without `patience`, an alert fires as soon as its condition holds."""
+
+    def __init__(self, nodes, folder, patience):
         rules = ALERTS.read_text()
         (folder / "alerts.yml").write_text(rules if patience else re.sub(r"(?m)^ +for: .*\n", "", rules))
         job = {"job_name": "holdfast", "static_configs": [
-            {"targets": [f"{HOST}:{port}" for port in cluster.http.values()]}]}
-        if cluster.certs:
-            job |= {"scheme": "https", "tls_config": {"ca_file": f"{cluster.certs}/ca.crt"}}
+            {"targets": [f"{HOST}:{node.ports['http']}" for node in nodes]}]}
+        if authority := nodes[0].login.get("ssl_ca_certs"):
+            job |= {"scheme": "https", "tls_config": {"ca_file": authority}}
         (folder / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": ["alerts.yml"], "scrape_configs": [job]}))
-        (self.port,) = free_ports(1)
-        self.process = subprocess.Popen(
-            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series", "--log.level=error",
-             f"--web.listen-address={HOST}:{self.port}"], cwd=folder)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        self.port = free_port()
+        super().__init__(["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series",
+                          "--log.level=error", f"--web.listen-address={HOST}:{self.port}"], cwd=folder)
 
     def ask(self, path):
-        code, body = get(self.port, f"/api/v1/{path}")
+        code, body = fetch(self.port, f"/api/v1/{path}")
         assert code in (0, 200, 503), body
         return json.loads(body)["data"] if code == 200 else {}
 

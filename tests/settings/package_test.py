@@ -6,14 +6,20 @@ import shutil
 import subprocess
 import tomllib
 
-from nodes import ROOT, NodeTest
+import pytest
+
+from harness import ROOT
+from harness.marks import shapeless
+from settings.configured import write
 
 RELEASED = pathlib.Path(__file__).with_name("holdfast-0.3.0.toml")
 
 
-class Package(NodeTest):
-    def setUp(self):
-        super().setUp()
+@shapeless("the package's file describes a single node")
+class Package:
+    @pytest.fixture(autouse=True)
+    def empty_root(self, folder):
+        self.folder = folder
         self.root = self.folder / "root"
         self.installed = self.root / "etc/holdfast/holdfast.toml"
         for folder in ("var/lib/dpkg", "var/lib/holdfast"):
@@ -29,7 +35,7 @@ class Package(NodeTest):
 
     def install(self, version, files):
         tree = self.folder / version
-        for name, source in {"DEBIAN/control": self.write("control", (
+        for name, source in {"DEBIAN/control": write(self.folder / "control", (
                 f"Package: holdfast\nVersion: {version}\nArchitecture: all\nMaintainer: none\nDescription: a test\n")),
                 **files}.items():
             (tree / name).parent.mkdir(parents=True, exist_ok=True)
@@ -42,44 +48,44 @@ class Package(NodeTest):
 
     def install_release(self):
         self.install("0.3.0", {"etc/holdfast/holdfast.toml": RELEASED,
-                               "DEBIAN/conffiles": self.write("conffiles", "/etc/holdfast/holdfast.toml\n")})
+                               "DEBIAN/conffiles": write(self.folder / "conffiles", "/etc/holdfast/holdfast.toml\n")})
 
     def install_present(self, version="9.0"):
         self.install(version, {"usr/share/holdfast/holdfast.toml": ROOT / "packaging/holdfast.toml",
                                **{f"DEBIAN/{path.name}": path for path in (ROOT / "packaging/deb").iterdir()}})
 
-    def settings_in_force(self):
+    def settings_in_force(self, lone):
         """Starts a node with the installed file, at the test's own folder and ports."""
         own = ("data", "listen", "peer-listen", "sentinel-listen", "http-listen")
-        self.configure({name: value for name, value in tomllib.loads(self.installed.read_text()).items()
+        lone.configure({name: value for name, value in tomllib.loads(self.installed.read_text()).items()
                         if name not in own})
-        self.start()
-        return self.connect().config_get("redis-mode", "cluster-enabled", "client-eviction")
+        lone.start()
+        return lone.node.redis().config_get("redis-mode", "cluster-enabled", "client-eviction")
 
-    def test_UpgradeOfTheUneditedRelease_ChangesNothing(self):
+    def test_UpgradeOfTheUneditedRelease_ChangesNothing(self, lone):
         self.install_release()
         self.install_present()
         self.install_present("9.1")
-        self.assertEqual(self.installed.read_bytes(), RELEASED.read_bytes())
-        self.assertEqual(self.settings_in_force(), {"redis-mode": "cluster", "cluster-enabled": "yes",
-                                                    "client-eviction": "yes"})
+        assert self.installed.read_bytes() == RELEASED.read_bytes()
+        assert self.settings_in_force(lone) == {
+            "redis-mode": "cluster", "cluster-enabled": "yes", "client-eviction": "yes"}
         self.dpkg("--purge", "holdfast")
-        self.assertFalse(self.installed.parent.exists())
+        assert not self.installed.parent.exists()
 
-    def test_FirstInstallation_IsStandaloneAndStaysSo(self):
+    def test_FirstInstallation_IsStandaloneAndStaysSo(self, lone):
         self.install_present()
         first = self.installed.read_bytes()
         self.install_present("9.1")
         self.dpkg("--remove", "holdfast")
         self.install_present("9.2")
-        self.assertEqual(self.installed.read_bytes(), first)
-        self.assertEqual(self.settings_in_force(), {"redis-mode": "standalone", "cluster-enabled": "no",
-                                                    "client-eviction": "no"})
+        assert self.installed.read_bytes() == first
+        assert self.settings_in_force(lone) == {
+            "redis-mode": "standalone", "cluster-enabled": "no", "client-eviction": "no"}
         self.dpkg("--purge", "holdfast")
-        self.assertFalse(self.installed.parent.exists())
+        assert not self.installed.parent.exists()
 
     def test_FileThatWasThereBeforeTheFirstInstallation_Stays(self):
         self.installed.parent.mkdir(parents=True)
         self.installed.write_text("# of the operator\n")
         self.install_present()
-        self.assertEqual(self.installed.read_text(), "# of the operator\n")
+        assert self.installed.read_text() == "# of the operator\n"

@@ -1,73 +1,72 @@
 """The listener on a Unix socket."""
 
-import signal
 import socket
 
+import pytest
 import redis
 
-import nodes
-from nodes import HOST, Cluster, NodeTest, free_ports, holdfast
+from harness import HOST, free_port
+from harness.marks import not_in, shapeless, started_with
+from settings.configured import ConfiguredEntry, expect
 
 
-class UnixSocket(NodeTest):
-    def setUp(self):
-        super().setUp()
-        self.path = self.folder / "a:b.sock"
-        self.configure({"unixsocket": self.path, "unixsocketperm": 770})
+@pytest.fixture
+def path(folder):
+    return folder / "a:b.sock"
 
-    def local(self, **how):
-        return self.connect(unix_socket_path=str(self.path), **how)
 
-    def test_Client_IsLocalAndListedAsInRedis(self):
+class UnixSocket:
+    def test_Client_IsLocalAndListedAsInRedis(self, entry, path):
+        entry.configure({"unixsocket": path, "unixsocketperm": 770})
         for threads in (0, 1):
-            self.start("--io-threads", threads)
-            self.assertEqual(self.path.stat().st_mode & 0o777, 0o770)
-            client = self.local()
+            entry.start("--io-threads", threads)
+            assert path.stat().st_mode & 0o777 == 0o770
+            client = entry.node.redis(unix_socket_path=str(path))
             client.set("k", "v" * 1_000_000)
-            self.assertEqual(len(client.get("k")), 1_000_000)
-            (listed,) = client.client_list()
-            self.assertEqual([listed[name] for name in ("addr", "laddr", "flags")],
-                             [f"{self.path}:0", f"{self.path}:0", "U"])
-            self.assertEqual(client.config_get("unixsocketperm"), {"unixsocketperm": "770"})
-            self.stop()
-            self.assertFalse(self.path.exists())
+            entry.shape.await_move()
+            assert len(client.get("k")) == 1_000_000
+            (listed,) = client.client_list(client_id=[str(client.client_id())])
+            assert [listed[name] for name in ("addr", "laddr", "flags")] == [f"{path}:0", f"{path}:0", "U"]
+            assert client.config_get("unixsocketperm") == {"unixsocketperm": "770"}
+            entry.node.stop()
+            assert not path.exists()
 
-    def test_WithTlsAndAPassword_NeedsOnlyThePassword(self):
-        self.assertEqual(holdfast("certs", self.folder).returncode, 0)
-        self.start("--password=p", f"--tls-cert-file={self.folder}/node-1.crt",
-                   f"--tls-key-file={self.folder}/node-1.key")
-        self.assertRaises(redis.AuthenticationError, self.local().get, "k")
-        self.assertIsNone(self.local(password="p").get("k"))
+    def test_WithTlsAndAPassword_NeedsOnlyThePassword(self, new_shape, path, folder, holdfast):
+        holdfast.must("certs", folder)
+        entry = ConfiguredEntry(new_shape(certs=folder, password="p"), folder)
+        entry.start(f"--unixsocket={path}", "--password=p")
+        pytest.raises(redis.AuthenticationError, entry.node.redis(unix_socket_path=str(path), password=None).get, "k")
+        assert entry.node.redis(unix_socket_path=str(path), password="p").get("k") is None
 
-    def test_SocketOfAKilledServer_IsReplacedButNoOtherFile(self):
-        self.start()
-        self.stop(signal.SIGKILL)
-        self.assertTrue(self.path.is_socket())
-        self.start()
-        self.assertTrue(self.local().ping())
-        second = (f"--data={self.folder}/second", f"--listen={HOST}:0", f"--peer-listen={HOST}:0")
-        for flags, text in (((f"--unixsocket={self.path}",), "another program uses this socket"),
-                            ((f"--unixsocket={self.file}",), "is no socket"),
-                            ((f"--unixsocket={self.folder}/none/s",), "No such file"),
-                            ((f"--unixsocket={self.folder}/{'s' * 108}",), "at most 107 bytes"),
-                            ((f"--unixsocket={self.folder}/s", "--unixsocketgroup=no such group"), "no group")):
-            self.expect(holdfast("server", *second, *flags), 1, text)
-        self.assertTrue(self.local().ping() and self.file.is_file())
+    @shapeless("it concerns only the file of the socket")
+    def test_SocketOfAKilledServer_IsReplacedButNoOtherFile(self, lone, path, folder, holdfast):
+        lone.start(f"--unixsocket={path}")
+        lone.node.kill()
+        assert path.is_socket()
+        lone.start(f"--unixsocket={path}")
+        assert lone.node.redis(unix_socket_path=str(path)).ping()
+        second = (f"--data={folder}/second", f"--listen={HOST}:0", f"--peer-listen={HOST}:0")
+        for flags, text in (((f"--unixsocket={path}",), "another program uses this socket"),
+                            ((f"--unixsocket={lone.file}",), "is no socket"),
+                            ((f"--unixsocket={folder}/none/s",), "No such file"),
+                            ((f"--unixsocket={folder}/{'s' * 108}",), "at most 107 bytes"),
+                            ((f"--unixsocket={folder}/s", "--unixsocketgroup=no such group"), "no group")):
+            expect(holdfast.run("server", *second, *flags), 1, text)
+        assert lone.node.redis(unix_socket_path=str(path)).ping() and lone.file.is_file()
 
-    def test_PathThatAnotherServerHasTaken_StaysAtTheStop(self):
-        self.start()
-        self.path.rename(self.folder / "moved")
-        self.enterContext(socket.socket(socket.AF_UNIX)).bind(str(self.path))
-        self.stop()
-        self.assertTrue(self.path.is_socket())
+    @shapeless("it concerns only the file of the socket")
+    def test_PathThatAnotherServerHasTaken_StaysAtTheStop(self, lone, path, folder, cleanup):
+        lone.start(f"--unixsocket={path}")
+        path.rename(folder / "moved")
+        cleanup.enter_context(socket.socket(socket.AF_UNIX)).bind(str(path))
+        lone.node.stop()
+        assert path.is_socket()
 
-    def test_Follower_WritesAndNeverCallsItselfAReplica(self):
-        with Cluster(nodes.binary, 3, ["--disk-reserve=0"]) as cluster:
-            follower = cluster.followers()[0]
-            cluster.kill(follower)
-            cluster.start(follower, f"--unixsocket={self.path}", f"--sentinel-listen={HOST}:{free_ports(1)[0]}")
-            cluster.start_all()
-            cluster.wait_until_all_serve()
-            self.assertTrue(self.local().set("k", "v"))
-            self.assertEqual(self.local().get("k"), "v")
-            self.assertEqual(self.local().info("replication")["role"], "master")
+    @not_in("single", reason="there is no follower")
+    @started_with(sizes=(1, 3, 1))
+    def test_Follower_WritesAndNeverCallsItselfAReplica(self, entry, path):
+        entry.start(f"--unixsocket={path}", f"--sentinel-listen={HOST}:{free_port()}")
+        client = entry.node.redis(unix_socket_path=str(path))
+        assert client.set("k", "v")
+        assert client.get("k") == "v"
+        assert client.info("replication")["role"] == "master"

@@ -2,8 +2,10 @@
 
 import subprocess
 
-import nodes
-from nodes import HOST, NodeTest, holdfast
+import pytest
+
+from harness.marks import shapeless
+from settings.configured import ConfiguredEntry, expect, write
 
 # Runs in a network and a file system of its own, where the usual port and the package's file are free.
 ON_AN_OWN_MACHINE = """
@@ -29,52 +31,53 @@ serve --data usual --disk-reserve 0
 """
 
 
-class Tools(NodeTest):
-    def test_Config_SuppliesAddressPasswordAndCertificates(self):
-        self.assertEqual(holdfast("certs", self.folder).returncode, 0)
-        self.configure({"password-file": self.write("password", "secret\n"), "tls-auth-clients": "yes",
-                        "tls-cert-file": self.folder / "node-1.crt", "tls-key-file": self.folder / "node-1.key",
-                        "tls-ca-cert-file": self.folder / "ca.crt",
-                        "cluster-secret-file": self.write("cluster-secret", "of the nodes")})
-        self.start()
-        (self.folder / "cluster-secret").unlink()
-        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
-        self.expect(holdfast("get", "k", "--config", self.file, "--endpoints", f"localhost:{self.port}"), 0, "v")
-        self.expect(holdfast("get", "k", "--config", self.file, "--password", "wrong"), 1, "password")
-        self.expect(holdfast("status", "--config", self.folder / "none"), 2, "can't read the configuration file")
+class Tools:
+    def test_Config_SuppliesAddressPasswordAndCertificates(self, new_shape, folder, holdfast):
+        holdfast.must("certs", folder)
+        secret = write(folder / "cluster-secret", "of the nodes")
+        shape = new_shape("--tls-auth-clients=yes", f"--cluster-secret-file={secret}", certs=folder, password="secret")
+        entry = ConfiguredEntry(shape, folder)
+        entry.configure({"password-file": write(folder / "password", "secret\n")})
+        entry.start()
+        secret.unlink()
+        expect(holdfast.run("put", "k", "v", "--config", entry.file), 0, "OK")
+        expect(holdfast.run("get", "k", "--config", entry.file, "--endpoints", f"localhost:{entry.node.port}"), 0, "v")
+        expect(holdfast.run("get", "k", "--config", entry.file, "--password", "wrong"), 1, "password")
+        expect(holdfast.run("status", "--config", folder / "none"), 2, "can't read the configuration file")
 
-    def test_OptionalCertificate_IsLeftOutIfItCannotBeUsed(self):
-        self.assertEqual(holdfast("certs", self.folder).returncode, 0)
-        self.configure({"tls-auth-clients": "optional", "tls-cert-file": self.folder / "node-1.crt",
-                        "tls-key-file": self.folder / "node-1.key", "tls-ca-cert-file": self.folder / "ca.crt"})
-        self.start()
-        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
-        (self.folder / "node-1.key").unlink()
-        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
+    def test_OptionalCertificate_IsLeftOutIfItCannotBeUsed(self, new_shape, folder, holdfast):
+        holdfast.must("certs", folder)
+        entry = ConfiguredEntry(new_shape("--tls-auth-clients=optional", certs=folder), folder)
+        entry.start()
+        expect(holdfast.run("put", "k", "v", "--config", entry.file), 0, "OK")
+        (folder / f"node-{entry.node.id}.key").unlink()
+        expect(holdfast.run("put", "k", "v", "--config", entry.file), 0, "OK")
 
-    def test_PasswordThatTheNodeDoesNotHaveYet_DoesNoHarm(self):
-        self.start()
-        self.configure({"password": "for the next start"})
-        self.expect(holdfast("put", "k", "v", "--config", self.file), 0, "OK")
+    def test_PasswordThatTheNodeDoesNotHaveYet_DoesNoHarm(self, entry, holdfast):
+        entry.start()
+        entry.configure({"password": "for the next start"})
+        expect(holdfast.run("put", "k", "v", "--config", entry.file), 0, "OK")
 
-    def test_Restore_TakesTheFolderAndTheIdFromTheFile(self):
-        self.start()
-        self.connect().set("k", "v")
-        self.expect(holdfast("backup", self.folder / "backup", "--config", self.file), 0, "")
-        self.stop()
-        self.configure({"data": self.folder / "restored", "id": 4, "cluster": f"4={HOST}:{self.peer_port}"})
-        self.expect(holdfast("restore", self.folder / "backup", "--id=4"), 2, "--data is required")
-        self.expect(holdfast("restore", self.folder / "backup", "--config", self.file), 0, "")
-        self.start()
-        self.assertEqual(self.connect().get("k"), "v")
+    @shapeless("it restores a node into a cluster of its own")
+    def test_Restore_TakesTheFolderAndTheIdFromTheFile(self, lone, folder, holdfast):
+        lone.start()
+        lone.node.redis().set("k", "v")
+        expect(holdfast.run("backup", folder / "backup", "--config", lone.file), 0, "")
+        lone.node.stop()
+        lone.configure({"data": folder / "restored", "id": 4, "cluster": f"4={lone.node.peer_address}"})
+        expect(holdfast.run("restore", folder / "backup", "--id=4"), 2, "--data is required")
+        expect(holdfast.run("restore", folder / "backup", "--config", lone.file), 0, "")
+        lone.start()
+        assert lone.node.redis().get("k") == "v"
 
-    def test_FileOfThePackage_IsFoundUnlessTheCommandWorksWithoutIt(self):
+    @shapeless("its servers run in a network of their own")
+    def test_FileOfThePackage_IsFoundUnlessTheCommandWorksWithoutIt(self, lone, folder, holdfast):
         unshare = ["unshare", "--map-root-user", "--net", "--mount"]
         if subprocess.run([*unshare, "true"], stderr=subprocess.DEVNULL).returncode != 0:
-            self.skipTest("this system allows no namespaces")
-        self.configure({"password": "secret"})
-        done = subprocess.run([*unshare, "bash", "-c", ON_AN_OWN_MACHINE, nodes.binary, f"{HOST}:{self.port}"],
-                              cwd=self.folder, capture_output=True, text=True, timeout=200,
-                              env=nodes.environment({"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}))
-        self.assertEqual(done.stdout.splitlines(),
-                         ["OK", "of the package", "no password for named endpoints", "the usual port: 3"], done.stderr)
+            pytest.skip("this system allows no namespaces")
+        lone.configure({"password": "secret"})
+        done = subprocess.run([*unshare, "bash", "-c", ON_AN_OWN_MACHINE, holdfast, lone.node.address],
+                              cwd=folder, capture_output=True, text=True, timeout=200,
+                              env=holdfast.having(PATH="/usr/sbin:/usr/bin:/sbin:/bin").environment())
+        assert done.stdout.splitlines() == [
+            "OK", "of the package", "no password for named endpoints", "the usual port: 3"], done.stderr

@@ -2,178 +2,166 @@
 
 import json
 import os
-import pathlib
+import re
 import shutil
-import signal
 import subprocess
-import tempfile
-import unittest
 import urllib.request
 
-import redis
+import pytest
 
-import store as stores
-from cluster import HOST, Cluster, ask, free_ports, wait_until
-from store import Store, run, succeeded
+from harness import HOST, Cluster, ask, free_ports, wait_until
+from harness.marks import shapeless
+from shards.reaching import contents, direct, plain, routing
+
+pytestmark = shapeless("the tests need keys at each shard, or start the shards in their own way")
 
 DATA = {f"key{n}": f"value {n}" for n in range(300)}
 
 
-class WithData(unittest.TestCase):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.store = self.enterContext(Store()).join()
-        self.client = self.store.client()
-        self.client.mset_nonatomic(DATA)
-
-    def start(self, *arguments, **options):
-        process = subprocess.Popen([stores.binary, *map(str, arguments), "--endpoints", self.store[1].address()],
-                                   text=True, **options)
-        self.enterContext(process)
-        self.addCleanup(process.kill)
-        return process
+@pytest.fixture
+def store(store):
+    routing(store).mset_nonatomic(DATA)
+    return store
 
 
-class Backups(WithData):
-    def test_Backup_RestoresAllShardsBesideTheOldStore(self):
-        file = self.folder / "store.backup"
-        self.store[2].plain().execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")
-        self.assertIn("300 keys", self.store.must("backup", file, at=2))
-        parts = json.loads(succeeded(run("verify", "--json", "-", stdin=file.read_bytes().decode("latin-1"))))
-        self.assertEqual([part["shard"] for part in parts["shards"]], [1, 2, 3])
-        self.client.set("later", "v")
+@pytest.fixture
+def client(store):
+    return routing(store)
 
-        restored = self.enterContext(Store(restore=[file]))
-        self.assertIn("another shard 2", self.store.tool("shard", "add", restored[2].address()).stderr)
-        empty = self.enterContext(Store(2))
-        self.assertIn("lacks the data", restored.tool("shard", "add", empty[2].address()).stderr)
-        self.assertEqual(restored.join().contents(), DATA)
-        self.assertTrue(restored[3].direct(username="ann", password="secret").ping())
-        restored.client().mset_nonatomic({key: "new" for key in DATA})
-        self.assertEqual(self.store.contents(), {**DATA, "later": "v"})
 
-    def test_PartOfABackup_IsNotTakenForTheWhole(self):
-        file, cut = self.folder / "store.backup", self.folder / "cut"
-        self.store.must("backup", file)
+class Backups:
+    def test_Backup_RestoresAllShardsBesideTheOldStore(self, new_store, store, client, holdfast, tmp_path):
+        file = tmp_path / "store.backup"
+        plain(store[2]).execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")
+        assert "300 keys" in store[2].tool.must("backup", file)
+        parts = json.loads(holdfast.must("verify", "--json", "-", input=file.read_bytes(), binary=True))
+        assert [part["shard"] for part in parts["shards"]] == [1, 2, 3]
+        client.set("later", "v")
+
+        restored = new_store(restore=[file])
+        assert "another shard 2" in store.tool.run("shard", "add", restored[2].endpoints).stderr
+        empty = new_store(2)
+        assert "lacks the data" in restored.tool.run("shard", "add", empty[2].endpoints).stderr
+        assert contents(restored.join()) == DATA
+        assert direct(restored[3], username="ann", password="secret").ping()
+        routing(restored).mset_nonatomic({key: "new" for key in DATA})
+        assert contents(store) == {**DATA, "later": "v"}
+
+    def test_PartOfABackup_IsNotTakenForTheWhole(self, store, holdfast, tmp_path):
+        file, cut = tmp_path / "store.backup", tmp_path / "cut"
+        store.tool.must("backup", file)
         whole = file.read_bytes()
         for size in (whole.rindex(b"HFSHARD1"), len(whole) - 1, 20):
             cut.write_bytes(whole[:size])
-            self.assertEqual(run("verify", cut).returncode, 3)
-            self.assertEqual(run("restore", cut, "--shard=3", "--id=1", "--data", self.folder / "node").returncode, 3)
-        self.assertIn("--shard", run("restore", file, "--id=1", "--data", self.folder / "node").stderr)
-        self.assertIn("no shard 4", run("restore", file, "--shard=4", "--id=1", "--data", self.folder / "node").stderr)
-        self.assertFalse((self.folder / "node").exists())
+            assert holdfast.run("verify", cut).returncode == 3
+            assert holdfast.run("restore", cut, "--shard=3", "--id=1", "--data", tmp_path / "node").returncode == 3
+        assert "--shard" in holdfast.run("restore", file, "--id=1", "--data", tmp_path / "node").stderr
+        assert "no shard 4" in holdfast.run("restore", file, "--shard=4", "--id=1", "--data", tmp_path / "node").stderr
+        assert not (tmp_path / "node").exists()
 
-    def test_Archive_RestoresOneMomentOfAllShards(self):
-        archive = self.folder / "archive"
-        archiver = self.start("backup", "--follow", archive, stderr=subprocess.DEVNULL)
+    def test_Archive_RestoresOneMomentOfAllShards(self, new_store, store, client, holdfast, tmp_path, cleanup):
+        archive = tmp_path / "archive"
+        archiver = cleanup.enter_context(store.tool.start("backup", "--follow", archive))
         wait_until("a base backup of each shard", lambda: len(list(archive.rglob("base-*.backup"))) >= 3)
-        self.client.mset_nonatomic({key: "second" for key in DATA})
+        client.mset_nonatomic({key: "second" for key in DATA})
 
         def now_ms(shard):
-            seconds, micros = shard.plain().eval("return redis.call('time')", 0)
+            seconds, micros = plain(shard).eval("return redis.call('time')", 0)
             return int(seconds) * 1000 + int(micros) // 1000
 
-        moment = max(map(now_ms, self.store.shards.values())) + 2
-        wait_until("the moment has passed", lambda: min(map(now_ms, self.store.shards.values())) > moment)
-        self.client.flushall()
-        self.client.set("last", "v")
-        archiver.send_signal(signal.SIGTERM)
-        self.assertEqual(archiver.wait(), 0)
+        moment = max(map(now_ms, store)) + 2
+        wait_until("the moment has passed", lambda: min(map(now_ms, store)) > moment)
+        client.flushall()
+        client.set("last", "v")
+        assert archiver.stop() == 0
 
-        self.assertEqual(succeeded(run("verify", archive)).count("undamaged"), 3)
-        with Store(restore=[archive, "--until", f"@{moment}"]) as restored:
-            self.assertEqual(restored.join().contents(), {key: "second" for key in DATA})
-        succeeded(run("backup", self.folder / "end.backup", "--data", archive))
-        with Store(restore=[self.folder / "end.backup"]) as restored:
-            self.assertEqual(restored.join().contents(), {"last": "v"})
-        self.assertIn("SHARD/INDEX", run("restore", archive, "--shard=2", "--until=7", "--id=1",
-                                         "--data", self.folder / "node").stderr)
+        assert holdfast.must("verify", archive).count("undamaged") == 3
+        restored = new_store(restore=[archive, "--until", f"@{moment}"])
+        assert contents(restored.join()) == {key: "second" for key in DATA}
+        holdfast.must("backup", tmp_path / "end.backup", "--data", archive)
+        restored = new_store(restore=[tmp_path / "end.backup"])
+        assert contents(restored.join()) == {"last": "v"}
+        refused = holdfast.run("restore", archive, "--shard=2", "--until=7", "--id=1", "--data", tmp_path / "node")
+        assert "SHARD/INDEX" in refused.stderr
         shutil.rmtree(archive / "shard-3")
-        self.assertEqual(run("verify", archive).returncode, 3)
+        assert holdfast.run("verify", archive).returncode == 3
 
 
-class Moving(WithData):
-    def test_ExportImportAndCompare_CoverAllShards(self):
-        self.store[1].plain(db=2).rpush("list", "a", "b")
-        self.client.set("lock", "v", ex=1000)
-        other, single = self.enterContext(Store(2)).join(), self.enterContext(Cluster(stores.binary, 1))
-        self.store.must("export", "--output", self.folder / "commands", at=3)
-        succeeded(run("import", self.folder / "commands", "--endpoints", f"{HOST}:{single.ports[1]}"))
-        self.assertEqual(redis.Redis(HOST, single.ports[1]).dbsize(), 301)
-        self.store.must("export", "--format=rdb", "--output", self.folder / "dump.rdb")
+class Moving:
+    def test_ExportImportAndCompare_CoverAllShards(self, new_store, store, client, holdfast, tmp_path, cleanup):
+        plain(store[1], db=2).rpush("list", "a", "b")
+        client.set("lock", "v", ex=1000)
+        other, single = new_store(2).join(), cleanup.enter_context(Cluster(holdfast, 1))
+        store[3].tool.must("export", "--output", tmp_path / "commands")
+        single.tool.must("import", tmp_path / "commands")
+        assert plain(single).dbsize() == 301
+        store.tool.must("export", "--format=rdb", "--output", tmp_path / "dump.rdb")
         for file in ("commands", "dump.rdb"):
-            other.client().flushall()
-            other.must("import", self.folder / file, at=2)
-            self.assertEqual(other.contents(), {**DATA, "lock": "v"})
-            self.assertEqual(other[1].plain(db=2).lrange("list", 0, -1), ["a", "b"])
-            self.assertLessEqual(other.client().ttl("lock"), 1000)
+            routing(other).flushall()
+            other[2].tool.must("import", tmp_path / file)
+            assert contents(other) == {**DATA, "lock": "v"}
+            assert plain(other[1], db=2).lrange("list", 0, -1) == ["a", "b"]
+            assert routing(other).ttl("lock") <= 1000
 
-        source = f"redis://{HOST}:{single.ports[1]}"
-        self.assertIn("302 keys compared, 0 differences", other.must("compare", source))
-        other.client().mset_nonatomic({other.key_of(2, "key"): "changed", other.key_of(2, "extra"): "v"})
-        self.assertIn("2 differences", other.tool("compare", source).stdout)
+        source = single[1].url
+        assert "302 keys compared, 0 differences" in other.tool.must("compare", source)
+        routing(other).mset_nonatomic({other.key_of(2, "key"): "changed", other.key_of(2, "extra"): "v"})
+        assert "2 differences" in other.tool.run("compare", source).stdout
 
-    def test_Import_SendsEachCommandToItsShards(self):
-        self.store.must("import", "-", stdin="FLUSHALL\nMSET a 1 b 2 c 3 d 4\nMULTI\nINCR a\nINCR b\nEXEC\nDEL c d\n")
-        self.assertEqual(self.store.contents(), {"a": "2", "b": "3"})
+    def test_Import_SendsEachCommandToItsShards(self, store):
+        store.tool.must("import", "-", input="FLUSHALL\nMSET a 1 b 2 c 3 d 4\nMULTI\nINCR a\nINCR b\nEXEC\nDEL c d\n")
+        assert contents(store) == {"a": "2", "b": "3"}
 
-    def test_Watch_NeedsAHashTag(self):
-        self.assertIn("hash tag", self.store.tool("watch", "key").stderr)
-        prefix = f"{{{self.store.key_of(3)}}}:"
-        self.client.set(prefix + "a", "1")
-        watch = self.start("watch", prefix, stdout=subprocess.PIPE)
-        self.assertEqual([watch.stdout.readline() for _ in range(2)], [f'state {prefix}a "1"\n', "ready\n"])
-        self.client.set(prefix + "b", "2")
-        self.assertEqual(watch.stdout.readline(), f'set {prefix}b "2"\n')
+    def test_Watch_NeedsAHashTag(self, store, client, cleanup):
+        assert "hash tag" in store.tool.run("watch", "key").stderr
+        prefix = f"{{{store.key_of(3)}}}:"
+        client.set(prefix + "a", "1")
+        watch = cleanup.enter_context(store.tool.start("watch", prefix, stdout=subprocess.PIPE, text=True)).popen
+        assert [watch.stdout.readline() for _ in range(2)] == [f'state {prefix}a "1"\n', "ready\n"]
+        client.set(prefix + "b", "2")
+        assert watch.stdout.readline() == f'set {prefix}b "2"\n'
 
 
-class Watching(WithData):
-    def fetch(self, path):
-        with urllib.request.urlopen(f"http://{HOST}:{self.store[1].http_ports[1]}/{path}", timeout=60) as page:
+class Watching:
+    def fetch(self, store, path):
+        with urllib.request.urlopen(f"http://{HOST}:{store[1][1].ports['http']}/{path}", timeout=60) as page:
             return page.read().decode()
 
-    def test_ShardThatIsDown_ShowsEverywhereButInReadiness(self):
-        wait_until("all shards are up", lambda: 'holdfast_shard_up{shard="1",of="3"} 1' in self.fetch("metrics"))
-        self.assertRegex(self.store.tool("doctor", at=2).stdout, "^Shard 1: .*\nShard 2: .*\nShard 3: ")
-        self.assertRegex(self.store.must("status"), r"(?m)^3 +546[12] +1 of 1")
-        self.store[3].kill_all()
-        wait_until("the check fails", lambda: "shard_down" in self.fetch("status"))
-        self.assertIn('holdfast_shard_up{shard="1",of="3"} 0', self.fetch("metrics"))
-        self.fetch("readyz")
-        diagnosis = self.store.tool("doctor")
-        self.assertEqual(diagnosis.returncode, 1)
-        self.assertIn("Shard 3 is down", diagnosis.stdout)
-        self.assertEqual(self.store.tool("status").returncode, 1)
-        self.assertIn("shard 3", self.store.tool("backup", self.folder / "store.backup").stderr)
-        self.assertEqual(os.listdir(self.folder), [])
+    def test_ShardThatIsDown_ShowsEverywhereButInReadiness(self, store, tmp_path):
+        wait_until("all shards are up", lambda: 'holdfast_shard_up{shard="1",of="3"} 1' in self.fetch(store, "metrics"))
+        assert re.search("^Shard 1: .*\nShard 2: .*\nShard 3: ", store[2].tool.run("doctor").stdout)
+        assert re.search(r"(?m)^3 +546[12] +1 of 1", store.tool.must("status"))
+        store[3].kill()
+        wait_until("the check fails", lambda: "shard_down" in self.fetch(store, "status"))
+        assert 'holdfast_shard_up{shard="1",of="3"} 0' in self.fetch(store, "metrics")
+        self.fetch(store, "readyz")
+        diagnosis = store.tool.run("doctor")
+        assert diagnosis.returncode == 1
+        assert "Shard 3 is down" in diagnosis.stdout
+        assert store.tool.run("status").returncode == 1
+        assert "shard 3" in store.tool.run("backup", tmp_path / "store.backup").stderr
+        assert os.listdir(tmp_path) == []
 
 
-class Starting(unittest.TestCase):
-    def test_Local_StartsTheSameShardsAgain(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
+class Starting:
+    def test_Local_StartsTheSameShardsAgain(self, holdfast, tmp_path):
         for options, words in ((["--shards=2"], ["put", "key", "v"]), ([], ["get", "key"])):
-            with subprocess.Popen([stores.binary, "local", "--data", folder, "--port=0", *options], text=True,
-                                  stdout=subprocess.PIPE) as local:
-                try:
-                    lines = iter(local.stdout.readline, "")
-                    self.assertIn("with 2 shards", next(line for line in lines if "is ready" in line))
-                    endpoints = next(line for line in lines if "ENDPOINTS=" in line).split("=")[1].strip()
-                    output = succeeded(run(*words, "--endpoints", endpoints))
-                finally:
-                    local.terminate()
-                    local.communicate()
-        self.assertEqual(output.strip(), "v")
+            local = holdfast.start("local", "--data", tmp_path, "--port=0", *options)
+            try:
+                local.await_log("ENDPOINTS=")
+                assert "with 2 shards" in re.search(".*is ready.*", local.log())[0]
+                output = holdfast.must(*words, "--endpoints", re.search(r"ENDPOINTS=(\S+)", local.log())[1])
+            finally:
+                local.stop()
+        assert output.strip() == "v"
 
-    def test_Instance_ShiftsThePortsAndTheFolder(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+    def test_Instance_ShiftsThePortsAndTheFolder(self, holdfast, tmp_path, cleanup):
         client, peer, shard = free_ports(3)
-        (folder / "holdfast.toml").write_text(
-            f'data = "{folder}/data"\nlisten = "{HOST}:{client - 20}"\npeer-listen = "{HOST}:{peer - 20}"\n'
+        (tmp_path / "holdfast.toml").write_text(
+            f'data = "{tmp_path}/data"\nlisten = "{HOST}:{client - 20}"\npeer-listen = "{HOST}:{peer - 20}"\n'
             f'shard-listen = "{HOST}:{shard - 20}"\n')
-        server = self.enterContext(subprocess.Popen(
-            [stores.binary, "server", "--config", folder / "holdfast.toml", "--instance=3"], stderr=subprocess.DEVNULL))
-        self.addCleanup(server.kill)
-        wait_until("it answers", lambda: run("shard", "status", "--endpoints", f"{HOST}:{client}").returncode == 0)
-        self.assertIn(b"shard 3 serves no data", ask(shard, "GET", "k"))
-        self.assertEqual(sorted(os.listdir(folder)), ["data-3", "holdfast.toml"])
+        cleanup.enter_context(holdfast.start("server", "--config", tmp_path / "holdfast.toml", "--instance=3"))
+        wait_until("it answers",
+                   lambda: holdfast.run("shard", "status", f"--endpoints={HOST}:{client}").returncode == 0)
+        assert "shard 3 serves no data" in ask(shard, "GET", "k")
+        assert sorted(os.listdir(tmp_path)) == ["data-3", "holdfast.toml"]

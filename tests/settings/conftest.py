@@ -1,0 +1,30 @@
+"""Tests settings on real servers: their sources, CONFIG, --check, the Unix socket, the tools and the package.
+
+Needs redis-server and dpkg. With REDIS_SERVER=PROGRAM, CONFIG GET is compared with that server.
+"""
+
+import pathlib
+import tempfile
+
+import pytest
+
+from harness import Node
+from settings.configured import Configured, ConfiguredEntry
+
+
+@pytest.fixture
+def folder(cleanup):
+    """Unlike `tmp_path`, its name is short enough for a Unix socket, and other users can be let in."""
+    return pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+
+
+@pytest.fixture
+def lone(holdfast, folder):
+    """A node that has never run, and has no cluster."""
+    with Node(holdfast, folder / "data", options=["--id=", "--disk-reserve=0"]) as node:
+        yield Configured(node, folder)
+
+
+@pytest.fixture
+def entry(new_shape, folder):
+    return ConfiguredEntry(new_shape(), folder)

@@ -1,0 +1,30 @@
+"""Tests stores whose slots are spread over several shards, with redis-py, redis-cli and the tools."""
+
+import pytest
+
+from harness import STEADY, Store
+
+
+@pytest.fixture
+def new_store(holdfast, cleanup):
+    """Starts shards that are not joined. `restore` has the arguments of `holdfast restore` that make their folders."""
+    def start(shards=3, nodes=1, options=STEADY, restore=(), **setup):
+        made = cleanup.push(Store(holdfast, [nodes] * shards, options, **setup))
+        for number, shard in made.shards.items():
+            for node in shard if restore else ():
+                holdfast.must("restore", *restore, "--shard", number, "--id", node.id, "--data", node.data)
+        made.start()
+        return made
+    return start
+
+
+@pytest.fixture
+def store(new_store):
+    """Three shards with one node and a third of the slots each."""
+    return new_store(listeners=["http"]).join()
+
+
+@pytest.fixture
+def keys(store):
+    """A key of each shard."""
+    return {number: store.key_of(number) for number in store.shards}
