@@ -1,96 +1,76 @@
 """Tests that clients of different nodes see each other, as on one server."""
 
-import subprocess
-import unittest
-
-import redis
-
-from cluster import HOST, Cluster, suspend, wait_until
-from sentinels import HERE, call, client
-
-cluster = None  # set by `run`; only names the program
+from clients import nodejs
+from clients.steps import needs_other_nodes, subscribe
+from harness import HOST, wait_until
+from harness.marks import started_with
 
 PUBLISH = "return redis.call('publish', ARGV[1], 'x')"
 
 
-class AnyNode(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.servers = cls.enterClassContext(Cluster(cluster.binary))
-        cls.ports = list(cls.servers.ports.values())
+def expect_everywhere(shape, reply, *words):
+    for node in shape.nodes:
+        if node.is_running():
+            wait_until(f"{reply} for {words} at {node}", lambda: node.ask(*words) == reply)
 
-    def setUp(self):
-        self.servers.start_all()
-        self.assertEqual(self.holdfast("wait", "--all").returncode, 0)
 
-    def holdfast(self, *words):
-        endpoints = ",".join(f"{HOST}:{port}" for port in self.ports)
-        return subprocess.run([cluster.binary, *words, "--endpoints", endpoints], capture_output=True, text=True)
+@needs_other_nodes
+def test_subscribers_are_counted_everywhere_until_their_node_dies(shape):
+    for node in shape.cluster:
+        subscribe(node, "SUBSCRIBE", "news")
+    subscribe(shape.cluster[1], "PSUBSCRIBE", "ne*")
+    expect_everywhere(shape, ["news", 3], "PUBSUB", "NUMSUB", "news")
+    expect_everywhere(shape, 4, "PUBLISH", "news", "x")
+    expect_everywhere(shape, 4, "EVAL", PUBLISH, 0, "news")
+    expect_everywhere(shape, 1, "EVAL", "return redis.call('pubsub', 'numpat')", 0)
+    assert shape.cluster[2].connect().must_all(["CLUSTER SLOTS", "PUBSUB NUMSUB news"])[1] == ["news", 1]
+    shape.cluster[1].kill()
+    expect_everywhere(shape, 2, "EVAL", PUBLISH, 0, "news")
 
-    def connect(self, port, *words):
-        connection = redis.Connection(HOST, port, decode_responses=True, socket_timeout=60)
-        self.addCleanup(connection.disconnect)
-        connection.send_command(*words)
-        return connection
 
-    def expect_everywhere(self, reply, *words):
-        for node in self.servers.processes:
-            wait_until(f"{reply} for {words}", lambda: call(self.servers.ports[node], *words) == reply)
+def test_ioredis_in_cluster_mode_adds_up_the_nodes_to_the_right_number(shape):
+    for node in shape.cluster:
+        subscribe(node, "SUBSCRIBE", "sum")
+    expect_everywhere(shape, ["sum", len(shape.cluster)], "PUBSUB", "NUMSUB", "sum")
+    script = ('const { Cluster } = await import("ioredis");'
+              f'const cluster = new Cluster([{{ host: "{HOST}", port: {shape.entry.port} }}]);'
+              'await cluster.get("k");'
+              'const counts = await Promise.all(cluster.nodes().map((node) => node.pubsub("NUMSUB", "sum")));'
+              'console.log(counts.reduce((sum, [, count]) => sum + count, 0)); process.exit(0);')
+    with shape.at_rest():  # ioredis knows only the nodes that have slots
+        wait_until("the sum", lambda: int(nodejs.evaluate(script)) == len(shape.cluster))
 
-    def test_subscribers_are_counted_everywhere_until_their_node_dies(self):
-        for port in self.ports:
-            self.connect(port, "SUBSCRIBE", "news").read_response()
-        self.connect(self.ports[0], "PSUBSCRIBE", "ne*").read_response()
-        self.expect_everywhere(["news", 3], "PUBSUB", "NUMSUB", "news")
-        self.expect_everywhere(4, "PUBLISH", "news", "x")
-        self.expect_everywhere(4, "EVAL", PUBLISH, 0, "news")
-        self.expect_everywhere(1, "EVAL", "return redis.call('pubsub', 'numpat')", 0)
-        in_cluster_mode = client(self.ports[1])
-        in_cluster_mode.execute_command("CLUSTER", "SLOTS")
-        self.assertEqual(in_cluster_mode.execute_command("PUBSUB", "NUMSUB", "news"), ["news", 1])
-        self.servers.kill(1)
-        self.expect_everywhere(2, "EVAL", PUBLISH, 0, "news")
 
-    def test_ioredis_in_cluster_mode_adds_up_the_nodes_to_the_right_number(self):
-        for port in self.ports:
-            self.connect(port, "SUBSCRIBE", "sum").read_response()
-        self.expect_everywhere(["sum", 3], "PUBSUB", "NUMSUB", "sum")
-        script = ('const { Cluster } = await import("ioredis");'
-                  f'const cluster = new Cluster([{{ host: "{HOST}", port: {self.ports[0]} }}]);'
-                  'await cluster.get("k");'
-                  'const counts = await Promise.all(cluster.nodes().map((node) => node.pubsub("NUMSUB", "sum")));'
-                  'console.log(counts.reduce((sum, [, count]) => sum + count, 0)); process.exit(0);')
-        wait_until("the sum", lambda: subprocess.run(
-            ["node", "--input-type=module", "-e", script], cwd=HERE, timeout=120,
-            stdout=subprocess.PIPE).stdout == b"3\n")
+@needs_other_nodes
+def test_named_clients_are_listed_and_killed_from_another_node(shape):
+    first, second, _ = shape.cluster
+    assert shape.ask("ACL", "SETUSER", "ann", "on", ">secret", "+@all") == "OK"
+    for node in shape.cluster:
+        node.connect(username="ann", password="secret").must("CLIENT", "SETNAME", f"w{node.id}")
+    operator = first.redis()
 
-    def test_named_clients_are_listed_and_killed_from_another_node(self):
-        self.assertEqual(call(self.ports[0], "ACL", "SETUSER", "ann", "on", ">secret", "+@all"), "OK")
-        clients = [client(port, username="ann", password="secret", client_name=f"w{port}") for port in self.ports]
+    def listed():
+        return {line["name"]: line["id"] for line in operator.client_list() if line["user"] == "ann"}
 
-        def listed():
-            lines = [dict(field.split("=", 1) for field in line.split())
-                     for line in call(self.ports[0], "CLIENT", "LIST").splitlines()]
-            return {line["name"]: line["id"] for line in lines if line["user"] == "ann"}
+    wait_until("all names", lambda: len(set(listed().values())) == 3)
+    assert first.ask("CLIENT", "KILL", "ID", listed()["w2"]) == 1
+    wait_until("one name less", lambda: set(listed()) == {"w1", "w3"})
+    assert second.ask("CLIENT", "KILL", "USER", "ann") == 2
+    wait_until("no names", lambda: not listed())
 
-        wait_until("all names", lambda: len(set(listed().values())) == len(clients))
-        self.assertEqual(call(self.ports[0], "CLIENT", "KILL", "ID", listed()[f"w{self.ports[1]}"]), 1)
-        wait_until("one name less", lambda: set(listed()) == {f"w{self.ports[0]}", f"w{self.ports[2]}"})
-        self.assertEqual(call(self.ports[1], "CLIENT", "KILL", "USER", "ann"), 2)
-        wait_until("no names", lambda: not listed())
 
-    def test_frozen_node_has_no_lag_of_zero_and_wait_says_so(self):
-        leader, follower = self.servers.leader_and_follower()
-        suspend(self.servers.processes[follower])
-        self.addCleanup(self.servers.kill, follower)
+@needs_other_nodes
+@started_with(steady=False)
+def test_frozen_node_has_no_lag_of_zero_and_wait_says_so(shape):
+    shape.cluster.tool.must("wait", "--all")
+    leader, follower, _ = shape.cluster.leader_first()
+    follower.suspend()
+    tool = shape.cluster.tool_at(leader)
 
-        def lag_and_connected():
-            rows = [line.split() for line in self.holdfast("member", "list").stdout.splitlines()]
-            return [row[-2:] for row in rows if row[0] == str(follower)]
+    def lag_when_down():
+        rows = [line.split() for line in tool.run("member", "list").stdout.splitlines()]
+        return [row[-2] for row in rows if row[0] == str(follower.id) and row[-1] == "no"]
 
-        self.ports = [self.servers.ports[leader]]
-        wait_until("the node to be down", lambda: lag_and_connected()[0][1] == "no")
-        self.assertNotEqual(lag_and_connected()[0][0], "0")
-        waited = self.holdfast("wait", "--timeout", "0.2")
-        self.assertEqual(waited.returncode, 1)
-        self.assertIn("not ready in time", waited.stderr)
+    assert wait_until("the node to be down", lag_when_down) != ["0"]
+    waited = tool.run("wait", "--timeout", "0.2")
+    assert waited.returncode == 1 and "not ready in time" in waited.stderr

@@ -1,73 +1,101 @@
-"""Meets the limits of transactions and scripts with redis-py, at a follower."""
+"""Meets the limits of requests, transactions, scripts and connections."""
 
-import unittest
-
-import redis
-
-from cluster import HOST
-
-cluster = None  # set by `run`
+from clients.steps import executing_node, fills_one_shard, read_until_closed, refused, subscribe
+from harness import wire
+from harness.marks import started_with
 
 
-class Limits(unittest.TestCase):
-    def setUp(self):
-        self.leader, self.follower = (
-            redis.Redis(host=HOST, port=cluster.ports[node], decode_responses=True)
-            for node in cluster.leader_and_follower())
-        self.follower.flushall()
-        self.settings = {**self.follower.config_get("max-*"), "maxmemory": 0}
+def test_limit_set_at_one_node_undoes_a_script_at_another(shape):
+    client, leader = shape.redis(), shape.cluster.leader().redis()
+    leader.config_set("max-work-ms", 20)
+    client.set("payer", 100)
+    assert client.config_get("max-work-ms") == {"max-work-ms": "20"}
+    subscriber = subscribe(shape.cluster.leader(), "SUBSCRIBE", "events")
+    shape.await_move()
+    with refused("Nothing of it was executed.*max-work-ms"):
+        client.eval("redis.call('decrby', 'payer', 30) redis.call('publish', 'events', 'paid') while true do end", 0)
+    client.publish("events", "later")
+    assert subscriber.read()[2] == "later"
+    assert leader.get("payer") == "100"
 
-    def tearDown(self):
-        for name, value in self.settings.items():
-            self.follower.config_set(name, value)
-        self.follower.flushall()
 
-    def test_limit_set_at_one_node_undoes_a_script_at_another(self):
-        self.leader.config_set("max-work-ms", 20)
-        self.follower.set("payer", 100)
-        self.assertEqual(self.follower.config_get("max-work-ms"), {"max-work-ms": "20"})
-        with self.leader.pubsub() as subscriber:
-            subscriber.subscribe("events")
-            self.assertEqual(subscriber.get_message(timeout=60)["type"], "subscribe")
-            with self.assertRaisesRegex(redis.ResponseError, "Nothing of it was executed.*max-work-ms"):
-                self.follower.eval("redis.call('decrby', 'payer', 30) redis.call('publish', 'events', 'paid') "
-                                   "while true do end", 0)
-            self.follower.publish("events", "later")
-            self.assertEqual(subscriber.get_message(timeout=60)["data"], "later")
-        self.assertEqual(self.leader.get("payer"), "100")
+def test_wrong_value_of_a_limit_is_refused(shape):
+    client = shape.redis()
+    settings = client.config_get("max-*")
+    for name, value in (("max-work-ms", 0), ("max-work-ms", "5s"), ("max-script-memory", "5gb")):
+        with refused(name):
+            client.config_set(name, value)
+    assert client.config_get("max-*") == settings
 
-    def test_wrong_value_of_a_limit_is_refused(self):
-        for name, value in (("max-work-ms", 0), ("max-work-ms", "5s"), ("max-script-memory", "5gb")):
-            with self.assertRaisesRegex(redis.ResponseError, name):
-                self.follower.config_set(name, value)
-        self.assertEqual({**self.follower.config_get("max-*"), "maxmemory": 0}, self.settings)
 
-    def test_large_list_is_read_and_deleted_in_one_step(self):
-        for _ in range(7):
-            self.follower.rpush("events", *["x" * 100_000] * 100)
-        events, deleted = self.follower.pipeline().lrange("events", 0, -1).delete("events").execute()
-        self.assertEqual((len(events), deleted), (700, 1))
+@started_with(sizes=(1, 1, 1))
+def test_large_list_is_read_and_deleted_in_one_step(shape):
+    client = shape.redis()
+    for _ in range(7):
+        client.rpush("events", *["x" * 100_000] * 100)
+    events, deleted = client.pipeline().lrange("events", 0, -1).delete("events").execute()
+    assert (len(events), deleted) == (700, 1)
 
-    def test_maxmemory_of_one_byte_refuses_as_in_redis_but_lets_a_queue_drain(self):
-        self.follower.set("key", "old")
-        self.follower.rpush("queue", "a", "b", "c")
-        self.follower.config_set("maxmemory", 1)
-        for refused in (lambda: self.follower.set("key", "new"), lambda: self.follower.eval("#!lua\nreturn 1", 0),
-                        self.follower.pipeline().set("key", "new").execute):
-            self.assertRaisesRegex(redis.ResponseError, "maxmemory", refused)
-        self.assertEqual(self.follower.rpoplpush("queue", "active"), "c")
-        self.assertEqual(self.follower.pipeline().rpop("queue").rpush("active", "b").execute(), ["b", 2])
-        self.assertEqual(self.follower.eval(
-            "return redis.call('hset', redis.call('rpoplpush', 'queue', 'active'), 'lock', 1)", 0), 1)
 
-    def test_maxmemory_holds_for_a_pipeline_and_a_script(self):
-        self.follower.config_set("maxmemory", self.follower.info("memory")["used_memory"] + 25_000_000)
-        with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):
-            self.follower.eval("while true do redis.call('rpush', 'jobs', ARGV[1]) end", 0, "x" * 10_000)
-        self.assertEqual(self.leader.dbsize(), 0)
-        days = self.follower.pipeline(transaction=False)
-        for day in range(30):
-            days.setbit(f"day:{day}", 80_000_000, 1)
-        executed = days.execute(raise_on_error=False).count(0)
-        self.assertLess(executed, 15)
-        self.assertEqual(self.leader.dbsize(), executed)
+@fills_one_shard
+def test_maxmemory_of_one_byte_refuses_as_in_redis_but_lets_a_queue_drain(shape):
+    client = shape.redis()
+    client.set("key", "old")
+    client.rpush("{q}", "{q}a", "b", "c")
+    for node in {shape.entry, executing_node(shape)}:
+        node.redis().config_set("maxmemory", 1)
+    for request in (lambda: client.set("key", "new"), lambda: client.eval("#!lua\nreturn 1", 0),
+                    client.pipeline().set("key", "new").execute):
+        with refused("maxmemory"):
+            request()
+    assert client.rpoplpush("{q}", "{q}active") == "c"
+    assert client.pipeline().rpop("{q}").rpush("{q}active", "b").execute() == ["b", 2]
+    assert client.eval("return redis.call('hset', redis.call('rpoplpush', '{q}', '{q}active'), 'lock', 1)", 0) == 1
+
+
+@fills_one_shard
+def test_maxmemory_holds_for_a_pipeline_and_a_script(shape):
+    client, limited, leader = shape.redis(), executing_node(shape).redis(), shape.cluster.leader().redis()
+    limited.config_set("maxmemory", limited.info("memory")["used_memory"] + 25_000_000)
+    with refused("maxmemory"):
+        client.eval("while true do redis.call('rpush', 'jobs', ARGV[1]) end", 0, "x" * 10_000)
+    assert leader.dbsize() == 0
+    executed = shape.connect().do_all([f"SETBIT day:{day} 80000000 1" for day in range(30)]).count(0)
+    assert executed < 15
+    assert leader.dbsize() == executed
+
+
+@started_with("--max-value-bytes=1mb")
+def test_KeyOrValueOverTheLimit_IsRefusedAndTheConnectionGoesOn(shape):
+    client, longest = shape.connect(), "v" * (1 << 20)
+    assert client.do("SET", "k", longest + "v").startswith("ERR value is longer than the limit")
+    assert client.do("GET", "k" * 65_537).startswith("ERR key is longer than the limit")
+    client.must("SET", "k", longest)
+    shape.await_move()
+    assert "max-value-bytes" in client.do_all(["MULTI", "SET {k}other 1", "APPEND k v", "EXEC"])[-1]
+    assert client.do_all(["STRLEN k", "EXISTS {k}other"]) == [len(longest), 0]
+
+
+def test_ProtocolErrorBehindAWrite_BothAreAnsweredThenTheConnectionIsClosed(shape):
+    with wire.Connection(shape.entry.port) as connection:
+        connection.socket.sendall(b"SET k v\r\n*1\r\n$-5\r\n")
+        assert connection.file.read() == b"+OK\r\n-ERR Protocol error: invalid bulk length\r\n"
+
+
+def test_ClientThatSendsAllBeforeItReads_GetsAllReplies(shape):
+    """Requests and replies are each larger than the kernel's buffers."""
+    client, key, value = shape.connect(binary=True), b"k" * 20_000, b"v" * 25_000
+    client.must("SET", key, value)
+    client.send_all([("GET", key)] * 1000)
+    shape.await_move()
+    assert sum(client.read() == value for _ in range(1000)) == 1000
+
+
+def test_NodeStops_RequestsThatHadArrivedAreAnswered(shape):
+    client = subscribe(shape.entry, "PING")
+    client.send_all([f"SET k{number} v" for number in range(100)])
+    shape.entry.popen.terminate()
+    assert read_until_closed(client) == ["OK"] * 100
+    assert shape.entry.wait() == 0
+    shape.start()
+    assert shape.ask("DBSIZE") == 100

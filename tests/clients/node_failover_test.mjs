@@ -1,19 +1,13 @@
-// Tests ioredis and node-redis while the leader is killed and restarted, as plain clients and as
-// cluster clients. Environment variables:
-//   CONTROL   the URL of control.py, which kills and starts servers
-//   NODES     the client ports of the nodes, as "1=port,2=port,3=port"
+// usage: node_failover_test.mjs CLIENT PORT…
+// Writes with ioredis or node-redis while node_test.py kills and restarts servers. It prints each
+// line of its standard input after 50 further writes, and checks all writes when the input ends.
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
-import Redis from "ioredis";
-import { createClient, createCluster } from "redis";
 
-const host = "127.0.0.1";
-const nodes = new Map(process.env.NODES.split(",").map((pair) => pair.split("=").map(Number)));
-const addresses = [...nodes.values()].map((port) => ({ host, port }));
-
-const control = (path, method = "POST") =>
-  fetch(process.env.CONTROL + path, { method }).then((reply) => reply.text());
+const [name, ...ports] = process.argv.slice(2);
+const addresses = ports.map((port) => ({ host: "127.0.0.1", port: Number(port) }));
+const { Redis, createClient, createCluster } = await import(name.startsWith("io") ? "ioredis" : "redis");
 
 async function until(what, holds) {
   for (const end = Date.now() + 60_000; !(await holds()); await pause(10)) {
@@ -21,15 +15,13 @@ async function until(what, holds) {
   }
 }
 
-const theLeader = async () => Number(await control("/leader", "GET"));
-
 // Whether a client library reports this error for requests that were pending during the kill.
 const isOfTheKill = ({ code, message }) =>
   /^(UNKNOWN|CLUSTERDOWN|TRYAGAIN) |Socket closed unexpectedly|Connection is closed|max retries/.test(message) ||
   ["ECONNRESET", "ECONNREFUSED", "EPIPE"].includes(code);
 
 // Writes each key once while `disturb` runs. At the end, all acknowledged keys must exist.
-async function writesWhile(name, client, disturb) {
+async function writesWhile(client, disturb) {
   const acknowledged = [];
   let stopped = false;
   const writing = (async () => {
@@ -48,7 +40,6 @@ async function writesWhile(name, client, disturb) {
     return Promise.race([writing, until(`${count} more writes`, () => acknowledged.length >= enough)]);
   };
   try {
-    await more(50);
     await disturb(() => more(50));
     await more(50);
   } finally {
@@ -58,41 +49,21 @@ async function writesWhile(name, client, disturb) {
   for (const i of acknowledged) assert.equal(await client.get(`${name}:${i}`), String(i));
 }
 
-const io = (client) => [client.on("error", () => {}), () => client.disconnect()];
-const nodeRedis = async (client) =>
-  [await client.on("error", () => {}).connect(), () => client.destroy()];
+const io = (client) => client.on("error", () => {});
+const nodeRedis = (client) => client.on("error", () => {}).connect();
 
 const clients = {
-  "ioredis": (port) => io(new Redis({ host, port })),
-  "ioredis cluster": () => io(new Redis.Cluster(addresses)),
-  "node-redis": (port) => nodeRedis(createClient({ socket: { host, port } })),
-  "node-redis cluster": () =>
+  "ioredis": () => io(new Redis(addresses[0])),
+  "ioredis-cluster": () => io(new Redis.Cluster(addresses)),
+  "node-redis": () => nodeRedis(createClient({ socket: addresses[0] })),
+  "node-redis-cluster": () =>
     nodeRedis(createCluster({ rootNodes: addresses.map((socket) => ({ socket })) })),
 };
 
-function testFailover(name, { at, goesOn }) {
-  const goes = goesOn ? "goes on without it" : "goes on when it is back";
-  test(`${name} at ${at}: the leader is killed, it ${goes}`, { timeout: 180_000 }, async () => {
-    const leader = await theLeader();
-    const other = [...nodes.keys()].find((node) => node !== leader);
-    const [client, close] = await clients[name](nodes.get(at === "the leader" ? leader : other));
-    try {
-      await writesWhile(`${name}:${at}`, client, async (moreWrites) => {
-        await control(`/kill/${leader}`);
-        if (goesOn) await moreWrites();
-        await control("/start_all");
-      });
-    } finally {
-      close();
-      await control("/start_all");
-    }
-  });
-}
-
-for (const name of ["ioredis", "node-redis"]) {
-  testFailover(name, { at: "a follower", goesOn: true });
-  testFailover(name, { at: "the leader", goesOn: false });
-}
-testFailover("ioredis cluster", { at: "all nodes", goesOn: true });
-// While this client cannot reach the last known leader, it does not ask the other nodes.
-testFailover("node-redis cluster", { at: "all nodes", goesOn: false });
+await writesWhile(await clients[name](), async (moreWrites) => {
+  for await (const line of createInterface({ input: process.stdin })) {
+    await moreWrites();
+    console.log(line);
+  }
+});
+process.exit(0);

@@ -1,278 +1,233 @@
-"""Tests redis-py as a plain client of the leader and the followers, and as a cluster client."""
+"""Tests redis-py as a plain client of any node, and as a cluster client."""
 
-import logging
-import threading
-import unittest
+import itertools
+import time
+from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 import redis
-from redis.cluster import ClusterNode, RedisCluster
+import redis.cluster
 
-from cluster import HOST, wait_until
-
-cluster = None  # set by `run`
-# redis-py logs every lost connection, and these tests break many on purpose.
-logging.getLogger("redis").addHandler(logging.NullHandler())
+from clients.steps import await_waiting, cluster_port, needs_other_nodes, open_session, refused, three_nodes
+from harness import HOST, repeating, wait_until
 
 
-def node_client(node, **options):
-    return redis.Redis(host=HOST, port=cluster.ports[node], **options)
-
-
-def cluster_client():
-    return RedisCluster(
-        startup_nodes=[ClusterNode(HOST, port) for port in cluster.ports.values()],
-        cluster_error_retry_attempts=10,
+def cluster_client(shape):
+    return redis.cluster.RedisCluster(
+        startup_nodes=[redis.cluster.ClusterNode(HOST, node.port) for node in shape.nodes],
+        cluster_error_retry_attempts=10, decode_responses=True,
     )
 
 
-class OneNode(unittest.TestCase):
-    def test_every_node_serves_reads_and_writes(self):
-        for node in cluster.ports:
-            client = node_client(node)
-            self.assertTrue(client.set(f"py:{node}", b"\x00\xff\r\n"))
-            for reader in cluster.ports:
-                self.assertEqual(node_client(reader).get(f"py:{node}"), b"\x00\xff\r\n")
+class OneNode:
+    def test_every_node_serves_reads_and_writes(self, shape):
+        clients = [node.redis(decode_responses=False) for node in shape.nodes]
+        for number, client in enumerate(clients):
+            assert client.set(f"py:{number}", b"\x00\xff\r\n")
+            for reader in clients:
+                assert reader.get(f"py:{number}") == b"\x00\xff\r\n"
 
-    def test_the_commands_of_the_store(self):
-        client = node_client(cluster.followers()[0], decode_responses=True)
+    def test_the_commands_of_the_store(self, shape):
+        client = shape.redis()
         client.flushall()
-        self.assertEqual(client.append("a", "xy"), 2)
-        self.assertEqual(client.strlen("a"), 2)
-        self.assertEqual(client.incr("n"), 1)
-        self.assertEqual(client.incrby("n", 9), 10)
-        self.assertEqual(client.decr("n"), 9)
-        self.assertEqual(client.decrby("n", 4), 5)
-        self.assertTrue(client.mset({"m1": "1", "m2": "2"}))
-        self.assertEqual(client.mget("m1", "none", "m2"), ["1", None, "2"])
-        self.assertEqual(client.exists("a", "n", "none"), 2)
-        self.assertEqual(client.dbsize(), 4)
-        self.assertEqual(client.delete("a", "none"), 1)
-        with self.assertRaisesRegex(redis.ResponseError, "not an integer"):
-            client.set("a", "text")
+        assert client.append("a", "xy") == 2
+        assert client.strlen("a") == 2
+        assert client.incr("{a}n") == 1
+        assert client.incrby("{a}n", 9) == 10
+        assert client.decr("{a}n") == 9
+        assert client.decrby("{a}n", 4) == 5
+        assert client.mset({"{m}1": "1", "{m}2": "2"})
+        shape.await_move()
+        assert client.mget("{m}1", "{m}none", "{m}2") == ["1", None, "2"]
+        assert client.exists("a", "{a}n", "{a}none") == 2
+        assert client.dbsize() == 4
+        assert client.delete("a", "{a}none") == 1
+        client.set("a", "text")
+        with refused("not an integer"):
             client.incr("a")
 
-    def test_locks_and_scripts(self):
-        lock = node_client(cluster.followers()[0]).lock("py:lock", timeout=30)
-        self.assertTrue(lock.acquire(blocking=False))
-        self.assertTrue(lock.extend(30))
-        self.assertFalse(node_client(cluster.leader()).lock("py:lock").acquire(blocking=False))
+    def test_locks_and_scripts(self, shape):
+        leader = shape.cluster.leader().redis()
+        lock = shape.redis().lock("py:lock", timeout=600)
+        assert lock.acquire(blocking=False)
+        assert lock.extend(30)
+        shape.await_move()
+        assert not leader.lock("py:lock").acquire(blocking=False)
         lock.release()
-        sha = node_client(cluster.leader()).script_load("return {KEYS[1], ARGV[1]}")
-        for node in cluster.ports:
-            self.assertEqual(node_client(node).evalsha(sha, 1, "k", "a"), [b"k", b"a"])
+        sha = leader.script_load("return {KEYS[1], ARGV[1]}")
+        for node in shape.nodes:
+            assert node.redis().evalsha(sha, 1, "k", "a") == ["k", "a"]
 
-    def test_pipeline_keeps_order(self):
-        pipeline = node_client(cluster.followers()[0]).pipeline(transaction=False)
+    def test_pipeline_keeps_order(self, shape):
+        pipeline = shape.redis().pipeline(transaction=False)
         for i in range(500):
             pipeline.set("pipe", str(i))
             pipeline.get("pipe")
             pipeline.ping()
-        replies = pipeline.execute()
-        for i in range(500):
-            self.assertEqual(replies[3 * i : 3 * i + 3], [True, str(i).encode(), True])
+        assert pipeline.execute() == [reply for i in range(500) for reply in (True, str(i), True)]
 
-    def test_info_and_client_commands(self):
-        client = node_client(1, client_name="tester")
+    def test_info_and_client_commands(self, shape):
+        client = shape.redis(client_name="tester")
         info = client.info()
-        self.assertEqual(info["cluster_enabled"], 1)
-        self.assertEqual(info["loading"], 0)
-        self.assertGreater(info["used_memory"], 0)
-        self.assertGreaterEqual(info["used_memory_peak"], info["used_memory_rss"])
-        self.assertEqual(client.client_getname(), "tester")
-        self.assertIn("tester", [entry["name"] for entry in client.client_list()])
-        self.assertTrue(client.config_get("maxmemory"))
+        assert info["cluster_enabled"] == 1
+        assert info["loading"] == 0
+        assert info["used_memory"] > 0
+        assert info["used_memory_peak"] >= info["used_memory_rss"]
+        assert client.client_getname() == "tester"
+        assert "tester" in [entry["name"] for entry in client.client_list()]
+        assert client.config_get("maxmemory")
 
-    def test_once_is_executed_once(self):
-        client = node_client(cluster.followers()[0])
-        session = client.execute_command("SESSION", "OPEN")
-        client.delete("once")
-        first = client.execute_command("ONCE", session, 1, "APPEND", "once", "x")
-        for node in cluster.ports:
-            again = node_client(node).execute_command("ONCE", session, 1, "APPEND", "once", "x")
-            self.assertEqual(again, first)
-        self.assertEqual(client.get("once"), b"x")
+    def test_once_is_executed_once(self, shape):
+        client = shape.redis()
+        once = ("ONCE", open_session(shape), 1, "APPEND", "once", "x")
+        first = client.execute_command(*once)
+        shape.await_move()
+        for node in shape.nodes:
+            assert node.redis().execute_command(*once) == first
+        assert client.get("once") == "x"
 
 
-class Messages(unittest.TestCase):
-    def subscribe(self, node, *patterns):
-        subscriber = node_client(node, decode_responses=True).pubsub()
-        subscriber.psubscribe(*patterns)
-        for _ in patterns:
-            self.assertEqual(subscriber.get_message(timeout=60)["type"], "psubscribe")
+class Messages:
+    def subscribe(self, node, pattern):
+        subscriber = node.redis().pubsub()
+        subscriber.psubscribe(pattern)
+        assert subscriber.get_message(timeout=60)["type"] == "psubscribe"
         return subscriber
 
-    def test_a_message_reaches_the_subscribers_of_all_nodes(self):
-        subscribers = [self.subscribe(node, "news*") for node in cluster.ports]
-        for node in cluster.ports:
-            self.assertGreaterEqual(node_client(node).publish("news:1", f"from {node}"), 1)
-        for subscriber in subscribers:
-            got = [subscriber.get_message(timeout=60)["data"] for _ in cluster.ports]
-            self.assertEqual(got, [f"from {node}" for node in cluster.ports])
+    def test_a_message_reaches_the_subscribers_of_all_nodes(self, shape):
+        subscribers = [self.subscribe(node, "news*") for node in shape.nodes]
+        for cluster in shape.clusters:  # there is one order for each publishing shard
+            shape.await_move()
+            for node in cluster:
+                assert node.redis().publish("news:1", f"from {node}") >= 1
+            for subscriber in subscribers:
+                got = [subscriber.get_message(timeout=60)["data"] for _ in cluster]
+                assert got == [f"from {node}" for node in cluster]
 
-    def test_keyspace_notifications_are_on_at_all_nodes(self):
-        node_client(1).config_set("notify-keyspace-events", "Egx")
-        subscribers = [self.subscribe(node, "__keyevent@0__:*") for node in cluster.ports]
-        node_client(2).set("event", 1, px=20)
-        for subscriber in subscribers:
-            got = [subscriber.get_message(timeout=60)["channel"] for _ in range(2)]
-            self.assertEqual(got, ["__keyevent@0__:expire", "__keyevent@0__:expired"])
-        node_client(3).config_set("notify-keyspace-events", "")
+    def test_keyspace_notifications_are_on_at_all_nodes(self, shape):
+        shape.cluster.leader().redis().config_set("notify-keyspace-events", "Egx")
+        subscribers = [self.subscribe(node, "__keyevent@0__:*") for node in shape.nodes]
+        shape.await_move()
+        with shape.at_rest():  # events from two shards have no order
+            shape.redis().set("event", 1, px=20)
+            for subscriber in subscribers:
+                got = [subscriber.get_message(timeout=60)["channel"] for _ in range(2)]
+                assert got == ["__keyevent@0__:expire", "__keyevent@0__:expired"]
 
 
-class Waiting(unittest.TestCase):
-    def tearDown(self):
-        cluster.start_all()
-
-    def test_blocked_client_gets_its_element_although_the_leader_dies(self):
-        leader, node = cluster.leader_and_follower()
-        got = []
-        waiting = threading.Thread(target=lambda: got.append(node_client(node).blpop("waiting", 0)))
-        waiting.start()
-        wait_until("the client to wait", lambda: node_client(node).info()["blocked_clients"] == 1)
-        cluster.kill(leader)
-        node_client(node).rpush("waiting", "a")
-        waiting.join(timeout=60)
-        self.assertEqual(got, [(b"waiting", b"a")])
-
-    def test_all_commands_that_wait_get_what_another_client_adds(self):
-        for i, (wait, add) in enumerate((
+class Waiting:
+    def test_all_commands_that_wait_get_what_another_client_adds(self, shape):
+        for node, (wait, add) in zip(itertools.cycle(three_nodes(shape)), (
             (lambda c: c.brpop("w0", 60), lambda c: c.rpush("w0", "a")),
-            (lambda c: c.blmove("w1", "moved", 60), lambda c: c.rpush("w1", "a")),
+            (lambda c: c.blmove("w1", "{w1}moved", 60), lambda c: c.rpush("w1", "a")),
             (lambda c: c.bzpopmin("w2", 60), lambda c: c.zadd("w2", {"a": 1})),
             (lambda c: c.xread({"w3": "$"}, block=60000), lambda c: c.xadd("w3", {"f": "a"})),
         )):
-            node = list(cluster.ports)[i % 3]
-            got = []
-            waiting = threading.Thread(target=lambda: got.append(wait(node_client(node))))
-            waiting.start()
-            wait_until("the client to wait",
-                       lambda: node_client(node).info()["blocked_clients"] == 1)
-            add(node_client(cluster.leader()))
-            waiting.join(timeout=60)
-            self.assertIn("a", str(got))
-
-    def test_unblocked_client_gets_nothing(self):
-        client = node_client(1, single_connection_client=True)
-        number = client.client_id()
-        got = []
-        waiting = threading.Thread(target=lambda: got.append(client.blpop("nothing", 0)))
-        waiting.start()
-        wait_until("the client to be unblocked", lambda: node_client(1).client_unblock(number))
-        waiting.join(timeout=60)
-        self.assertEqual(got, [None])
+            with ThreadPoolExecutor() as pool:
+                got = pool.submit(wait, node.redis())
+                await_waiting(shape)
+                shape.await_move()
+                add(shape.cluster.leader().redis())
+                assert "a" in str(got.result())
 
 
-class Users(unittest.TestCase):
-    def test_are_the_same_at_all_nodes_at_once(self):
-        for number in range(12):
-            name, admin = f"user{number}", node_client(number % 3 + 1)
-            admin.execute_command("ACL", "SETUSER", name, "on", ">secret", "~a*", "+get")
-            clients = [node_client(node, username=name, password="secret") for node in cluster.ports]
+class Users:
+    def test_are_the_same_at_all_nodes_at_once(self, shape):
+        for number, admin in zip(range(12), itertools.cycle(shape.nodes)):
+            name = f"user{number}"
+            assert admin.ask("ACL", "SETUSER", name, "on", ">secret", "~a*", "+get") == "OK"
+            clients = [node.redis(username=name, password="secret") for node in shape.nodes]
             for client in clients:
-                self.assertIsNone(client.get("a user's key"))
-                with self.assertRaises(redis.exceptions.NoPermissionError):
+                assert client.get("a user's key") is None
+                with pytest.raises(redis.exceptions.NoPermissionError):
                     client.get("key")
-            self.assertEqual(admin.execute_command("ACL", "DELUSER", name), 1)
+            assert admin.ask("ACL", "DELUSER", name) == 1
             for client in clients:
-                with self.assertRaises(redis.exceptions.RedisError):
+                with pytest.raises(redis.exceptions.RedisError):
                     client.get("a user's key")
 
 
-class ClusterClient(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.enterClassContext(cluster.steady())
-
-    def test_finds_the_nodes_and_works(self):
-        client = cluster_client()
+class ClusterClient:
+    def test_finds_the_nodes_and_works(self, shape):
+        with shape.at_rest():
+            wait_until("the replicas", lambda: len(cluster_client(shape).get_replicas()) == len(shape.cluster) - 1)
+            client = cluster_client(shape)
+            assert [node.port for node in client.get_primaries()] == [cluster_port(shape.cluster.leader())]
         for i in range(100):
             client.set(f"c{i}", i)
-        self.assertEqual([client.get(f"c{i}") for i in range(100)],
-                         [str(i).encode() for i in range(100)])
-        primaries = client.get_primaries()
-        self.assertEqual([node.port for node in primaries], [cluster.ports[cluster.leader()]])
-        self.assertEqual(len(client.get_replicas()), 2)
+        shape.await_move()
+        assert [client.get(f"c{i}") for i in range(100)] == [str(i) for i in range(100)]
 
-    def test_follows_the_leader_when_it_moves(self):
-        client = cluster_client()
+    @needs_other_nodes
+    def test_follows_the_leader_when_it_moves(self, shape):
+        client = cluster_client(shape)
         client.set("before", 1)
-        old = cluster.leader()
-        self.assertTrue(node_client(old).execute_command("RAFT", "TRANSFER"))
-        wait_until("another leader", lambda: cluster.leader() != old)
+        old = shape.cluster.leader()
+        assert old.ask("RAFT", "TRANSFER") == "OK"
+        wait_until("another leader", lambda: shape.cluster.leader() is not old)
         client.set("after", 2)
-        self.assertEqual(client.get("before"), b"1")
+        assert client.get("before") == "1"
 
 
-class Shutdown(unittest.TestCase):
-    def test_stops_the_node_cleanly(self):
-        node = cluster.followers()[0]
-        node_client(node).shutdown()
-        self.assertEqual(cluster.processes[node].wait(timeout=60), 0)
-        cluster.start(node)
-        wait_until("the node back", lambda: cluster.is_up(node))
+class Shutdown:
+    def test_stops_the_node_cleanly(self, shape):
+        shape.redis().shutdown()
+        assert shape.entry.wait() == 0
+        shape.start()
 
 
-class Failover(unittest.TestCase):
-    def tearDown(self):
-        cluster.start_all()
-
-    def keeps_writes(self, connect, killed, goes_on):
+class Failover:
+    def keeps_writes(self, shape, connect, killed, goes_on):
         """Writes while a node is killed and restarted. No acknowledged write may be lost.
 
         If `goes_on`, the client must be able to write while the node is down.
         """
-        acknowledged = []
-        stop = threading.Event()
+        acknowledged, numbers, client = [], itertools.count(), connect()
 
         def write():
-            client = connect()
-            for i in range(1_000_000):
-                if stop.is_set():
-                    return
-                try:
-                    if client.set(f"{self.id()}:{i}", i):
-                        acknowledged.append(i)
-                except redis.ConnectionError:
-                    stop.wait(0.005)
-                except redis.exceptions.RedisClusterException:
-                    # redis-py 4.3 has a bug: it fails to copy its own settings when it looks for
-                    # other nodes.
-                    client = connect()
+            nonlocal client
+            i = next(numbers)
+            try:
+                if client.set(f"key:{i}", i):
+                    acknowledged.append(i)
+            except redis.ConnectionError:
+                time.sleep(0.005)
+            except redis.ResponseError as error:
+                assert shape.has_shards and str(error).startswith("UNKNOWN ")  # it was forwarded to that node
+            except redis.exceptions.RedisClusterException:
+                # redis-py 4.3 has a bug: it fails to copy its own settings when it looks for
+                # other nodes.
+                client = connect()
 
         def more(what, count):
             enough = len(acknowledged) + count
             wait_until(what, lambda: len(acknowledged) >= enough)
 
-        writer = threading.Thread(target=write)
-        writer.start()
-        try:
+        with repeating(write):
             more("first writes", 100)
-            cluster.kill(killed)
+            killed.kill()
             if goes_on:
                 more("writes after the kill", 100)
-            cluster.start(killed)
+            killed.start()
             more("writes after the start", 100)
-        finally:
-            stop.set()
-            writer.join()
-        cluster.start_all()
+        shape.start()
         reader = connect()
         for i in acknowledged:
-            self.assertEqual(reader.get(f"{self.id()}:{i}"), str(i).encode())
-        self.assertEqual(node_client(killed).get(f"{self.id()}:{acknowledged[-1]}"),
-                         str(acknowledged[-1]).encode())
+            assert reader.get(f"key:{i}") == str(i)
+        assert killed.ask("GET", f"key:{acknowledged[-1]}") == str(acknowledged[-1])
 
-    def test_killed_leader_costs_no_write_through_a_follower(self):
-        leader, survivor = cluster.leader_and_follower()
-        self.keeps_writes(lambda: node_client(survivor), leader, goes_on=True)
+    @needs_other_nodes
+    def test_killed_leader_costs_no_write_through_a_follower(self, shape):
+        self.keeps_writes(shape, shape.redis, shape.cluster.leader(), goes_on=True)
 
-    def test_client_of_a_killed_leader_connects_again(self):
-        leader = cluster.leader()
-        self.keeps_writes(lambda: node_client(leader), leader, goes_on=False)
+    def test_client_of_a_killed_leader_connects_again(self, shape):
+        leader = shape.cluster.leader()
+        self.keeps_writes(shape, leader.redis, leader, goes_on=False)
 
-    def test_client_of_a_killed_follower_connects_again(self):
-        follower = cluster.followers()[0]
-        self.keeps_writes(lambda: node_client(follower), follower, goes_on=False)
+    @needs_other_nodes
+    def test_client_of_a_killed_follower_connects_again(self, shape):
+        self.keeps_writes(shape, shape.redis, shape.entry, goes_on=False)
 
-    def test_cluster_client_goes_on_without_a_killed_leader(self):
-        self.keeps_writes(cluster_client, cluster.leader(), goes_on=True)
+    @needs_other_nodes
+    def test_cluster_client_goes_on_without_a_killed_leader(self, shape):
+        self.keeps_writes(shape, lambda: cluster_client(shape), shape.cluster.leader(), goes_on=True)

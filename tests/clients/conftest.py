@@ -1,0 +1,18 @@
+"""Runs real Redis clients, and tests messages, waiting, permissions and limits as clients see them.
+
+Needs redis-tools, libnginx-mod-nchan, nodejs and npm. The tests with Go and Java are skipped without these.
+"""
+
+import pytest
+
+
+@pytest.fixture
+def new_shape(new_shape, shape_name):  # pytest looks for `shape_name` only in the fixture that overrides
+    """The nodes serve their sockets on 0, 1 and 2 I/O threads in turn."""
+    def make(*options, **setup):
+        shape = new_shape(*options, **setup)
+        for position, node in enumerate(shape.nodes):
+            node.options.insert(0, f"--io-threads={position % 3}")
+        return shape
+
+    return make

@@ -1,0 +1,102 @@
+"""Tests the promises of docs/security.md on logins, users and permissions."""
+
+import pytest
+
+from clients.steps import await_waiting, read_until_closed, subscribe
+from harness import Error
+from harness.marks import WITH_SHARDS, fails_in, started_with
+
+ORDERS = {"username": "orders", "password": "a-long-password"}
+
+pytestmark = started_with(password="secret")
+
+
+@pytest.fixture
+def admin(shape):
+    """A client of another node than the entry, if there is one, that has created the manual's user."""
+    client = shape.cluster.leader().connect()
+    client.must_all(["ACL SETUSER orders on >a-long-password ~order:* &orders +@all -@dangerous"])
+    return client
+
+
+def test_NoLoginOrAWrongOne_NothingIsExecuted(shape):
+    replies = shape.connect(password=None).do_all(["SET k v", "AUTH wrong", "GET k", "SUBSCRIBE news", "KEYS *"])
+    assert [reply.split()[0] for reply in replies] == ["NOAUTH", "WRONGPASS", "NOAUTH", "NOAUTH", "NOAUTH"]
+    assert shape.ask("DBSIZE") == 0
+
+
+def test_User_HasOnlyItsKeysChannelsAndCommands(shape, admin):
+    client = shape.connect(**ORDERS)
+    client.must_all(["SET order:1 new", "PUBLISH orders x", "SPUBLISH orders x"])
+    shape.await_move()
+    for command in ("FLUSHALL", "KEYS *", "ACL SETUSER orders ~*", "RAFT TRANSFER", "PUBLISH news x", "SPUBLISH news x",
+                    "SUBSCRIBE news", "PSUBSCRIBE *", "WATCH price", "RENAME order:1 {order:1}", "GET price"):
+        assert client.do(*command.split()).startswith("NOPERM"), command
+    assert {"orders", "key", "price"} <= set(shape.ask("ACL", "LOG", 1)[0])
+    assert client.do_all(["MULTI", "DEL order:1", "SET {order:1} v", "EXEC"])[-1].startswith("EXECABORT")
+    assert client.do("GET", "order:1") == "new"
+
+
+def test_Script_HasTheRightsOfItsUser(shape, admin):
+    client, script = shape.connect(**ORDERS), ("EVAL", "return redis.call(unpack(ARGV))", 1, "order:1")
+    assert client.do(*script, "SET", "order:1", "new") == "OK"
+    shape.await_move()
+    for words in (("SET", "{order:1}", "v"), ("GET", "{order:1}"), ("PUBLISH", "news", "x"), ("SORT", "order:1")):
+        reply = client.do(*script, *words)
+        assert isinstance(reply, Error) and "permissions" in reply, words
+    assert admin.do("KEYS", "*") == ["order:1"]
+
+
+def test_RightIsTakenAway_NoNodeAllowsItAfterTheReply(shape, admin):
+    clients = [subscribe(node, "SET", "order:1", "old", **ORDERS) for node in shape.nodes]
+    in_transaction = shape.connect(**ORDERS)
+    in_transaction.must_all(["MULTI", "SET order:1 new"])
+    admin.must("ACL", "SETUSER", "orders", "resetkeys")
+    for client in clients:
+        assert [reply.split()[0] for reply in client.do_all(["GET order:1", "SET order:1 new"])] == ["NOPERM"] * 2
+    assert "NOPERM" in str(in_transaction.do("EXEC"))
+    assert admin.do("GET", "order:1") == "old"
+
+
+def test_RightIsTakenAway_WaitingClientAndSubscriberGetNothing(shape, admin):
+    worker, subscriber = shape.connect(**ORDERS), subscribe(shape.entry, "SUBSCRIBE", "orders", **ORDERS)
+    worker.send("BLPOP", "order:jobs", 0)
+    await_waiting(shape)
+    shape.await_move()
+    admin.must("ACL", "SETUSER", "orders", "resetkeys", "resetchannels")
+    admin.must_all(["RPUSH order:jobs a", "PUBLISH orders x"])
+    assert worker.read().startswith("NOPERM")
+    assert read_until_closed(subscriber) == []
+    assert admin.do("LLEN", "order:jobs") == 1
+
+
+def test_UserIsDeleted_ItsConnectionsAreClosedAtAllNodes(shape, admin):
+    clients = [node.connect(**ORDERS) for node in shape.nodes]
+    assert admin.do("ACL", "DELUSER", "orders") == 1
+    for client in clients:
+        assert read_until_closed(client) == []
+
+
+def test_UserIsTurnedOff_KeepsItsConnectionsButCannotLogIn(shape, admin):
+    client = shape.connect(**ORDERS)
+    admin.must("ACL", "SETUSER", "orders", "off")
+    assert client.do("SET", "order:1", "new") == "OK"
+    assert shape.ask("AUTH", *ORDERS.values()).startswith("WRONGPASS")
+
+
+@fails_in(*WITH_SHARDS, reason="CLIENT KILL USER leaves the connections at other shards open")
+def test_ClientKillUser_ClosesItsConnectionsAtAllNodes(shape, admin):
+    clients = [node.connect(**ORDERS) for node in shape.nodes]
+    assert admin.do("CLIENT", "KILL", "USER", "orders") == len(clients)
+    for client in clients:
+        assert read_until_closed(client) == []
+
+
+def test_NodeRestarts_UsersAndTheirRightsRemain(shape, admin):
+    admin.must("ACL", "SETUSER", "orders", "-set")
+    shape.entry.kill()
+    shape.start()
+    shape.entry.await_answer("EXISTS", "k")
+    client = shape.connect(**ORDERS)
+    assert client.do("SET", "order:1", "new").startswith("NOPERM")
+    assert client.do("GET", "order:1") is None

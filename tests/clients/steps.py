@@ -1,0 +1,71 @@
+"""Steps that several tests take, in the form that is right for each shape."""
+
+import contextlib
+import itertools
+
+import pytest
+import redis
+
+from harness import wait_until
+from harness.marks import not_in
+
+needs_other_nodes = not_in("single", reason="there is no other node")
+fills_one_shard = not_in("moving", reason="maxmemory holds for each shard, and the test fills that of one")
+
+
+def refused(pattern):
+    return pytest.raises(redis.ResponseError, match=pattern)
+
+
+def three_nodes(shape):
+    """Returns the entry, the leader that has the keys, and another node. A single node is all of these."""
+    nodes = dict.fromkeys([shape.entry, shape.cluster.leader(), *shape.nodes])
+    return list(itertools.islice(itertools.cycle(nodes), 3))
+
+
+def executing_node(shape):
+    """Returns the node that executes the entry's reads, and whose memory limits its writes, while no slot moves."""
+    return shape.cluster.leader() if shape.has_shards else shape.entry
+
+
+def cluster_port(node):
+    """Returns the port that clients in cluster mode are told."""
+    return node.ports.get("shard", node.port)
+
+
+def total(shape, field):
+    """Adds up a field of INFO over all running nodes."""
+    return sum(int(node.info()[field]) for node in shape.nodes if node.is_awake())
+
+
+def await_waiting(shape, count=1):
+    """A client that waits for a key of another shard is counted at that shard."""
+    wait_until(f"{count} clients wait", lambda: total(shape, "blocked_clients") == count)
+
+
+def kill_leader(shape):
+    """With shards, waits until the entry has noticed, because a write that it forwards to a dead node gets UNKNOWN."""
+    shape.cluster.leader().kill()
+    if shape.has_shards:
+        shape.entry.await_answer("DBSIZE")
+
+
+def open_session(shape):
+    with shape.at_rest():  # a session is not valid for a slot that changes its shard at this moment
+        return shape.connect().must("SESSION", "OPEN")
+
+
+def subscribe(node, *words, **options):
+    """Returns a new client that has got the first reply to this command."""
+    client = node.connect(**options)
+    client.must(*words)
+    return client
+
+
+def read_until_closed(client):
+    """Returns the messages that arrive before the server closes the connection."""
+    messages = []
+    with contextlib.suppress(ConnectionError):
+        while True:
+            messages.append(client.read())
+    return messages

@@ -1,0 +1,100 @@
+"""Tests the promises of docs/clients.md on blocking commands."""
+
+from clients.steps import await_waiting, kill_leader, needs_other_nodes
+from harness import wait_until
+from harness.marks import WITH_SHARDS, fails_in, started_with
+
+
+def start_waiting(shape, *commands):
+    client = shape.connect()
+    client.send_all(commands)
+    await_waiting(shape)
+    return client
+
+
+@fails_in("moving", reason="waiting clients lose their order when their slot moves")
+def test_ClientsWait_AreServedInTheirOrder(shape):
+    """Each shard has them at one node, because the nodes of a shard take the elements of one push in any order."""
+    nodes = [shape.entry, *(cluster.leader() for cluster in shape.clusters if shape.entry not in cluster)]
+    workers = [node.connect() for node in nodes * 6]
+    with shape.at_rest():
+        for count, worker in enumerate(workers, 1):
+            worker.send("BLPOP", "jobs", 0)
+            await_waiting(shape, count)
+    shape.await_move()
+    await_waiting(shape, len(workers))
+    shape.connect().must("RPUSH", "jobs", *range(len(workers)))
+    assert [int(worker.read()[1]) for worker in workers] == list(range(len(workers)))
+
+
+def test_CommandsBehindAWait_RunAfterIt(shape):
+    worker = start_waiting(shape, "BLMOVE jobs {jobs}:mine LEFT RIGHT 0", "INCR taken", "LLEN {jobs}:mine")
+    shape.await_move()
+    assert shape.connect().do_all(["GET taken", "RPUSH jobs a"]) == [None, 1]
+    assert [worker.read() for _ in range(3)] == ["a", 1, 1]
+
+
+def test_NothingArrives_WaitEndsAtItsTimeoutOrInATransactionAtOnce(shape):
+    replies = shape.connect().do_all(["BLPOP jobs 0.5", "MULTI", "BLPOP jobs 0", "EXEC"])
+    assert replies == [None, "OK", "QUEUED", [None]]
+
+
+def test_ClientHasLeft_TakesNoElement(shape):
+    with shape.at_rest():  # a client that follows its slot is counted nowhere for a moment
+        start_waiting(shape, "BLPOP jobs 0").close()
+        await_waiting(shape, 0)
+    assert shape.ask("RPUSH", "jobs", "a") == 1
+    shape.await_move()
+    assert shape.ask("LPOP", "jobs") == "a"
+
+
+def test_unblocked_client_gets_nothing(shape):
+    client, operator = shape.connect(), shape.redis()
+    number = client.must("CLIENT", "ID")
+    client.send("BLPOP", "nothing", 0)
+    shape.await_move()
+    wait_until("the client to be unblocked", lambda: operator.client_unblock(number))
+    assert client.read() is None
+
+
+@started_with("--max-work-ms=20")
+def test_ScriptIsUndone_WakesNobody(shape):
+    worker = start_waiting(shape, "BLPOP jobs 0")
+    assert "max-work-ms" in shape.ask("EVAL", "redis.call('rpush', KEYS[1], 'undone') while true do end", 1, "jobs")
+    shape.connect().must("RPUSH", "jobs", "real")
+    assert worker.read() == ["jobs", "real"]
+
+
+@needs_other_nodes
+def test_LeadershipIsTransferred_ClientKeepsWaiting(shape):
+    worker = start_waiting(shape, "BLPOP jobs 0")
+    shape.cluster.leader().connect().must("RAFT", "TRANSFER")
+    shape.await_move()
+    shape.connect().must("RPUSH", "jobs", "a")
+    assert worker.read() == ["jobs", "a"]
+
+
+@needs_other_nodes
+@fails_in(*WITH_SHARDS, reason="a client that waits for a key of another shard gets UNKNOWN when the leader there dies")
+def test_blocked_client_gets_its_element_although_the_leader_dies(shape):
+    with shape.at_rest():
+        worker = start_waiting(shape, "BLPOP waiting 0")
+        kill_leader(shape)
+    shape.connect().must("RPUSH", "waiting", "a")
+    assert worker.read() == ["waiting", "a"]
+
+
+@needs_other_nodes
+@fails_in(*WITH_SHARDS, reason="XREAD is sent to the new leader with `$` again, and skips the entries in between")
+def test_LeaderDiesWhileTheReadersNodeLags_ReaderSkipsNoEntry(shape):
+    with shape.at_rest():
+        reader = start_waiting(shape, "XREAD COUNT 1 BLOCK 0 STREAMS events $")
+        leader = shape.cluster.leader()
+        shape.entry.suspend()
+        leader.kill()
+        leader.start()
+        producer = shape.cluster.leader().connect()
+        first = producer.must("XADD", "events", "*", "n", 1)
+        shape.entry.resume()
+    wait_until("an entry arrives", lambda: producer.must("XADD", "events", "*", "n", 2) and reader.has_reply())
+    assert reader.read() == [["events", [[first, ["n", "1"]]]]]
