@@ -23,7 +23,8 @@ def certs(holdfast, tmp_path):
 
 @pytest.fixture
 def port(new_shape, holdfast, certs):
-    shape = new_shape("--allow-plaintext", "--tls-auth-clients=optional", certs=certs, sizes=(1, 1, 1),
+    """With these options, the first election may need a whole timeout, so the timeouts are short."""
+    shape = new_shape("--allow-plaintext", "--tls-auth-clients=optional", certs=certs, sizes=(1, 1, 1), steady=False,
                       program=holdfast.having(HOLDFAST_CLUSTER_SECRET="secret"))
     for node in shape.nodes:
         node.login = {}  # the harness connects without TLS
