@@ -2,23 +2,17 @@
 
 import json
 import re
-import subprocess
 from collections.abc import Iterator
 
-from cluster import HOST, Cluster, wait_until
-from wire import Connection, parse
+from harness import STEADY, Client, Cluster, Program, Store
 
 # These fields of INFO are there only after certain commands or errors.
 VARYING_FIELD = re.compile(r"cmdstat_|errorstat_|latency_percentiles_")
 
 
-def output_of(binary: str, *args: str) -> str:
-    return subprocess.run([binary, *args], stdout=subprocess.PIPE, text=True, check=True).stdout
-
-
-def flags(binary: str, *path: str) -> Iterator[str]:
+def flags(program: Program, *path: str) -> Iterator[str]:
     """The flags of `holdfast server` are also the settings of its configuration file."""
-    text = output_of(binary, *path, "--help")
+    text = program.must(*path, "--help")
     name = " ".join(("holdfast", *path))
     yield name
     for names in re.findall(r"^ {2,10}(-[-\w]+(?:, *-[-\w]+)*)", text, re.MULTILINE):
@@ -26,20 +20,20 @@ def flags(binary: str, *path: str) -> Iterator[str]:
     yield from (f"{name} ${variable}" for variable in re.findall(r"Env:\s*(\w+)", text))
     listed = re.search(r"^subcommands:\n(.*?)(\n\n|\Z)", text, re.MULTILINE | re.DOTALL | re.IGNORECASE)
     for subcommand in re.findall(r"^  (\w[-\w]*)", listed[1] if listed else "", re.MULTILINE):
-        yield from flags(binary, *path, subcommand)
+        yield from flags(program, *path, subcommand)
 
 
-def commands(node: Connection) -> Iterator[str]:
-    for row in parse(node.ask("COMMAND")):
-        yield from (f"command {command[0].decode()}" for command in [row, *row[9]])
+def commands(node: Client) -> Iterator[str]:
+    for row in node.must("COMMAND"):
+        yield from (f"command {command[0]}" for command in [row, *row[9]])
 
 
-def fields(node: Connection, role: str) -> Iterator[str]:
+def fields(node: Client, role: str) -> Iterator[str]:
     for command in ("CONFIG GET *", "HELLO", "RAFT STATUS DIGEST", "MEMORY STATS"):
-        yield from (f"{role} {command}: {name.decode()}" for name in parse(node.ask(*command.split()))[::2])
-    yield from (f"{role} RAFT MEMBERS: {name.decode()}" for name in parse(node.ask("RAFT", "MEMBERS"))[0][::2])
+        yield from (f"{role} {command}: {name}" for name in node.must(*command.split())[::2])
+    yield from (f"{role} RAFT MEMBERS: {name}" for name in node.must("RAFT", "MEMBERS")[0][::2])
     for command in ("INFO everything", "CLIENT INFO", "CLUSTER INFO"):
-        text = parse(node.ask(*command.split())).decode()
+        text = node.must(*command.split())
         names = re.findall(r"([-\w]+)=" if command == "CLIENT INFO" else r"(?m)^(\w+):", text)
         yield from (f"{role} {command}: {name}" for name in names if not VARYING_FIELD.match(name))
 
@@ -54,25 +48,23 @@ def json_fields(value: object) -> Iterator[str]:
             yield from json_fields(inner)
 
 
-def printed_fields(cluster: Cluster) -> Iterator[str]:
-    """The fields of the JSON that the subcommands print."""
-    endpoints = "--endpoints=" + ",".join(f"{HOST}:{port}" for port in cluster.ports.values())
-    backup = f"{cluster.folder}/backup"
-    calls = {"log": [f"{cluster.folder}/node-1"], "status": [endpoints], "member list": [endpoints],
-             "verify": [backup]}
-    for name, args in calls.items():
-        if name == "verify":  # a backup shortens the log, so it comes last
-            output_of(cluster.binary, "backup", backup, endpoints)
-        for line in output_of(cluster.binary, *name.split(), *args, "--json").splitlines():
-            yield from (f"holdfast {name} --json: {field}" for field in json_fields(json.loads(line)))
+def printed_fields(tool: Program, name: str, *args: object) -> Iterator[str]:
+    for line in tool.must(*name.split(), *args, "--json").splitlines():
+        yield from (f"holdfast {name} --json: {field}" for field in json_fields(json.loads(line)))
 
 
-def offered(binary: str) -> set[str]:
-    names = set(flags(binary))
-    with Cluster(binary, nodes=2) as cluster, cluster.steady():
-        for role, node in zip(("leader", "follower"), cluster.leader_and_follower()):
-            with Connection(cluster.ports[node]) as connection:
-                wait_until("a write", lambda: connection.ask("SET", "k", "v") == b"+OK\r\n")
-                names.update(commands(connection), fields(connection, role))
-        names.update(printed_fields(cluster))
+def offered(program: Program) -> set[str]:
+    names = set(flags(program))
+    with Cluster(program, 2, STEADY) as cluster:
+        for role, node in zip(("leader", "follower"), cluster.leader_first()):
+            node.await_answer("SET", "k", "v")
+            names.update(commands(node.connect()), fields(node.connect(), role))
+        for call in (["log", cluster[1].data], ["status"], ["member list"]):
+            names.update(printed_fields(cluster.tool, *call))
+        cluster.tool.must("backup", cluster.folder / "backup")  # it shortens the log, so it comes last
+        names.update(printed_fields(program, "verify", cluster.folder / "backup"))
+    with Store(program, (1, 1), STEADY) as store:
+        names.update(printed_fields(store.join().tool, "shard status"))
+        for command in ("SHARD STATUS", "SHARD MOVES", "CLUSTER SHARDS"):
+            names.update(f"{command}: {name}" for name in store[1][1].connect().must(*command.split())[0][::2])
     return names

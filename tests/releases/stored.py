@@ -1,0 +1,103 @@
+"""Opens copies of the files that tests/releases/record has stored."""
+
+import json
+import shutil
+from pathlib import Path
+
+from harness import STEADY, Cluster, Store, wait_until
+from releases import workload
+
+HERE = Path(__file__).resolve().parent
+
+
+def releases_with(name):
+    return sorted(path.parent.name for path in HERE.glob(f"*/{name}"))
+
+
+RELEASES = releases_with("offers.txt")
+
+
+class Stored:
+    """The files of one release. `stored / name` is a path."""
+
+    def __init__(self, release, program, cleanup):
+        self.release, self.program, self.cleanup = release, program, cleanup
+
+    def __truediv__(self, name):
+        return HERE / self.release / name
+
+    def read(self, name):
+        return json.loads((self / f"{name}.json").read_text())
+
+    def cluster(self, name):
+        """Returns a cluster that is not started, with copies of these folders."""
+        cluster = self.cleanup.push(Cluster(self.program, len(list((self / name).iterdir()))))
+        self._copy(name, cluster)
+        return cluster
+
+    def store(self, name=None):
+        """Returns two shards that are not started. Without a name, they have no folders."""
+        store = self.cleanup.push(Store(self.program, (1, 1), STEADY))
+        for number in store.shards if name else ():
+            self._copy(f"{name}/shard-{number}", store[number])
+        return store
+
+    def restored(self, *source):
+        """Returns a cluster of one node that serves."""
+        cluster = self.cleanup.push(Cluster(self.program, 1))
+        self.program.must("restore", *source, "--id=1", f"--data={cluster[1].data}")
+        serve(*cluster)
+        return cluster
+
+    def _copy(self, name, cluster):
+        for node in cluster:
+            shutil.copytree(self / name / node.data.name, node.data)
+            (node.data / "snapshot").mkdir(exist_ok=True)  # git does not keep empty folders
+
+
+def serve(*nodes):
+    for node in nodes:
+        node.start()
+    for node in nodes:
+        node.await_answer("EXISTS", "k")
+
+
+def fields(reply):
+    return dict(zip(reply[::2], reply[1::2]))
+
+
+def files_in(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file() and path.name != "lock"}
+
+
+def expect_answers(nodes, answers):
+    for node in nodes:
+        found = workload.answers(node, [question for question, _ in answers])
+        wrong = [f"{now[0]}: {now[1]!r} instead of {then[1]!r}" for now, then in zip(found, answers) if now != then]
+        assert not wrong, "\n".join([str(node), *wrong])
+
+
+def expect_one_digest(cluster):
+    def digests_at_one_entry():
+        states = [fields(node.ask("RAFT", "STATUS", "DIGEST")) for node in cluster]
+        return len({state["applied_index"] for state in states}) == 1 and {state["digest"] for state in states}
+
+    assert len(wait_until("all nodes have applied the same entries", digests_at_one_entry)) == 1
+    assert not list(cluster.folder.glob("*/damaged-*")), "a node has replaced its state by that of the others"
+
+
+def expect_whole_archive(program, archive, shards=1):
+    summary = json.loads(program.must("verify", archive, "--json"))
+    parts = summary.get("shards", [summary])
+    assert [(part["gaps"], len(part["ranges"])) for part in parts] == [([], 1)] * shards, summary
+
+
+def continue_archive(tool, archive, writes):
+    """`writes` has keys to set, each with the folder of the archive that must get it."""
+    with tool.start("backup", "--follow", archive) as archiver:
+        for key, folder in writes.items():
+            tool.must("put", key, "v")
+            # The key alone would also find the archive's old FLUSHALL.
+            search = ["log", folder, "--command=SET", f"--key={key}"]
+            wait_until("the write is archived", lambda: not archiver.is_running() or tool.run(*search).returncode == 0)
+        assert archiver.stop() == 0, archiver.log()
