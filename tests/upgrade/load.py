@@ -2,21 +2,20 @@
 
 import threading
 
-from wire import Connection
+from harness import Client, wait_until
 
-CLIENTS = 4
-KEYS_AT_ONCE = 1000
+CLIENTS_MIN = 4
 
 
 class Load:
     """Writes new keys to all nodes in turn, from several threads, while the `with` block runs."""
 
-    def __init__(self, ports):
-        self.ports = list(ports)
+    def __init__(self, nodes):
+        self.ports = [node.port for node in nodes]
         self.ended = threading.Event()
-        self.acknowledged = [0] * CLIENTS
+        self.acknowledged = [0] * max(CLIENTS_MIN, len(self.ports))
         self.errors = []  # the error replies; a connection that is closed or refused is none
-        self.threads = [threading.Thread(target=self.write, args=(n,)) for n in range(CLIENTS)]
+        self.threads = [threading.Thread(target=self.write, args=(n,)) for n in range(len(self.acknowledged))]
 
     def __enter__(self):
         for thread in self.threads:
@@ -33,27 +32,32 @@ class Load:
         asked = client
         while not self.ended.is_set():
             try:
-                with Connection(self.ports[asked % len(self.ports)]) as connection:
+                with Client(self.ports[asked % len(self.ports)]) as connection:
                     while not self.ended.is_set():
                         number = self.acknowledged[client]
-                        reply = connection.ask("SET", f"{client}:{number}", str(number))
-                        if reply != b"+OK\r\n":
+                        reply = connection.do("SET", self.key(client, number), number)
+                        if reply != "OK":
                             self.errors.append(reply)
                             break
                         self.acknowledged[client] = number + 1
-            except (OSError, AssertionError):
+            except OSError:
                 pass  # the node is down, or stops
-            asked += 1
+            asked -= 1  # nodes are restarted in rising order, so the clients don't gather at the last one
             self.ended.wait(0.01)
 
-    def lost(self, port):
+    @staticmethod
+    def key(client, number):
+        return f"{{{client}:{number % 16}}}:{number}"
+
+    def await_writes(self, count=10):
+        """Waits until each client has made so many further writes."""
+        before = list(self.acknowledged)
+        wait_until("more writes", lambda: all(now >= then + count for now, then in zip(self.acknowledged, before)))
+
+    def lost(self, node):
         """Returns the acknowledged keys that the node does not have."""
-        keys = [b"%d:%d" % (client, number)
-                for client, count in enumerate(self.acknowledged) for number in range(count)]
-        missing = []
-        with Connection(port) as connection:
-            for begin in range(0, len(keys), KEYS_AT_ONCE):
-                some = keys[begin:begin + KEYS_AT_ONCE]
-                replies = connection.ask_all([[b"EXISTS", key] for key in some])
-                missing += [key for key, reply in zip(some, replies) if reply != b":1\r\n"]
-        return missing
+        by_slot = [[self.key(client, number) for number in range(first, count, 16)]
+                   for client, count in enumerate(self.acknowledged) for first in range(min(count, 16))]
+        with node.connect() as connection:
+            return [key for keys in by_slot for key, value in zip(keys, connection.must("MGET", *keys))
+                    if value is None]

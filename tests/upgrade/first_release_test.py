@@ -1,0 +1,98 @@
+"""The first release speaks another peer protocol and has older formats, so all nodes are upgraded at once."""
+
+import random
+
+import pytest
+
+from differential import commands, corpus
+from harness import Cluster, wait_until, wire
+from harness.marks import shapeless
+from releases.stored import expect_one_digest, serve
+from upgrade import earlier
+from upgrade.load import Load
+from upgrade.versions import OTHER_PROTOCOL, STATE_DIFFERS, await_newest_rules, may_build, program_of, restart
+
+pytestmark = [may_build, shapeless("the first release has no shards, and each test needs a certain number of nodes")]
+
+
+@pytest.fixture
+def first():
+    return program_of(earlier.FIRST_RELEASE)
+
+
+@pytest.fixture
+def second():
+    return program_of(earlier.SECOND_RELEASE)
+
+
+def upgrade(cluster, program):
+    cluster.kill()
+    for node in cluster:
+        node.program = program
+    serve(*cluster)
+    await_newest_rules(cluster)
+
+
+def expect_one_state(cluster):
+    expect_one_digest(cluster)
+    for node in cluster:
+        assert STATE_DIFFERS not in node.log()
+
+
+def test_node_that_cannot_take_part_says_so_and_the_others_serve(first, holdfast):
+    with Cluster(first) as cluster:
+        restart(cluster[1], holdfast)
+        cluster[1].await_log(OTHER_PROTOCOL)
+        wait_until("the others serve", lambda: cluster[2].ask("SET", "k", "v") == "OK")
+        assert cluster[1].is_running()
+
+
+def test_kill_under_load_with_unequal_logs_and_snapshots_loses_no_write(first, holdfast):
+    with Cluster(first, options=["--segment-bytes=1mb"]) as cluster:
+        with Load(cluster) as writers:
+            for node in (cluster[1], cluster[2]):
+                writers.await_writes(75)
+                # The snapshot then makes the node delete the segments at the front of its log.
+                for _ in range(30):
+                    node.ask("SET", "large", b"x" * 900_000)
+                assert node.ask("RAFT", "SNAPSHOT") == "OK"
+            cluster.followers()[0].kill()
+            writers.await_writes(75)
+            cluster.kill()
+        upgrade(cluster, holdfast)
+        for node in cluster:
+            assert writers.lost(node) == [], node
+        expect_one_state(cluster)
+
+
+def test_random_commands_are_executed_again_as_the_first_release_did(first, holdfast):
+    """Node 1 has their results in a snapshot, also their replies. Node 2 executes them again."""
+    dice = random.Random(1)
+    with Cluster(first, 2, ["--max-value-bytes=1048576", "--snapshot-log-bytes=1gb"]) as cluster:
+        with wire.Connection(cluster[1].port) as connection:
+            names = corpus.known_names(connection)
+        client = cluster[1].connect(binary=True)
+        for _ in range(200):
+            session = client.must("SESSION", "OPEN")
+            batch = [commands.random_command(dice, names) for _ in range(100)]
+            client.do_all(list(corpus.transactions(session, 1, batch)))
+            # The first release logged and refused commands that it did not know.
+            unknown = [commands.random_command(dice, sorted(commands.GENERATORS)) for _ in range(10)]
+            client.do_all([["ONCE", session, number, *words] for number, words in enumerate(unknown, 101)])
+        assert cluster[1].ask("RAFT", "SNAPSHOT") == "OK"
+        assert cluster[2].status()["snapshot_index"] == 0, "the first release has made a snapshot by itself"
+        upgrade(cluster, holdfast)
+        assert cluster[2].status()["snapshot_index"] == 0
+        expect_one_state(cluster)
+
+
+def test_converted_folder_is_refused_by_earlier_versions_and_not_called_damaged(first, second, holdfast):
+    cluster = Cluster(first, 1)
+    (node,) = cluster
+    node.options += ["--id=1", f"--cluster=1={node.peer_address}"]
+    with cluster:
+        upgrade(cluster, holdfast)
+        for program in (first, second):
+            restart(node, program)
+            node.finish(code=1)
+        assert node.log().count("has format version 4") == 2

@@ -1,0 +1,38 @@
+"""Nodes that run different versions."""
+
+import pytest
+
+from harness import Program, wait_until
+from upgrade import earlier
+
+OTHER_PROTOCOL = "another version of the peer protocol"
+STATE_DIFFERS = "the data of this node differs"
+may_build = pytest.mark.timeout(func_only=True)  # the limit is not for the fixture that compiles a release
+
+
+def program_of(commit):
+    try:
+        return Program(earlier.binary(commit))
+    except earlier.Missing as missing:
+        pytest.skip(str(missing))
+
+
+def restart(node, program):
+    node.stop()
+    node.program = program
+    node.start()
+
+
+def change_version(node, program):
+    """Returns when the node answers a read, for which it needs all that the others have."""
+    restart(node, program)
+    node.await_ready()
+    node.await_answer("DBSIZE")
+
+
+def rules(nodes, field="rules"):
+    return [node.status()[field] for node in nodes]
+
+
+def await_newest_rules(nodes):
+    wait_until("the newest rules are in force", lambda: rules(nodes) == rules(nodes, "rules_known"))
