@@ -98,7 +98,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.4.0
+          image: holdfast:0.5.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -169,9 +169,9 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-c69c5d78
+  name: holdfast-members-0be7637c
 spec:
-  ttlSecondsAfterFinished: 0
+  ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew
   backoffLimit: 1000
   template:
     spec:
@@ -189,7 +189,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: members
-          image: holdfast:0.4.0
+          image: holdfast:0.5.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

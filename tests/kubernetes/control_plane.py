@@ -1,19 +1,15 @@
-"""etcd, the API server and the controller manager. Their ports are fixed, because the network is private."""
+"""etcd, the API server and the controller manager. Their ports are fixed, because the network is private.
+
+This file and kubelet.py need only the standard library, so that a script can use them without the harness.
+"""
 
 import http.client
 import json
 import os
-import pathlib
 import secrets
 import ssl
 import subprocess
-import sys
 import time
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "clients"))
-
-from cluster import wait_until  # noqa: E402
 
 CONTROLLERS = "statefulset,job,cronjob,ttl-after-finished,disruption,garbagecollector,pvc-protection"
 
@@ -67,7 +63,10 @@ class ControlPlane:
                    "--service-account-key-file=api.key --service-account-signing-key-file=api.key "
                    "--service-cluster-ip-range=10.2.0.0/24 --disable-admission-plugins=ServiceAccount")
         self.api = self.connect()
-        wait_until("the API server", self.is_ready, 180)
+        deadline = time.monotonic() + 180
+        while not self.is_ready():
+            assert time.monotonic() < deadline, "the API server does not start"
+            time.sleep(0.3)
         self.spawn("kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false --secure-port=0 "
                    f"--controllers={CONTROLLERS}")
 
@@ -83,7 +82,6 @@ class ControlPlane:
             return self.api.call("GET", "/api/v1/namespaces/default/services/kubernetes")
         except (OSError, AssertionError):
             self.api.close()
-            time.sleep(0.3)
             return False
 
     def connect(self):

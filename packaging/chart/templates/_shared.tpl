@@ -14,6 +14,16 @@
 {{ .Values.backup.claimName | default (print .Release.Name "-backups") }}
 {{- end }}
 
+{{/* Gives each revision jobs of its own, because a job runs only once and its template can't change. */}}
+{{- define "holdfast.jobSuffix" -}}
+{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
+{{- end }}
+
+{{/* Empty if the chart is only rendered, as by `helm template`. Otherwise even a list without items has fields. */}}
+{{- define "holdfast.isRelease" -}}
+{{ if lookup "batch/v1" "Job" .Release.Namespace "" }}yes{{ end }}
+{{- end }}
+
 {{/* The fields that the pods of the nodes and of the jobs have in common. */}}
 {{- define "holdfast.pod" -}}
 automountServiceAccountToken: false

@@ -8,6 +8,32 @@ metadata:
 spec:
   {{- include "holdfast.claim" .Values.backup | nindent 2 }}
 ---
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (include "holdfast.backupClaim" .) }}
+{{- if and (include "holdfast.isRelease" .) (ne (dig "status" "phase" "" $claim) "Bound") }}
+# Many storage classes bind a claim only for its first pod. Without this job, Helm's --wait would last
+# until the first backup.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-bind-{{ include "holdfast.jobSuffix" . }}
+spec:
+  template:
+    spec:
+      {{- include "holdfast.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: bind
+          {{- include "holdfast.container" . | nindent 10 }}
+          command: [/bin/sh, -c, "true"]
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+            limits: {memory: 64Mi}
+          volumeMounts:
+            - {name: backups, mountPath: /var/lib/holdfast-backups}
+      volumes:
+        - {name: backups, persistentVolumeClaim: {claimName: {{ include "holdfast.backupClaim" . }}}}
+---
+{{- end }}
 {{- end }}
 apiVersion: batch/v1
 kind: CronJob

@@ -4,9 +4,12 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-members-{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
+  name: {{ .Release.Name }}-members-{{ include "holdfast.jobSuffix" . }}
 spec:
-  ttlSecondsAfterFinished: 0
+  {{- /* Helm's --wait needs each object to exist until all are ready. The next revision deletes the job. */}}
+  {{- if not (include "holdfast.isRelease" .) }}
+  ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew
+  {{- end }}
   backoffLimit: 1000
   template:
     spec:

@@ -23,7 +23,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-restore-{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
+  name: {{ $name }}-restore-{{ include "holdfast.jobSuffix" . }}
 spec:
   backoffLimit: 0
   template:

@@ -1,0 +1,118 @@
+"""A release of the chart, and what an operator does with it."""
+
+import json
+import os
+import re
+import subprocess
+import time
+
+from harness import ROOT, wait_until
+from kubernetes.kubelet import Kubelet
+
+CHART = ROOT / "packaging/chart"
+MANIFEST = ROOT / "packaging/kubernetes.yaml"
+KEYS = 200
+PATIENCE_SECONDS = 180
+
+
+def run(*words, stdin=None, succeeds=True, env=None):
+    done = subprocess.run([*map(str, words)], input=stdin, capture_output=True, text=True, env=env)
+    assert (done.returncode == 0) == succeeds, done
+    return done.stdout if succeeds else done.stderr
+
+
+def wait(what, holds):
+    return wait_until(what, lambda: holds() or time.sleep(0.2), PATIENCE_SECONDS)  # each attempt may start a program
+
+
+class Release:
+    """It begins as a namespace with the Secret. `binaries` are those of Kubelet."""
+
+    def __init__(self, plane, binaries):
+        self.environment = plane.environment
+        self.namespace, self.password, self.tls = "shop", "first-password", []
+        self.api, self.folder = plane.api, plane.folder / self.namespace
+        self.folder.mkdir()
+        self.api.call("POST", "/api/v1/namespaces", {"metadata": {
+            "name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
+        self.kubectl("create", "secret", "generic", "holdfast", f"--from-literal=password={self.password}")
+        self.kubelet = Kubelet(plane.connect(), self.namespace, self.folder, binaries)
+
+    def run(self, program, *words, **options):
+        return run(program, "--namespace", self.namespace, *words, env=self.environment, **options)
+
+    def kubectl(self, *words, **options):
+        return self.run("kubectl", *words, **options)
+
+    def helm(self, *values, options=(), succeeds=True):
+        return self.run("helm", "upgrade", "--install", "holdfast", CHART, "--reuse-values",
+                        "--set", ",".join(["minReadySeconds=0", *values]), *options, succeeds=succeeds)
+
+    def set_secret(self, keys):
+        self.kubectl("patch", "secret", "holdfast", "--patch", json.dumps({"stringData": keys}))
+
+    def get(self, kind, name="", group="api/v1"):
+        return self.api.call("GET", f"/{group}/namespaces/{self.namespace}/{kind}/{name}")
+
+    def host(self, ordinal):
+        return f"holdfast-{ordinal}.holdfast-nodes.{self.namespace}.svc"
+
+    def redis(self, ordinal, *words, stdin=None):
+        return subprocess.run(["redis-cli", "-h", self.host(ordinal), *self.tls, *words], input=stdin, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env={**os.environ, "REDISCLI_AUTH": self.password}).stdout.strip()
+
+    def holdfast(self, *words):
+        """Like `kubectl exec holdfast-1 -- holdfast …`. Returns the exit code and the output."""
+        pod = self.kubelet.nodes()["holdfast-1"]
+        endpoints = [] if self.tls else [f"--endpoints={pod.address}:6379"]  # it does not listen at 127.0.0.1 here
+        process = self.kubelet.execute(pod, ["holdfast", *words, *endpoints], self.api, stdout=subprocess.PIPE,
+                                       stderr=subprocess.STDOUT, text=True)
+        output = process.communicate()[0]
+        return process.returncode, output
+
+    def is_ready(self, ordinal):
+        pod = self.kubelet.nodes().get(f"holdfast-{ordinal}")
+        return pod is not None and pod.status == ("Running", True)
+
+    def settle(self, replicas, keys=KEYS):
+        """Waits until all pods are up to date and are the voters, and checks that each has the data."""
+        def is_rolled_out():
+            nodes = self.get("statefulsets", "holdfast", "apis/apps/v1")
+            pods = [pod.description["metadata"] for name, pod in self.kubelet.nodes().items()
+                    if not name.startswith("holdfast-s")]
+            return (nodes["status"].get("observedGeneration") == nodes["metadata"]["generation"]
+                    and len(pods) == replicas and all(map(self.is_ready, range(replicas)))
+                    and all(pod["labels"]["controller-revision-hash"] == nodes["status"]["updateRevision"]
+                            and "deletionTimestamp" not in pod for pod in pods))
+
+        def members():
+            return re.findall(r"(?m)^ +(\d+) +(\w+)", self.holdfast("member", "list")[1])
+
+        wait(f"{replicas} pods to be ready", lambda: all(map(self.is_ready, range(replicas))) and is_rolled_out())
+        wait(f"{replicas} voters", lambda: members() == [(str(node + 1), "voter") for node in range(replicas)])
+        for ordinal in range(replicas):
+            assert self.kubelet.nodes()[f"holdfast-{ordinal}"].passes("livenessProbe")
+            wait(f"pod {ordinal} to have {keys} keys", lambda: self.redis(ordinal, "DBSIZE") == str(keys))
+
+    def fill(self, replicas=3):
+        self.settle(replicas, keys=0)
+        self.redis(0, "MSET", *(f"{word}:{number}" for number in range(KEYS) for word in ("key", "value")))
+
+    def restart(self):
+        self.kubectl("rollout", "restart", "statefulset", "holdfast")
+        self.kubelet.fewest_nodes = 3
+        self.settle(3)
+        assert self.kubelet.fewest_nodes == 2
+
+    def delete_with_volumes(self, *ordinals):
+        self.kubectl("delete", "--wait=false", "pvc", *(f"data-holdfast-{ordinal}" for ordinal in ordinals))
+        self.kubectl("delete", "pod", *(f"holdfast-{ordinal}" for ordinal in ordinals))
+
+    def wait_for_doctor(self):
+        wait("the doctor to find no fault of members or settings", lambda: not {
+            problem["check"] for problem in json.loads(self.holdfast("doctor", "--json")[1])["problems"]
+        } - {"disk_slow", "disk_low"})
+
+    def is_logged(self, ordinal, text):
+        return (self.folder / f"holdfast-{ordinal}.log").exists() and text in self.kubelet.log(f"holdfast-{ordinal}")
