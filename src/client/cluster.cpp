@@ -77,6 +77,11 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   return node;
 }
 
+// Before 0.5.0, the status has no such field.
+ShardId Cluster::shard_of(const Node& node) const {
+  return shard() ? shard() : ShardId(node.status.maybe_number("shard").value_or(1));
+}
+
 Cluster::Search Cluster::begin_search(Attempts attempts) {
   group_.begin_request();
   hang_time_ = kHangTimeMin;

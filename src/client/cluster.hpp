@@ -93,6 +93,8 @@ class Cluster {
   void accept_shards(bool accepts = true) { group_.accepts_shards = accepts; }
   // Zero unless a node has called this cluster a shard.
   ShardId shard() const { return group_.shard; }
+  // The number that the node's cluster has in its store, or will have when it is added to one.
+  ShardId shard_of(const Node& node) const;
 
   Group& group() { return group_; }
   const Access& access() const { return access_; }

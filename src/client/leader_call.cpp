@@ -5,7 +5,9 @@
 namespace holdfast::client {
 
 LeaderCall::LeaderCall(std::vector<Address> endpoints, Access access, Clock::time_point deadline)
-    : group_(endpoints), access_(std::move(access)), deadline_(deadline) {}
+    : group_(endpoints), access_(std::move(access)), deadline_(deadline) {
+  group_.accepts_shards = true;
+}
 
 template <class T, class Work>
 std::expected<T, LeaderCall::Error> LeaderCall::with_cluster(const Work& work) {
@@ -24,6 +26,7 @@ std::expected<T, LeaderCall::Error> LeaderCall::with_cluster(const Work& work) {
     remember();
     return result;
   } catch (const Failure& failure) {
+    last_reason_ = failure.what();
     remember();
     if (!failure.reply.empty() && !failure.error().is_passing()) {
       return std::unexpected(Error{Error::Kind::kRefused, last_reason_ = failure.reply});
@@ -46,8 +49,11 @@ std::expected<resp::Value, LeaderCall::Error> LeaderCall::run(
 }
 
 std::expected<Address, LeaderCall::Error> LeaderCall::find_leader() {
-  return with_cluster<Address>([](Cluster& cluster, Attempts attempts) {
-    return cluster.run(attempts, [](const Cluster::Node& node) { return node.link.address(); });
+  return with_cluster<Address>([this](Cluster& cluster, Attempts attempts) {
+    return cluster.run(attempts, [&](const Cluster::Node& node) {
+      shard_ = cluster.shard_of(node);
+      return node.link.address();
+    });
   });
 }
 

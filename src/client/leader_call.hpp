@@ -16,8 +16,8 @@
 namespace holdfast::client {
 
 // Sends commands to the leader of a cluster. It asks the known nodes which of them leads, and asks
-// again when the leader changes. It keeps to the cluster of the first node that answers. Not
-// thread-safe.
+// again when the leader changes. It keeps to the cluster of the first node that answers, which may
+// be one shard of a store. Not thread-safe.
 //
 // REQUIRES: every command is idempotent, because it may be executed more than once.
 class LeaderCall {
@@ -55,6 +55,8 @@ class LeaderCall {
   const std::string& last_reason() const { return last_reason_; }
   // Returns the client address of a node that says it is the leader, or why none was found.
   std::expected<Address, Error> find_leader();
+  // The shard of the leader that find_leader() has found; 1 in a store without shards.
+  ShardId shard() const { return shard_; }
 
   // The first release had these names.
   using Watch = WaitCallback;
@@ -69,6 +71,7 @@ class LeaderCall {
   Access access_;
   Clock::time_point deadline_;
   WaitCallback wait_callback_;
+  ShardId shard_;
   // The last reply came over this connection. It is shared so that the class stays copyable.
   std::shared_ptr<Link> answered_;
   std::string last_reason_ = "no attempt was made";

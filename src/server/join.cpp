@@ -39,6 +39,19 @@ std::optional<raft::HardState> parse_start(const resp::Value& reply) {
       .term = term, .voted_for = NodeId(numbers[1]), .votes_from = {Index(numbers[2]), term}};
 }
 
+// The nodes of all shards have the same ids. So a node that asked another shard to add it could
+// take the place of a member there. After this function, `call` keeps to the cluster that it has
+// found.
+std::expected<Address, JoinError> find_own_leader(LeaderCall& call, const Options& options) {
+  auto leader = call.find_leader();
+  const std::uint64_t own = std::max<std::uint64_t>(options.shard, 1);
+  if (!leader || call.shard().value() == own) return leader;
+  return std::unexpected(JoinError{
+      .text = fmt::format("{0} belongs to shard {1}, but this node has --shard {2}. Start it with "
+                          "--shard {1}, or name only nodes of shard {2} in --join",
+                          leader->to_string(), call.shard().value(), own)});
+}
+
 }  // namespace
 
 std::expected<void, JoinError> wait_for_leader(const Options& options) {
@@ -52,7 +65,7 @@ std::expected<void, JoinError> wait_for_leader(const Options& options) {
     }
     return true;
   });
-  const auto leader = call.find_leader();
+  const auto leader = find_own_leader(call, options);
   if (!leader) return std::unexpected(leader.error());
   return {};
 }
@@ -69,6 +82,8 @@ std::expected<raft::HardState, JoinError> join_cluster(const Options& options,
   spdlog::info("asking the cluster to add this node: id {}, peer address {}", id,
                peer_address.to_string());
   LeaderCall call(options.join, *access, deadline_after(kTimeToJoin));
+  if (const auto leader = find_own_leader(call, options); !leader)
+    return std::unexpected(leader.error());
   const auto reply = call.run(command);
   if (!reply) return std::unexpected(reply.error());
   const auto start = parse_start(*reply);
@@ -83,7 +98,7 @@ bool was_removed(const Options& options, raft::Position added_at, const std::sto
   if (!access) return false;
   LeaderCall call(options.join, *access, deadline_after(kTimeToFindLeader));
   call.set_wait_callback([&stop](const Address*) { return !stop.stop_requested(); });
-  const auto leader = call.find_leader();
+  const auto leader = find_own_leader(call, options);
   if (!leader) return false;
   // A leader of this or a later term has the addition in its log, and every later change.
   const auto status = client::ask_status(*leader, *access);

@@ -95,6 +95,7 @@ Reply do_raft_status(LocalCall& call) {
   const kv::ImportState& import = call.services.machine.import_state();
   fields.add("import_source", import.is_active() ? import.source : "");
   fields.add("import_stepped_ms", import.is_active() ? import.stepped_ms : 0);
+  fields.add("shard", own_shard(call.services, call.settings).value());
   return fields.take();
 }
 
