@@ -17,6 +17,7 @@
 #include "frontend/settings.hpp"
 #include "server/monitoring/documents.hpp"
 #include "tools/admin/admin.hpp"
+#include "tools/admin/shard_choice.hpp"
 #include "tools/watch/watch.hpp"
 
 namespace holdfast::cli {
@@ -25,12 +26,31 @@ namespace {
 
 using tools::Cluster;
 using tools::Environment;
+using OfSeveral = tools::ShardChoice::OfSeveral;
 
 std::shared_ptr<bool> add_switch(CLI::App& command, const std::string& name,
                                  const std::string& help) {
   auto is_set = std::make_shared<bool>(false);
   command.add_flag(name, *is_set, help);
   return is_set;
+}
+
+// Like add_cluster_tool(), for a tool that acts on the members of one shard.
+void add_members_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
+                      OfSeveral of_several, ClusterTool tool) {
+  const auto shard = std::make_shared<std::uint64_t>(0);
+  as_number(command.add_option("--shard", *shard,
+                               "Act on this shard of the store, instead of the one\n"
+                               "to which --endpoints leads"),
+            1, kShardsMax)
+      ->type_name("N");
+  add_cluster_tool(
+      command, exit_code, timeout_option,
+      [=, tool = std::move(tool)](Environment& environment, Cluster& entry, Duration timeout) {
+        return tools::run_on_shard(
+            environment, entry, {of_several, ShardId(*shard)}, timeout,
+            [&](Cluster& cluster, Duration left) { return tool(environment, cluster, left); });
+      });
 }
 
 void add_watch_command(CLI::App& app, int& exit_code) {
@@ -81,6 +101,8 @@ void save_report(Environment& environment, const Endpoints& endpoints,
                   version_number(), commit(), environment.unix_ms() / 1000, diagnosis.text(),
                   server::status_json(diagnosis.view, diagnosis.problems),
                   tools::describe_members(environment, endpoints, diagnosis.view));
+  for (const auto& [there, view] : diagnosis.other_shards)
+    text += tools::describe_members(environment, there, view);
   hide_cache_prefixes(text);
   if (path == "-") return environment.print(text);
   if (!(std::ofstream(path) << text << std::flush))
@@ -148,7 +170,7 @@ void add_transfer_command(CLI::App& app, int& exit_code) {
   as_number(command->add_option("ID", *target, "The node that is to become the leader"), 1,
             frontend::kNodeIdMax)
       ->type_name("");
-  add_cluster_tool(*command, exit_code, {30},
+  add_members_tool(*command, exit_code, {30}, OfSeveral::kRefuse,
                    [target](Environment& environment, Cluster& cluster, Duration timeout) {
                      return tools::transfer_leadership(environment, cluster, *target, timeout);
                    });
@@ -160,7 +182,7 @@ void add_wait_command(CLI::App& app, int& exit_code) {
                                          "majority is up and has applied the log.\n"
                                          "Exit code 1: that was not so before --timeout");
   const auto for_all = add_switch(*command, "--all", "Wait until every member is ready");
-  add_cluster_tool(*command, exit_code, {600},
+  add_members_tool(*command, exit_code, {600}, OfSeveral::kEach,
                    [for_all](Environment& environment, Cluster& cluster, Duration timeout) {
                      return tools::wait_for_members(environment, cluster, *for_all, timeout);
                    });
@@ -184,6 +206,7 @@ Examples:
   holdfast member add 4 10.0.0.4:16379         # after `holdfast server --join …`
   holdfast member replace 3 4 10.0.0.4:16379   # node 4 takes the place of node 3
   holdfast member remove 3
+  holdfast member remove 3 --shard 2           # in a store with shards
   holdfast member move 2 10.0.1.2:16379
 
 Exit codes:
@@ -224,7 +247,7 @@ void add_change(CLI::App& parent, int& exit_code, const std::string& name, Chang
   CLI::App* command = parent.add_subcommand(name, help);
   const auto change = std::make_shared<Change>(Change{.kind = kind});
   add_arguments(*command, *change);
-  add_cluster_tool(*command, exit_code, {kChangeTimeoutSeconds},
+  add_members_tool(*command, exit_code, {kChangeTimeoutSeconds}, OfSeveral::kRefuse,
                    [change](Environment& environment, Cluster& cluster, Duration timeout) {
                      return tools::change_members(environment, cluster, *change, timeout);
                    });
@@ -273,7 +296,7 @@ void add_member_list(CLI::App& parent, int& exit_code) {
                                             "Exit code 1: there is no leader, so the list comes\n"
                                             "from another node and may be outdated");
   const auto json = add_switch(*command, "--json", "One JSON array, for programs");
-  add_cluster_tool(*command, exit_code, {kListTimeoutSeconds},
+  add_members_tool(*command, exit_code, {kListTimeoutSeconds}, OfSeveral::kFirst,
                    [json](Environment& environment, Cluster& cluster, Duration timeout) {
                      return tools::list_members(environment, cluster, *json, timeout);
                    });

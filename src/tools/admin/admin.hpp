@@ -41,6 +41,7 @@ struct Diagnosis {
   // In a store with shards, `view` is of the one that the user has named. The problems and the
   // notes are of all, and this has a line for each.
   std::string shards = {};
+  std::vector<std::pair<Endpoints, health::View>> other_shards = {};
 
   std::string text() const;
   int exit_code() const;

@@ -18,6 +18,8 @@ template <class Work>
 auto at_leader(Environment& environment, Cluster& cluster, Instant deadline, const Work& work) {
   try {
     return work(Attempts{Choice::kLeader, deadline - environment.now(), true});
+  } catch (const HasShards&) {
+    throw;
   } catch (const Failure& failure) {
     if (!failure.reply.empty() && !failure.error().is_passing()) {
       throw Failure("refused: " + failure.reply);

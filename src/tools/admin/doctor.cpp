@@ -274,8 +274,10 @@ Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
     if (is_named || !address) {
       add_to_store(is_named ? named : Diagnosis(), shard.shard, is_named, all);
     } else {
-      add_to_store(diagnose_cluster(environment, {{*address}, endpoints.access}, sentinel_password),
-                   shard.shard, false, all);
+      const Endpoints there{{*address}, endpoints.access};
+      const Diagnosis part = diagnose_cluster(environment, there, sentinel_password);
+      all.other_shards.emplace_back(there, part.view);
+      add_to_store(part, shard.shard, false, all);
     }
   }
   std::ranges::stable_sort(all.problems, {}, &Problem::severity);

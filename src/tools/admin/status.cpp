@@ -194,9 +194,11 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
   json ? print_json(environment, rows) : print_table(environment, rows, digest);
   if (!json) print_import(environment, rows);
   std::set<std::string> clusters;
+  std::set<ShardId> shards;
   for (const Row& row : rows) {
-    if (row.status && row.status->number("last_index") != 0)
-      clusters.insert(row.status->text("cluster"));
+    if (!row.status || row.status->number("last_index") == 0) continue;
+    clusters.insert(row.status->text("cluster"));
+    shards.insert(row.shard);
   }
   const auto in_store = std::ranges::find_if(rows, [](const Row& row) { return !!row.shard; });
   int exit_code = 0;
@@ -206,7 +208,7 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
     environment.print("\n");
     exit_code = show_shards(environment, store, false, kPatience);
   }
-  if (clusters.size() > 1 && in_store == rows.end())
+  if (clusters.size() > shards.size())
     environment.notice("these nodes belong to different clusters");
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });
   return all_answer && std::ranges::any_of(rows, knows_leader) ? exit_code : 1;
