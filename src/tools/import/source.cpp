@@ -21,6 +21,14 @@ resp::Value ask_if_allowed(Link& server, const Words& words) {
   return reply;
 }
 
+// For a server that has refused CLUSTER INFO with `refusal`. HELLO needs no permission.
+bool is_surely_no_cluster(Link& server, const Fields& info, const resp::Value& refusal) {
+  if (!info.fields.empty()) return info.text("cluster_enabled") != "1";
+  const std::string* error = error_in(refusal);
+  if (error != nullptr && error->contains("cluster support disabled")) return true;
+  return Fields::of_pairs(server.call({"HELLO", "2"})).text("mode") == "standalone";
+}
+
 Address address_from(const std::string& host, std::uint64_t port) {
   return {host, static_cast<std::uint16_t>(port)};
 }
@@ -51,8 +59,9 @@ SourceInfo ask_about(Link& server) {
     throw LinkLost(server.name() + " is an empty replica without a link to its master");
   }
   if (about.info.text("cluster_enabled") != "0") {
-    const Fields cluster = Fields::of_info(ask_if_allowed(server, {"CLUSTER", "INFO"}));
-    about.may_be_shard = cluster.fields.empty() && about.info.text("cluster_enabled") == "1";
+    const resp::Value reply = ask_if_allowed(server, {"CLUSTER", "INFO"});
+    const Fields cluster = Fields::of_info(reply);
+    about.may_be_shard = cluster.fields.empty() && !is_surely_no_cluster(server, about.info, reply);
     about.is_shard = cluster.number("cluster_size") > 1;
     if (about.is_replica()) server.call({"READONLY"});  // otherwise it redirects all reads
   }
@@ -216,9 +225,14 @@ SourceView look_at_source(Environment& environment, const Server& named, const O
   Link link = entry.connect();
   SourceInfo about = ask_about(link);
   if (about.may_be_shard) {
-    environment.notice(link.name() +
-                       " is a node of a Redis Cluster, and refuses CLUSTER INFO. So the keys of "
-                       "other masters are left out");
+    const std::string doubt =
+        link.name() + " may be a node of a Redis Cluster, and refuses CLUSTER INFO. ";
+    if (!options.only_named_node) {
+      throw Failure(doubt +
+                    "So its other masters can't be found. Give the source's user the "
+                    "permissions +info +cluster|info +cluster|slots +cluster|nodes");
+    }
+    environment.notice(doubt + "So the keys of other masters are left out");
   }
   if (!about.is_shard || options.only_named_node) {
     view.masters.push_back({std::move(entry), std::move(link), std::move(about)});

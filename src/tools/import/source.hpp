@@ -20,7 +20,7 @@ struct SourceInfo {
   Fields info = {};                    // empty if the server refuses INFO
   bool is_empty = false;               // false if that is not known
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
-  bool may_be_shard = false;           // it does not say so
+  bool may_be_shard = false;           // it refuses to tell
   std::optional<bool> is_fenced = {};  // nullopt if it refuses CONFIG
 
   Position position() const;
