@@ -72,6 +72,10 @@ Reply do_shard_moves(LocalCall& call) {
     fields.add("lost_slots", moves.lost_slots);
     fields.add("trouble", moves.trouble);
     fields.add("stays", Reply::array(std::move(stays)));
+    if (shard == state.own) {
+      const auto& step = state.moves.outgoing;
+      fields.add("handing_over", step && step->phase != kv::Outgoing::Phase::kCopying ? 1 : 0);
+    }
     shards.push_back(fields.take());
   }
   return Reply::array(std::move(shards));
@@ -164,7 +168,7 @@ constexpr LocalCommand kShardAdminTable[] = {
     {.spec = {.name = "shard|only", .arity = 2, .categories = categories({"connection"}),
      .since = "0.4.0",
      .summary = "Keeps this connection to this shard, so that nothing is forwarded."},
-     .run = do_shard_only},
+     .run = do_shard_only, .kind = LocalCommand::Kind::kNeverPaused},
     {.spec = {.name = "shard|status", .arity = 2, .categories = categories({"connection"}),
      .since = "0.4.0", .summary = "Describes each shard: its slots, nodes, leader and size."},
      .run = do_shard_status},

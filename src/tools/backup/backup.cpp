@@ -77,9 +77,9 @@ void report_to_store(Environment& environment, Cluster& cluster) {
 }
 
 std::string describe_backup(const std::string& name, const std::string& source,
-                            const BackupSummary& summary) {
+                            const BackupSummary& summary, bool is_of_one_node) {
   const auto& [file, state, bytes] = summary;
-  if (shards_in(summary).has_several())
+  if (!is_of_one_node && shards_in(summary).has_several())
     return fmt::format("{}: {} keys, {} bytes, from {}\n", name, state.keys, bytes, source);
   return fmt::format(
       "{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}, from {}\n", name,
@@ -128,7 +128,7 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
     DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
     output.deliver(backup.draft);
     if (options.data.empty()) report_to_store(environment, cluster);
-    return describe_backup(output.name(), backup.source, backup.summary);
+    return describe_backup(output.name(), backup.source, backup.summary, !options.data.empty());
   } catch (const DiskFull&) {
     if (cluster.shard()) throw;
     environment.notice(
@@ -141,7 +141,7 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
     throw Failure("the output has only " + shard + "; all shards need room in a temporary folder");
   output.finish();
   report_saved(environment, cluster);
-  return describe_backup(output.name(), source, summary);
+  return describe_backup(output.name(), source, summary, false);
 }
 
 }  // namespace
@@ -165,7 +165,7 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
   DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
   or_throw(backup.draft.publish(path));
   if (options.data.empty()) report_to_store(environment, cluster);
-  environment.print(describe_backup(path, backup.source, backup.summary));
+  environment.print(describe_backup(path, backup.source, backup.summary, !options.data.empty()));
   return 0;
 }
 

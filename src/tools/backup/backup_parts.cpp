@@ -7,6 +7,7 @@
 
 #include "base/checksum.hpp"
 #include "base/planted.hpp"
+#include "tools/common/slot_hold.hpp"
 
 namespace holdfast::tools {
 
@@ -64,28 +65,19 @@ std::optional<DraftedBackup> fetch_shards(Environment& environment, Store& store
   return std::move(writer).finish(fmt::format("{} shards", shards.size()));
 }
 
-// Keeps the slots in place until the result is destroyed, and for some seconds after that. Each
-// shard has a task, so that one that hangs does not let the others go on. A user who may not do
-// this gets a backup only between two steps of a move.
-std::vector<std::unique_ptr<Task>> hold_moves(Environment& environment, Store& store,
-                                              bool is_needed) {
-  using std::chrono::seconds;
+// A user who may not do this gets a backup only between two steps of a move.
+SlotHold hold_moves(Environment& environment, Store& store, bool is_needed) {
   const auto is_planned = [](Fields row) {
     return !client::items_in(row.fields["coming"]).empty();
   };
-  std::vector<std::unique_ptr<Task>> tasks;
   if (!is_needed && std::ranges::none_of(
                         Fields::of_rows(store.at(kHomeShard).call({"SHARD", "MOVES"})), is_planned))
-    return tasks;
-  for (const client::ShardMap::Shard& shard : store.map().shards) {
-    tasks.push_back(environment.spawn([group = store.at(shard.id).group(),
-                                       access = store.at(shard.id).access()](Environment& own) {
-      for (Cluster cluster(own, group, access);; own.pause(seconds(1)))
-        cluster.call({"SHARD", "HOLD", "5000"}, {.patience = Attempts::kForever});
-    }));
-  }
-  environment.pause(seconds(1));  // for the steps that are frozen already
-  return tasks;
+    return {};
+  std::vector<Cluster*> shards;
+  shards.reserve(store.map().shards.size());
+  for (const client::ShardMap::Shard& shard : store.map().shards)
+    shards.push_back(&store.at(shard.id));
+  return {environment, shards};
 }
 
 }  // namespace

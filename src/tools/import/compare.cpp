@@ -232,6 +232,7 @@ int compare(Environment& environment, const Server& server, Cluster& cluster,
   SourceView source = look_at_source(environment, server, options);
   connect(cluster);  // a cluster that is down is reported at once
   TargetShards shards(environment, cluster);
+  shards.hold_slots(environment);
   return Comparison(environment, source, shards).run(options.source_database);
 }
 

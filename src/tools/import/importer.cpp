@@ -169,6 +169,7 @@ void Importer::open_session(Link& link) {
   };
   const auto id = takes({"SESSION", "OPEN"});
   if (id && takes({"MULTI"})) {
+    if (pipeline_.cluster().shard()) takes({"IMPORT", "SPAN"});
     if (!takes({"DISCARD"})) throw LinkLost("the connection stays within MULTI");
     link.demand({"MULTI"});
     if (!takes({"ONCE", *id, "1", "EXEC"})) link.call({"DISCARD"});

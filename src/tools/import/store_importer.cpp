@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "frontend/local_command.hpp"
+#include "kv/core/text.hpp"
 
 namespace holdfast::tools::importing {
 
 StoreImporter::StoreImporter(Environment& environment, Cluster& cluster)
     : shards_(environment, cluster) {
+  shards_.hold_slots(environment);
   for (Cluster& shard : shards_) importers_.emplace_back(environment, shard);
 }
 
@@ -28,8 +30,42 @@ void StoreImporter::flush() {
   for (Importer& importer : importers_) importer.flush();
 }
 
+void StoreImporter::discard_transaction() {
+  transaction_.clear();
+  home().discard_transaction();
+}
+
 void StoreImporter::add(const Place& place, Args args) {
   if (shards_.size() == 1) return home().add(place, args);
+  const auto is = [](Args words, std::string_view name) {
+    return words.size() == 1 && kv::same_word(words[0], name);
+  };
+  if (transaction_.empty() && !is(args, "multi")) return distribute(place, args);
+  transaction_.emplace_back(place, Words(args.begin(), args.end()));
+  if (is(kv::parse_call(args).args, "exec")) end_transaction();
+}
+
+// As in Redis, a malformed command discards its whole transaction. The home shard then gets only
+// such commands between MULTI and EXEC, so that it names the errors.
+void StoreImporter::end_transaction() {
+  const auto queued = std::exchange(transaction_, {});
+  const auto is_malformed = [](const auto& command) {
+    const std::vector<std::string_view> args(command.second.begin(), command.second.end());
+    const frontend::ClientCall call = frontend::resolve(args);
+    return call.spec() == nullptr || (call.row != nullptr && !call.is_valid());
+  };
+  const bool is_discarded = std::ranges::any_of(queued, is_malformed);
+  for (const auto& command : queued) {
+    const std::vector<std::string_view> args(command.second.begin(), command.second.end());
+    if (!is_discarded) {
+      distribute(command.first, args);
+    } else if (&command == &queued.front() || &command == &queued.back() || is_malformed(command)) {
+      home().add(command.first, args);
+    }
+  }
+}
+
+void StoreImporter::distribute(const Place& place, Args args) {
   const frontend::ClientCall call = frontend::resolve(args);
   const std::string_view name = call.local == nullptr || call.once ? "" : call.local->spec.name;
   if (name == "multi" || name == "exec") return;

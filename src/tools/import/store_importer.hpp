@@ -17,7 +17,7 @@ class StoreImporter : public Destination {
   int run(const std::function<void()>& produce);
   void add(const Place& place, Args args) override;
   void flush();
-  void discard_transaction() { home().discard_transaction(); }
+  void discard_transaction();
   void report_error(const std::string& text) { home().report_error(text); }
 
  private:
@@ -25,10 +25,13 @@ class StoreImporter : public Destination {
 
   Importer& home() { return importers_.front(); }
   int run_from(Importers::iterator first, const std::function<void()>& produce);
+  void end_transaction();
+  void distribute(const Place& place, Args args);
 
   TargetShards shards_;
   Importers importers_;
   std::uint32_t database_ = 0;
+  std::vector<std::pair<Place, Words>> transaction_;  // from its MULTI on
 };
 
 }  // namespace holdfast::tools::importing

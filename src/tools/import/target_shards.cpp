@@ -58,6 +58,23 @@ TargetShards::Layout TargetShards::layout() {
   return layout;
 }
 
+// Only a shard itself is sure to know its newest slots.
+void TargetShards::hold_slots(Environment& environment) {
+  if (size() == 1) return;
+  std::vector<Cluster*> all(size());
+  std::ranges::transform(clusters_, all.begin(), [](Cluster& shard) { return &shard; });
+  hold_ = SlotHold(environment, all);
+  SlotSet unowned{SlotSpan()};
+  for (std::size_t at = 0; at < size(); ++at) {
+    const auto map = ask_for_present_map(clusters_[at], {});
+    const auto* own = map ? map->find(clusters_[at].shard()) : nullptr;
+    slots_[at] = own == nullptr ? SlotSet() : own->slots;
+    unowned.remove(slots_[at]);
+  }
+  if (!unowned.empty())
+    throw Failure("slots are moving; try again when `holdfast shard` has ended");
+}
+
 std::size_t TargetShards::owner_of_slot(std::uint16_t slot) const {
   const auto has_it = [slot](const SlotSet& slots) { return slots.contains(slot); };
   return static_cast<std::size_t>(std::ranges::find_if(slots_, has_it) - slots_.begin());

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/common/slot_hold.hpp"
 #include "tools/import/destination.hpp"
 
 namespace holdfast::tools::importing {
@@ -23,6 +24,8 @@ class TargetShards {
   TargetShards(Environment& environment, Cluster& entry, Attempts attempts = {});
   TargetShards(Environment& environment, Layout layout);
   Layout layout();
+  // Pauses all moves while this object exists, and learns where the slots have come to rest.
+  void hold_slots(Environment& environment);
 
   std::size_t size() const { return clusters_.size(); }
   Cluster& operator[](std::size_t shard) { return clusters_[shard]; }
@@ -50,6 +53,7 @@ class TargetShards {
 
   std::deque<Cluster> clusters_;
   std::vector<SlotSet> slots_;
+  SlotHold hold_;
 };
 
 }  // namespace holdfast::tools::importing

@@ -16,6 +16,10 @@ namespace {
 constexpr std::string_view kOwnFeeds = "holdfast:watch:";
 constexpr auto kRenewalPause = std::chrono::seconds(5);
 
+struct SlotMoved : Failure {
+  using Failure::Failure;
+};
+
 Change change_of(const Fields& entry) {
   Change change{.event = entry.text("event"),
                 .key = entry.text("key"),
@@ -26,6 +30,14 @@ Change change_of(const Fields& entry) {
 }
 
 }  // namespace
+
+Nodes::Nodes(Environment& environment, Cluster& cluster, const WatchOptions& options,
+             Duration timeout)
+    : environment_(environment),
+      cluster_(cluster),
+      prefix_(options.prefix),
+      select_{"SELECT", std::to_string(options.database)},
+      patience_(timeout) {}
 
 std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration patience) {
   // Longer than a node waits for a leader by default.
@@ -41,6 +53,8 @@ std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration p
       const resp::Value& reply = replies.emplace_back(node.link.receive(kReplyTime));
       // A new cluster puts its newest rules in force shortly after its first election.
       if (is_error(reply, resp::ErrorCode::kNotInForce)) throw LinkLost(*error_in(reply));
+      if (is_error(reply, resp::ErrorCode::kMoved) && cluster_.shard())
+        throw SlotMoved(*error_in(reply));
       if (!is_error(reply, resp::ErrorCode::kWrongType)) node.link.throw_if_error(reply, words[0]);
     }
     if (selects) replies.erase(replies.begin());
@@ -48,9 +62,42 @@ std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration p
   });
 }
 
-std::vector<resp::Value> Nodes::call_all(std::vector<Words> commands) {
+std::vector<resp::Value> Nodes::exchange_with_owner(const std::vector<Words>& commands,
+                                                    Duration patience) {
+  constexpr auto kTimeForMapsToAgree = std::chrono::seconds(2);
+  const Instant begin = environment_.now();
+  for (Duration pause{};; pause = std::chrono::milliseconds(20)) {
+    try {
+      return exchange(commands, patience);
+    } catch (const SlotMoved&) {
+      if (environment_.now() - begin > std::max<Duration>(patience, kTimeForMapsToAgree)) throw;
+    }
+    environment_.pause(pause);
+    follow_slot();
+  }
+}
+
+void Nodes::follow_slot() {
+  Store store(environment_, cluster_, {Choice::kAny, patience_});
+  cluster_.take_node();
+  cluster_.group() = store.at(store.owner_of(prefix_, 0)).group();
+  ++moves_;
+}
+
+resp::Value Nodes::call_at_owner(const Words& words) {
+  if (!cluster_.shard()) return call(words);
+  const Words probe{"TYPE", prefix_};
+  for (call(probe);;) {
+    const std::uint64_t moves_before = moves_;
+    resp::Value reply = call(words);
+    call(probe);
+    if (moves_ == moves_before) return reply;
+  }
+}
+
+std::vector<resp::Value> Nodes::call_all(const std::vector<Words>& commands) {
   try {
-    auto replies = exchange(std::move(commands), patience_);
+    auto replies = exchange_with_owner(commands, patience_);
     patience_ = Attempts::kForever;
     return replies;
   } catch (const Failure&) {
@@ -64,7 +111,7 @@ std::vector<resp::Value> Nodes::call_all(std::vector<Words> commands) {
 
 bool Nodes::try_call(const Words& words) {
   try {
-    exchange({words}, {});
+    exchange_with_owner({words}, {});
     return true;
   } catch (const Failure&) {
     return false;
@@ -84,7 +131,7 @@ FeedReader::~FeedReader() {
 }
 
 std::vector<Fields> FeedReader::list_feeds() {
-  std::vector<Fields> feeds = Fields::of_rows(node_.call({"FEED", "LIST"}));
+  std::vector<Fields> feeds = Fields::of_rows(node_.call_at_owner({"FEED", "LIST"}));
   std::erase_if(feeds,
                 [&](const Fields& one) { return one.number("database") != options_.database; });
   return feeds;

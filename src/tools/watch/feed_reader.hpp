@@ -27,26 +27,34 @@ struct FeedGap : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Sends the commands of a watch to any node, which needs no rights of an operator.
+// Sends the commands of a watch to any node, which needs no rights of an operator. With shards,
+// it follows the slot of the prefix when that moves.
 class Nodes {
  public:
   // `timeout` is for the first answer. Once a node has served, a call goes on until it is
   // interrupted.
-  Nodes(Cluster& cluster, std::uint32_t database, Duration timeout)
-      : cluster_(cluster), select_{"SELECT", std::to_string(database)}, patience_(timeout) {}
+  Nodes(Environment& environment, Cluster& cluster, const WatchOptions& options, Duration timeout);
 
   // Sends a pipeline, and returns its replies. Throws an error reply, except WRONGTYPE, as Failure.
   // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
   // REQUIRES: the commands may be executed several times.
-  std::vector<resp::Value> call_all(std::vector<Words> commands);
+  std::vector<resp::Value> call_all(const std::vector<Words>& commands);
   resp::Value call(const Words& words) { return std::move(call_all({words}).front()); }
+  // For a command without keys, which a shard also answers after it has given the slot away.
+  resp::Value call_at_owner(const Words& words);
   // Tries each node at most once. Returns false if none has served.
   bool try_call(const Words& words);
 
  private:
   std::vector<resp::Value> exchange(std::vector<Words> commands, Duration patience);
+  std::vector<resp::Value> exchange_with_owner(const std::vector<Words>& commands,
+                                               Duration patience);
+  void follow_slot();
 
+  Environment& environment_;
   Cluster& cluster_;
+  std::string prefix_;
+  std::uint64_t moves_ = 0;
   Words select_;
   Duration patience_;
 };

@@ -188,8 +188,8 @@ class KeyWatcher {
     for (std::string cursor; cursor != "0";) {
       feed_.keep_alive();
       if (status.is_due()) status.show("scanning: " + std::to_string(keys.size()) + " keys so far");
-      const resp::Value page =
-          node_.call({"SCAN", cursor.empty() ? "0" : cursor, "MATCH", pattern, "COUNT", "1000"});
+      const resp::Value page = node_.call_at_owner(
+          {"SCAN", cursor.empty() ? "0" : cursor, "MATCH", pattern, "COUNT", "1000"});
       cursor = text_in(items_in(page).at(0));
       Words names;
       for (const resp::Value& item : items_in(items_in(page).at(1))) {
@@ -277,7 +277,7 @@ class KeyWatcher {
 
 int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,
                                   const WatchOptions& options, Duration timeout) {
-  watching::Nodes nodes(cluster, options.database, timeout);
+  watching::Nodes nodes(environment, cluster, options, timeout);
   try {
     watching::KeyWatcher(environment, nodes, options).run();
   } catch (const Interrupted&) {

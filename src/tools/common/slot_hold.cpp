@@ -1,0 +1,58 @@
+#include "tools/common/slot_hold.hpp"
+
+#include <algorithm>
+
+namespace holdfast::tools {
+namespace {
+
+Words hold_request() {
+  return {"SHARD", "HOLD", "5000"};
+}
+
+// A node that has answered the write knows each step that was frozen before it.
+void hold_and_await_handover(Environment& environment, Cluster& shard) {
+  shard.run({}, [&](Cluster::Node& node) {
+    const resp::Value held = node.link.call(hold_request());
+    if (held.is_error() && !resp::classify_error(*error_in(held)).is_passing()) return;
+    if (is_error(held, resp::ErrorCode::kDiskFull)) return;  // it can't give slots away either
+    node.link.throw_if_error(held, "SHARD HOLD");
+    for (const Fields& row : Fields::of_rows(node.link.call({"SHARD", "MOVES"}))) {
+      if (row.number("shard") != shard.shard().value() || row.number("sending") == 0) continue;
+      if (row.number("handing_over") != 0) throw LinkLost("slots are changing their shard");
+      // A node of 0.4.0 does not tell.
+      if (!row.fields.contains("handing_over")) environment.pause(std::chrono::seconds(1));
+    }
+  });
+}
+
+bool know_same_owners(const std::vector<Cluster*>& shards) {
+  const auto map_of = [](Cluster* shard) {
+    return client::ShardMap::of(shard->call({"SHARD", "STATUS"})).shards;
+  };
+  const auto slots = &client::ShardMap::Shard::slots;
+  const auto first = map_of(shards.front());
+  return std::all_of(shards.begin() + 1, shards.end(), [&](Cluster* shard) {
+    return std::ranges::equal(first, map_of(shard), {}, slots, slots);
+  });
+}
+
+}  // namespace
+
+SlotHold::SlotHold(Environment& environment, const std::vector<Cluster*>& shards) {
+  for (Cluster* shard : shards) {
+    renewals_.push_back(
+        environment.spawn([group = shard->group(), access = shard->access()](Environment& own) {
+          Cluster cluster(own, group, access);
+          while (!is_error(cluster.call(hold_request(), {.patience = Attempts::kForever}),
+                           resp::ErrorCode::kNoPermission))
+            own.pause(std::chrono::seconds(1));
+        }));
+  }
+  for (Cluster* shard : shards) hold_and_await_handover(environment, *shard);
+  // A third shard hears of a move later, and not at all while it is cut off.
+  const Instant end = environment.now() + std::chrono::seconds(5);
+  while (!know_same_owners(shards) && environment.now() < end)
+    environment.pause(std::chrono::milliseconds(20));
+}
+
+}  // namespace holdfast::tools
