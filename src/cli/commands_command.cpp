@@ -62,7 +62,7 @@ std::string_view why_missing(std::string_view name) {
            "nodes.";
   }
   if (is_one_of({"cluster", "migrate", "restore-asking", "trimslots"})) {
-    return "Each node has all keys, so no slots move. `holdfast member` changes the cluster, and "
+    return "`holdfast shard` moves slots, `holdfast member` changes the nodes, and "
            "`DUMP` with `RESTORE` copies a key.";
   }
   if (is_one_of({"client|import", "failover", "psync", "repl", "slaveof", "sync"})) {

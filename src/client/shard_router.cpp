@@ -19,8 +19,8 @@ std::string_view probable_key(const std::vector<std::string>& args) {
 }  // namespace
 
 ShardRouter::ShardRouter(std::vector<Address> endpoints, ClerkOptions options)
-    : options_(std::move(options)) {
-  cores_.try_emplace(0, std::move(endpoints), options_).first->second.follow(route_, nullptr);
+    : options_(std::move(options)), endpoints_(std::move(endpoints)) {
+  cores_.try_emplace(0, endpoints_, options_).first->second.follow(route_, nullptr);
 }
 
 ShardRouter::Action ShardRouter::start(Instant now, ClerkCore::Kind kind,
@@ -44,11 +44,14 @@ ShardRouter::Action ShardRouter::begin_at_shard(Instant now, std::vector<std::st
 }
 
 void ShardRouter::use(const ShardMap::Shard* shard) {
-  const auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
+  auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
   link_ = addresses.empty() ? 0 : shard->id.value();
   if (link_ == 0) return;
   // Another cluster may have taken the number of a shard that was removed or lost.
   if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
+  // The addresses that the user has named may be the only ones that work from this machine.
+  if (!cores_.contains(link_) && cores_.at(0).cluster() == shard->cluster)
+    addresses.insert(addresses.end(), endpoints_.begin(), endpoints_.end());
   cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
 }
 

@@ -41,6 +41,7 @@ class ShardRouter {
   Action resume(Instant now);
 
   ClerkOptions options_;
+  std::vector<Address> endpoints_;
   Route route_;
   std::map<std::uint64_t, ClerkCore> cores_;  // by the number of the shard; zero: the first one
   std::uint64_t link_ = 0;

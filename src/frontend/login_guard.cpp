@@ -20,8 +20,12 @@ Hold LoginGuard::hold_for_login(kv::Args args) {
   if (credentials && !may_try_login()) return Hold::kUntilLoginMayBeTried;
   // Another node may have created the user, or changed its password, a moment ago. So before this
   // node refuses a login, it makes sure that it knows every change that was answered: it waits for
-  // a linearizable read. Without a leader there can be no new change.
-  has_asked_for_user_ = !has_asked_for_user_ && credentials && c_.services.cluster.leader() &&
+  // a linearizable read. Without a leader there can be no new change, but a node that has just
+  // started may not have heard from the leader yet.
+  const bool may_lack_changes =
+      c_.services.cluster.leader() ||
+      (!c_.services.replica.is_current() && c_.services.cluster.link() == Link::kElecting);
+  has_asked_for_user_ = !has_asked_for_user_ && credentials && may_lack_changes &&
                         !c_.services.is_sentinel() &&
                         !is_right_password(c_.client, *credentials, c_.settings, c_.services);
   if (has_asked_for_user_) return ask_for_users(false), Hold::kUntilAllAnswered;

@@ -4,7 +4,7 @@ import pytest
 
 from clients.steps import await_waiting, read_until_closed, subscribe
 from harness import Error
-from harness.marks import WITH_SHARDS, fails_in, started_with
+from harness.marks import WITH_SHARDS, fails_in, not_in, started_with
 
 ORDERS = {"username": "orders", "password": "a-long-password"}
 
@@ -100,3 +100,20 @@ def test_NodeRestarts_UsersAndTheirRightsRemain(shape, admin):
     client = shape.connect(**ORDERS)
     assert client.do("SET", "order:1", "new").startswith("NOPERM")
     assert client.do("GET", "order:1") is None
+
+
+@not_in("single", reason="the user must be created while a node is down")
+def test_NodeHasJustStarted_ANewUserIsNotRefused(shape):
+    leader, late, other = shape.cluster.leader_first()
+    late.kill()
+    assert leader.ask("ACL", "SETUSER", "new", "on", ">secret") == "OK"
+    for node in (leader, other):
+        node.suspend()
+    late.start()
+    late.await_answer("RAFT", "ID")
+    client = late.connect()
+    client.send_all(["ECHO arrived", "AUTH new secret"])
+    client.read()
+    for node in (leader, other):
+        node.resume()
+    assert client.read() == "OK"

@@ -230,10 +230,15 @@ void Clients::dismiss(Instant now) {
   for (const std::uint64_t id : leaving) clients_.at(id)->drain();
 }
 
+// A client may also wait for a reply from another shard, or for a slot that is changing hands.
 bool Clients::is_idle() const {
   return receivers_.empty() &&
          std::ranges::all_of(clients_ | std::views::values, [](const auto& client) {
-           return !client->is_open_ || (!client->is_sending_ && !client->is_touched_);
+           const frontend::Connection& connection = client->connection_;
+           const bool is_answered =
+               !client->is_draining_ || connection.should_close() || connection.waits_for_others();
+           return !client->is_open_ ||
+                  (is_answered && !client->is_sending_ && !client->is_touched_);
          });
 }
 
