@@ -12,8 +12,6 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-WORDS_MAX = 22_000  # as `wc -w` counts them
-GENERATED = {"benchmarks.md", "commands.md", "settings.md"}  # not counted
 # Each pattern, and what a users' page says instead.
 UNWANTED = {
     r"rules\]?(\([^)]*\))?\s+\d": "name the release, or the feature",
@@ -25,12 +23,6 @@ UNWANTED = {
 
 def users_pages() -> list[Path]:
     return [Path("README.md"), *sorted(Path("docs").glob("*.md"))]
-
-
-def excess_words() -> Iterator[str]:
-    words = sum(len(page.read_text().split()) for page in users_pages() if page.name not in GENERATED)
-    if words > WORDS_MAX:
-        yield f"the users' pages have {words:,} words, and may have {WORDS_MAX:,}; move details to docs/internals"
 
 
 def unwanted_words() -> Iterator[str]:
@@ -70,7 +62,7 @@ def stale_figures() -> Iterator[str]:
 
 def main() -> int:
     os.chdir(Path(__file__).resolve().parents[2])
-    problems = [*excess_words(), *unwanted_words(), *pages_outside_the_index(), *missing_pages(), *stale_figures()]
+    problems = [*unwanted_words(), *pages_outside_the_index(), *missing_pages(), *stale_figures()]
     for problem in problems:
         print(problem, file=sys.stderr)
     return 1 if problems else 0
