@@ -46,7 +46,7 @@ class Node(Server):
         self.launch([*self.wrapper, self.program, "server", *self.flags(*options)], env=self.program.environment())
 
     def await_ready(self) -> None:
-        """Waits until the node is a member and knows a leader."""
+        """Waits until the node is a member and has loaded its data."""
         self.await_answer("PING")
 
     def wipe(self) -> None:

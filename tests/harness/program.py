@@ -27,7 +27,8 @@ class Program:
         return Program(self.path, **{**self.variables, **variables})
 
     def environment(self) -> dict[str, str]:
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith("HOLDFAST_")}
+        inherited = {name: value for name, value in os.environ.items()
+                     if not name.startswith("HOLDFAST_") or name == "HOLDFAST_IO_THREADS"}  # see scripts/check-release
         return {name: str(value) for name, value in {**inherited, **self.variables}.items() if value is not None}
 
     def run(self, *words: object, binary: bool = False, **options: Any) -> "subprocess.CompletedProcess[Any]":

@@ -121,7 +121,7 @@ class Mover(contextlib.ExitStack):
     def __init__(self, store: Store) -> None:
         super().__init__()
         self._store = store
-        self._targets = itertools.cycle(store.shards)
+        self._targets = itertools.cycle(list(store.shards))
         self._target = next(self._targets)
         self._moves = 0
         self._is_closing = threading.Event()

@@ -1,0 +1,90 @@
+"""Steps and checks that the tests of members share."""
+
+import contextlib
+import json
+import shutil
+
+from harness import Error, repeating, wait_until
+from harness.marks import not_in
+
+needs_others = not_in("single", reason="it needs the other members")
+
+
+def expect(done, code, text):
+    assert done.returncode == code and text in done.stdout + done.stderr, done
+
+
+def standing_of(cluster, node):
+    members = json.loads(cluster.tool.must("member", "list", "--json"))
+    return next((member["standing"] for member in members if member["id"] == node.id), None)
+
+
+def await_standing(cluster, node, standing):
+    wait_until(f"{node} is a {standing}", lambda: standing_of(cluster, node) == standing)
+
+
+def await_value(node, value):
+    def has_it():
+        assert node.is_running(), f"{node} has ended"
+        return node.ask("GET", "k") == value
+
+    wait_until(f"{node} has '{value}'", has_it)
+
+
+def await_equal_replicas(shape):
+    def are_equal(cluster):
+        rows = json.loads(cluster.tool_at(*cluster.running()).run("status", "--json", "--digest").stdout)
+        return all("digest" in row for row in rows) and len({(r["applied_index"], r["digest"]) for r in rows}) == 1
+
+    with shape.at_rest():
+        wait_until("equal replicas", lambda: all(map(are_equal, shape.clusters)))
+
+
+def joining(cluster):
+    """Returns the options with which one of the first nodes starts with --join."""
+    return "--cluster=", f"--join={cluster.endpoints}"
+
+
+def damage_log(node):
+    for path in (node.data / "log").iterdir():
+        with path.open("r+b") as file:
+            file.seek(150)
+            file.write(b"damage")
+
+
+def copy_disk(node):
+    """Kills the node, and copies its folder, as a snapshot of its volume does."""
+    node.kill()
+    shutil.copytree(node.data, node.data.with_name("copy"), ignore=shutil.ignore_patterns("reserve*"))
+
+
+def put_disk_back(node):
+    node.wipe()
+    node.data.with_name("copy").rename(node.data)
+
+
+@contextlib.contextmanager
+def writing(shape):
+    """Pushes numbers to lists in several slots and databases. No acknowledged one may be lost or doubled."""
+    lists = [(db, f"list{n}") for n, db in enumerate((0, 0, 0, 1))]
+    clients = {db: shape.connect(db=db) for db in (0, 1)}
+    replies = []
+
+    def write():
+        db, key = lists[len(replies) % len(lists)]
+        replies.append(clients[db].do("RPUSH", key, len(replies)))
+
+    def await_writes():
+        begin = len(replies)
+        wait_until("writes to all lists", lambda: len(lists) == len(
+            {n % len(lists) for n in range(begin, len(replies)) if not isinstance(replies[n], Error)}))
+
+    with repeating(write, pause_s=0.005):
+        await_writes()
+        yield
+        await_writes()
+    for first, (db, key) in enumerate(lists):
+        stored = [int(number) for number in clients[db].must("LRANGE", key, 0, -1)]
+        assert len(stored) == len(set(stored))
+        assert [n for n in stored if not str(replies[n]).startswith("UNKNOWN")] == [
+            n for n in range(first, len(replies), len(lists)) if not isinstance(replies[n], Error)]
