@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.4.0 LANGUAGES CXX)
+project(holdfast VERSION 0.5.0 LANGUAGES CXX)
 
 include(cmake/Holdfast.cmake)
 
@@ -46,7 +46,7 @@ holdfast_lua_library(cjson liblua5.1-cjson.a ${PROJECT_SOURCE_DIR}/src/script/cj
 holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
 holdfast_module(kv       DEPENDS base resp script collection
-                         LINK Boost::boost absl::btree absl::int128 fmt::fmt)
+                         LINK Boost::boost absl::btree absl::int128 fmt::fmt APART commands)
 holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage resp wire)
@@ -126,6 +126,7 @@ target_link_libraries(holdfast-lab PRIVATE holdfast::commands)
 set_target_properties(holdfast holdfast-lab PROPERTIES
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
+holdfast_join_modules()
 include(cmake/Tuning.cmake)
 include(cmake/Coverage.cmake)
 include(cmake/Install.cmake)

@@ -1,5 +1,5 @@
-# Compiler settings, and the functions with which the CMakeLists.txt files define their targets: a
-# library for each folder of src/ and lab/, and a test program for each folder of tests/.
+# Compiler settings, and the functions with which CMakeLists.txt defines its targets: a library for
+# each folder of src/ and lab/.
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -13,9 +13,6 @@ option(HOLDFAST_WERROR "Treat the compiler's warnings as errors" OFF)
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
 option(HOLDFAST_FUZZ "Build the programs of fuzz/; needs clang" OFF)
-# Compiling a module as one unit takes much less processor time, because its files share most of their
-# headers and templates. But fewer cores can work at once, and each change compiles the whole module.
-option(HOLDFAST_LARGE_UNITS "Compile each module and each test program as one unit" $ENV{HOLDFAST_LARGE_UNITS})
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, e.g. address,undefined or thread")
 
 # A project that includes Holdfast makes these choices itself.
@@ -24,16 +21,11 @@ if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
   endif()
-  find_program(HOLDFAST_CCACHE ccache)
-  if(HOLDFAST_CCACHE)
-    # These settings let ccache work with precompiled headers.
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-        CCACHE_SLOPPINESS=pch_defines,time_macros ${HOLDFAST_CCACHE})
-    add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-  endif()
   # The linker stays the compiler's own. mold saves a second for each program, but before 2.4 it now
   # and then writes one that the loader refuses, depending on the size of the code (its issue 1151).
 endif()
+
+include(${CMAKE_CURRENT_LIST_DIR}/Units.cmake)
 
 add_library(holdfast_flags INTERFACE)
 target_compile_options(holdfast_flags INTERFACE
@@ -63,15 +55,14 @@ if(HOLDFAST_SANITIZE)
   endif()
 endif()
 
-# holdfast_module(NAME [LAB] DEPENDS folders… LINK libraries…)
+# holdfast_module(NAME [LAB] DEPENDS folders… LINK libraries… [APART rooms…])
 #
 # Defines the library holdfast::NAME with the files in and below src/NAME, or lab/NAME with LAB. A
 # folder with headers only becomes an interface library.
 #
-# Most of the compiler's time goes into headers, so the files of a room are compiled together, or
-# with HOLDFAST_LARGE_UNITS those of the module. No two of them may define the same private name.
+# The files are one unit (see Units.cmake), except for the rooms that are APART, which change often.
 function(holdfast_module name)
-  cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK;APART" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
   set(root ${PROJECT_SOURCE_DIR}/src)
   if(ARG_LAB)
@@ -81,13 +72,10 @@ function(holdfast_module name)
   if(sources)
     add_library(holdfast_${name} STATIC ${sources})
     set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-    foreach(source IN LISTS sources)
-      cmake_path(GET source PARENT_PATH folder)
-      cmake_path(GET folder FILENAME group)
-      if(HOLDFAST_LARGE_UNITS)
-        set(group ${name})
-      endif()
-      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    holdfast_unit(${name} ${sources})
+    foreach(room IN LISTS ARG_APART)
+      file(GLOB_RECURSE sources ${root}/${name}/${room}/*.cpp)
+      holdfast_unit(${room} ${sources})
     endforeach()
     set(scope PUBLIC)
     target_link_libraries(holdfast_${name} PRIVATE $<BUILD_INTERFACE:holdfast_flags>)
@@ -162,63 +150,4 @@ function(holdfast_page module page name)
             -DOUTPUT=${output} -P ${PROJECT_SOURCE_DIR}/cmake/EmbedPage.cmake
     DEPENDS ${parts} ${PROJECT_SOURCE_DIR}/cmake/EmbedPage.cmake)
   target_sources(holdfast_${module} PRIVATE ${output})
-endfunction()
-
-# holdfast_test(FOLDER [ALONE] [OPTIMIZED] modules… [APART files…])
-#
-# Defines the program test_FOLDER with the files in and below tests/FOLDER, and registers its tests
-# with CTest. ALONE compiles each file by itself, and APART these files, which define a private name
-# that another file has too. OPTIMIZED is for tests that compute much in their own code.
-function(holdfast_test name)
-  cmake_parse_arguments(ARG "ALONE;OPTIMIZED" "" "APART" ${ARGN})
-  set(modules ${ARG_UNPARSED_ARGUMENTS})
-  list(TRANSFORM modules PREPEND holdfast::)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp)
-  if(NOT sources)
-    return()
-  endif()
-  add_executable(test_${name} ${sources})
-  target_include_directories(test_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  target_compile_definitions(test_${name} PRIVATE
-    HOLDFAST_TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}"
-    HOLDFAST_BINARY="$<TARGET_FILE:holdfast>")
-  # GCC 12 wrongly warns that std::string overruns its own buffer (GCC bug 105651).
-  target_compile_options(test_${name} PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>)
-  # These checks of UBSan double the time that it takes to compile a test. They stay on in the
-  # modules; in the tests' own code, AddressSanitizer finds most of the same errors.
-  if(HOLDFAST_SANITIZE MATCHES undefined)
-    target_compile_options(test_${name} PRIVATE -fno-sanitize=null,alignment,object-size,vptr)
-  endif()
-  # The own code of most tests takes much longer to optimize than to run.
-  if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR HOLDFAST_SANITIZE)
-    target_compile_options(test_${name} PRIVATE -O$<BOOL:${ARG_OPTIMIZED}>)
-  endif()
-  target_link_libraries(test_${name} PRIVATE ${modules} holdfast_flags
-    GTest::gtest GTest::gmock GTest::gtest_main)
-  # A precompiled header only fits the optimization with which it was made.
-  set(owner base)
-  if(ARG_OPTIMIZED)
-    set(owner raft)
-  endif()
-  if(TARGET test_${owner} AND NOT name STREQUAL owner)
-    target_precompile_headers(test_${name} REUSE_FROM test_${owner})
-  else()
-    target_precompile_headers(test_${name} PRIVATE <gtest/gtest.h> <algorithm> <deque> <functional>
-      <map> <optional> <set> <string> <variant> <vector>)
-  endif()
-  if(NOT ARG_ALONE)
-    set_target_properties(test_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-    if(HOLDFAST_LARGE_UNITS)
-      set_target_properties(test_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-    endif()
-    list(TRANSFORM ARG_APART PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/)
-    set_source_files_properties(${ARG_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  endif()
-  set(seconds 300)
-  if(HOLDFAST_SANITIZE OR HOLDFAST_PLANTED_BUGS)
-    set(seconds 1200)
-  endif()
-  gtest_discover_tests(test_${name} TEST_PREFIX "${name}/" DISCOVERY_TIMEOUT 60
-    PROPERTIES TIMEOUT ${seconds} LABELS ${name})
 endfunction()

@@ -1,128 +1,96 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-holdfast_test(base     base)
-holdfast_test(raft     OPTIMIZED raft)
-holdfast_test(storage  storage sim APART snapshot/snapshot_damage_test.cpp)
-holdfast_test(collection ALONE collection)
-holdfast_test(kv       kv APART acl/users_test.cpp commands/waiting_commands_test.cpp core/value_test.cpp
-                                snapshots.cpp)
-holdfast_test(resp     ALONE resp)
-holdfast_test(script   script)
-holdfast_test(wire     wire)
-holdfast_test(health   health)
-holdfast_test(replica  OPTIMIZED replica)
-holdfast_test(frontend frontend APART statistics_test.cpp)
-holdfast_test(tls      tls)
-holdfast_test(client   client)
-holdfast_test(lincheck OPTIMIZED lincheck)
-holdfast_test(explore  explore)
-holdfast_test(sim      sim)
-holdfast_test(scenarios scenarios)
-holdfast_test(toolsim  toolsim)
-holdfast_test(commands commands)
-holdfast_test(node     node)
-holdfast_test(server   server)
-holdfast_test(tools    tools sim)
-holdfast_test(cli      cli sim)
-holdfast_test(e2e      cli lincheck)
-holdfast_use_jemalloc(test_server)
-target_compile_definitions(test_resp PRIVATE HOLDFAST_DOCS="${CMAKE_SOURCE_DIR}/docs")
-
-# Tests of the tools that scripts/bench uses.
-holdfast_test(bench base)
-target_include_directories(test_bench PRIVATE ${CMAKE_SOURCE_DIR}/bench)
-add_test(NAME bench/report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/report_test.py)
-set_tests_properties(bench/report PROPERTIES LABELS bench)
-add_test(NAME bench/load COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/load_test.py
-  $<TARGET_FILE:holdfast> $<TARGET_FILE:bench_load>)
-set_tests_properties(bench/load PROPERTIES LABELS bench TIMEOUT 120)
-add_test(NAME bench/run COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/run_test.py
-  $<TARGET_FILE:holdfast> $<TARGET_FILE_DIR:bench_load>)
-set_tests_properties(bench/run PROPERTIES LABELS bench TIMEOUT 600)
-
-# Tests of what `cmake --install` installs. Other projects can't link a client with sanitizers.
-if(NOT HOLDFAST_SANITIZE)
-  add_test(NAME packages/installed
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/installed_test.py --build ${CMAKE_BINARY_DIR})
-  set_tests_properties(packages/installed PROPERTIES LABELS cli TIMEOUT 300)
+# Only this library knows where the clone is, so ccache can share all other objects between clones.
+add_library(holdfast_test_main STATIC main.cpp paths.cpp)
+set_source_files_properties(paths.cpp PROPERTIES COMPILE_DEFINITIONS
+  "HOLDFAST_TESTS_DIR=\"${CMAKE_CURRENT_SOURCE_DIR}\";HOLDFAST_BINARY=\"$<TARGET_FILE:holdfast>\"")
+target_include_directories(holdfast_test_main PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(holdfast_test_main PUBLIC holdfast_flags GTest::gtest GTest::gmock)
+target_compile_options(holdfast_test_main PUBLIC
+  # GCC 12 wrongly warns that std::string overruns its own buffer (GCC bug 105651).
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>)
+if(HOLDFAST_SANITIZE)
+  target_compile_definitions(holdfast_test_main PUBLIC HOLDFAST_HAS_SANITIZER)
+elseif(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
+  target_compile_options(holdfast_test_main PUBLIC -g0)
+endif()
+# These checks of UBSan double the time that it takes to compile a test. They stay on in the
+# modules; in the tests' own code, AddressSanitizer finds most of the same errors.
+if(HOLDFAST_SANITIZE MATCHES undefined)
+  target_compile_options(holdfast_test_main PUBLIC -fno-sanitize=null,alignment,object-size,vptr)
 endif()
 
-add_test(NAME packages/check_release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check_release_test.py)
-set_tests_properties(packages/check_release PROPERTIES LABELS packages TIMEOUT 300)
+# holdfast_tests(NAME [OPTIMIZED] FOLDERS folders… MODULES modules…)
+#
+# Defines the program NAME_tests with the files in and below these folders, and registers each test
+# with CTest, with its folder as its label. test_FOLDER is a link that runs one folder's tests.
+# OPTIMIZED is for tests that compute much in their own code.
+function(holdfast_tests name)
+  cmake_parse_arguments(ARG "OPTIMIZED" "" "FOLDERS;MODULES" ${ARGN})
+  list(TRANSFORM ARG_MODULES PREPEND holdfast::)
+  set(program ${name}_tests)
+  add_executable(${program})
+  set_target_properties(${program} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  target_link_libraries(${program} PRIVATE ${ARG_MODULES} holdfast_test_main)
+  # The own code of most tests takes much longer to optimize than to run.
+  if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR HOLDFAST_SANITIZE)
+    target_compile_options(${program} PRIVATE -O$<BOOL:${ARG_OPTIMIZED}>)
+  endif()
+  foreach(folder IN LISTS ARG_FOLDERS)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp)
+    target_sources(${program} PRIVATE ${sources})
+    holdfast_unit(${name} ${sources})
+    file(CREATE_LINK ${program} ${CMAKE_CURRENT_BINARY_DIR}/test_${folder} SYMBOLIC)
+    add_custom_target(test_${folder})
+    add_dependencies(test_${folder} ${program})
+    gtest_discover_tests(${program} TEST_FILTER test_${folder} TEST_PREFIX "${folder}/" DISCOVERY_TIMEOUT 300
+      PROPERTIES TIMEOUT 1200 LABELS ${folder})
+  endforeach()
+endfunction()
 
-add_test(NAME lint/selection COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/selection_test.py)
-set_tests_properties(lint/selection PROPERTIES LABELS lint)
+# The tests of `base` come last, because their private names are visible in all other namespaces.
+holdfast_tests(parts     FOLDERS collection resp script wire health tls client explore base
+                         MODULES collection script wire health client explore)
+holdfast_tests(kv        FOLDERS kv MODULES kv)
+holdfast_tests(consensus FOLDERS raft replica lincheck MODULES replica lincheck OPTIMIZED)
+holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server MODULES toolsim server)
+holdfast_tests(programs  FOLDERS scenarios commands cli e2e bench MODULES cli commands)
+holdfast_use_jemalloc(node_tests)
+target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 
-# Tests with Redis clients, comparisons with redis-server, and the commands that the documentation
-# shows. Each uses the whole machine.
-foreach(program clients differential docs)
-  add_test(NAME ${program}/all
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${program}/run $<TARGET_FILE:holdfast>)
-  set_tests_properties(${program}/all PROPERTIES LABELS ${program} TIMEOUT 600 RUN_SERIAL TRUE)
+# The tests in Python. scripts/test leaves these entries out, and runs all their tests side by side.
+file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
+list(TRANSFORM suites REPLACE /.* "")
+list(REMOVE_DUPLICATES suites)
+list(REMOVE_ITEM suites machines)
+foreach(suite IN LISTS suites)
+  add_test(NAME ${suite}/all
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_SOURCE_DIR}/${suite})
+  set_tests_properties(${suite}/all PROPERTIES LABELS "${suite};python" TIMEOUT 3600 RUN_SERIAL TRUE
+    SKIP_REGULAR_EXPRESSION "tests: 0 passed, 0 failed, [1-9]")
 endforeach()
-
-add_test(NAME moving_in/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/moving_in/run $<TARGET_FILE:holdfast>)
-set_tests_properties(moving_in/all PROPERTIES LABELS moving_in TIMEOUT 1200)
-
-# Tests with the folders, backups and names that the releases have stored.
-add_test(NAME releases/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/releases/run $<TARGET_FILE:holdfast>)
-set_tests_properties(releases/all PROPERTIES LABELS releases TIMEOUT 600)
-
-# Tests of backups in pipes, of exports, and of archives.
-add_test(NAME backup/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup/run $<TARGET_FILE:holdfast>)
-set_tests_properties(backup/all PROPERTIES LABELS backup TIMEOUT 600)
-
-# Tests of the administrative commands: beside another cluster or a node that hangs, and run twice.
-add_test(NAME admin/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admin/run $<TARGET_FILE:holdfast>)
-set_tests_properties(admin/all PROPERTIES LABELS e2e TIMEOUT 600)
-
-# Tests of stores with several shards: their clients, and all tools.
-add_test(NAME shards/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/shards/run $<TARGET_FILE:holdfast>)
-set_tests_properties(shards/all PROPERTIES LABELS shards TIMEOUT 900)
-
-# Tests of settings: their sources, CONFIG, --check, the Unix socket, and the package's file.
-add_test(NAME settings/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/settings/run $<TARGET_FILE:holdfast>)
-set_tests_properties(settings/all PROPERTIES LABELS e2e TIMEOUT 600)
-
-# Tests of the HTTP port and the doctor, also with Prometheus and Chromium.
-add_test(NAME monitoring/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/run $<TARGET_FILE:holdfast>)
-set_tests_properties(monitoring/all PROPERTIES LABELS monitoring TIMEOUT 600)
-
-# The Helm chart in a real control plane. It is skipped unless Helm and Kubernetes are installed.
-add_test(NAME kubernetes/all COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/run $<TARGET_FILE:holdfast>)
-set_tests_properties(kubernetes/all PROPERTIES LABELS kubernetes TIMEOUT 1800 SKIP_RETURN_CODE 77)
-
-# Tests with an earlier version, which is built first.
-add_test(NAME upgrade/all
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/upgrade/run $<TARGET_FILE:holdfast>)
-set_tests_properties(upgrade/all PROPERTIES LABELS upgrade TIMEOUT 3600 RUN_SERIAL TRUE
-  SKIP_REGULAR_EXPRESSION "upgrade: 0 passed, 0 failed")
 
 # Tests of the HTML pages that holdfast-lab writes, in a headless Chromium.
 add_executable(make_timeline pages/make_timeline.cpp)
 target_include_directories(make_timeline PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(make_timeline PRIVATE holdfast::sim holdfast_flags)
+target_compile_options(make_timeline PRIVATE -O0)
 find_program(HOLDFAST_NODE NAMES node nodejs)
 find_program(HOLDFAST_CHROMIUM NAMES chromium)
 foreach(page timeline check)
   add_test(NAME pages/${page}
     COMMAND ${HOLDFAST_NODE} --test ${CMAKE_CURRENT_SOURCE_DIR}/pages/${page}_test.mjs)
-  set_tests_properties(pages/${page} PROPERTIES LABELS pages TIMEOUT 900
+  set_tests_properties(pages/${page} PROPERTIES LABELS pages COST 1 TIMEOUT 900
     ENVIRONMENT "MAKE_TIMELINE=$<TARGET_FILE:make_timeline>;HOLDFAST_LAB=$<TARGET_FILE:holdfast-lab>;CHROMIUM=${HOLDFAST_CHROMIUM}")
   if(NOT HOLDFAST_NODE OR NOT HOLDFAST_CHROMIUM)
     set_tests_properties(pages/${page} PROPERTIES DISABLED TRUE)
   endif()
 endforeach()
 
-# These are the tests of add_test(), each of which is a whole suite. CTest starts tests with a COST
-# first, so that no long one runs alone at the end.
-get_property(suites DIRECTORY PROPERTY TESTS)
-set_tests_properties(${suites} PROPERTIES COST 1)
-
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
-  holdfast_test(planted OPTIMIZED sim explore scenarios toolsim)
-  target_sources(test_planted PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
-                                      raft/script_messages.cpp kv/snapshots.cpp)
+  holdfast_tests(planted FOLDERS planted MODULES sim explore scenarios toolsim OPTIMIZED)
+  target_sources(planted_tests PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
+                                       raft/script_messages.cpp kv/snapshots.cpp)
 endif()

@@ -8,10 +8,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import units
+from . import units, verdicts
 
 SETTINGS = Path("scripts/linters")
 BUILD = Path("build/lint")
+# Each check also examines all headers of a unit, so few units take least time. See cmake/Units.cmake.
+JOINED = ("raft+storage+wire+collection+script+kv+health+replica+config+frontend+node;tools+server+cli;"
+          "lincheck+explore+sim+toolsim;scenarios+commands")
 
 
 @dataclass
@@ -33,28 +36,37 @@ class Check:
 
 @dataclass
 class TidyCheck(Check):
-    files: list[Path]
+    unit: units.Unit
+    source: Path
+
+    def run(self) -> str:
+        mark = verdicts.mark_for(self.source, self.unit.compilation.flags)
+        findings = "" if mark and mark.exists() else super().run()
+        if mark and not findings:
+            mark.touch()
+        return findings
 
     def findings(self, code: int, output: str) -> str:
         # Code that does not compile is not checked, so that is a failure wherever the error lies.
         if code:
             return super().findings(code, output)
         # Despite its filter, clang-tidy reports a warning in another file if a note of it points to ours.
-        ours = {file.resolve() for file in self.files}
+        ours = {file.resolve() for file in self.unit.files}
         warnings = re.split(r"^(?=.+:\d+:\d+: warning: )", output, flags=re.MULTILINE)[1:]
         return "".join(text for text in warnings if Path(text.partition(":")[0]).resolve() in ours)
 
 
 def tidy_checks(files: list[Path], scratch: Path) -> Iterator[Check]:
-    subprocess.run(["cmake", "--preset", "release", "-B", BUILD, "-Wno-dev"], stdout=subprocess.DEVNULL, check=True)
+    subprocess.run(["cmake", "--preset", "release", "-B", BUILD, "-Wno-dev", f"-DHOLDFAST_JOINED={JOINED}"],
+                   stdout=subprocess.DEVNULL, check=True)
     for number, unit in enumerate(units.join(files, units.read_compilations(BUILD))):
         source = scratch / f"unit{number}.cpp"
         source.write_text(unit.text())
         ours = "|".join(re.escape(file.name) for file in unit.files)
-        command: list[str | Path] = ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy",
-                                     f"--header-filter=/({ours})$", source, "--", "-w", *unit.compilation.flags]
-        name = unit.files[0] if len(unit.files) == 1 else f"{units.module_of(unit.files[0])}, {len(unit.files)} files"
-        yield TidyCheck(f"clang-tidy {name}", command, unit.files)
+        command: list[str | Path] = [
+            "env", "GLIBC_TUNABLES=glibc.malloc.hugetlb=1", "clang-tidy-19", "--quiet", "--config-file=.clang-tidy",
+            f"--header-filter=/({ours})$", source, "--", "-w", *unit.compilation.flags]
+        yield TidyCheck(f"clang-tidy {unit.name()}", command, unit, source)
 
 
 def mypy_checks(files: list[Path]) -> Iterator[Check]:

@@ -12,8 +12,7 @@ class Compilation:
     """How the build compiles a source file."""
 
     flags: list[str]
-    precompiled: list[str]  # the headers that the file gets without including them
-    alone: bool  # whether the file's private names may clash with those of its neighbours
+    unit: Path | None  # the file that the compiler gets; the private names in other units may clash
 
 
 @dataclass
@@ -23,8 +22,11 @@ class Unit:
 
     def text(self) -> str:
         headers_first = sorted(self.files, key=lambda file: file.suffix == ".cpp")
-        paths = [*self.compilation.precompiled, *(file.resolve() for file in headers_first)]
-        return "".join(f'#include "{path}"  // NOLINT\n' for path in paths)
+        return "".join(f'#include "{file.resolve()}"  // NOLINT\n' for file in headers_first)
+
+    def name(self) -> str:
+        modules = sorted({"/".join(file.parent.parts[:2]) for file in self.files})
+        return str(self.files[0]) if len(self.files) == 1 else f"{' '.join(modules)}, {len(self.files)} files"
 
 
 def read_compilations(build: Path) -> dict[Path, Compilation]:
@@ -35,11 +37,10 @@ def read_compilations(build: Path) -> dict[Path, Compilation]:
         pairs = list(zip(words, words[1:]))
         flags = [word for word in words if word.startswith(("-I", "-D", "-std="))]
         flags += [option + value for option, value in pairs if option == "-isystem"]
-        precompiled = [value for option, value in pairs if option == "-include"]
         file = Path(entry["file"])
         is_unity = file.parent.name == "Unity"
         for source in re.findall(r'#include "(.*)"', file.read_text()) if is_unity else [file]:
-            compilations[Path(source).resolve()] = Compilation(flags, precompiled, alone=not is_unity)
+            compilations[Path(source).resolve()] = Compilation(flags, file)
     return compilations
 
 
@@ -50,23 +51,14 @@ def compilation_of(file: Path, compilations: dict[Path, Compilation]) -> Compila
     for folder in file.resolve().parents:
         if near := [how for source, how in compilations.items() if source.is_relative_to(folder)]:
             break
-    return Compilation(max((how.flags for how in near), key=len), [], alone=True)
-
-
-def module_of(file: Path) -> Path:
-    """Returns the folder that is built as one library or program, such as src/kv."""
-    return Path(*file.parent.parts[:2])
+    widest = max(near, key=lambda how: len(how.flags))
+    return Compilation(widest.flags, None if file.suffix == ".cpp" else widest.unit)
 
 
 def join(files: list[Path], compilations: dict[Path, Compilation]) -> list[Unit]:
-    """Makes one unit of a module's files, except for sources that the build compiles alone."""
+    """Joins the files that the build compiles together. The largest unit comes first."""
     units: dict[Path, Unit] = {}
-    for file in sorted(files, key=lambda file: file.suffix != ".cpp"):
+    for file in files:
         how = compilation_of(file, compilations)
-        if file.suffix == ".cpp":
-            key = file if how.alone else module_of(file)
-        else:
-            near = (key for key, unit in units.items() if module_of(unit.files[0]) == module_of(file))
-            key = next(near, module_of(file))
-        units.setdefault(key, Unit(how)).files.append(file)
-    return list(units.values())
+        units.setdefault(how.unit or file, Unit(how)).files.append(file)
+    return sorted(units.values(), key=lambda unit: -len(unit.files))

@@ -4,12 +4,13 @@
 #include <sstream>
 
 #include "cli/commands.hpp"
+#include "paths.hpp"
 
 namespace holdfast::cli {
 namespace {
 
 TEST(CommandsPage, MatchesTheCommandTables) {
-  std::ifstream file(HOLDFAST_TESTS_DIR "/../docs/commands.md");
+  std::ifstream file(tests_folder() + "/../docs/commands.md");
   std::ostringstream page;
   page << file.rdbuf();
   EXPECT_EQ(page.str(), commands_page()) << "regenerate it: holdfast commands >docs/commands.md";

@@ -15,7 +15,7 @@ namespace holdfast::collection {
 namespace {
 
 using Members = std::vector<std::string>;
-using Model = std::set<std::string>;
+using SetModel = std::set<std::string>;
 
 Members members(const Set& set) {
   Members members;
@@ -23,10 +23,10 @@ Members members(const Set& set) {
   return members;
 }
 
-void expect_equal(const Set& set, const Model& model) {
+void expect_equal(const Set& set, const SetModel& model) {
   const Members found = members(set);
   ASSERT_EQ(found.size(), model.size());
-  ASSERT_EQ(Model(found.begin(), found.end()), model);
+  ASSERT_EQ(SetModel(found.begin(), found.end()), model);
   for (const std::string& member : model) ASSERT_TRUE(set.contains(member)) << member;
 }
 
@@ -41,10 +41,10 @@ TEST(Set, RandomChanges_EqualThoseOfASet) {
     SCOPED_TRACE(kinds);
     Prng prng(kinds);
     Set set;
-    Model model;
+    SetModel model;
     for (int round = 0; round < 40; ++round) {
       const Set before = set.clone();
-      const Model model_before = model;
+      const SetModel model_before = model;
       for (int i = 0; i < 200; ++i) {
         const std::string member = random_member(kinds, round < 20, prng);
         if (prng.below(3) == 0) {
@@ -92,7 +92,7 @@ TEST(Set, DamagedPieces_NeverMakeAnInvalidSet) {
     for (int i = 0; i < 400; ++i) set.add(random_member(kinds, kinds > 1000, prng));
     build_from_damaged<Set>(pieces_of(set, 2000), 1000, prng, [&](const Set& built) {
       const Members found = members(built);
-      expect_equal(built, Model(found.begin(), found.end()));
+      expect_equal(built, SetModel(found.begin(), found.end()));
     });
   }
 }

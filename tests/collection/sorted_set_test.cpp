@@ -18,21 +18,21 @@
 namespace holdfast::collection {
 namespace {
 
-using Members = std::vector<std::pair<double, std::string>>;
+using ScoredMembers = std::vector<std::pair<double, std::string>>;
 
-Members members(const SortedSet& set) {
-  Members members;
+ScoredMembers members(const SortedSet& set) {
+  ScoredMembers members;
   set.visit(0, set.count(), Direction::kForward, [&](const SortedSet::Member& member) {
     members.emplace_back(member.score, member.name.view());
   });
   return members;
 }
 
-struct Model {
+struct SortedModel {
   std::map<std::string, double> scores;
 
-  Members sorted() const {
-    Members members;
+  ScoredMembers sorted() const {
+    ScoredMembers members;
     for (const auto& [name, score] : scores) members.emplace_back(score, name);
     std::ranges::sort(members);
     return members;
@@ -40,13 +40,13 @@ struct Model {
 };
 
 // Makes a random change to a set and to its model.
-void change(SortedSet& set, Model& model, std::uint64_t kinds, Prng& prng) {
+void change(SortedSet& set, SortedModel& model, std::uint64_t kinds, Prng& prng) {
   const std::string name = random_text(prng, kinds);
   const double score = static_cast<double>(prng.below(200)) / 4 - 25;
   const bool exists = model.scores.contains(name);
   const std::uint64_t kind = prng.below(1000);
   if (kind < 3) {
-    const Members sorted = model.sorted();
+    const ScoredMembers sorted = model.sorted();
     const std::uint64_t begin = prng.below(sorted.size() + 1);
     const std::uint64_t end = begin + prng.below(sorted.size() - begin + 1);
     Garbage garbage;
@@ -61,7 +61,7 @@ void change(SortedSet& set, Model& model, std::uint64_t kinds, Prng& prng) {
   }
 }
 
-void expect_equal(const SortedSet& set, const Members& sorted) {
+void expect_equal(const SortedSet& set, const ScoredMembers& sorted) {
   ASSERT_EQ(set.count(), sorted.size());
   ASSERT_EQ(members(set), sorted);
   for (std::size_t i = 0; i < sorted.size(); ++i) {
@@ -76,12 +76,12 @@ TEST(SortedSet, RandomChanges_EqualThoseOfAModel) {
     SCOPED_TRACE(kinds);
     Prng prng(kinds);
     SortedSet set;
-    Model model;
+    SortedModel model;
     for (int round = 0; round < 30; ++round) {
       const SortedSet before = set.clone();
-      const Members before_sorted = model.sorted();
+      const ScoredMembers before_sorted = model.sorted();
       for (int i = 0; i < 300; ++i) change(set, model, kinds, prng);
-      const Members sorted = model.sorted();
+      const ScoredMembers sorted = model.sorted();
       expect_equal(set, sorted);
       expect_equal(before, before_sorted);
       const auto copy = built_from<SortedSet>(pieces_of(set, 3000));
@@ -175,10 +175,10 @@ TEST(SortedSet, DamagedPieces_NeverMakeAnInvalidSet) {
   Prng prng(1);
   for (const std::uint64_t kinds : {20, 400}) {
     SortedSet set;
-    Model model;
+    SortedModel model;
     for (int i = 0; i < 1000; ++i) change(set, model, kinds, prng);
     build_from_damaged<SortedSet>(pieces_of(set, 2000), 1000, prng, [&](const SortedSet& built) {
-      const Members found = members(built);
+      const ScoredMembers found = members(built);
       EXPECT_TRUE(std::ranges::is_sorted(found));
       expect_equal(built, found);
     });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "commands/commands.hpp"
+#include "paths.hpp"
 
 namespace holdfast::lab {
 namespace {
@@ -125,7 +126,7 @@ std::string between(const std::string& text, const std::string& begin, const std
 
 TEST_F(CheckCommand, DocumentsExample_PrintsWhatTheDocumentSays) {
   std::stringstream document;
-  document << std::ifstream(HOLDFAST_TESTS_DIR "/../docs/internals/checking.md").rdbuf();
+  document << std::ifstream(tests_folder() + "/../docs/internals/checking.md").rdbuf();
   const std::string history = between(document.str(), "cat >history.jsonl", "END");
   const std::string expected = between(document.str(), "```output", "exit code 1");
   EXPECT_EQ(check({file("history.jsonl", history)}), 1);

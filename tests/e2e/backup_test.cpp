@@ -9,6 +9,7 @@
 
 #include "e2e/program.hpp"
 #include "e2e/servers.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 namespace {
@@ -31,7 +32,7 @@ std::string restore_args(cli::LocalCluster& cluster, int id, const std::string& 
 bool run_and_kill(const std::string& args, std::chrono::milliseconds after) {
   const pid_t pid = ::fork();
   if (pid == 0) {
-    const std::string command = "exec " HOLDFAST_BINARY " " + args + " >/dev/null 2>&1";
+    const std::string command = "exec " + tested_binary() + " " + args + " >/dev/null 2>&1";
     ::execl("/bin/sh", "sh", "-c", command.c_str(), nullptr);
     ::_exit(127);
   }
@@ -107,7 +108,7 @@ TEST_F(Backup, UnderLoad_NewClusterHasAllThatWasAcknowledgedBefore) {
   appenders.stop_and_check(cluster);
   expect_exit(run("verify " + backup_file), 0, "sessions");
 
-  cli::LocalCluster fresh(3, {}, HOLDFAST_BINARY);
+  cli::LocalCluster fresh(3, {}, tested_binary());
   for (int id = 1; id <= 3; ++id) {
     expect_exit(run(restore_args(fresh, id, backup_file)), 0,
                 "node " + std::to_string(id) + " in ");
@@ -132,7 +133,7 @@ TEST_F(Backup, UnderLoad_NewClusterHasAllThatWasAcknowledgedBefore) {
 }
 
 TEST_F(Backup, OfARestoredCluster_HasTheSameState) {
-  cli::LocalCluster cluster(1, {"--password=secret"}, HOLDFAST_BINARY);
+  cli::LocalCluster cluster(1, {"--password=secret"}, tested_binary());
   cluster.servers().start(1);
   cli::wait_until("the server to start", kPatience, [&] {
     return cluster.ask(1, {"AUTH", "secret"}) == "OK";
@@ -153,7 +154,7 @@ TEST_F(Backup, OfARestoredCluster_HasTheSameState) {
   EXPECT_EQ(summary.at("bytes"), fs::file_size(backup_file));
   EXPECT_THAT(std::string(summary.at("members").as_string()), HasSubstr("1=127.0.0.1:"));
 
-  cli::LocalCluster fresh(1, {}, HOLDFAST_BINARY);
+  cli::LocalCluster fresh(1, {}, tested_binary());
   expect_exit(run(restore_args(fresh, 1, backup_file)), 0, "1 keys");
   fresh.start();
   const std::string endpoint = Servers::endpoints_option(fresh.servers().endpoints());
@@ -177,7 +178,7 @@ TEST_F(Backup, DamagedOrTruncatedBackup_IsRefusedWithTheOffsetAndNothingIsCreate
   write("longer", whole + "x");
   write("other", "SET a b\n");
   write("empty", "");
-  cli::LocalCluster fresh(1, {}, HOLDFAST_BINARY);
+  cli::LocalCluster fresh(1, {}, tested_binary());
   for (const char* name : {"damaged", "truncated", "longer", "other", "empty"}) {
     const std::string location = path(name) + " at offset ";
     expect_exit(run("verify " + path(name)), 3, location);

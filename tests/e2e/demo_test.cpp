@@ -1,6 +1,7 @@
 #include <csignal>
 
 #include "e2e/program.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 namespace {
@@ -10,7 +11,8 @@ class Demo : public TemporaryFolder {
   // There is only one `timeout`: a second one that is interrupted while it starts the demo may
   // leave the demo running.
   RunResult run_demo(const std::string& timeout) {
-    return sh("TMPDIR=" + folder_.string() + " timeout " + timeout + " " HOLDFAST_BINARY " demo");
+    return sh("TMPDIR=" + folder_.string() + " timeout " + timeout + " " + tested_binary() +
+              " demo");
   }
 };
 

@@ -8,6 +8,7 @@
 
 #include "e2e/program.hpp"
 #include "e2e/servers.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 namespace {
@@ -125,7 +126,7 @@ TEST_F(Import, ClusterWithoutALeader_RefusedCommandsAreSentAgain) {
   RunResult result;
   {
     const std::jthread importer([&] {
-      result = sh("(" HOLDFAST_BINARY " import " + path("commands") + endpoints + " 2>" +
+      result = sh("(" + tested_binary() + " import " + path("commands") + endpoints + " 2>" +
                   path("errors") + ")");
     });
     cli::wait_until("a refusal", 30s,
@@ -189,7 +190,7 @@ TEST_F(Import, FromAndToRedis_TheDataIsTheSame) {
   const Redis redis(
       folder_, {"--appendonly", "yes", "--appendfsync", "always", "--aof-use-rdb-preamble", "no"});
   const RunResult piped =
-      sh(HOLDFAST_BINARY " export" + cluster.endpoints() + " | " + redis.cli() + " --pipe");
+      sh(tested_binary() + " export" + cluster.endpoints() + " | " + redis.cli() + " --pipe");
   EXPECT_THAT(piped.output, HasSubstr("errors: 0, replies: 500"));
   EXPECT_EQ(sh(redis.cli() + " DBSIZE").output, "500\n");
 

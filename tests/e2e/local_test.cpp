@@ -7,6 +7,7 @@
 
 #include "e2e/program.hpp"
 #include "e2e/servers.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 namespace {
@@ -20,9 +21,9 @@ class Local : public TemporaryFolder {
   // The variable is one that would keep the nodes from starting if they got it.
   void start(const std::string& args = "") {
     fs::remove(path("output"));
-    const std::string command = "HOLDFAST_JOIN=nonsense exec " HOLDFAST_BINARY
-                                " local --port 0 --data " +
-                                path("store") + " " + args + " >" + path("output") + " 2>&1";
+    const std::string command = "HOLDFAST_JOIN=nonsense exec " + tested_binary() +
+                                " local --port 0 --data " + path("store") + " " + args + " >" +
+                                path("output") + " 2>&1";
     pid_ = ::fork();
     if (pid_ == 0) {
       ::execl("/bin/sh", "sh", "-c", command.c_str(), nullptr);

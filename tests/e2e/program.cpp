@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 
@@ -27,7 +28,7 @@ RunResult sh(const std::string& command) {
 }
 
 RunResult run(const std::string& args, const std::string& prefix, int seconds) {
-  return sh(prefix + " timeout " + std::to_string(seconds) + " " HOLDFAST_BINARY " " + args);
+  return sh(prefix + " timeout " + std::to_string(seconds) + " " + tested_binary() + " " + args);
 }
 
 void expect_exit(const RunResult& result, int code, const std::string& text) {

@@ -4,6 +4,7 @@
 #include "client/leader_call.hpp"
 #include "e2e/program.hpp"
 #include "e2e/servers.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 namespace {
@@ -52,7 +53,7 @@ TEST_F(Security, PeersPortForOtherMachines_NeedsAProof) {
 }
 
 TEST_F(Security, Password_IsNotInTheProcessList) {
-  cli::LocalCluster cluster(1, {"--password=the-password"}, HOLDFAST_BINARY);
+  cli::LocalCluster cluster(1, {"--password=the-password"}, tested_binary());
   cluster.servers().start(1);
   cli::wait_until("the server to start", std::chrono::seconds(20), [&] {
     return cluster.ask(1, {"AUTH", "the-password"}) == "OK";
@@ -73,7 +74,7 @@ TEST(ClientOfTheFirstRelease, PasswordInPlaceOfAnAccess_IsSent) {
   using client::LeaderCall;
   static_assert(LeaderCall::Error::Kind::kNotDone != LeaderCall::Error::Kind::kUnfinished);
   const std::string password = "open sesame";
-  cli::ChildServers servers(3, {"--password=" + password}, HOLDFAST_BINARY);
+  cli::ChildServers servers(3, {"--password=" + password}, tested_binary());
   servers.start_all();
 
   LeaderCall call(servers.endpoints(), password, soon());

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "base/overload.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 
@@ -22,7 +23,7 @@ bool reports_a_bug(const std::string& line) {
 }  // namespace
 
 Servers::Servers(std::vector<std::string> args, int count)
-    : LocalCluster(count, std::move(args), HOLDFAST_BINARY), leader_at_start(start()) {
+    : LocalCluster(count, std::move(args), tested_binary()), leader_at_start(start()) {
   // A node can know the leader before it has the entry that makes it a member.
   for (int id = 1; id <= count; ++id) {
     cli::wait_until("each node to apply the first entry", kPatience,
@@ -46,7 +47,7 @@ Servers::~Servers() {
 // over to another node.
 SteadyServers::SteadyServers()
     : Servers(NotStarted(),
-              {"--config=" HOLDFAST_TESTS_DIR "/e2e/steady.toml", "--announce-moves"}) {
+              {"--config=" + tests_folder() + "/e2e/steady.toml", "--announce-moves"}) {
   servers().start(1, {"--cluster=" + members_of(*this), "--election-timeout-min=300ms",
                       "--election-timeout-max=600ms"});
   for (const int id : others(1)) servers().start(id);

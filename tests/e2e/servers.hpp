@@ -10,6 +10,7 @@
 #include "cli/demo/local_cluster.hpp"
 #include "client/clerk.hpp"
 #include "client/connection.hpp"
+#include "paths.hpp"
 
 namespace holdfast::e2e {
 
@@ -40,7 +41,7 @@ class Servers : public cli::LocalCluster {
  protected:
   struct NotStarted {};
   Servers(NotStarted, std::vector<std::string> args)
-      : LocalCluster(3, std::move(args), HOLDFAST_BINARY) {}
+      : LocalCluster(3, std::move(args), tested_binary()) {}
 };
 
 // Three servers with election timeouts of many seconds, so that the leader changes only when the

@@ -18,7 +18,7 @@ using testing::StartsWith;
 
 constexpr Instant kStart{std::chrono::seconds(5)};
 
-replica::Timings timings_of(const std::vector<std::string>& args) {
+replica::Timings recorded_timings(const std::vector<std::string>& args) {
   replica::Timings timings{.asked = kStart,
                            .sent = kStart + milliseconds(2),
                            .durable = kStart + milliseconds(12),
@@ -62,7 +62,7 @@ TEST(CommandStatistics, TimesBetweenPowersOfTwo_HaveTheirOwnPercentilesAndShareA
 TEST(CommandStatistics, CommandsOfATransaction_AreCountedWhenItIsExecuted) {
   Client client;
   client.send("MULTI\r\nSET a 1\r\nPING\r\nINCR b\r\nEXEC\r\n");
-  const auto timings = timings_of(client.node.submitted.front().args);
+  const auto timings = recorded_timings(client.node.submitted.front().args);
   client.complete(Reply::array({Reply::ok(), Reply::status("PONG"), Reply::error("WRONGTYPE no")}),
                   kStart + milliseconds(16), timings);
   const std::string info = client.call({"INFO", "commandstats"});
@@ -146,7 +146,7 @@ TEST(Info, InputRate_IsInKilobytesPerSecond) {
 TEST(SlowLog, RequestThatOnlyWaited_IsListedApart) {
   Client client;
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
+  client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings({"SET", "a", "1"}));
   EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":0\r\n");
   EXPECT_THAT(client.call({"SLOWLOG", "GET", "9", "WAITING"}),
               AllOf(HasSubstr(":16000\r\n"), HasSubstr("disk 10000 us")));
@@ -159,7 +159,7 @@ TEST(SlowLog, SlowRequest_IsLoggedWithItsPhases) {
   client.settings.slower_than_us = 1000;
   client.call({"CLIENT", "SETNAME", "me"});
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
+  client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings({"SET", "a", "1"}));
   client.send("SET a 1\r\n");
   client.complete(Reply::ok(), kStart + milliseconds(16), {.asked = kStart});
   EXPECT_EQ(client.call({"SLOWLOG", "LEN"}), ":1\r\n");
@@ -194,7 +194,7 @@ TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
   std::vector<std::string> args(41, std::string(200, 'x'));
   for (int i = 0; i < 5; ++i) {
     client.send("SET a 1\r\n");
-    client.complete(Reply::ok(), kStart + milliseconds(16), timings_of(args));
+    client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings(args));
   }
   const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 3u);
@@ -204,18 +204,18 @@ TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
   EXPECT_EQ(entries.front().args[31], "... (10 more arguments)");
   client.call({"CONFIG", "SET", "slowlog-log-slower-than", "-1"});
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of(args));
+  client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings(args));
   EXPECT_EQ(entries.front().id, 4u) << "a negative bound turns it off";
 }
 
 TEST(Latency, PhasesAboveTheThreshold_AreRecorded) {
   Client client;
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
+  client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings({"SET", "a", "1"}));
   EXPECT_EQ(client.call({"LATENCY", "LATEST"}), "*0\r\n");
   client.call({"CONFIG", "SET", "latency-monitor-threshold", "5"});
   client.send("SET a 1\r\n");
-  client.complete(Reply::ok(), kStart + milliseconds(16), timings_of({"SET", "a", "1"}));
+  client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings({"SET", "a", "1"}));
   EXPECT_EQ(client.call({"LATENCY", "LATEST"}),
             "*2\r\n*4\r\n$4\r\ndisk\r\n:1700000000\r\n:10\r\n:10\r\n"
             "*4\r\n$7\r\nrequest\r\n:1700000000\r\n:16\r\n:16\r\n");

@@ -12,11 +12,11 @@ namespace holdfast::kv {
 namespace {
 
 // So small that sessions are dropped for every possible reason.
-constexpr Limits kLimits{.sessions_max = 12,
-                         .session_replies_max = 5,
-                         .session_reply_bytes_max = 600,
-                         .reply_bytes_max = 2000,
-                         .session_ttl_ms = 900};
+constexpr Limits kSnapshotLimits{.sessions_max = 12,
+                                 .session_replies_max = 5,
+                                 .session_reply_bytes_max = 600,
+                                 .reply_bytes_max = 2000,
+                                 .session_ttl_ms = 900};
 
 const std::string kAppendRandom =
     "redis.call('append', KEYS[1], math.random(99)) return redis.call('get', KEYS[1])";
@@ -207,7 +207,7 @@ class StateWithSnapshot {
 
   std::string check() {
     if (state_.snapshot_bytes_waiting() != 0) return "memory is still in use after the last chunk";
-    auto built = state_from(chunks_, kLimits);
+    auto built = state_from(chunks_, kSnapshotLimits);
     if (!built) return "the chunks do not make a state";
     if (built->digest() != digest_) return "the new state has another digest";
     // The size of a collection depends on its history.
@@ -227,7 +227,7 @@ class StateWithSnapshot {
     return {};
   }
 
-  StateMachine state_{kLimits};
+  StateMachine state_{kSnapshotLimits};
   std::uint64_t index_ = 0;
   std::uint64_t digest_ = 0;
   std::size_t bytes_ = 0;

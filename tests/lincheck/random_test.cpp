@@ -14,7 +14,7 @@ namespace holdfast::lincheck {
 namespace {
 
 // Sanitizers make this test ten times as slow, and the first histories are enough for them.
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOLDFAST_HAS_SANITIZER
 constexpr std::uint64_t kHistories = 2000;
 #else
 constexpr std::uint64_t kHistories = 12'000;

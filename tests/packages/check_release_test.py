@@ -1,22 +1,26 @@
-#!/usr/bin/python3 -B
 """Tests how scripts/check-release chooses and resumes its parts. Stand-ins replace the slow checks."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
-import tempfile
-import unittest
-from pathlib import Path
 
-SCRIPT = Path(__file__).resolve().parents[2] / "scripts/check-release"
+import pytest
+
+from harness import ROOT
+from harness.marks import shapeless
+
+pytestmark = shapeless("no server runs")
+SCRIPT = ROOT / "scripts/check-release"
 # It notes its call, and executes the shell command in the variable with its own name.
 STAND_IN = '#!/bin/bash\nname=${0##*/}\necho "$name" >>build/calls\neval "${!name:-}"\n'
 
 
-class CheckRelease(unittest.TestCase):
-    def setUp(self):
-        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+class CheckRelease:
+    @pytest.fixture(autouse=True)
+    def repository(self, tmp_path):
+        self.root = tmp_path
         for name in ("scripts/setup", "scripts/build", "scripts/fuzz", "tests/clients/run"):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(STAND_IN)
@@ -42,39 +46,43 @@ class CheckRelease(unittest.TestCase):
         done = subprocess.run([self.script, *args], env=os.environ | behavior, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=120)
         self.said = done.stdout
-        self.assertEqual(done.returncode, code, self.said)
+        assert done.returncode == code, self.said
         return calls.read_text().split()
 
     def test_PartFails_LaterOnesRunAndOnlyItIsRepeated(self):
-        self.assertEqual(self.check("clang", "fuzz", code=1, build="echo $((6 * 7)) errors; false"),
-                         ["setup", "build", "setup", "fuzz"])
-        self.assertRegex(self.said, r"(?s)\n42 errors\n.*\ncheck-release: 1 passed, 1 failed, \d+ not run\n$")
-        self.assertEqual(self.check("clang", "fuzz"), ["setup", "build", "run"])
-        self.assertEqual(self.check("clang", "fuzz"), [])
-        self.assertIn("2 passed, 0 failed", self.said)
+        called = self.check("clang", "fuzz", code=1, build="echo $((6 * 7)) errors; false")
+        assert called == ["setup", "build", "setup", "fuzz"]
+        assert re.search(r"(?s)\n42 errors\n.*\ncheck-release: 1 passed, 1 failed, \d+ not run\n$", self.said)
+        assert self.check("clang", "fuzz") == ["setup", "build", "run"]
+        assert self.check("clang", "fuzz") == []
+        assert "2 passed, 0 failed" in self.said
 
     def test_NoPartIsNamed_AllAreTried(self):
         self.check(code=1)
-        self.assertIn(" failed, 0 not run\n", self.said)
+        assert " failed, 0 not run\n" in self.said
 
-    def test_AnotherCommitOrAgain_RepeatsWhatHasPassed(self):
+    def test_ChangedInputOrAgain_RepeatsWhatHasPassed(self):
         self.check("fuzz")
-        self.assertIn("fuzz", self.check("fuzz", "--again", code=1, fuzz="false"))
-        self.assertIn("fuzz", self.check("fuzz"))
+        assert "fuzz" in self.check("fuzz", "--again", code=1, fuzz="false")
+        assert "fuzz" in self.check("fuzz")
+        (self.root / "README.md").write_text("A sentence.")
         self.commit()
-        self.assertEqual(self.check("--list"), [])
-        self.assertIn("0 passed, 0 failed", self.said)
-        self.assertIn("fuzz", self.check("fuzz"))
+        assert self.check("fuzz") == []
+        (self.root / "CMakeLists.txt").write_text("# a change")
+        self.commit()
+        assert self.check("--list") == []
+        assert "0 passed, 0 failed" in self.said
+        assert "fuzz" in self.check("fuzz")
 
     def test_FilesDifferFromTheCommit_NothingIsRecorded(self):
         self.check("fuzz", code=2, fuzz="touch new.cpp")
-        self.assertEqual(self.check("fuzz", code=2), [])
+        assert self.check("fuzz", code=2) == []
         (self.root / "new.cpp").unlink()
-        self.assertIn("fuzz", self.check("fuzz"))
+        assert "fuzz" in self.check("fuzz")
 
     def test_UnknownPart_IsRefusedBeforeAnyRuns(self):
-        self.assertEqual(self.check("fuzz", "fuss", code=2), [])
-        self.assertIn("no part 'fuss'", self.said)
+        assert self.check("fuzz", "fuss", code=2) == []
+        assert "no part 'fuss'" in self.said
 
     def test_Interrupted_EndsThePartAndResumesThere(self):
         os.mkfifo(self.root / "build/alive")
@@ -82,10 +90,6 @@ class CheckRelease(unittest.TestCase):
         with subprocess.Popen([self.script, "clang", "fuzz"], env=os.environ | behavior,
                               stdout=subprocess.DEVNULL) as process, open(self.root / "build/alive") as alive:
             process.terminate()
-            self.assertEqual(alive.read(), "")  # the pipe ends with the stand-in
-        self.assertEqual(process.returncode, 128 + signal.SIGTERM)
-        self.assertEqual(self.check("clang", "fuzz"), ["setup", "fuzz"])
-
-
-if __name__ == "__main__":
-    unittest.main()
+            assert alive.read() == ""  # the pipe ends with the stand-in
+        assert process.returncode == 128 + signal.SIGTERM
+        assert self.check("clang", "fuzz") == ["setup", "fuzz"]

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "explore/script.hpp"
+#include "paths.hpp"
 #include "raft/script.hpp"
 #include "raft/storm.hpp"
 
@@ -167,7 +168,7 @@ INSTANTIATE_TEST_SUITE_P(Raft, Planted, testing::ValuesIn(kHunts), [](const auto
 // Each of these bugs breaks no property, or only with messages that no core sends. So it is found
 // by a script that was written for it.
 void expect_found_by(Bug bug, const std::string& name) {
-  const std::string dialogue = std::string(HOLDFAST_TESTS_DIR) + "/raft/scripts/" + name;
+  const std::string dialogue = tests_folder() + "/raft/scripts/" + name;
   EXPECT_EQ(Script::run(dialogue), "");
   plant(bug);
   EXPECT_NE(Script::run(dialogue), "");

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <fstream>
 
 #include "base/planted.hpp"
+#include "paths.hpp"
 #include "scenarios/scenario.hpp"
 #include "sim/swarm.hpp"
 #include "toolsim/tool_plan.hpp"
@@ -49,8 +51,16 @@ TEST_P(PlantedInSwarm, Bug_IsFound) {
   SwarmOptions options = first_seeds(GetParam().seeds);
   if (!GetParam().tool.empty())
     options.adjust = [](Plan& plan) { add_tool(plan, GetParam().tool); };
-  const SwarmResult result = swarm(options);
+  // The seed that found the bug in the last run has the same faults now, so it is tried first.
+  const std::string note = tested_binary() + "-found-" + name_of(GetParam().bug);
+  SwarmOptions again = options;
+  again.seeds = 1;
+  SwarmResult result;
+  if (std::ifstream(note) >> again.first_seed && again.first_seed <= options.seeds)
+    result = swarm(again);
+  if (!result.broken_seed) result = swarm(options);
   ASSERT_TRUE(result.broken_seed) << "no seed up to " << GetParam().seeds << " found the bug";
+  std::ofstream(note) << *result.broken_seed;
   RecordProperty("seed", std::to_string(*result.broken_seed));
 }
 

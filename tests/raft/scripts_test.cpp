@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "paths.hpp"
 #include "raft/script.hpp"
 
 namespace holdfast::raft {
@@ -12,7 +13,7 @@ namespace fs = std::filesystem;
 
 std::vector<std::string> all_scripts() {
   std::vector<std::string> names;
-  for (const auto& entry : fs::directory_iterator(HOLDFAST_TESTS_DIR "/raft/scripts")) {
+  for (const auto& entry : fs::directory_iterator(tests_folder() + "/raft/scripts")) {
     if (entry.path().extension() == ".txt") names.push_back(entry.path().stem());
   }
   std::ranges::sort(names);
@@ -22,8 +23,7 @@ std::vector<std::string> all_scripts() {
 class Dialogue : public testing::TestWithParam<std::string> {};
 
 TEST_P(Dialogue, GoesAsWritten) {
-  const std::string failure =
-      Script::run(HOLDFAST_TESTS_DIR "/raft/scripts/" + GetParam() + ".txt");
+  const std::string failure = Script::run(tests_folder() + "/raft/scripts/" + GetParam() + ".txt");
   EXPECT_TRUE(failure.empty()) << failure;
 }
 

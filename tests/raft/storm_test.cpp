@@ -7,7 +7,7 @@
 namespace holdfast::raft {
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOLDFAST_HAS_SANITIZER
 constexpr std::uint64_t kUsualSeeds = 10;
 #else
 constexpr std::uint64_t kUsualSeeds = 40;

@@ -6,6 +6,7 @@
 #include <regex>
 #include <string>
 
+#include "paths.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::resp {
@@ -15,7 +16,7 @@ namespace {
 std::map<std::string, std::string> documented_outcomes() {
   const std::regex row(R"(^\| `([A-Z]+)`[^|]*\| \**(no|perhaps)\b)");
   std::map<std::string, std::string> outcomes;
-  std::ifstream page(HOLDFAST_DOCS "/clients.md");
+  std::ifstream page(tests_folder() + "/../docs/clients.md");
   for (std::string line; std::getline(page, line);) {
     if (std::smatch found; std::regex_search(line, found, row)) outcomes[found[1]] = found[2];
   }

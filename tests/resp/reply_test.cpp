@@ -12,7 +12,7 @@ namespace holdfast::resp {
 namespace {
 
 using namespace std::string_literals;
-using Event = ReplyParser::Event;
+using ReplyEvent = ReplyParser::Event;
 
 struct Parsed {
   std::vector<Value> values;
@@ -22,15 +22,15 @@ struct Parsed {
 
 void drain(ReplyParser& parser, Parsed& parsed) {
   for (;;) {
-    const Event event = parser.next();
-    if (event == Event::kError) parsed.error = parser.error();
-    if (event != Event::kReply) return;
+    const ReplyEvent event = parser.next();
+    if (event == ReplyEvent::kError) parsed.error = parser.error();
+    if (event != ReplyEvent::kReply) return;
     parsed.values.push_back(parser.take());
   }
 }
 
-Parsed parse(std::string_view bytes, std::size_t chunk_bytes = std::string_view::npos,
-             ReplyLimits limits = {}) {
+Parsed parse_replies(std::string_view bytes, std::size_t chunk_bytes = std::string_view::npos,
+                     ReplyLimits limits = {}) {
   ReplyParser parser(limits);
   Parsed parsed;
   do {
@@ -106,7 +106,7 @@ TEST(ReplyParser, OutputOfTheWriter_IsParsed) {
       {Value::Array{{{Value::Map{{bulk("k"), integer(1)}}}, {Value::Array{}}}}},
       {Value::Push{{bulk("p")}}},
   };
-  const Parsed parsed = parse(everything(Protocol::kResp3));
+  const Parsed parsed = parse_replies(everything(Protocol::kResp3));
   EXPECT_EQ(parsed.values, expected);
   EXPECT_EQ(parsed.error, "");
 }
@@ -115,16 +115,17 @@ TEST(ReplyParser, ChunksOfAnySize_GiveTheSameReplies) {
   for (const Protocol protocol : {Protocol::kResp2, Protocol::kResp3}) {
     const std::string bytes =
         everything(protocol) + "~1\r\n(123\r\n|1\r\n+ttl\r\n:1\r\n!5\r\nE a\rb\r\n,nan";
-    const Parsed whole = parse(bytes);
+    const Parsed whole = parse_replies(bytes);
     EXPECT_EQ(whole.error, "");
     for (std::size_t chunk_bytes = 1; chunk_bytes < bytes.size(); ++chunk_bytes) {
-      ASSERT_EQ(parse(bytes, chunk_bytes), whole) << chunk_bytes;
+      ASSERT_EQ(parse_replies(bytes, chunk_bytes), whole) << chunk_bytes;
     }
   }
 }
 
 TEST(ReplyParser, AttributesAndPushes_DoNotDisturbTheReply) {
-  const Parsed parsed = parse("*2\r\n|1\r\n+a\r\n+b\r\n:1\r\n:2\r\n|1\r\n+a\r\n*0\r\n+OK\r\n");
+  const Parsed parsed =
+      parse_replies("*2\r\n|1\r\n+a\r\n+b\r\n:1\r\n:2\r\n|1\r\n+a\r\n*0\r\n+OK\r\n");
   const std::vector<Value> expected = {{Value::Array{{integer(1), integer(2)}}},
                                        {Value::Status{"OK"}}};
   EXPECT_EQ(parsed.values, expected);
@@ -144,35 +145,35 @@ TEST(ReplyParser, Garbage_IsAFinalError) {
                                   "*?\r\n",         "$?\r\n"}) {
     ReplyParser parser;
     parser.feed(bytes);
-    EXPECT_EQ(parser.next(), Event::kError) << bytes;
+    EXPECT_EQ(parser.next(), ReplyEvent::kError) << bytes;
     parser.feed("+OK\r\n");
-    EXPECT_EQ(parser.next(), Event::kError) << bytes;
+    EXPECT_EQ(parser.next(), ReplyEvent::kError) << bytes;
   }
 }
 
 TEST(ReplyParser, NestedTooDeeply_IsAnError) {
   ReplyLimits limits;
   limits.depth_max = 3;
-  EXPECT_EQ(parse("*1\r\n*1\r\n*1\r\n:1\r\n", 7, limits).error, "");
-  EXPECT_NE(parse("*1\r\n*1\r\n*1\r\n*1\r\n:1\r\n", 7, limits).error, "");
+  EXPECT_EQ(parse_replies("*1\r\n*1\r\n*1\r\n:1\r\n", 7, limits).error, "");
+  EXPECT_NE(parse_replies("*1\r\n*1\r\n*1\r\n*1\r\n:1\r\n", 7, limits).error, "");
   std::string bomb;
   for (int i = 0; i < 100'000; ++i) bomb += "*1\r\n";
-  EXPECT_NE(parse(bomb).error, "");
+  EXPECT_NE(parse_replies(bomb).error, "");
 }
 
 TEST(ReplyParser, TooManyElementsAcrossDepths_IsAnError) {
   ReplyLimits limits;
   limits.elements_max = 4;
-  EXPECT_EQ(parse("*2\r\n*1\r\n:1\r\n:1\r\n", 4, limits).error, "");
-  EXPECT_NE(parse("*3\r\n*3\r\n:1\r\n:1\r\n:1\r\n:1\r\n:1\r\n", 4, limits).error, "");
+  EXPECT_EQ(parse_replies("*2\r\n*1\r\n:1\r\n:1\r\n", 4, limits).error, "");
+  EXPECT_NE(parse_replies("*3\r\n*3\r\n:1\r\n:1\r\n:1\r\n:1\r\n:1\r\n", 4, limits).error, "");
 }
 
 TEST(ReplyParser, LineTooLong_IsAnErrorAtEverySplit) {
   ReplyLimits limits;
   limits.line_bytes_max = 5;
   for (std::size_t chunk_bytes = 1; chunk_bytes < 9; ++chunk_bytes) {
-    EXPECT_EQ(parse("+1234\r\n", chunk_bytes, limits).error, "") << chunk_bytes;
-    EXPECT_NE(parse("+12345\r\n", chunk_bytes, limits).error, "") << chunk_bytes;
+    EXPECT_EQ(parse_replies("+1234\r\n", chunk_bytes, limits).error, "") << chunk_bytes;
+    EXPECT_NE(parse_replies("+12345\r\n", chunk_bytes, limits).error, "") << chunk_bytes;
   }
 }
 
@@ -187,7 +188,7 @@ TEST(ReplyParser, RandomBytesInChunksOfAnySize_GiveTheSameReplies) {
       const bool bad = prng.below(30) == 0;
       bytes += words[bad ? prng.between(11, 13) : prng.below(11)];
     }
-    ASSERT_EQ(parse(bytes, prng.between(1, 9)), parse(bytes)) << "seed " << seed;
+    ASSERT_EQ(parse_replies(bytes, prng.between(1, 9)), parse_replies(bytes)) << "seed " << seed;
   }
 }
 

@@ -12,7 +12,7 @@ namespace holdfast::sim {
 
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HOLDFAST_HAS_SANITIZER
 constexpr std::uint64_t kSlowness = 5;
 #else
 constexpr std::uint64_t kSlowness = 1;

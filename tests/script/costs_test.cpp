@@ -110,7 +110,7 @@ TEST(Costs, ResultThatRepeatsItsTables_ReachesTheLimitOfSteps) {
 }
 
 // Sanitizers need far more address space themselves.
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifndef HOLDFAST_HAS_SANITIZER
 int run_with_little_address_space() {
   rlim_t pages = 0;
   std::ifstream("/proc/self/statm") >> pages;

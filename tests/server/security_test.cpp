@@ -107,20 +107,20 @@ int hellos_of_stranger(const Security& node_1, const tls::Context* stranger) {
   return node.hellos;
 }
 
-TEST(Peers, SameSecret_MessagesArrive) {
+TEST(SecurePeers, SameSecret_MessagesArrive) {
   SecuredNode one(1, by_secret("a"));
   SecuredNode two(2, by_secret("a"));
   EXPECT_TRUE(talk(one, two));
 }
 
-TEST(Peers, Certificates_MessagesArrive) {
+TEST(SecurePeers, Certificates_MessagesArrive) {
   tls::Certificates certificates;
   SecuredNode one(1, by_certificate(certificates.issue("node-1")));
   SecuredNode two(2, by_certificate(certificates.issue("node-2")));
   EXPECT_TRUE(talk(one, two));
 }
 
-TEST(Peers, WhileTheClusterChangesToTls_MessagesArrive) {
+TEST(SecurePeers, WhileTheClusterChangesToTls_MessagesArrive) {
   Security security = by_secret("a");
   security.allows_plaintext = true;
   SecuredNode secured(1, security);
@@ -131,7 +131,7 @@ TEST(Peers, WhileTheClusterChangesToTls_MessagesArrive) {
   EXPECT_TRUE(talk(one, strict));
 }
 
-TEST(Peers, Strangers_AreNotHeard) {
+TEST(SecurePeers, Strangers_AreNotHeard) {
   const tls::Context other = tls::Context::from_secret("b");
   EXPECT_EQ(hellos_of_stranger(by_secret("a"), nullptr), 0) << "without TLS";
   EXPECT_EQ(hellos_of_stranger(by_secret("a"), &other), 0) << "with another secret";
@@ -144,7 +144,7 @@ TEST(Peers, Strangers_AreNotHeard) {
   EXPECT_EQ(hellos_of_stranger(node_1, &*client), 0) << "with the certificate of a client";
 }
 
-TEST(Peers, CertificateOfAnotherNode_IsRefusedBothWays) {
+TEST(SecurePeers, CertificateOfAnotherNode_IsRefusedBothWays) {
   tls::Certificates certificates;
   SecuredNode one(1, by_certificate(certificates.issue("node-1")));
   SecuredNode pretender(2, by_certificate(certificates.issue("node-3")));

@@ -8,7 +8,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(Clients, LeaderCrashesAgainAndAgain_HistoryIsLinearizable) {
+TEST(SimulatedClients, LeaderCrashesAgainAndAgain_HistoryIsLinearizable) {
   Cluster cluster(kv_cluster(3, 1));
   Recorder recorder(cluster);
   std::vector<std::unique_ptr<Client>> clients;

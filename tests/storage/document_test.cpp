@@ -5,13 +5,14 @@
 #include <fstream>
 #include <sstream>
 
+#include "paths.hpp"
 #include "storage/snapshot_fixture.hpp"
 
 namespace holdfast::storage {
 namespace {
 
-const std::string kLogFormat = HOLDFAST_TESTS_DIR "/../docs/internals/log-format.md";
-const std::string kSnapshotFormat = HOLDFAST_TESTS_DIR "/../docs/internals/snapshot-format.md";
+const std::string kLogFormat = tests_folder() + "/../docs/internals/log-format.md";
+const std::string kSnapshotFormat = tests_folder() + "/../docs/internals/snapshot-format.md";
 
 // Returns the text between ```KIND and ```.
 std::string block(const std::string& document, const std::string& kind) {
@@ -92,7 +93,7 @@ TEST(SnapshotFormatDocument, Example_IsWhatIsWritten) {
 
 TEST(LogFormatDocument, EveryRowOfTheTable_HasItsTest) {
   std::ifstream doc(kLogFormat);
-  std::ifstream tests(HOLDFAST_TESTS_DIR "/storage/log/recovery_table_test.cpp");
+  std::ifstream tests(tests_folder() + "/storage/log/recovery_table_test.cpp");
   std::stringstream source;
   source << tests.rdbuf();
   int rows = 0;

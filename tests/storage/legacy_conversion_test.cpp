@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "base/checksum.hpp"
+#include "paths.hpp"
 #include "storage/legacy_formats.hpp"
 #include "storage/snapshot_fixture.hpp"
 
@@ -23,7 +24,7 @@ using Files = std::map<std::string, std::string>;
 
 std::unique_ptr<sim::VirtualDisk> stored_folder(int node) {
   namespace fs = std::filesystem;
-  const fs::path root = HOLDFAST_TESTS_DIR "/releases/4d25288/three/node-" + std::to_string(node);
+  const fs::path root = tests_folder() + "/releases/4d25288/three/node-" + std::to_string(node);
   sim::VirtualDisk disk;
   for (const std::string& dir : {kDir, log_dir(kDir), snapshot_dir(kDir)}) {
     EXPECT_TRUE(disk.make_dir(dir));

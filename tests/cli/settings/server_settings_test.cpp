@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "cli/server_command.hpp"
+#include "paths.hpp"
 #include "storage/identity_file.hpp"
 
 namespace holdfast::cli {
@@ -174,8 +175,7 @@ TEST_F(ServerSettingsTest, FolderOfTheFirstRelease_StaysOpenUntilTheOperatorChoo
   const storage::Identity identity{.directory = 7, .node = NodeId(1)};
   write("converted/identity", storage::encode(identity, storage::kConvertedFolderVersion));
   write("later/identity", storage::encode(identity));
-  std::filesystem::create_directory_symlink(HOLDFAST_TESTS_DIR "/releases/4d25288/one/node-1",
-                                            "old");
+  std::filesystem::create_directory_symlink(tests_folder() + "/releases/4d25288/one/node-1", "old");
   for (const std::string data : {"--data old", "--data converted"}) {
     EXPECT_FALSE(read(data + open).value().protected_mode);
     EXPECT_THAT(said_, HasSubstr("NOT PROTECTED"));

@@ -351,7 +351,7 @@ TEST(Debug, UnlessEnabled_IsRefused) {
             "-ERR DEBUG command not allowed on this server\r\n");
 }
 
-TEST(Shutdown, ClosesWithoutAReply) {
+TEST(ShutdownCommand, ClosesWithoutAReply) {
   Client client;
   EXPECT_EQ(client.call({"SHUTDOWN", "WHENEVER"}), "-ERR syntax error\r\n");
   EXPECT_FALSE(client.node.is_shut_down);

@@ -14,7 +14,7 @@ namespace {
 
 using testing::ElementsAre;
 
-const std::string kHash(64, 'a');
+const std::string kPasswordHash(64, 'a');
 const std::string kOtherHash(64, 'b');
 
 std::string joined(const std::vector<std::string>& words) {
@@ -82,7 +82,7 @@ TEST(UserRules, AppliedToANewUser_MakeAnEqualOne) {
   for (const Words& rules : std::vector<Words>{
            {"+get", "-set", "+get"},
            {"+@all", "-@write", "+del", "-del", "+@write"},
-           {"~b", "%R~a", "~a", "&x", "(~a +@read)", "#" + kHash, "on"},
+           {"~b", "%R~a", "~a", "&x", "(~a +@read)", "#" + kPasswordHash, "on"},
            {"-get", "+@all", "+get", "+select|1", "-@keyspace", "-get"},
        }) {
     const std::vector<std::string> shown = user_with(rules).rules();
@@ -108,12 +108,12 @@ TEST(UserRules, MalformedOnes_AreRefusedAndChangeNothing) {
       {"(+get nonsense)", RuleError::kSyntax},
       {"+", RuleError::kUnknownCommand},
       {"+@nothing", RuleError::kUnknownCommand},
-      {"#" + kHash.substr(1), RuleError::kMalformedHash},
-      {"#" + kHash.substr(1) + "A", RuleError::kMalformedHash},
+      {"#" + kPasswordHash.substr(1), RuleError::kMalformedHash},
+      {"#" + kPasswordHash.substr(1) + "A", RuleError::kMalformedHash},
       {"!" + kOtherHash, RuleError::kNoSuchPassword},
       {"~" + std::string(Glob::kBytesMax + 1, 'k'), RuleError::kPatternTooLong},
   };
-  User user = user_with({"on", "#" + kHash, "~a", "&b", "+get", "(+set ~c)"});
+  User user = user_with({"on", "#" + kPasswordHash, "~a", "&b", "+get", "(+set ~c)"});
   const std::vector<std::string> before = user.rules();
   for (const auto& [rule, error] : cases) EXPECT_EQ(user.apply(rule), error) << rule;
   EXPECT_EQ(user.rules(), before);
@@ -123,23 +123,23 @@ TEST(UserRules, MalformedOnes_AreRefusedAndChangeNothing) {
 
 // So a password can be replaced while clients still use the old one.
 TEST(Passwords, AUserCanHaveSeveral) {
-  User user = user_with({"#" + kHash, "#" + kOtherHash, "#" + kHash});
-  EXPECT_FALSE(user.accepts(kHash)) << "the user is off";
+  User user = user_with({"#" + kPasswordHash, "#" + kOtherHash, "#" + kPasswordHash});
+  EXPECT_FALSE(user.accepts(kPasswordHash)) << "the user is off";
   ASSERT_FALSE(user.apply("on"));
-  EXPECT_TRUE(user.accepts(kHash) && user.accepts(kOtherHash));
+  EXPECT_TRUE(user.accepts(kPasswordHash) && user.accepts(kOtherHash));
   EXPECT_FALSE(user.accepts(std::string(64, 'c')));
-  ASSERT_FALSE(user.apply("!" + kHash));
-  EXPECT_FALSE(user.accepts(kHash));
+  ASSERT_FALSE(user.apply("!" + kPasswordHash));
+  EXPECT_FALSE(user.accepts(kPasswordHash));
   EXPECT_TRUE(user.accepts(kOtherHash));
   ASSERT_FALSE(user.apply("resetpass"));
   EXPECT_FALSE(user.accepts(kOtherHash));
 }
 
 TEST(Passwords, NoPass_AcceptsAnyUntilAPasswordIsAdded) {
-  User user = user_with({"on", "#" + kHash, "nopass"});
+  User user = user_with({"on", "#" + kPasswordHash, "nopass"});
   EXPECT_TRUE(user.accepts(kOtherHash));
   EXPECT_TRUE(user.password_hashes().empty());
-  ASSERT_FALSE(user.apply("#" + kHash));
+  ASSERT_FALSE(user.apply("#" + kPasswordHash));
   EXPECT_FALSE(user.accepts(kOtherHash));
 }
 
@@ -299,9 +299,9 @@ TEST_F(ReplicatedUsers, AreChangedByAllRulesOrNone) {
 TEST_F(ReplicatedUsers, DefaultBeginsWithThePasswordOfTheNode) {
   const std::string name(kDefaultUser);
   EXPECT_EQ(rules_of(name), "(none)");
-  EXPECT_EQ(machine.run({std::string(kSetUser), name, "#" + kHash, "#" + kOtherHash}), kOk);
-  EXPECT_EQ(rules_of(name), "on #" + kHash + " #" + kOtherHash + " ~* &* +@all");
-  EXPECT_EQ(machine.run(set_user(name, {"!" + kHash})), kOk);
+  EXPECT_EQ(machine.run({std::string(kSetUser), name, "#" + kPasswordHash, "#" + kOtherHash}), kOk);
+  EXPECT_EQ(rules_of(name), "on #" + kPasswordHash + " #" + kOtherHash + " ~* &* +@all");
+  EXPECT_EQ(machine.run(set_user(name, {"!" + kPasswordHash})), kOk);
   EXPECT_EQ(rules_of(name), "on #" + kOtherHash + " ~* &* +@all") << "it exists already";
 }
 
@@ -318,7 +318,7 @@ TEST_F(ReplicatedUsers, DeletedAndCreatedAgain_IsAnotherUser) {
 
 TEST_F(ReplicatedUsers, ArePartOfSnapshotsAndOfTheDigest) {
   const std::uint64_t without = machine.state().digest();
-  machine.run(set_user("ann", {"on", "#" + kHash, "%R~a*", "&c", "+@read", "(~b +set)"}));
+  machine.run(set_user("ann", {"on", "#" + kPasswordHash, "%R~a*", "&c", "+@read", "(~b +set)"}));
   machine.run(set_user("default", {"-@dangerous"}));
   EXPECT_NE(machine.state().digest(), without);
   auto copy = state_from(snapshot_of(machine.state()));

@@ -9,7 +9,7 @@
 namespace holdfast::kv {
 namespace {
 
-Reply list(const std::vector<std::string>& texts) {
+Reply list_reply(const std::vector<std::string>& texts) {
   Reply::Array items;
   for (const std::string& text : texts) items.push_back(b(text));
   return Reply::array(std::move(items));
@@ -33,12 +33,12 @@ class WaitingCommands : public testing::Test {
 TEST_F(WaitingCommands, WithSomethingThere_ReplyWithIt) {
   machine.run({"RPUSH", "l", "a", "b", "c", "d", "e"});
   machine.run({"ZADD", "z", "1", "a", "2", "b", "3", "c"});
-  EXPECT_EQ(machine.run({"BLPOP", "none", "l", "0"}), list({"l", "a"}));
-  EXPECT_EQ(machine.run({"BRPOP", "l", "0"}), list({"l", "e"}));
+  EXPECT_EQ(machine.run({"BLPOP", "none", "l", "0"}), list_reply({"l", "a"}));
+  EXPECT_EQ(machine.run({"BRPOP", "l", "0"}), list_reply({"l", "e"}));
   EXPECT_EQ(machine.run({"BLMOVE", "l", "m", "RIGHT", "LEFT", "0.5"}), b("d"));
   EXPECT_EQ(machine.run({"BRPOPLPUSH", "l", "m", "0"}), b("c"));
   EXPECT_EQ(machine.run({"BLMPOP", "0", "2", "none", "m", "LEFT", "COUNT", "9"}),
-            Reply::array({b("m"), list({"c", "d"})}));
+            Reply::array({b("m"), list_reply({"c", "d"})}));
   EXPECT_EQ(machine.run({"BZPOPMIN", "z", "0"}), Reply::array({b("z"), b("a"), Reply::number(1)}));
   EXPECT_EQ(machine.run({"BZPOPMAX", "none", "z", "0"}),
             Reply::array({b("z"), b("c"), Reply::number(3)}));
@@ -114,8 +114,8 @@ TEST_F(WaitingCommands, InASession_OnlyAnElementIsRecorded) {
   const Words once{"ONCE", session, "1", "BLPOP", "l", "0"};
   EXPECT_TRUE(machine.run(once).is_null());
   machine.run({"RPUSH", "l", "a", "b"});
-  EXPECT_EQ(machine.run(once), list({"l", "a"}));
-  EXPECT_EQ(machine.run(once), list({"l", "a"}));
+  EXPECT_EQ(machine.run(once), list_reply({"l", "a"}));
+  EXPECT_EQ(machine.run(once), list_reply({"l", "a"}));
   EXPECT_EQ(machine.read({"LLEN", "l"}), n(1));
 }
 

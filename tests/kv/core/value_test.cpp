@@ -10,7 +10,7 @@
 namespace holdfast::kv {
 namespace {
 
-const std::string kLong(Value::kSharedFrom, 'x');
+const std::string kLongText(Value::kSharedFrom, 'x');
 
 TEST(LongString, PowerOfTwo_TakesNoLargerBlock) {
   for (const std::size_t size : {1024U, 4096U, 16384U}) {
@@ -31,7 +31,7 @@ TEST(LongString, ShortenedAndExtended_HasZerosThere) {
 }
 
 TEST(Value, CopyOfALongOne_SharesItsBytes) {
-  const Value value(kLong);
+  const Value value(kLongText);
   const Value copy = value;
   EXPECT_EQ(copy.view().data(), value.view().data());
   EXPECT_EQ(copy.own_bytes(), 0u);
@@ -45,40 +45,40 @@ TEST(Value, CopyOfAShortOne_HasItsOwnBytes) {
 }
 
 TEST(Value, LongOneThatIsNotShared_CountsInFull) {
-  EXPECT_EQ(Value(kLong).own_bytes(), kLong.size());
+  EXPECT_EQ(Value(kLongText).own_bytes(), kLongText.size());
 }
 
 TEST(Value, FoundInAKeyspace_StaysValidAfterTheKeyChanges) {
   Keyspace keyspace;
-  keyspace.set("k", kLong);
+  keyspace.set("k", kLongText);
   const Value found = keyspace.find("k")->value();
   keyspace.append("k", "more");
-  EXPECT_EQ(found.view(), kLong);
+  EXPECT_EQ(found.view(), kLongText);
   keyspace.erase("k");
-  EXPECT_EQ(found.view(), kLong);
+  EXPECT_EQ(found.view(), kLongText);
 }
 
 TEST(Value, LongOneThatIsSetAgain_ReusesItsMemoryUnlessItIsShared) {
   Keyspace keyspace;
-  keyspace.set("k", kLong);
+  keyspace.set("k", kLongText);
   const char* memory = keyspace.find("k")->view().data();
-  const std::string other(kLong.size(), 'y');
+  const std::string other(kLongText.size(), 'y');
   keyspace.set("k", other);
   EXPECT_EQ(keyspace.find("k")->view().data(), memory);
 
   const Value held = keyspace.find("k")->value();
-  keyspace.set("k", kLong);
-  EXPECT_EQ(keyspace.find("k")->view(), kLong);
+  keyspace.set("k", kLongText);
+  EXPECT_EQ(keyspace.find("k")->view(), kLongText);
   EXPECT_EQ(held.view(), other);
 }
 
 TEST(Value, MuchShorterOneThatIsSetAgain_FreesMemory) {
   Keyspace keyspace;
-  keyspace.set("k", std::string(16 * kLong.size(), 'x'));
+  keyspace.set("k", std::string(16 * kLongText.size(), 'x'));
   const char* memory = keyspace.find("k")->view().data();
-  keyspace.set("k", kLong);
+  keyspace.set("k", kLongText);
   EXPECT_NE(keyspace.find("k")->view().data(), memory);
-  EXPECT_EQ(keyspace.find("k")->view(), kLong);
+  EXPECT_EQ(keyspace.find("k")->view(), kLongText);
 }
 
 }  // namespace

@@ -178,7 +178,7 @@ TEST_F(SnapshotDamage, EveryFlippedBitOfAHeader_IsRefusedAtTheStart) {
 // removes 100, and return true if they succeeded.
 using Scenario = std::function<bool(SnapshotStore&)>;
 
-struct Crash {
+struct SnapshotCrashPoint {
   std::uint64_t at;                  // the first operation that does not happen
   std::optional<Unsynced> unsynced;  // unsynced data that stays; nothing: a kill, no power loss
   std::uint64_t seed;
@@ -192,7 +192,7 @@ void make_two(sim::VirtualDisk& disk) {
   ASSERT_TRUE(make(*store, 200));
 }
 
-void apply_crash(sim::VirtualDisk& disk, const Crash& crash) {
+void apply_crash(sim::VirtualDisk& disk, const SnapshotCrashPoint& crash) {
   Prng prng(crash.seed);
   if (crash.unsynced) {
     disk.power_on(*crash.unsynced, prng);
@@ -202,7 +202,7 @@ void apply_crash(sim::VirtualDisk& disk, const Crash& crash) {
 }
 
 // Returns true if the scenario was completed before the crash.
-bool crash_in(const Scenario& scenario, const Crash& crash) {
+bool crash_in(const Scenario& scenario, const SnapshotCrashPoint& crash) {
   sim::VirtualDisk disk;
   make_two(disk);
   bool durable = false;
@@ -231,10 +231,10 @@ bool crash_in(const Scenario& scenario, const Crash& crash) {
 }
 
 void crash_everywhere(const Scenario& scenario) {
-  std::vector<Crash> kinds = {
+  std::vector<SnapshotCrashPoint> kinds = {
       {0, std::nullopt, 1}, {0, Unsynced::kLost, 1}, {0, Unsynced::kKept, 1}};
   for (std::uint64_t seed = 1; seed <= 10; ++seed) kinds.push_back({0, Unsynced::kRandom, seed});
-  for (const Crash& kind : kinds) {
+  for (const SnapshotCrashPoint& kind : kinds) {
     for (std::uint64_t at = 1;; ++at) {
       SCOPED_TRACE("operation " + std::to_string(at));
       if (crash_in(scenario, {at, kind.unsynced, kind.seed})) break;

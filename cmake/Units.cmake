@@ -1,0 +1,65 @@
+# Decides which files are compiled together, and lets ccache serve other clones.
+#
+# Most of the compiler's time goes into the same headers and templates in each unit. So large units
+# take much less processor time, but fewer cores can work at once, and a change compiles more.
+
+option(HOLDFAST_LARGE_UNITS "Compile each module and each test program as one unit, instead of each room" ON)
+set(HOLDFAST_JOINED "" CACHE STRING "Modules that share a unit, such as server+cli;replica+node")
+
+if(PROJECT_IS_TOP_LEVEL)
+  # Large pages make Clang faster.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  find_program(HOLDFAST_CCACHE ccache)
+  if(HOLDFAST_CCACHE AND NOT HOLDFAST_COVERAGE AND NOT HOLDFAST_TUNING)
+    # No object file may depend on the path of the clone, so no definition may contain that either.
+    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+         ${HOLDFAST_CCACHE})
+    add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+  endif()
+  # A large unit takes up to 3 GB.
+  cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR compilers "1 + (${memory_mib} - 1024) / 3072")
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${compilers})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
+
+# holdfast_unit(NAME FILE…)
+#
+# Puts these files into the unit NAME of their target, or without large units into that of their
+# room. No two files of a unit may define the same private name in one namespace.
+function(holdfast_unit name)
+  foreach(source IN LISTS ARGN)
+    if(NOT HOLDFAST_LARGE_UNITS)
+      cmake_path(GET source PARENT_PATH room)
+      cmake_path(RELATIVE_PATH room)
+      string(MAKE_C_IDENTIFIER ${room} name)
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${name})
+  endforeach()
+endfunction()
+
+# Carries out HOLDFAST_JOINED. The last module of each group compiles the files of all, with its own
+# options, and the libraries of the others are empty.
+function(holdfast_join_modules)
+  set(nothing ${PROJECT_BINARY_DIR}/nothing.cpp)
+  file(CONFIGURE OUTPUT ${nothing} CONTENT "")
+  foreach(group IN LISTS HOLDFAST_JOINED)
+    string(REPLACE + ";" modules ${group})
+    list(TRANSFORM modules PREPEND holdfast_)
+    set(joined "")
+    foreach(module IN LISTS modules)
+      get_target_property(sources ${module} SOURCES)
+      list(APPEND joined ${sources})
+    endforeach()
+    list(POP_BACK modules last)
+    foreach(module IN LISTS modules)
+      set_target_properties(${module} PROPERTIES SOURCES ${nothing})
+      target_link_libraries(${module} INTERFACE $<LINK_ONLY:${last}>)
+    endforeach()
+    target_link_libraries(${last} PRIVATE ${modules})
+    set_target_properties(${last} PROPERTIES SOURCES "${joined}")
+    # A generated file, such as that with the commit, changes too often.
+    list(FILTER joined EXCLUDE REGEX "/(commit|pages/[^/]+)\\.cpp$")
+    holdfast_unit(joined ${joined})
+  endforeach()
+endfunction()

@@ -1,0 +1,56 @@
+"""Finds the folders of tests/ that are closest to changed files."""
+
+import subprocess
+from pathlib import Path
+
+# A module's own folder in tests/ is always chosen. The longest of these paths that fits names further ones.
+FURTHER = {
+    "src/cli": "settings e2e",
+    "src/client": "admin e2e",
+    "src/collection": "kv",
+    "src/config": "settings cli",
+    "src/frontend": "clients",
+    "src/health": "monitoring",
+    "src/kv": "replica differential releases",
+    "src/kv/commands": "differential",
+    "src/node": "sim scenarios admin clients",
+    "src/node/shards": "toolsim shards clients",
+    "src/raft": "explore sim scenarios",
+    "src/replica": "sim scenarios",
+    "src/resp": "frontend",
+    "src/script": "kv differential",
+    "src/server": "e2e admin",
+    "src/server/monitoring": "monitoring",
+    "src/storage": "sim releases",
+    "src/tls": "server clients",
+    "src/tools": "toolsim admin backup moving_in",
+    "src/tools/admin": "toolsim admin monitoring shards",
+    "src/tools/backup": "toolsim backup",
+    "src/tools/import": "toolsim moving_in",
+    "src/wire": "sim",
+    "lab": "scenarios commands pages",
+    "bench": "bench",
+    "packaging": "packages settings monitoring kubernetes",
+    "scripts/check-release": "packages",
+    "scripts/lint": "lint",
+    "scripts/linters": "lint",
+}
+
+
+def changed_files() -> list[Path]:
+    def listed(*words: str) -> list[Path]:
+        return [Path(name) for name in subprocess.check_output(["git", *words, "-z"], text=True).split("\0") if name]
+
+    uncommitted = listed("diff", "HEAD", "--name-only") + listed("ls-files", "--others", "--exclude-standard")
+    return uncommitted or listed("show", "--format=", "--name-only")
+
+
+def folders_for(path: Path) -> set[str] | None:
+    """Returns None if the file may concern any test. The path is relative to the repository."""
+    if path.suffix == ".md" or path.is_relative_to("docs"):
+        return {"docs"}
+    own = {name for name in path.parts[1:2] if Path("tests", name).is_dir()}
+    if path.is_relative_to("tests") and own - {"harness"}:
+        return own
+    fitting = [known for known in FURTHER if path.is_relative_to(known)]
+    return own | set(FURTHER[max(fitting, key=len)].split()) if fitting else None
