@@ -106,18 +106,21 @@ function(holdfast_lua_library name file)
   set(symbols ${PROJECT_SOURCE_DIR}/src/script/libc_symbols.txt ${ARGN})
   list(TRANSFORM symbols PREPEND --redefine-syms= OUTPUT_VARIABLE options)
   set(copy ${CMAKE_BINARY_DIR}/lua/${file})
+  set(draft ${CMAKE_BINARY_DIR}/lua/draft.a)
   find_library(HOLDFAST_LUA_${name} ${file} REQUIRED)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lua)
-  execute_process(COMMAND ${CMAKE_OBJCOPY} ${options} ${HOLDFAST_LUA_${name}} ${copy}
+  execute_process(COMMAND ${CMAKE_OBJCOPY} ${options} ${HOLDFAST_LUA_${name}} ${draft}
                   COMMAND_ERROR_IS_FATAL ANY)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
     set(rewriter ${PROJECT_SOURCE_DIR}/cmake/arm64/rewrite_lua.py)
     find_program(HOLDFAST_PYTHON python3 REQUIRED)
-    execute_process(COMMAND ${HOLDFAST_PYTHON} ${rewriter} aarch64-linux-gnu- ${copy}
+    execute_process(COMMAND ${HOLDFAST_PYTHON} ${rewriter} aarch64-linux-gnu- ${draft}
                     COMMAND_ERROR_IS_FATAL ANY)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
                  ${rewriter} ${PROJECT_SOURCE_DIR}/cmake/arm64/x86_floats.s)
   endif()
+  # A newer time of the file would link all programs again.
+  file(COPY_FILE ${draft} ${copy} ONLY_IF_DIFFERENT)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${symbols})
   add_library(lua::${name} STATIC IMPORTED)
   set_target_properties(lua::${name} PROPERTIES

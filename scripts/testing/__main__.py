@@ -26,8 +26,12 @@ PROGRAMS = {"bench": "bench_load bench_relay", "docs": "holdfast-lab test_scenar
             "pages": "holdfast-lab make_timeline", "releases": "holdfast-lab"}
 
 
+def ninja(preset: str, targets: Iterable[str]) -> str:
+    return f"ninja -C build/{preset} -k 0 {' '.join(targets)}"
+
+
 def build(preset: str, targets: Iterable[str]) -> str:
-    return f"cmake --preset {preset} -Wno-dev; ninja -C build/{preset} -k 0 -j {CORES + 1} {' '.join(targets)}"
+    return f"cmake --preset {preset} -Wno-dev; {ninja(preset, targets)}"
 
 
 def ctest(preset: str, jobs: int, only: Iterable[str] = (".*",), without: Iterable[str] = ()) -> str:
@@ -69,7 +73,7 @@ def all_stages(options: argparse.Namespace) -> list[Stage]:
     suites = folders_with("*_test.py")
     server = Stage("build the server", build("release", ["holdfast"]))
     stores = Stage("test stores", pytest(sorted(suites - set(PROGRAMS)), options.all_shapes), [server])
-    rest = Stage("build the rest", build("release", ["all"]), [server], yields=True)
+    rest = Stage("build the rest", ninja("release", ["all"]), [server], yields=True)
     modules = Stage("test modules", ctest("release", CORES, without=WAITING), [rest], yields=True)
     manual = Stage("test manual, releases", pytest(sorted(suites & set(PROGRAMS)), options.all_shapes), [rest],
                    [stores])
