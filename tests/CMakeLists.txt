@@ -28,11 +28,18 @@ endif()
 # OPTIMIZED is for tests that compute much in their own code.
 function(holdfast_tests name)
   cmake_parse_arguments(ARG "OPTIMIZED" "" "FOLDERS;MODULES" ${ARGN})
-  list(TRANSFORM ARG_MODULES PREPEND holdfast::)
   set(program ${name}_tests)
   add_executable(${program})
   set_target_properties(${program} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  target_link_libraries(${program} PRIVATE ${ARG_MODULES} holdfast_test_main)
+  target_link_libraries(${program} PRIVATE holdfast_test_main)
+  # The linker keeps the first copy of each inline function. Options come before the tests' object, so
+  # the modules keep their optimized copies, with which they run more than twice as fast.
+  foreach(module IN LISTS ARG_MODULES)
+    target_link_libraries(${program} PRIVATE holdfast::${module})
+    holdfast_library_of(${module} library)
+    target_link_options(${program} PRIVATE
+      "SHELL:-Wl,--whole-archive '$<TARGET_FILE:${library}>' -Wl,--no-whole-archive")
+  endforeach()
   # The own code of most tests takes much longer to optimize than to run.
   if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR HOLDFAST_SANITIZE)
     target_compile_options(${program} PRIVATE -O$<BOOL:${ARG_OPTIMIZED}>)
@@ -49,13 +56,16 @@ function(holdfast_tests name)
   endforeach()
 endfunction()
 
+set(simulated kv collection script raft storage wire replica frontend node client lincheck sim toolsim)
 # The tests of `base` come last, because their private names are visible in all other namespaces.
 holdfast_tests(parts     FOLDERS collection resp script wire health tls client explore base
-                         MODULES collection script wire health client explore)
-holdfast_tests(kv        FOLDERS kv MODULES kv)
-holdfast_tests(consensus FOLDERS raft replica lincheck MODULES replica lincheck OPTIMIZED)
-holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server MODULES toolsim server)
-holdfast_tests(programs  FOLDERS scenarios commands cli e2e bench MODULES cli commands)
+                         MODULES collection script raft explore wire health client)
+holdfast_tests(kv        FOLDERS kv MODULES kv collection script)
+holdfast_tests(consensus FOLDERS raft replica lincheck MODULES kv raft replica lincheck OPTIMIZED)
+holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server
+                         MODULES ${simulated} server)
+holdfast_tests(programs  FOLDERS scenarios commands cli e2e bench
+                         MODULES ${simulated} scenarios cli commands)
 holdfast_use_jemalloc(node_tests)
 target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 
@@ -90,7 +100,7 @@ endforeach()
 
 # Tests with bugs that are compiled in on purpose. Each bug must be found.
 if(HOLDFAST_PLANTED_BUGS)
-  holdfast_tests(planted FOLDERS planted MODULES sim explore scenarios toolsim OPTIMIZED)
+  holdfast_tests(planted FOLDERS planted MODULES ${simulated} explore scenarios OPTIMIZED)
   target_sources(planted_tests PRIVATE raft/storm.cpp raft/storm_checks.cpp raft/script.cpp
                                        raft/script_messages.cpp kv/snapshots.cpp)
 endif()

@@ -35,6 +35,9 @@ FURTHER = {
     "scripts/lint": "lint",
     "scripts/linters": "lint",
 }
+# The tests of these modules compare a page with the code.
+READERS = {"checking.md": "commands", "clients.md": "resp", "commands.md": "cli", "log-format.md": "storage",
+           "monitoring.md": "monitoring", "settings.md": "settings", "snapshot-format.md": "storage"}
 
 
 def changed_files() -> list[Path]:
@@ -48,7 +51,7 @@ def changed_files() -> list[Path]:
 def folders_for(path: Path) -> set[str] | None:
     """Returns None if the file may concern any test. The path is relative to the repository."""
     if path.suffix == ".md" or path.is_relative_to("docs"):
-        return {"docs"}
+        return {"docs", *READERS.get(path.name, "").split()}
     own = {name for name in path.parts[1:2] if Path("tests", name).is_dir()}
     if path.is_relative_to("tests") and own - {"harness"}:
         return own

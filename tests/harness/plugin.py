@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import logging
+import ssl
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
@@ -34,6 +35,8 @@ def pytest_configure(config: pytest.Config) -> None:
         config.addinivalue_line("markers", f"{name}: see tests/harness/marks.py")
     config.addinivalue_line("markers", "long: starts early, so that it does not run alone at the end")
     logging.getLogger("redis.cluster").disabled = True  # it reports each redirect
+    # redis-py would read all of the system's authorities for each connection. The tests bring their own.
+    setattr(ssl.SSLContext, "load_default_certs", lambda *_: None)
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

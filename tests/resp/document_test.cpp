@@ -24,7 +24,7 @@ std::map<std::string, std::string> documented_outcomes() {
 }
 
 TEST(ClientsDocument, ErrorsThatMayBeRepeated_HaveTheOutcomesOfTheTable) {
-  std::map<std::string, std::string> expected{{"EXECABORT", "no"}};
+  std::map<std::string, std::string> expected{{"CROSSSLOT", "no"}, {"EXECABORT", "no"}};
   // The last row with a first word is its general case.
   for (const ErrorRow& row : error_rows()) {
     const bool is_of_redis = row.code == ErrorCode::kBusy || row.code == ErrorCode::kNoMasterLink;
