@@ -7,6 +7,7 @@
 #include "base/planted.hpp"
 #include "frontend/blocked_command.hpp"
 #include "frontend/shard_checks.hpp"
+#include "kv/core/common_replies.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "resp/errors.hpp"
 
@@ -211,7 +212,8 @@ void Relay::note_answer(RelayLine::Answer answer) {
     is_half_done_ |= errand.may_write && !outcome.reply.is_error();
     if (!whole_->add(std::move(outcome))) return;
     outcome = std::exchange(whole_, {})->outcome(c_.services.process.unix_time_us());
-    if (is_half_done_ && outcome.reply.is_error())
+    // A shard whose slots have changed may have executed the command, unless it is malformed.
+    if (is_half_done_ && outcome.reply.is_error() && outcome.reply != kv::syntax_error())
       return give_up(std::move(errand), std::get<kv::Reply::Error>(outcome.reply.value).text);
   }
   if (outcome.is_refusal) {
