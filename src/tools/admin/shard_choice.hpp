@@ -9,7 +9,7 @@ namespace holdfast::tools {
 
 // Decides on which shard of a store a command for one cluster acts.
 struct ShardChoice {
-  // What to do if no shard is named, and the endpoints lead to several.
+  // This rule applies if the user names no shard, and the endpoints lead to several.
   enum class OfSeveral : std::uint8_t { kRefuse, kFirst, kEach };
 
   OfSeveral of_several = OfSeveral::kRefuse;
