@@ -35,6 +35,7 @@ void RefusedClient::next() {
   free_memory();
   second_.reset();
   if (!has_limits_) return set_limits();
+  if (rng_.chance(0.05)) return run_away();
   if (rng_.chance(0.7)) return exceed_limit();
   rng_.chance(0.5) ? write_as_deleted_user() : fill_memory();
 }
@@ -106,6 +107,28 @@ void RefusedClient::exceed_limit() {
   }
   first_ = connect();
   expect_refusal(*first_, commands, "a request above a limit");
+}
+
+// The setting is accepted only under rules that have the guard. Turning it off ends the throttling,
+// so the other requests of this client reach their own limits again.
+void RefusedClient::run_away() {
+  first_ = connect();
+  const std::vector<std::string> call{rng_.chance(0.7) ? "EVAL" : "EVAL_RO", kEndless, "0"};
+  ask(*first_,
+      {{"CONFIG", "SET", "runaway-script-guard", "no"},
+       {"CONFIG", "SET", "runaway-script-guard", "yes"}},
+      [this, call] { repeat_endless(call, 0); });
+}
+
+void RefusedClient::repeat_endless(const std::vector<std::string>& call, int full_runs) {
+  // A late CONFIG SET, a snapshot or a leap of the clocks may each grant three more.
+  constexpr int kFullRunsMax = 12;
+  if (full_runs > kFullRunsMax) throw Monitor::Violation("an endless script is not throttled");
+  first_->ask({call}, [this, call, full_runs](const auto& reply) {
+    const std::string* error = reply ? error_text(*reply) : nullptr;
+    if (error == nullptr || !error->contains("ms of work")) return pause();
+    repeat_endless(call, full_runs + 1);
+  });
 }
 
 void RefusedClient::write_as_deleted_user() {

@@ -112,6 +112,7 @@ struct Options {
   std::optional<std::string> work_ms_max;
   std::optional<std::string> reply_bytes_max;
   std::optional<std::string> script_bytes_max;
+  std::optional<std::string> guards_scripts;
   bool allows_client_eviction{};
 
   // Timeouts and limits for consensus, requests and snapshots. The node fills in the ids, the seeds

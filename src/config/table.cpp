@@ -266,6 +266,13 @@ constexpr Setting kLimitRows[] = {
      .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::script_memory_bytes>,
      .help = "Maximum memory of a script"},
+    {.name = kv::kGuardSetting, .type = kSwitch, .field = at<&Options::guards_scripts>,
+     .owner = Owner::kCluster, .feature = kv::feature::kRunawayScripts, .changes = kAnyTime,
+     .in_force = [](const Situation& now) {
+       return std::string(now.status.request_limits.guards_scripts ? "yes" : "no");
+     },
+     .help = "Throttle a script that reaches a limit again and again: for a minute, it gets at "
+             "most a hundredth of --max-work-ms", .see = "scripts.md#an-endless-script"},
 };
 
 constexpr Setting kMemoryRows[] = {
@@ -300,8 +307,8 @@ constexpr Setting kMemoryRows[] = {
     {.name = "maxmemory-clients", .type = kSizeOrShare, .field = at<&Options::maxmemory_clients>,
      .initial = "1gb", .changes = kAnyTime,
      .help = "Memory for what clients send, and for replies that they have not read; also a share "
-             "of --maxmemory, such as 10%. Beyond it, the client that takes the most is "
-             "disconnected. 0: no limit"},
+             "of --maxmemory, such as 10%. Beyond it, the node slows down, and then disconnects "
+             "slow readers. 0: no limit"},
     {.name = "max-pending-bytes", .type = kSize,
      .field = in_replica<&replica::Config::pending_bytes_max>, .min = 2, .max = kMiB * kMiB,
      .help = "Memory for requests that wait for a leader or to be executed, at least twice "

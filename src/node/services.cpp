@@ -29,7 +29,11 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             shards_.note_read(read.call);
             // The age of a stale read must be exact.
             const Instant at = read.max_stale > Duration() ? now() : now(read.at);
-            node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);
+            if (!read.call.has(kv::flag::kRunsScript))
+              return node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);
+            kv::Call call = read.call;  // kv::ScriptGuard needs the name of the user
+            call.sender = frontend::sender_of(clients_.state_of(key.client), node_.rules());
+            node_.replica.submit_read(at, key, call, read.max_stale, read.encode);
           },
           [&](replica::MemberRequest change) {
             const wire::Hello* hello = node_.peers.hello_of(change.node);
@@ -48,7 +52,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
 }
 
 frontend::NodeState Services::state_of(NodeId node) const {
-  frontend::NodeState state{.is_up = node_.is_up(node)};
+  frontend::NodeState state{.is_up = node_.is_up(node), .is_unready = !node_.can_serve(node)};
   const auto take_addresses = [&](const wire::Hello& hello) {
     state.sentinel_address = node_.reachable(node, Address::parse(hello.sentinel_address));
     state.replica_address = node_.reachable(node, Address::parse(hello.replica_address));

@@ -19,6 +19,7 @@ struct Executor;
 class Feeds;
 class Journal;
 class Libraries;
+class ScriptGuard;
 class Scripts;
 class Sessions;
 struct ShardState;
@@ -41,6 +42,7 @@ struct Execution {
   Feeds& feeds;
   Declarations& declarations;
   ShardState& shards;
+  ScriptGuard& guard;
   Index index;                    // of the log entry
   std::uint64_t session_time_ms;  // at the log entry; see State::session_time_ms
   std::uint32_t value_bytes_max;  // longest value that a command of the batch may make
@@ -63,7 +65,8 @@ struct Execution {
   // and undoes a transaction. The second one becomes `import` if the transaction is committed.
   bool aborts_at_error = false;
   std::optional<ImportState> import_after = {};
-  SlotGuard* slots = nullptr;  // of the request; null if the store has no shards
+  SlotGuard* slots = nullptr;              // of the request; null if the store has no shards
+  std::string_view sender = kDefaultUser;  // the name of the user, whatever its rights are
 
   Keyspace& keyspace() const { return databases[database]; }
   // A command tells here of the work that work_of() can't know in advance.
@@ -82,6 +85,7 @@ struct Reading {
   const Subscribers& subscribers;
   const RequestLimits& request_limits;
   const ImportState& import;
+  ScriptGuard& guard;
   std::uint32_t rules;  // the rules in force; see kRules
   std::uint32_t database;
   ScriptLimits limits;
@@ -89,6 +93,7 @@ struct Reading {
   // These are as in Execution.
   RequestBudget* budget = nullptr;
   SlotGuard* slots = nullptr;
+  std::string_view sender = kDefaultUser;
 };
 inline Reading reading_of(const Execution& execution, const ReadContext& context) {
   return {.executor = execution.executor,
@@ -99,12 +104,14 @@ inline Reading reading_of(const Execution& execution, const ReadContext& context
           .subscribers = execution.subscribers,
           .request_limits = execution.request_limits,
           .import = execution.import,
+          .guard = execution.guard,
           .rules = execution.rules,
           .database = execution.database,
           .limits = execution.limits,
           .context = context,
           .budget = execution.budget,
-          .slots = execution.slots};
+          .slots = execution.slots,
+          .sender = execution.sender};
 }
 
 // Must be called if --max-value-bytes refuses a string that Redis accepts by default.

@@ -42,6 +42,13 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
       cause = it + " takes more than " + std::to_string(limits_.work_ms) + " ms of work.";
       remedy = how_to_raise(kWorkSetting);
       break;
+    case Limit::kThrottle:
+      cause =
+          "the script takes more than the little work that it gets while it is throttled, because "
+          "limits were reached again and again.";
+      remedy = how_to_raise(kWorkSetting) + " and ends the throttling; see also " +
+               std::string(kGuardSetting);
+      break;
     case Limit::kReplies:
       cause = "the replies of " + it + " exceed " + reply_bytes;
       break;

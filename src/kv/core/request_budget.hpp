@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "kv/core/memory_growth.hpp"
 #include "kv/core/reply.hpp"
@@ -14,6 +15,7 @@ namespace holdfast::kv {
 // The limits of Holdfast's own that can end a transaction or a script.
 enum class Limit : std::uint8_t {
   kWork,
+  kThrottle,  // see begin_throttle()
   kReplies,   // of all commands of a transaction together
   kOneReply,  // see ReplyLimit
   kMessages,
@@ -39,6 +41,15 @@ class RequestBudget {
   void give_back(std::uint64_t work) { work_left_ += work; }  // of what spend() has taken
   std::uint64_t work_left() const { return work_left_; }
   std::uint64_t work_done() const { return limits_.work() - work_left_; }
+  // Between these two calls, at most `work` may be spent.
+  void begin_throttle(std::uint64_t work) {
+    withheld_ = work_left_ - std::min(work, work_left_);
+    work_left_ -= withheld_;
+  }
+  void end_throttle() {
+    if (withheld_ != 0 && reached_ == Limit::kWork) reached_ = Limit::kThrottle;
+    work_left_ += std::exchange(withheld_, 0);
+  }
 
   void add_reply(std::size_t bytes) {
     reply_bytes_ += bytes;
@@ -67,6 +78,7 @@ class RequestBudget {
  private:
   const RequestLimits& limits_;
   std::uint64_t work_left_;
+  std::uint64_t withheld_ = 0;
   std::uint64_t reply_bytes_ = 0;
   std::uint64_t reply_bytes_max_;
   std::uint64_t script_memory_bytes_;

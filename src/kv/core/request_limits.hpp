@@ -16,6 +16,7 @@ struct RequestLimits {
   // default leaves some room below that of --maxmemory-clients, which would close the connection.
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
+  bool guards_scripts = true;  // see ScriptGuard; from feature::kRunawayScripts on
 
   std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/core/work.hpp
   bool operator==(const RequestLimits&) const = default;
@@ -34,6 +35,7 @@ struct LimitSetting {
 inline constexpr std::string_view kWorkSetting = "max-work-ms";
 inline constexpr std::string_view kReplySetting = "max-reply-bytes";
 inline constexpr std::string_view kScriptMemorySetting = "max-script-memory";
+inline constexpr std::string_view kGuardSetting = "runaway-script-guard";
 inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
 
 // In the order in which snapshots have them.

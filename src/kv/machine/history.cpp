@@ -56,6 +56,10 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
   bytes += shards.encoded();
   if (has(rules, feature::kWatchOfMissingKeys)) out.put(databases.digest_of_removed_keys());
+  if (has(rules, feature::kRunawayScripts)) {
+    out.put(static_cast<std::uint8_t>(request_limits.guards_scripts));
+    out.put_bytes(script_guard.logged().encoded());
+  }
   for (const auto& [id, source] : sources) {
     out.put(id);
     out.put(source.epoch);

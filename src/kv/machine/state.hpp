@@ -10,6 +10,7 @@
 #include "kv/request/request.hpp"
 #include "kv/state/declarations.hpp"
 #include "kv/state/eviction.hpp"
+#include "kv/state/script_guard.hpp"
 #include "kv/state/sessions.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/snapshot_chunk.hpp"
@@ -58,6 +59,7 @@ struct State {
   Sessions sessions;
   Scripts scripts;
   Libraries libraries;
+  ScriptGuard script_guard;
   Users users;
   Subscribers subscribers;
   RequestLimits request_limits;
@@ -80,7 +82,9 @@ struct State {
   // requests of the batch are done.
   struct Pause {
     std::size_t batch_offset = 0;
-    std::uint64_t draws = 0;  // see Execution
+    std::uint64_t draws = 0;         // see Execution
+    std::uint32_t command = 0;       // the next one of the batch
+    std::size_t command_offset = 0;  // in CommandBatch::commands
   };
   std::optional<Pause> pause;
   bool entry_is_of_first_release = false;  // see kv/compat/first_release.hpp

@@ -48,6 +48,7 @@ bool StateBuilder::load(StateHeader header) {
   if (!state_->feeds.restore(header.feeds)) return false;
   if (!state_->declarations.restore(header.declarations)) return false;
   if (!state_->shards.restore(header.shards)) return false;
+  if (!state_->script_guard.logged().restore(header.runaways)) return false;
   hide_moving_slots(state_->shards, state_->databases[0]);
   state_->import = header.import;
   state_->databases.declare(header.caches);

@@ -38,6 +38,10 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
   return std::nullopt;
 }
 
+std::string_view sender_name(const Call& call) {
+  return call.sender ? call.sender->name : kDefaultUser;
+}
+
 }  // namespace
 
 Reply State::execute(const CommandBatch& batch, Execution& execution) {
@@ -47,6 +51,8 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
   if (!is_in_force(call, rules)) return not_in_force(args[0]);
   execution.database = call.database;
   execution.limits = call.limits;
+  execution.sender = sender_name(call);
+  const Activity::Request shown(script_guard.activity(), call.row);
   if (has(rules, feature::kMemoryBudget)) {
     // A request may have arrived just before the rules were raised.
     constexpr MemoryBudget kNoRoom{.maxmemory = 1, .footprint_max = 0};
@@ -94,7 +100,7 @@ void State::update_feeds() {
 }
 
 void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t work_end) {
-  const std::uint64_t draws = std::exchange(pause, {}).value_or(Pause()).draws;
+  const Pause from = std::exchange(pause, {}).value_or(Pause());
   const auto found = sources.find(batch.source);
   if (found == sources.end() || found->second.epoch != batch.epoch) return;
   SourceProgress& source = found->second;
@@ -121,26 +127,28 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .feeds = feeds,
                       .declarations = declarations,
                       .shards = shards,
+                      .guard = script_guard,
                       .index = applied_index,
                       .session_time_ms = session_time_ms,
                       .value_bytes_max = batch.value_bytes_max,
                       .rules = rules,
                       .work_done = work_done,
                       .keys_read = events.keys_read,
-                      .draws = draws};
+                      .draws = from.draws};
   events.batch_begins(batch.source);
-  Reader in(batch.commands);
-  for (std::uint32_t i = 0; i < batch.count; ++i) {
+  Reader in(batch.commands.substr(from.command_offset));
+  for (std::uint32_t i = from.command; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
       prefetch(in, batch.count - i);
+    const std::size_t offset = batch.commands.size() - in.remaining();
     get_command(in, args);
     CHECK(in.ok());
     if (batch.first_seq + i < source.next_seq) {
       if (planted(Bug::kResendAppliedTwice)) static_cast<void>(execute(batch, execution));
       continue;
     }
-    if (work_done >= work_end) {
-      pause = {.draws = execution.draws};
+    if (work_done >= work_end || events.wants_pause()) {
+      pause = {.draws = execution.draws, .command = i, .command_offset = offset};
       return;
     }
     events.executing();
@@ -252,9 +260,21 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
   declarations = {};  // they are those of the nodes of another cluster
   shards.forget_nodes();
-  const std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
+  std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
+  std::uint64_t session_floor = floor;
+  if (has(rules, feature::kShortNumbers) && batch.cluster % kShortNumbersIdFactor == 0) {
+    std::uint64_t highest = databases.revision_floor();
+    for (const Keyspace& keyspace : databases) highest = std::max(highest, keyspace.revision());
+    const std::uint64_t backup_ms = cluster_time_ms;
+    floor = floor_after({highest, backup_ms}, batch.cluster_ms);
+    // In a store with shards, the ids of sessions are long from the beginning.
+    if (!shards.has_several()) {
+      session_floor = session_floor_after({sessions.last_id(), backup_ms}, applied_index.value(),
+                                          batch.cluster_ms);
+    }
+  }
   databases.set_revision_floor(floor);
-  sessions.restore_last_id(std::max(sessions.last_id(), floor));
+  sessions.restore_last_id(std::max(sessions.last_id(), session_floor));
   feeds.skip_to(floor);
   std::set<std::uint32_t> with_feeds;
   for (const Feed& feed : feeds) with_feeds.insert(feed.database);
@@ -314,11 +334,14 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .subscribers = state_->subscribers,
                         .request_limits = state_->request_limits,
                         .import = state_->import,
+                        .guard = state_->script_guard,
                         .rules = state_->rules,
                         .database = call.database,
                         .limits = call.limits,
                         .context = context,
-                        .slots = guard ? &*guard : nullptr};
+                        .slots = guard ? &*guard : nullptr,
+                        .sender = sender_name(call)};
+  const Activity::Request shown(reading.guard.activity(), command);
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
   if (detached && context.counts_as_use(command->flags)) {
     reading.databases[call.database].note_use(*command, args, true);
@@ -466,6 +489,14 @@ std::string StateMachine::baggage_of(SlotSpan span) const {
 
 const Scripts& StateMachine::kept_scripts() const {
   return state_->scripts;
+}
+
+const ScriptGuard& StateMachine::script_guard() const {
+  return state_->script_guard;
+}
+
+void StateMachine::show_activity_in(Activity* activity) {
+  state_->script_guard.show_activity_in(activity);
 }
 
 const Subscribers& StateMachine::subscribers() const {

@@ -21,9 +21,11 @@
 
 namespace holdfast::kv {
 
+class Activity;
 class Declarations;
 class Eviction;
 class Keyspace;
+class ScriptGuard;
 class Scripts;
 struct State;
 
@@ -129,6 +131,11 @@ class StateMachine {
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.
   bool compact(collection::Compaction& compaction);
+  // See Keyspace::sweep().
+  bool needs_sweep() const;
+  void sweep(std::uint64_t members);
+  // Drops compiled copies of scripts and functions as this node's setting demands, from now on.
+  void limit_compiled_code(std::uint64_t maxmemory);
   // Whether the sums of memory equal those of the single keys. For tests; it visits all keys.
   bool has_right_account() const;
   const Users& users() const;
@@ -138,6 +145,9 @@ class StateMachine {
   std::string catalog() const;                  // see Catalog::encoded()
   std::string baggage_of(SlotSpan span) const;  // see Incoming::baggage
   const Scripts& kept_scripts() const;
+  const ScriptGuard& script_guard() const;
+  // Holds until another state is assigned to this object. `activity` may be null.
+  void show_activity_in(Activity* activity);
   std::uint64_t cluster_time_ms() const;
   // A digest of the whole state, equal on two replicas with the same applied index. The run time
   // depends on the number of sessions and on the keys of the slots that have changed since the last

@@ -1,16 +1,38 @@
 // The memory of a state: how much it takes, and how it gives memory back.
 
+#include <algorithm>
+
 #include "kv/machine/state.hpp"
 
 namespace holdfast::kv {
 
 std::uint64_t StateMachine::footprint() const {
-  return footprint_of(state_->databases, state_->libraries);
+  return footprint_of(*state_);
 }
 
 std::uint64_t StateMachine::memory() const {
-  return state_->databases.memory() + state_->scripts.bytes() + state_->libraries.bytes() +
-         state_->sessions.reply_bytes();
+  const State& state = *state_;
+  const std::uint64_t definitions =
+      has(state.rules, feature::kStateMemory)
+          ? state.scripts.memory() + state.libraries.memory() + state.users.memory()
+          : state.scripts.bytes() + state.libraries.bytes();
+  return state.databases.memory() + definitions + state.sessions.reply_bytes();
+}
+
+void StateMachine::limit_compiled_code(std::uint64_t maxmemory) {
+  constexpr std::uint64_t kLeastBytes = 2 << 20, kMostBytes = 256 << 20;
+  const std::uint64_t bytes =
+      maxmemory == 0 ? kMostBytes : std::clamp(maxmemory / 16, kLeastBytes, kMostBytes);
+  state_->scripts.limit_compiled(bytes);
+  state_->libraries.limit_excerpts(bytes);
+}
+
+bool StateMachine::needs_sweep() const {
+  return state_->databases.unswept() > 0;
+}
+
+void StateMachine::sweep(std::uint64_t members) {
+  state_->databases.sweep(members);
 }
 
 bool StateMachine::compact(collection::Compaction& compaction) {
@@ -27,7 +49,7 @@ bool StateMachine::compact(collection::Compaction& compaction) {
 
 bool StateMachine::has_right_account() const {
   const Databases& databases = state_->databases;
-  std::uint64_t memory = 0, footprint = 0, size = 0, cached = 0;
+  std::uint64_t memory = 0, footprint = 0, size = 0, cached = 0, unswept = 0;
   for (const Keyspace& keyspace : databases) {
     footprint += keyspace.footprint();
     keyspace.for_each([&](const Entry& entry) {
@@ -35,11 +57,13 @@ bool StateMachine::has_right_account() const {
       memory += is_indexed ? cached_bytes_of(entry) : memory_of(entry);
       cached += is_indexed ? cached_bytes_of(entry) : 0;
       ++size;
+      const auto* set = find_in<collection::SortedSet>(entry.content());
+      if (set != nullptr && set->is_worth_sweeping()) ++unswept;
     });
   }
   for (const Cache& cache : databases.caches()) cached -= cache.bytes;
   return memory == databases.memory() && footprint == databases.footprint() &&
-         size == databases.size() && cached == 0;
+         size == databases.size() && cached == 0 && unswept == databases.unswept();
 }
 
 }  // namespace holdfast::kv

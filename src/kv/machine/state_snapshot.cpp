@@ -96,7 +96,8 @@ void StateMachine::begin_snapshot() {
               .declarations = state.declarations.encoded(),
               .renumbered_cluster = state.renumbered_cluster,
               .revision_floor = state.databases.revision_floor(),
-              .shards = state.shards.encoded()},
+              .shards = state.shards.encoded(),
+              .runaways = state.script_guard.logged().encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

@@ -6,8 +6,10 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/request/state_limits.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/declarations.hpp"
+#include "kv/state/script_guard.hpp"
 #include "kv/state/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 
@@ -29,6 +31,7 @@ ClusterSettings settings_in(const Execution& execution) {
 }
 
 Reply store_settings(ClusterSettings settings, Execution& execution) {
+  execution.guard.limits_change(execution.request_limits, settings.limits);
   execution.request_limits = settings.limits;
   execution.databases.declare(std::move(settings.caches));
   execution.notifier.setting = settings.key_events;
@@ -40,6 +43,7 @@ Reply do_configure(Execution& execution, Args args) {
   if (args.size() % 2 == 0) return syntax_error();
   ClusterSettings settings = settings_in(execution);
   for (std::size_t at = 1; at < args.size(); at += 2) {
+    if (ClusterSettings::is_too_new(args[at], execution.rules)) return syntax_error();
     if (!settings.set(args[at], args[at + 1])) return syntax_error();
   }
   for (std::size_t at = 1; at < args.size(); at += 2) execution.declarations.overrule(args[at]);
@@ -83,6 +87,7 @@ Reply do_declare(Execution& execution, Args args) {
   if (!node || members.empty() || args.size() % 2 != 0) return syntax_error();
   Declarations::Lines lines;
   for (std::size_t at = 4; at < args.size(); at += 2) {
+    if (ClusterSettings::is_too_new(args[at], execution.rules)) return syntax_error();
     if (!is_valid_line(args[at], args[at + 1])) return syntax_error();
     lines.emplace(args[at], args[at + 1]);
   }
@@ -104,7 +109,9 @@ Reply do_set_members(Execution& execution, Args args) {
 // |set-user NAME DEFAULT-PASSWORD [rule …]
 Reply do_set_user(Execution& execution, Args args) {
   const bool inherits = args[1] == kDefaultUser && execution.users.find(kDefaultUser) == nullptr;
-  Reply reply = execution.users.set(execution.index, args[1], args[2], args.subspan(3));
+  Reply reply = execution.users.set(execution.index, args[1], args[2], args.subspan(3),
+                                    definition_bytes_max(execution, execution.users.memory()));
+  if (reply.is_null()) return refuse_definition(execution, "users or rules", "ACL DELUSER");
   if (inherits && !reply.is_error() && has(execution.rules, feature::kDeclaredSettings)) {
     execution.declarations.inherit_password(args[2]);
   }

@@ -9,6 +9,7 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/planted.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
@@ -39,7 +40,7 @@ Reply too_much_work(const Command& command) {
 
 MemoryGrowth growth_from_now(const Execution& execution) {
   const MemoryBudget& memory = execution.memory;
-  return {memory, memory.is_set() ? footprint_of(execution.databases, execution.libraries) : 0};
+  return {memory, memory.is_set() ? footprint_of(execution) : 0, execution.rules};
 }
 
 // Returns the writer of feeds if their entries count for the memory of a request, and else null.
@@ -56,7 +57,7 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   const std::uint64_t revision = databases.revision();
   const std::size_t lasting = databases.lasting();
   Reply reply = execute(command, execution, args);
-  std::uint64_t footprint = footprint_of(databases, execution.libraries);
+  std::uint64_t footprint = footprint_of(execution);
   if (FeedWriter* feeds = counted_feeds(execution)) {
     const std::uint64_t room = std::max(growth.ceiling(), footprint) - footprint;
     execution.note_work(feeds->end_command(command.has(flag::kDenyOom) ? room : UINT64_MAX));
@@ -71,12 +72,14 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
 
 // As in Redis, one command may take the memory from below the limit to above it. So it needs the
 // journal only if the memory is full already, if it may spoil the stream of a feed, or if feeds may
-// multiply it beyond all bounds.
+// multiply it beyond all bounds. Under a memory-limit, see also MemoryGrowth::may_refuse().
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
-  const FeedWriter* feeds = growth.is_limited() ? counted_feeds(execution) : nullptr;
+  const bool is_growing = command.has(flag::kDenyOom);
+  const FeedWriter* feeds = growth.is_limited() && is_growing ? counted_feeds(execution) : nullptr;
   const bool may_run_away = feeds != nullptr && feeds->bytes_for(args) > growth.room();
-  if (!growth.was_full() && !names_feed && !may_run_away) return execute(command, execution, args);
+  if (!growth.may_refuse(command) && !names_feed && !may_run_away)
+    return execute(command, execution, args);
   execution.journal.begin();
   Reply reply = execute_write(command, execution, args, growth);
   if (auto misuse = names_feed ? execution.notifier.feed_writer->find_misuse() : std::nullopt) {
@@ -86,7 +89,7 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
   // Such a command, LMOVE for example, adds no more than a key for what it moves.
   const bool adds_to_full =
       growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first();
-  if (adds_to_full ||
+  if (adds_to_full || growth.has_grown_beyond_reserves() ||
       (feeds != nullptr && feeds->waiting_bytes() > 0 && growth.is_running_away())) {
     execution.journal.undo();
     execution.is_refused_for_memory = true;
@@ -100,7 +103,7 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
 Reply execute_single(const Command& command, Execution& execution, Args args) {
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > execution.request_limits.work()) return too_much_work(command);
-  const bool may_grow = execution.memory.is_set() && command.has(flag::kDenyOom);
+  const bool may_grow = MemoryGrowth::concerns(command, execution.memory, execution.rules);
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   const FeedWriter* feed_writer = execution.notifier.feed_writer;
   const bool names_feed =
@@ -145,20 +148,29 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
   return reply;
 }
 
-// Counts the work of a command in a transaction or script, which `run` executes.
+// Counts the work of a command in a transaction or script, which `run` executes. It pays its
+// estimate, or what it has visited if that is more.
 template <class Run>
-Reply count_part(const Command& command, const Keyspace& keyspace, Args args, RequestBudget& budget,
-                 const Run& run) {
-  const PartWork work = work_of_part(command, keyspace, args);
+Reply count_part(const Command& command, const Keyspace& keyspace, std::uint32_t rules, Args args,
+                 RequestBudget& budget, const Run& run) {
+  const WorkMeter meter;
+  const auto visited = [&] { return has(rules, feature::kVisitedWork) ? meter.work() : 0; };
+  const std::uint64_t left_before = budget.work_left();
+  const PartWork work = work_of_part(command, keyspace, rules, args);
   if (!budget.spend(work.fixed + work.on_data)) return Reply::null();
   static_cast<void>(keyspace.take_noted_work());  // of an earlier read
   Reply reply = run();
-  if (is_script(command)) return reply;  // its commands have come here one by one
+  if (is_script(command)) {
+    budget.spend(visited());  // without its commands, which have come here one by one
+    return reply;
+  }
   const auto noted = keyspace.take_noted_work();
   if (noted && *noted < work.on_data) budget.give_back(work.on_data - *noted);
   const auto* error = std::get_if<Reply::Error>(&reply.value);
   if (error != nullptr && resp::row_of(error->code).is_fixed_limit) budget.stop_for(error->text);
   budget.spend(full_bytes(reply));
+  const std::uint64_t paid = left_before - budget.work_left();
+  budget.spend(std::max(visited(), paid) - paid);
   return reply;
 }
 
@@ -311,15 +323,15 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
 
 Reply execute_part(const Command& command, Execution& execution, Args args) {
   const bool writes = command.is_write() && !is_script(command);
-  return count_part(command, execution.keyspace(), args, *execution.budget, [&] {
+  return count_part(command, execution.keyspace(), execution.rules, args, *execution.budget, [&] {
     return writes ? execute_write_part(command, execution, args)
                   : execute(command, execution, args);
   });
 }
 
 Reply execute_part(const Command& command, const Reading& reading, Args args) {
-  return count_part(command, reading.databases[reading.database], args, *reading.budget,
-                    [&] { return execute(command, reading, args); });
+  return count_part(command, reading.databases[reading.database], reading.rules, args,
+                    *reading.budget, [&] { return execute(command, reading, args); });
 }
 
 }  // namespace holdfast::kv

@@ -9,6 +9,8 @@
 #include "kv/core/text.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/slot_guard.hpp"
+#include "kv/request/state_limits.hpp"
+#include "kv/state/script_guard.hpp"
 #include "kv/state/shard_state.hpp"
 #include "resp/errors.hpp"
 #include "script/sha1.hpp"
@@ -81,8 +83,10 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
 
 Reply run_script(const Reading& reading, Execution* execution, Access access,
                  const script::Script& script, const KeysAndArgs& words) {
-  return run_script(reading, execution, access, script.flags(), words,
-                    [&](auto&&... how) { return script.run(how...); });
+  return reading.guard.run(reading, script.hash(), {}, [&] {
+    return run_script(reading, execution, access, script.flags(), words,
+                      [&](auto&&... how) { return script.run(how...); });
+  });
 }
 
 Reply no_such_script() {
@@ -92,9 +96,10 @@ Reply no_such_script() {
 Reply eval(const Reading& reading, Execution* execution, Access access, Args args) {
   const auto words = split_args(args, not_an_integer());
   if (!words) return words.error();
-  const auto script = reading.scripts.compile(args[1]);
+  const auto script = reading.scripts.compile(args[1], compiler_bytes_max(execution));
   if (!script) return Reply::error(script.error());
-  if (execution != nullptr) execution->scripts.keep(*script, args[1], execution->index);
+  if (execution != nullptr)
+    execution->scripts.keep(*script, args[1], execution->index, evaluated_bytes_max(*execution));
   return run_script(reading, execution, access, **script, *words);
 }
 
@@ -112,8 +117,11 @@ Reply fcall(const Reading& reading, Execution* execution, Access access, Args ar
   if (found == nullptr) return Reply::error("ERR Function not found");
   const auto words = split_args(args, Reply::error("ERR Bad number of keys provided"));
   if (!words) return words.error();
-  return run_script(reading, execution, access, found->function->flags, *words,
-                    [&](auto&&... how) { return found->library->run(*found->function, how...); });
+  const std::string& source = reading.libraries.all().at(found->library->name())->source;
+  return reading.guard.run(reading, found->function->name, source, [&] {
+    return run_script(reading, execution, access, found->function->flags, *words,
+                      [&](auto&&... how) { return found->library->run(*found->function, how...); });
+  });
 }
 
 // EVAL script numkeys [key …] [arg …]
@@ -141,10 +149,13 @@ Reply do_fcall_ro(const Reading& reading, Execution* execution, Args args) {
 }
 
 Reply do_script_load(Execution& execution, Args args) {
-  const auto script = execution.scripts.compile(args[2]);
+  const auto script = execution.scripts.compile(args[2], compiler_bytes_max(&execution));
   if (!script) return Reply::error(script.error());
   execution.journal.before_change_of_code();
-  execution.scripts.load(*script, args[2]);
+  const std::uint64_t bytes_max =
+      definition_bytes_max(execution, execution.scripts.memory_of_loaded());
+  if (!execution.scripts.load(*script, args[2], bytes_max))
+    return refuse_definition(execution, "scripts", "SCRIPT FLUSH");
   return Reply::bulk((*script)->hash());
 }
 

@@ -7,6 +7,7 @@
 #include "kv/request/move_commands.hpp"
 #include "kv/request/request.hpp"
 #include "kv/state/catalog.hpp"
+#include "kv/state/script_guard.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/state/sessions.hpp"
 #include "kv/store/feeds.hpp"
@@ -163,6 +164,9 @@ Reply do_copy_catalog(Execution& execution, Args args) {
   if (!catalog || !shards.has_copy_of_catalog() ||
       !(catalog->groups.contains(shards.own) || catalog->removed.contains(shards.own)))
     return syntax_error();
+  if (!catalog->settings.limits.guards_scripts &&
+      ClusterSettings::is_too_new(kGuardSetting, execution.rules))
+    return syntax_error();
   if (catalog->version <= shards.catalog_version) return Reply::ok();
   if (Reply wait = learn_slots(execution, catalog->slots); wait != Reply::ok()) return wait;
   if (!execution.libraries.replace_all(catalog->libraries))
@@ -180,6 +184,7 @@ Reply do_copy_catalog(Execution& execution, Args args) {
   if (catalog->plan.id != shards.moves.plan.id) shards.moves.stays.clear();
   shards.moves.plan = std::move(catalog->plan);
   execution.users = std::move(catalog->users);
+  execution.guard.limits_change(execution.request_limits, catalog->settings.limits);
   execution.request_limits = catalog->settings.limits;
   execution.notifier.setting = catalog->settings.key_events;
   execution.databases.declare(std::move(catalog->settings.caches));

@@ -13,8 +13,12 @@ std::string Catalog::encoded() const {
   slots.encode(out);
   plan.encode(out);
   out.put_bytes(users.encoded());
-  out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size()));
-  for (const std::string_view name : ClusterSettings::kNames) {
+  // A shard of 0.4.0 refuses a catalog with a setting that it does not know.
+  std::vector<std::string_view> names(ClusterSettings::kNames.begin(),
+                                      ClusterSettings::kNames.end());
+  if (settings.limits.guards_scripts) std::erase(names, kGuardSetting);
+  out.put(static_cast<std::uint32_t>(names.size()));
+  for (const std::string_view name : names) {
     out.put_bytes(name);
     out.put_bytes(settings.get(name));
   }

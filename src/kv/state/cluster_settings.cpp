@@ -8,6 +8,7 @@ std::string ClusterSettings::get(std::string_view name) const {
   if (name == kCachesSetting) return caches.caches();
   if (name == kPolicySetting) return std::string(caches.policy());
   if (name == kKeyEventsSetting) return key_events.letters();
+  if (name == kGuardSetting) return limits.guards_scripts ? "yes" : "no";
   return std::to_string(limits.*find_limit_setting(name)->field);
 }
 
@@ -18,6 +19,10 @@ bool ClusterSettings::set(std::string_view name, std::string_view value) {
     const auto parsed = EventSetting::parse(value);
     key_events = parsed.value_or(key_events);
     return parsed.has_value();
+  }
+  if (name == kGuardSetting && (value == "yes" || value == "no")) {
+    limits.guards_scripts = value == "yes";
+    return true;
   }
   const LimitSetting* setting = find_limit_setting(name);
   const auto number = parse_unsigned<std::uint64_t>(value);

@@ -6,6 +6,7 @@
 
 #include "kv/core/cache_settings.hpp"
 #include "kv/core/request_limits.hpp"
+#include "kv/core/rules.hpp"
 #include "kv/store/notifier.hpp"
 
 namespace holdfast::kv {
@@ -13,11 +14,16 @@ namespace holdfast::kv {
 // The values of the replicated settings, by name. Their texts are those of CONFIG GET.
 struct ClusterSettings {
   static constexpr std::array kNames{kCachesSetting, kPolicySetting, kKeyEventsSetting,
-                                     kWorkSetting,   kReplySetting,  kScriptMemorySetting};
+                                     kWorkSetting,   kReplySetting,  kScriptMemorySetting,
+                                     kGuardSetting};
 
   static std::string default_of(std::string_view name) { return ClusterSettings().get(name); }
   static bool is_about_eviction(std::string_view name) {
     return name == kCachesSetting || name == kPolicySetting;
+  }
+  // Whether a replica must refuse the name, because a node that has only these rules does.
+  static bool is_too_new(std::string_view name, std::uint32_t rules) {
+    return name == kGuardSetting && !has(rules, feature::kRunawayScripts);
   }
 
   // REQUIRES: the name is one of kNames.

@@ -137,6 +137,10 @@ void put_header(const StateHeader& header, Writer& out) {
   out.put_bytes(header.declarations);
   if (!has(header.rules, feature::kWatchOfMissingKeys)) return;
   for (const Revisions& revisions : header.databases) revisions.removed_keys.encode(out);
+  if (has(header.rules, feature::kRunawayScripts)) {
+    out.put(static_cast<std::uint8_t>(header.request_limits.guards_scripts));
+    out.put_bytes(header.runaways);
+  }
   if (!header.shards.empty()) out.put_bytes(header.shards);
 }
 
@@ -187,6 +191,12 @@ StateHeader get_header(Reader& in) {
   if (!has(header.rules, feature::kWatchOfMissingKeys)) return header;
   for (Revisions& revisions : header.databases) {
     revisions.removed_keys = RemovedKeys::decode(revisions.last, in);
+  }
+  if (has(header.rules, feature::kRunawayScripts)) {
+    const std::uint8_t guards_scripts = in.u8();
+    if (guards_scripts > 1) in.fail();
+    header.request_limits.guards_scripts = guards_scripts == 1;
+    header.runaways = in.bytes();
   }
   if (!in.at_end()) header.shards = in.bytes();
   return header;

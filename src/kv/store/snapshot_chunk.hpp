@@ -49,7 +49,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               u8 phase of an import (see ImportState). Under version 5, zero ends this part:
 //                 bytes source, u64 owner, u64 writes, u64 time, bytes replication id, u64 offset,
 //                 u32 database. From version 6 on also: bytes replication id and u64 offset of the
-//                 copied snapshot, u32 its only database plus one (zero: all), u32 number of
+//                 copied snapshot, u32 its only database plus one (zero: all; from version 7 on,
+//                 the upper 16 bits have the target database plus one, or zero), u32 number of
 //                 earlier sources, and bytes for each. If 128 is added to the phase: u32 number of
 //                 masters, and for each its name and the fields from writes to the only database
 //               bytes feeds, empty if there has never been one: u64 number above those of all
@@ -65,6 +66,11 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)
 //               for each database (see RemovedKeys): u64 highest revision of the removed keys that
 //               are not named, u32 number of the others, and for each: u64 hash, u64 revision
+//               From version 7 on: u8 setting runaway-script-guard, and bytes Runaways, which may
+//               be empty: u32 number of records, and for each: bytes script, bytes user,
+//                 u64 checksum of the library, u32 stops, u32 stops in a row, and u64 for each of
+//                 the times until which it is throttled, kept, and in debt. Then u64 for each
+//                 proven script
 //               only in a store with shards: bytes ShardState
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
@@ -126,7 +132,8 @@ struct StateHeader {
   std::string declarations = {};  // see Declarations::encoded()
   std::uint64_t renumbered_cluster = 0;
   std::uint64_t revision_floor = 0;
-  std::string shards = {};  // see ShardState::encoded()
+  std::string shards = {};    // see ShardState::encoded()
+  std::string runaways = {};  // see Runaways::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -90,7 +90,9 @@ void DeclaredSettings::declare(bool with_password) {
   std::vector<std::string> words{std::string(kv::kDeclare),
                                  std::to_string(node_.options.id.value()), has_started ? "1" : "0",
                                  id_list(members())};
-  for (const auto& [name, value] : own_lines(node_.options, with_password)) {
+  // A node that starts does not know the rules yet. If they refuse a line, it declares again.
+  const std::uint32_t rules = node_.replica.is_current() ? node_.rules() : kv::kRules;
+  for (const auto& [name, value] : own_lines(node_.options, with_password, rules)) {
     words.insert(words.end(), {name, value});
   }
   node_.own_writes.submit(topic_, words, [this, has_started](const kv::Reply& reply) {
@@ -99,6 +101,9 @@ void DeclaredSettings::declare(bool with_password) {
 }
 
 void DeclaredSettings::configure() {
+  std::erase_if(to_configure_, [&](const std::string& name) {
+    return kv::ClusterSettings::is_too_new(name, node_.rules());
+  });
   if (to_configure_.empty()) return;
   std::vector<std::string> words{std::string(kv::kConfigure)};
   for (const std::string& name : to_configure_) {

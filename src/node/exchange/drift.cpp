@@ -26,6 +26,8 @@ std::string shown_value(std::string_view value) {
 // Returns why a line is not in force, or nullopt if it will be in a moment.
 std::optional<std::string> obstacle(const Context& node, std::string_view setting,
                                     std::string_view value) {
+  if (kv::ClusterSettings::is_too_new(setting, node.rules()))
+    return "It comes into force when all nodes are upgraded.";
   if (!kv::has(node.rules(), kv::feature::kDeclaredSettings)) {
     return "Until all nodes are upgraded, no start turns eviction on. Finish the upgrade, or use "
            "CONFIG SET.";
@@ -136,10 +138,11 @@ std::optional<Drift> member_drift(const Options& options, const raft::Membership
 
 }  // namespace
 
-kv::Declarations::Lines own_lines(const Options& options, bool with_password) {
+kv::Declarations::Lines own_lines(const Options& options, bool with_password, std::uint32_t rules) {
   static const Options kNone;
   kv::Declarations::Lines lines;
   for (const config::Setting& row : config::settings()) {
+    if (kv::ClusterSettings::is_too_new(row.name, rules)) continue;
     if (row.owner == config::Owner::kCluster && !row.is_equal(options, kNone)) {
       lines.emplace(row.name, row.text(options));
     }
@@ -157,7 +160,7 @@ bool must_declare(const Context& node) {
   const kv::Declarations& declared = machine.declarations();
   if (!declared.members().empty() && !declared.has_declared(self)) return true;
   return declared.lines_of(self) !=
-         own_lines(node.options, machine.users().find(kv::kDefaultUser) != nullptr);
+         own_lines(node.options, machine.users().find(kv::kDefaultUser) != nullptr, node.rules());
 }
 
 std::vector<Drift> find_drift(const Context& node) {

@@ -11,8 +11,10 @@ namespace holdfast::node {
 // A node without a leader compares its members after this time, in which it has read its own log.
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
-// The node's own settings for values of the whole cluster, in the form of the log.
-kv::Declarations::Lines own_lines(const Options& options, bool with_password);
+// The node's own settings for values of the whole cluster, in the form of the log. Those that need
+// newer rules are left out.
+kv::Declarations::Lines own_lines(const Options& options, bool with_password,
+                                  std::uint32_t rules = kv::kRules);
 // Whether the replicated state lacks this node's present lines, and needs them. It needs none until
 // some member has a line.
 bool must_declare(const Context& node);
