@@ -93,6 +93,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Clients of {{ $labels.job }} can't write: {{ $labels.check }}. Run `holdfast doctor`."
+      - alert: HoldfastRunawayScript
+        expr: max by (job, namespace, shard, script, user) (max_over_time(holdfast_script_throttled_seconds[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A script keeps reaching a limit in {{ $labels.job }}: {{ $labels.script }} of {{ $labels.user }}."
       - alert: HoldfastBackupOverdue
         expr: max by (job, namespace, shard, check) (holdfast_problems{check=~"backup|archive"}) > 0
         for: 5m
@@ -175,7 +180,7 @@ groups:
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, shard, check)
-          (holdfast_problems{check=~"broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
+          (holdfast_problems{check=~"lost_writes|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
           or max by (job, namespace, check)
           (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|slots_unserved|uneven"}) > 0
         for: 30m

@@ -27,7 +27,7 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "open_port",       "settings",       "builds",          "import",     "import_stalled",
      "paused",          "address",        "backup",          "archive",    "shard_down",
      "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
-     "uneven",          "shared_machine"});
+     "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script"});
 
 struct Problem {
   // Critical: clients are affected, or a voter is missing.

@@ -38,6 +38,14 @@ struct FieldWriter {
     out.put(static_cast<std::uint32_t>(all.size()));
     for (const ShardFacts& shard : all) for_each_shard_field(shard, *this);
   }
+  void operator()(const char*, const std::vector<ScriptFacts>& all) const {
+    out.put(static_cast<std::uint32_t>(all.size()));
+    for (const ScriptFacts& one : all) {
+      out.put_bytes(one.script);
+      out.put_bytes(one.user);
+      out.put(one.throttled_ms);
+    }
+  }
 
   Writer& out;
 };
@@ -67,6 +75,10 @@ struct FieldReader {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
       for_each_shard_field(all.emplace_back(), *this);
   }
+  void operator()(const char*, std::vector<ScriptFacts>& all) const {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+      all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u64()});
+  }
 
   Reader& in;
 };
@@ -81,6 +93,14 @@ bool knows_more(const Member& one, const Member& other) {
 }
 
 }  // namespace
+
+void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all) {
+  const auto known = std::ranges::find_if(all, [&](const ScriptFacts& other) {
+    return other.script == script.script && other.user == script.user;
+  });
+  if (known == all.end()) return all.push_back(script);
+  known->throttled_ms = std::max(known->throttled_ms, script.throttled_ms);
+}
 
 const Member* View::find(NodeId id) const {
   const auto member = std::ranges::find(members, id, &Member::id);

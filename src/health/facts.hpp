@@ -37,6 +37,7 @@ struct DiskFacts {
   bool is_full = false;          // the node refuses writes
   std::uint64_t sync_us = 0;     // the median of the log's recent syncs; zero if there were none
   std::uint64_t syncing_ms = 0;  // how long the running sync has taken so far
+  std::string lost_writes = {};  // a folder with acknowledged writes that the cluster lacks
 };
 
 // A limit of zero means that there is none, or that it is not known.
@@ -151,6 +152,15 @@ struct SpanFacts {
   std::string examples = {};
 };
 
+// A script that a node has stopped at a limit lately. The names are those of kv::Runaways.
+struct ScriptFacts {
+  std::string script;
+  std::string user;
+  std::uint64_t throttled_ms = 0;  // until it has the full limit again
+};
+// Adds the script to the list, or keeps the longer throttling if it is there already.
+void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all);
+
 using Settings = std::map<std::string, std::string>;
 // For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
 using LinkFailures = std::map<std::string, std::string>;
@@ -186,6 +196,8 @@ struct Facts {
   std::uint64_t shard = 0;              // zero: the store has no shards
   std::vector<ShardFacts> shards = {};  // empty until this shard was added
   SpanFacts spans = {};
+  std::vector<ScriptFacts> stopped_scripts = {};
+  std::string busy = {};  // see Busy::text(); empty unless further requests wait
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -259,6 +271,9 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("counts_spanning", facts.spans.is_counted);
   visit("spanning_requests", facts.spans.requests);
   visit("spanning_examples", facts.spans.examples);
+  visit("lost_writes", facts.disk.lost_writes);
+  visit("stopped_scripts", facts.stopped_scripts);
+  visit("busy", facts.busy);
 }
 
 struct Member {

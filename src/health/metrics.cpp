@@ -230,6 +230,18 @@ void write_caches(Exposition& out, const Sample& sample) {
   each("cache_budget_bytes", "The budget of each cache; 0 means none.", &CacheSample::budget_bytes);
 }
 
+std::string script_labels(const auto& named) {
+  return label("script", named.script) + "," + label("user", named.user);
+}
+
+void write_scripts(Exposition& out, const Sample& sample) {
+  out.begin("script_stops_total", "Runs that a limit has stopped, for the latest scripts.");
+  for (const ScriptSample& one : sample.scripts) out.add(script_labels(one), one.stops);
+  out.begin("script_throttled_seconds", "The time until a script has its full limit again.");
+  for (const ScriptFacts& one : sample.view.own().stopped_scripts)
+    out.add(script_labels(one), seconds_of_ms(one.throttled_ms));
+}
+
 void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& load) {
   out.one("clients", "Connected clients.", load.clients);
   out.one("clients_max", "The setting max-clients.", load.clients_max);
@@ -252,12 +264,16 @@ void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& loa
 
 }  // namespace
 
-std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
+std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
+                         const std::optional<Busy>& work) {
   Exposition out;
   out.one("ready", "1 if /readyz answers 200.", is_ready);
   out.one("starting", "1 while this node reads its data or asks to join.", sample == nullptr);
   out.one("busy_seconds", "How long the node's thread has not answered. Other values are as old.",
           seconds_of_us(busy.count()));
+  out.begin("busy_request_seconds", "How long the node has executed long requests, by the latest.");
+  if (work)
+    out.add(label("command", work->command) + "," + script_labels(*work), seconds_of_ms(work->ms));
   if (sample == nullptr) return out.take();
   if (const std::uint64_t shard = sample->view.own().shard; shard != 0)
     out.label_the_rest(label("shard", std::to_string(shard)));
@@ -269,6 +285,7 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy) {
   write_backups(out, sample->view.own().backups);
   write_memory(out, *sample);
   write_caches(out, *sample);
+  write_scripts(out, *sample);
   write_traffic(out, sample->traffic, sample->view.own().load);
   return out.take();
 }

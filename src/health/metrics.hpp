@@ -9,6 +9,7 @@
 
 #include "base/histogram.hpp"
 #include "base/time.hpp"
+#include "health/busy.hpp"
 #include "health/facts.hpp"
 
 namespace holdfast::health {
@@ -48,6 +49,7 @@ struct Host {
   std::uint64_t started_unix_seconds = 0;
   std::vector<CertificateEnd> certificates = {};  // the node's own, then its authorities
   LinkFailures link_failures = {};
+  std::optional<Busy> busy = {};
 };
 
 // The events that a node has seen since its start.
@@ -89,6 +91,12 @@ struct CacheSample {
   std::uint64_t budget_bytes = 0;
 };
 
+struct ScriptSample {
+  std::string script;
+  std::string user;
+  std::uint64_t stops = 0;
+};
+
 // A node's thread copies this for the HTTP port. Its size does not depend on the amount of data.
 struct Sample {
   View view;
@@ -98,10 +106,12 @@ struct Sample {
   Traffic traffic = {};
   Duration work_patience = {};  // see replica::Replica::work_patience()
   std::vector<CacheSample> caches = {};
+  std::vector<ScriptSample> scripts = {};
 };
 
 // Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`
 // is how long the node's thread has not answered, in which case the sample is an earlier one.
-std::string metrics_text(const Sample* sample, bool is_ready, Duration busy);
+std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
+                         const std::optional<Busy>& work = {});
 
 }  // namespace holdfast::health

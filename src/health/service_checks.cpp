@@ -5,6 +5,8 @@
 #include <map>
 
 #include "base/address.hpp"
+#include "health/busy.hpp"
+#include "health/lost_writes.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -54,6 +56,25 @@ void check_pause(const Member& member, Problems& found) {
                                obstacles.pauses_reads ? "all commands" : "all writes",
                                member.id.value(), time_text(obstacles.paused_ms)),
                    fmt::format("Send CLIENT UNPAUSE to {}.", member.address)});
+}
+
+void check_long_requests(const View& view, Problems& found) {
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr || member.facts->busy.empty()) continue;
+    found.push_back(busy_problem(member.id, member.address, member.facts->busy));
+  }
+  for (const ScriptFacts& one : stopped_scripts(view)) {
+    if (one.throttled_ms == 0) continue;
+    found.push_back({"runaway_script",
+                     Problem::Severity::kWarning,
+                     {},
+                     fmt::format("Limits were reached again and again, so {} is throttled for "
+                                 "another {}: only short calls succeed.",
+                                 script_text(one.script, one.user), time_text(one.throttled_ms)),
+                     "Correct the script, or stop its clients. SCRIPT SHOW or FUNCTION LIST "
+                     "WITHCODE has its source. If it is only long, raise max-work-ms. See \"An "
+                     "endless script\" in docs/scripts.md."});
+  }
 }
 
 void check_addresses(const View& view, Problems& found) {
@@ -133,9 +154,23 @@ std::vector<Problem> examine_service(const View& view) {
   for (const Member& member : view.members) {
     if (member.current() != nullptr) check_pause(member, found);
   }
+  check_long_requests(view, found);
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr || member.facts->disk.lost_writes.empty()) continue;
+    found.push_back(lost_writes_at(member.id, member.facts->disk.lost_writes));
+  }
   check_addresses(view, found);
   if (serves(view)) check_backups(view, found);  // otherwise no backup can be made
   return found;
+}
+
+std::vector<ScriptFacts> stopped_scripts(const View& view) {
+  std::vector<ScriptFacts> all;
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr) continue;
+    for (const ScriptFacts& one : member.facts->stopped_scripts) add_script(one, all);
+  }
+  return all;
 }
 
 BackupFacts newest_backup(const View& view) {

@@ -7,6 +7,9 @@
 
 #include "config/setting.hpp"
 #include "frontend/login.hpp"
+#include "health/checks.hpp"
+#include "health/text.hpp"
+#include "kv/state/script_guard.hpp"
 #include "node/exchange/drift.hpp"
 #include "resp/errors.hpp"
 
@@ -70,6 +73,7 @@ void HealthCollector::end_turn(Instant now) {
     ++events_.snapshots;
     snapshot_unix_ms_ = node_.unix_ms();
   }
+  log_stopped_scripts(now);
   if (now < due_) return;
   // The others learn soon that a node which has just started is ready.
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
@@ -78,6 +82,48 @@ void HealthCollector::end_turn(Instant now) {
   const health::Host host = node_.environment.host();
   if (host.disk.size_bytes != 0) node_.replica.set_free_disk_bytes(host.disk.free_bytes);
   node_.facts = Payload(health::encode(own_facts(node_.replica.status(), host)));
+}
+
+// The guard keeps these lines rare. Without it, they are collected for a moment.
+void HealthCollector::log_stopped_scripts(Instant now) {
+  const kv::StateMachine& machine = node_.replica.machine();
+  const kv::ScriptGuard& guard = machine.script_guard();
+  if (guard.full_stops() == script_stops_) return;
+  if (!machine.request_limits().guards_scripts && now < due_) return;
+  const std::uint64_t logged = std::exchange(script_stops_, guard.full_stops());
+  for (const kv::ScriptGuard::Stops& stops : guard.stops()) {
+    if (stops.last_full_stop <= logged) continue;
+    std::string throttling;
+    for (const health::ScriptFacts& one : script_facts(node_.replica.status())) {
+      const bool applies = (one.script == stops.script || one.script == kv::Runaways::kAnyScript) &&
+                           (one.user == stops.user || one.user == kv::Runaways::kAnyUser);
+      if (applies && one.throttled_ms > 0)
+        throttling = " It is throttled for " + health::time_text(one.throttled_ms) + ".";
+    }
+    node_.log(LogLevel::kWarning,
+              "{} was stopped at a limit, while other clients waited (stops={}).{} See "
+              "docs/scripts.md, \"An endless script\"",
+              health::script_text(stops.script, stops.user), stops.count, throttling);
+  }
+}
+
+std::vector<health::ScriptFacts> HealthCollector::script_facts(
+    const replica::Status& status) const {
+  constexpr std::uint64_t kShownMs = 600'000;
+  // The time in the state stands still while nobody writes.
+  const std::uint64_t now_ms = node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms);
+  const kv::ScriptGuard& guard = node_.replica.machine().script_guard();
+  std::vector<health::ScriptFacts> all;
+  for (const kv::Runaways* runaways : {&guard.logged(), &guard.of_reads()}) {
+    for (const kv::Runaways::Record& one : runaways->records()) {
+      if (one.throttled_until_ms > now_ms)
+        health::add_script({one.script, one.user, one.throttled_until_ms - now_ms}, all);
+    }
+  }
+  for (const kv::ScriptGuard::Stops& one : guard.stops()) {
+    if (one.last_ms + kShownMs > now_ms) health::add_script({one.script, one.user}, all);
+  }
+  return all;
 }
 
 // A snapshot is both the dump of Redis and the rewrite of its log.
@@ -134,6 +180,10 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .ports = port_facts(),
                       .link_failures = host.link_failures};
   add_shard_facts(facts);
+  facts.stopped_scripts = script_facts(status);
+  if (host.busy && (status.last_index > status.applied_index ||
+                    status.pending_writes + status.pending_reads > 0))
+    facts.busy = host.busy->text();
   facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.is_full = status.storage_stalled;
   facts.caches.evicted_keys = status.keys_evicted;
@@ -181,6 +231,7 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
   raft.is_caught_up = catch_up_.is_caught_up();
   raft.lag_entries = committed.value() - status.applied_index.value();
   raft.behind_ms = whole_ms(catch_up_.behind(now));
+  node_.is_far_behind = raft.behind_ms >= health::kBehindMsMax;
   return raft;
 }
 
@@ -362,6 +413,8 @@ health::Sample HealthCollector::sample(const Clients& clients) {
         cache.rule.is_whole_store() ? std::string(kv::kPolicySetting) : cache.rule.scope_text();
     sample.caches.push_back({name, cache.keys, cache.bytes, cache.budget_bytes});
   }
+  for (const kv::ScriptGuard::Stops& one : node_.replica.machine().script_guard().stops())
+    sample.scripts.push_back({one.script, one.user, one.count});
   sample.traffic.keys_expired = status.keys_expired;
   sample.traffic.blocked_clients = services_.shared.waiters.size();
   sample.traffic.pending_writes = status.pending_writes;

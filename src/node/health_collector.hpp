@@ -25,6 +25,8 @@ class HealthCollector {
 
  private:
   void measure_load(Instant now);
+  void log_stopped_scripts(Instant now);
+  std::vector<health::ScriptFacts> script_facts(const replica::Status& status) const;
   health::Facts own_facts(const replica::Status& status, const health::Host& host);
   health::RaftFacts raft_facts(Instant now, const replica::Status& status);
   health::SecurityFacts security_facts(const health::Host& host) const;
@@ -49,6 +51,7 @@ class HealthCollector {
   health::LoadFacts load_;  // only the rates and times
   health::Events events_;
   // The last values that the events were counted with.
+  std::uint64_t script_stops_ = 0;
   Term term_ = node_.raft().term();
   NodeId leader_;  // stays during an election
   Index snapshot_ = node_.raft().snapshot().index;

@@ -73,6 +73,7 @@ struct Config {
   // If not null, this has the index of the entry that is being executed, or else zero. Other
   // threads and signal handlers may read it.
   std::atomic<std::uint64_t>* entry_in_execution = nullptr;
+  kv::Activity* activity = nullptr;  // the same for the request, also if it is a read
   // Reads a monotonic clock to time commands. Their results never depend on it.
   std::function<Instant()> stopwatch = [] { return Instant(); };
 };

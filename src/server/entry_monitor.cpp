@@ -93,6 +93,27 @@ std::optional<std::string> CostlyEntries::look(Instant now, std::uint64_t entry,
                      entry, time / std::chrono::milliseconds(1), bytes >> 20);
 }
 
+std::optional<std::string> BusyMeter::look(Instant now, std::uint64_t entry,
+                                           const kv::Activity::Seen& seen) {
+  constexpr int kShortLooksMax = 3;
+  if (std::exchange(request_, seen.request) != seen.request || seen.command == nullptr) {
+    if (!since_ || ++short_looks_ <= kShortLooksMax) return std::nullopt;
+    since_.reset();
+    busy_.reset();
+    reported_ = {};
+    return std::nullopt;
+  }
+  short_looks_ = 0;
+  if (!since_) since_ = now;
+  const Duration time = now - *since_;
+  if (time < kCostlyTime) return std::nullopt;
+  busy_ = health::Busy{static_cast<std::uint64_t>(time / std::chrono::milliseconds(1)), entry,
+                       std::string(seen.command->name), seen.script, seen.user};
+  if (time < 2 * reported_) return std::nullopt;
+  reported_ = time;
+  return "this node " + busy_->text();
+}
+
 EntryMonitor::EntryMonitor(std::function<void(const std::string&)> report)
     : report_(std::move(report)), thread_([this](const std::stop_token& stop) { watch(stop); }) {
   stack_t stack{};
@@ -126,14 +147,23 @@ void EntryMonitor::exit_if_executing(const std::exception& error) {
   std::_Exit(1);
 }
 
+std::optional<health::Busy> EntryMonitor::busy() const {
+  const std::lock_guard lock(busy_mutex_);
+  return busy_;
+}
+
 void EntryMonitor::watch(const std::stop_token& stop) {
   const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
   CostlyEntries costly;
+  BusyMeter meter;
   std::unique_lock lock(mutex_);
   do {
     const auto time = std::chrono::steady_clock::now().time_since_epoch();
     const Instant now(std::chrono::duration_cast<Duration>(time));
+    if (const auto line = meter.look(now, entry(), activity_.look())) report_(*line);
     if (const auto line = costly.look(now, entry(), read_resident_bytes(statm))) report_(*line);
+    const std::lock_guard busy_lock(busy_mutex_);
+    busy_ = meter.busy();
   } while (
       !stopped_.wait_for(lock, stop, kEntryLookInterval, [&] { return stop.stop_requested(); }));
   if (statm >= 0) ::close(statm);

@@ -11,6 +11,8 @@
 #include <thread>
 
 #include "base/time.hpp"
+#include "health/busy.hpp"
+#include "kv/core/activity.hpp"
 
 namespace holdfast::server {
 
@@ -30,6 +32,23 @@ class CostlyEntries {
   int reports_ = 0;  // about `entry_`
 };
 
+// Decides whether a node is busy: for a second, long requests have followed each other with hardly
+// a pause. A request is long if two looks see it.
+class BusyMeter {
+ public:
+  // To be called at short intervals. Returns a line for the log when the node becomes busy, and
+  // whenever it has been so for twice as long.
+  std::optional<std::string> look(Instant now, std::uint64_t entry, const kv::Activity::Seen& seen);
+  const std::optional<health::Busy>& busy() const { return busy_; }
+
+ private:
+  std::uint64_t request_ = 0;  // at the last look
+  std::optional<Instant> since_;
+  int short_looks_ = 0;  // since the last one that saw a long request
+  Duration reported_{};
+  std::optional<health::Busy> busy_;
+};
+
 // If the execution of a log entry ends the process, it probably does so on every node, and again at
 // each start. The operator then needs the index of this entry, so the last line on standard error
 // must name it:
@@ -38,6 +57,8 @@ class CostlyEntries {
 //  - For an exception, the code that catches it calls exit_if_executing().
 //  - The kernel's SIGKILL for lack of memory can't be handled. So a thread reports CostlyEntries
 //    before that.
+//
+// The same thread finds out whether the node is busy, and with what.
 //
 // REQUIRES: a process has one such object at a time.
 class EntryMonitor {
@@ -54,10 +75,16 @@ class EntryMonitor {
   // memory.
   static void exit_if_executing(const std::exception& error);
 
+  kv::Activity& activity() { return activity_; }  // for the state machine
+  std::optional<health::Busy> busy() const;       // may be called on any thread
+
  private:
   void watch(const std::stop_token& stop);
 
   const std::function<void(const std::string&)> report_;
+  kv::Activity activity_;
+  mutable std::mutex busy_mutex_;  // is never held during a report, which may block
+  std::optional<health::Busy> busy_;
   std::mutex mutex_;
   std::condition_variable_any stopped_;
   std::jthread thread_;

@@ -13,6 +13,7 @@
 #include "server/net/listener.hpp"
 #include "server/process_info.hpp"
 #include "server/service_manager.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::server {
 
@@ -57,6 +58,7 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
       options_(options),
       added_at_(parts.recovered.stored.restored.hard_state.votes_from),
       sensors_(parts.sensors),
+      busy_(parts.busy),
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
       peers_(loop, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
@@ -81,6 +83,7 @@ void Machine::add_port(node::Port port, tcp::acceptor acceptor, std::optional<Se
   // The sentinel has little to do, and its clients have a limit of their own.
   IoThreads* threads = io_threads_ && port != node::Port::kSentinel ? &*io_threads_ : nullptr;
   clients_.emplace_back(loop_, std::move(acceptor), std::move(security), options_, threads,
+                        port == node::Port::kData ? busy_ : health::AskBusy(),
                         [this, port](std::string address, node::ClientStream& stream,
                                      std::optional<std::string> name) {
                           return node_.accept(std::move(address), stream, std::move(name), port);
@@ -107,6 +110,10 @@ node::Exit Machine::run() {
   // The log's thread may have reported a failure while it closed the log. Handle that report, since
   // it changes the exit code.
   loop_.run_until(Instant());
+  storage::PosixDisk disk;
+  const auto recorded =
+      node::record_commit(disk, options_.data, folder_, node_.replica().core(), *node_.exit());
+  if (!recorded) spdlog::warn("can't store the commit index: {}", recorded.error().message());
   return *node_.exit();
 }
 
@@ -236,6 +243,7 @@ std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
 health::Host Machine::host() const {
   health::Host host = sensors_ != nullptr ? sensors_->read() : health::Host();
   host.link_failures = peers_.failures();
+  if (busy_) host.busy = busy_();
   return host;
 }
 

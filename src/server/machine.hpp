@@ -41,6 +41,7 @@ class Machine final : private node::Environment, private LogThread::Events {
     std::vector<ExtraPort> further_ports = {};  // for clients
     std::size_t io_threads = 0;
     Sensors* sensors = nullptr;  // must outlive the machine
+    health::AskBusy busy = {};
   };
 
   // REQUIRES: `loop` and `options` outlive this object.
@@ -111,6 +112,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   mutable MemoryMeter memory_;
   TurnMeter turn_meter_;
   Sensors* sensors_;
+  const health::AskBusy busy_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
   std::optional<IoThreads> io_threads_;

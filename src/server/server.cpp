@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/prng.hpp"
+#include "health/lost_writes.hpp"
 #include "kv/machine/self_test.hpp"
 #include "kv/state/scripts.hpp"
 #include "node/lifecycle/recovery.hpp"
@@ -102,9 +103,11 @@ struct Monitoring {
   explicit Monitoring(const node::Options& options)
       : sensors(options.data, cgroup_memory_limit()) {}
 
+  EntryMonitor entries{[](const std::string& line) { spdlog::info("{}", line); }};
+  const health::AskBusy busy = [this] { return entries.busy(); };
   Sensors sensors;
   Mailbox mailbox;
-  HttpPort http{mailbox};
+  HttpPort http{mailbox, busy};
 };
 
 // Returns the exit code if the port can't be opened.
@@ -184,7 +187,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
                    .peer_security = std::move(*peer_security),
                    .further_ports = std::move(*further_ports),
                    .io_threads = io_threads,
-                   .sensors = &sensors});
+                   .sensors = &sensors,
+                   .busy = monitoring.busy});
   const Mailbox::Opening opening(monitoring.mailbox, loop.executor(), machine.node());
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
@@ -218,6 +222,11 @@ std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
 Exit recover_and_serve(node::Options& options, bool joins_again, Monitoring& monitoring,
                        Rejoin& rejoin) {
   storage::PosixDisk disk;
+  monitoring.sensors.measure();
+  if (const std::string folder = monitoring.sensors.read().disk.lost_writes; !folder.empty()) {
+    const health::Problem problem = health::lost_writes_at(options.id, folder);
+    spdlog::error("{} {}", problem.text, problem.advice);
+  }
   auto recovered = recover(disk, options, joins_again);
   if (!recovered) {
     spdlog::critical("{}", recovered.error().message);
@@ -274,9 +283,9 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
     return *obstacle->exit;
   }
   prepare_memory(options);
-  const EntryMonitor entry_watch([](const std::string& line) { spdlog::info("{}", line); });
-  options.replica.entry_in_execution = &EntryMonitor::entry();
   Monitoring monitoring(options);
+  options.replica.entry_in_execution = &EntryMonitor::entry();
+  options.replica.activity = &monitoring.entries.activity();
   if (const auto code = open_http_port(options, monitoring.http)) return *code;
   const HangupThread hangups(std::bind_front(reload, changer_of(monitoring.mailbox)));
   const std::vector<Address> given = options.join;

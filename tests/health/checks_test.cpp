@@ -124,6 +124,16 @@ std::vector<Fault> faults_of_one_node() {
          f.obstacles = {"redis://a:1", 11'000};
        },
        "11 s"},
+      {"busy",
+       [](Member&, Facts& f) {
+         f.busy = Busy{3000, 7, "sort"}.text();
+       },
+       "busy for 3 s, now with the command 'sort' in log entry 7"},
+      {"runaway_script",
+       [](Member&, Facts& f) {
+         f.stopped_scripts = {{"once", "ann", 0}, {"any script", "a\x1b", 9000}};
+       },
+       R"(any script of the user 'a\x1b' is throttled for another 9 s)"},
       {"paused", [](Member&, Facts& f) { f.obstacles.paused_ms = 5000; }, "all writes"},
       {"address", [](Member& m, Facts&) { m.address = "localhost:1"; }, "loopback"},
       {"address", [](Member& m, Facts&) { m.address = "node1:1"; }, "for nodes 1 and 3"},
@@ -164,6 +174,8 @@ std::vector<Fault> faults_of_one_node() {
          f.shards.push_back({.shard = 3, .nodes = 3, .is_up = true});
        },
        "for 9 slots, and shard 1 only 1"},
+      {"lost_writes", [](Member&, Facts& f) { f.disk.lost_writes = "/data/damaged-2"; },
+       "Node 3 has set them aside in /data/damaged-2"},
       {"shared_machine",
        [](Member& m, Facts& f) {
          beside({.shard = 1, .nodes = 3, .is_up = true})(m, f);

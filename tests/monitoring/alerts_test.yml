@@ -298,6 +298,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: store, check: import_stalled}
             exp_annotations: {summary: "Clients of store can't write: import_stalled. Run `holdfast doctor`."}
+  - name: RunawayScript_QuietAfterOneStop_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_script_throttled_seconds{job="store", script="sweep", user="shop"}', values: 0x9 40 0x9}
+    alert_rule_test:
+      - {alertname: HoldfastRunawayScript, eval_time: 9m}
+      - alertname: HoldfastRunawayScript
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store, script: sweep, user: shop}
+            exp_annotations: {summary: "A script keeps reaching a limit in store: sweep of shop."}
   - name: BackupOverdue_QuietWhileTheArchiverRestarts_ThenFires
     interval: 1m
     input_series:

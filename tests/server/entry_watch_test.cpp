@@ -19,6 +19,24 @@ std::string look_at(CostlyEntries& costly, int ms, std::uint64_t entry, std::uin
   return costly.look(now, entry, mebibytes * kMebibyte).value_or("");
 }
 
+TEST(BusyMeter, SeriesOfRequests_IsBusyOnlyWhileTheyAreLong) {
+  const kv::Command sort{.name = "sort"};
+  BusyMeter meter;
+  std::uint64_t ms = 0;
+  const auto lines_in_3_s = [&](std::uint64_t request_ms) {
+    int lines = 0;
+    for (int look = 0; look < 150; ++look, ms += 20) {
+      const Instant now{std::chrono::milliseconds(ms)};
+      lines += meter.look(now, 7, {1 + ms / request_ms, &sort}) ? 1 : 0;
+    }
+    return lines;
+  };
+  EXPECT_EQ(lines_in_3_s(300), 2);
+  EXPECT_EQ(meter.busy().value().command, "sort");
+  EXPECT_EQ(lines_in_3_s(5), 0);
+  EXPECT_FALSE(meter.busy());
+}
+
 TEST(CostlyEntries, ManySmallEntries_AreNotReported) {
   CostlyEntries costly;
   for (std::uint64_t i = 1; i < 200; ++i) {

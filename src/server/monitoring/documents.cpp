@@ -46,6 +46,15 @@ json::object facts_json(const health::Facts& facts) {
                        shard, [&](const char* key, const auto& value) { row[key] = value; });
                  }
                },
+               [&](const char* name, const std::vector<health::ScriptFacts>& all) {
+                 json::array& rows = object[name].emplace_array();
+                 for (const health::ScriptFacts& one : all) {
+                   json::object& row = rows.emplace_back(nullptr).emplace_object();
+                   row["script"] = as_text(one.script);
+                   row["user"] = as_text(one.user);
+                   row["throttled_ms"] = one.throttled_ms;
+                 }
+               },
                [&](const char* name, std::integral auto number) { object[name] = number; }});
   return object;
 }

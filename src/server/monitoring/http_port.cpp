@@ -25,10 +25,6 @@ constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
 
 constexpr const char* kStarting = "this node is reading its data, or joining its cluster";
 
-std::string busy_text(Duration time) {
-  return fmt::format("the node's thread has not answered for {} s", time / std::chrono::seconds(1));
-}
-
 // A foreign web page can point its own host name at 127.0.0.1, and would then be a local client. So
 // only a request for an IP address or for localhost may do without a password.
 bool is_direct(const std::string& host_header) {
@@ -114,20 +110,28 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
            "/keys and /slowlog\n"});
 }
 
+// Says why there is no new sample.
+std::string HttpPort::silence_text() const {
+  if (const auto work = work_()) return "this node " + work->text();
+  if (sampler_.newest() == nullptr) return kStarting;
+  return fmt::format("the node's thread has not answered for {} s",
+                     sampler_.busy_for() / std::chrono::seconds(1));
+}
+
 // A restart helps only a node that hangs. One that reads its data, applies its log or has no
-// majority is alive.
+// majority is alive. So is one that executes a request, which a restart would only repeat.
 HttpResponse HttpPort::livez() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
-  if (sample != nullptr && busy > sample->work_patience) return {503, busy_text(busy) + "\n"};
+  if (sample != nullptr && busy > sample->work_patience && !work_())
+    return {503, silence_text() + "\n"};
   return {200, "ok\n"};
 }
 
 std::vector<health::Condition> HttpPort::readiness() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
-  if (sample == nullptr) return {{"running", kStarting}};
-  if (busy > kReadyBusyMax) return {{"running", busy_text(busy)}};
+  if (sample == nullptr || busy > kReadyBusyMax) return {{"running", silence_text()}};
   return health::readiness(sample->view);
 }
 
@@ -143,17 +147,16 @@ HttpResponse HttpPort::servez() const {
 }
 
 HttpResponse HttpPort::metrics() const {
-  return {
-      200,
-      health::metrics_text(sampler_.newest(), health::is_ready(readiness()), sampler_.busy_for()),
-      "text/plain; version=0.0.4; charset=utf-8"};
+  return {200,
+          health::metrics_text(sampler_.newest(), health::is_ready(readiness()),
+                               sampler_.busy_for(), work_()),
+          "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 HttpResponse HttpPort::status() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
-  if (sample == nullptr) return {503, std::string(kStarting) + "\n"};
-  if (busy >= std::chrono::seconds(2)) return {503, busy_text(busy) + "\n"};
+  if (sample == nullptr || busy >= std::chrono::seconds(2)) return {503, silence_text() + "\n"};
   return {200, status_json(sample->view, health::examine(sample->view)), kJsonType};
 }
 

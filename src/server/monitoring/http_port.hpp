@@ -20,8 +20,11 @@ namespace holdfast::server {
 class HttpPort {
  public:
   // REQUIRES: the mailbox outlives this object, and no node runs when this object is destroyed.
-  explicit HttpPort(Mailbox& mailbox)
-      : mailbox_(mailbox), sampler_(io_, mailbox), surveyor_(io_, mailbox) {}
+  HttpPort(Mailbox& mailbox, health::AskBusy work)
+      : mailbox_(mailbox),
+        work_(std::move(work)),
+        sampler_(io_, mailbox),
+        surveyor_(io_, mailbox) {}
   ~HttpPort();
 
   // Begins to serve, and returns the URL of the page. `security` is that of the port for clients.
@@ -36,6 +39,7 @@ class HttpPort {
   using GuardedRoute = Document (HttpPort::*)(const node::Node&, const kv::User&);
 
   void route(const HttpRequest& request, HttpServer::Respond respond);
+  std::string silence_text() const;
   std::vector<health::Condition> readiness() const;
   HttpResponse livez() const;
   HttpResponse readyz() const;
@@ -51,6 +55,7 @@ class HttpPort {
                    const char* commands);
 
   Mailbox& mailbox_;
+  const health::AskBusy work_;
   asio::io_context io_{1};
   Sampler sampler_;
   Surveyor surveyor_;

@@ -30,23 +30,60 @@ std::unique_ptr<ClientSession::Events> events_for(node::Client* client) {
   return client == nullptr ? nullptr : std::make_unique<DirectEvents>(*client);
 }
 
+std::optional<Security> diverting_to(BusyResponder* responder, std::optional<Security> security) {
+  if (security && responder != nullptr)
+    security->divert = std::bind_front(&BusyResponder::try_take, responder);
+  return security;
+}
+
 }  // namespace
 
 ClientSockets::ClientSockets(EventLoop& loop, tcp::acceptor acceptor,
                              std::optional<Security> security, const node::Options& options,
-                             IoThreads* threads, Accept accept)
+                             IoThreads* threads, const health::AskBusy& busy, Accept accept)
     : sessions_(loop),
       threads_(threads),
+      responder_(busy ? std::make_unique<BusyResponder>(loop.executor(),
+                                                        security ? nullptr : &acceptor, busy,
+                                                        [this](Channel channel) {
+                                                          accepted(std::move(channel));
+                                                          tell_room();
+                                                        })
+                      : nullptr),
       transport_(
-          loop.executor(), std::move(acceptor), "a client", std::move(security),
+          loop.executor(), std::move(acceptor), "a client",
+          diverting_to(responder_.get(), std::move(security)),
           [this](Channel channel) { accepted(std::move(channel)); }, kAcceptedInTurn),
       options_(options),
       accept_(std::move(accept)) {}
 
-void ClientSockets::accepted(Channel channel) {
+void ClientSockets::start() {
+  tell_room();
+  transport_.start();
+}
+
+void ClientSockets::stop_accepting() {
+  if (responder_) responder_->stop_accepting();
+  transport_.stop_accepting();
+}
+
+void ClientSockets::end_turn() {
+  sessions_.end_turn();
+  tell_room();
+}
+
+void ClientSockets::tell_room() {
+  if (responder_) responder_->set_room(room());
+}
+
+std::size_t ClientSockets::room() const {
   const std::size_t clients_max = options_.max_clients;
   const std::size_t open = threads_ != nullptr ? threads_->sockets() : sessions_.size();
-  if (open >= clients_max + std::min(kRefusedMax, clients_max / 4 + 1)) return;
+  return std::max(open, clients_max + std::min(kRefusedMax, clients_max / 4 + 1)) - open;
+}
+
+void ClientSockets::accepted(Channel channel) {
+  if (room() == 0) return;
   set_keepalive(channel.socket, options_.keepalive_time);
   auto socket = std::make_unique<ClientSocket>(std::move(channel));
   const auto accept = [this, address = socket->address(), name = socket->certificate_name()](

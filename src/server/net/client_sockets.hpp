@@ -7,6 +7,7 @@
 
 #include "node/clients/clients.hpp"
 #include "node/core/options.hpp"
+#include "server/net/busy_responder.hpp"
 #include "server/net/client_sessions.hpp"
 #include "server/net/io_threads.hpp"
 #include "server/net/transport.hpp"
@@ -22,21 +23,25 @@ class ClientSockets final {
 
   // Without `security`, connections are not encrypted. Some more are accepted than the node allows
   // (Options::max_clients), so that their clients get an error reply that says why they are
-  // refused. If `threads` is null, the node's thread reads and writes the sockets.
-  // REQUIRES: `options` and `threads` outlive this object.
+  // refused. If `threads` is null, the node's thread reads and writes the sockets. With `busy`, the
+  // port has a BusyResponder. REQUIRES: `options` and `threads` outlive this object.
   ClientSockets(EventLoop& loop, tcp::acceptor acceptor, std::optional<Security> security,
-                const node::Options& options, IoThreads* threads, Accept accept);
+                const node::Options& options, IoThreads* threads, const health::AskBusy& busy,
+                Accept accept);
 
-  void start() { transport_.start(); }
-  void stop_accepting() { transport_.stop_accepting(); }
+  void start();
+  void stop_accepting();
   // To be called once in each turn of the node.
-  void end_turn() { sessions_.end_turn(); }
+  void end_turn();
 
  private:
   void accepted(Channel channel);
+  std::size_t room() const;
+  void tell_room();
 
   ClientSessions sessions_;
   IoThreads* threads_;
+  std::unique_ptr<BusyResponder> responder_;  // may be null
   Transport transport_;
   const node::Options& options_;
   Accept accept_;

@@ -65,26 +65,24 @@ Listener::Listener(tcp::acceptor acceptor, std::string remote,
   acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));
 }
 
+// A connection stays in the kernel's queue until the event loop has time for it. So a BusyResponder
+// can take it meanwhile.
 void Listener::start() {
   if (!acceptor_.is_open()) return;
-  acceptor_.async_accept([this](const ErrorCode& error, tcp::socket socket) {
-    if (error == asio::error::operation_aborted) return;
-    if (error == asio::error::connection_aborted) return start();
-    if (error) return pause(error);
-    accepted_(std::move(socket));
-    accept_waiting();
-    start();
+  acceptor_.async_wait(tcp::acceptor::wait_read, [this](const ErrorCode& error) {
+    if (error != asio::error::operation_aborted) accept_waiting();
   });
 }
 
-// If there is an error, the next async_accept() meets it again and reports it.
 void Listener::accept_waiting() {
-  for (int i = 1; i < at_once_; ++i) {
+  for (int i = 0; i < at_once_ && acceptor_.is_open(); ++i) {
     ErrorCode error;
     tcp::socket socket = acceptor_.accept(error);
-    if (error) return;
+    if (error == asio::error::would_block || error == asio::error::connection_aborted) break;
+    if (error) return pause(error);
     accepted_(std::move(socket));
   }
+  start();
 }
 
 void Listener::pause(const ErrorCode& error) {

@@ -132,7 +132,7 @@ class Transport::Secure {
     auto session = std::make_unique<tls::Session>(tls::Session::accept(context()));
     begin({std::move(socket), std::move(session)}, true,
           [this](std::expected<Channel, std::string> channel) {
-            if (!channel) return;
+            if (!channel || (security_.divert && security_.divert(*channel))) return;
             const std::weak_ptr weak = accepted_;
             asio::post(loop_, [weak, channel = std::move(*channel)]() mutable {
               if (const auto accepted = weak.lock()) (*accepted)(std::move(channel));

@@ -35,6 +35,9 @@ struct Security {
   bool handshakes_yield = false;
   // If set, is called on another thread when `files` have made a new context.
   std::function<void(const tls::Context&)> renewed = {};
+  // If set, is called on another thread with each accepted connection. It returns true if it has
+  // taken the connection, which the event loop then does not get.
+  std::function<bool(Channel&)> divert = {};
 };
 
 // The address of the other side, HOST:PORT.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "health/busy.hpp"
 #include "health/service_checks.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
@@ -36,7 +37,9 @@ class Round {
     }
     ask(environment, others);
     view_ = health::merge(views_);
-    if (view_.cluster != 0)
+    // While a node is busy, the visits would only time out.
+    const auto is_busy = [](const auto& failure) { return !failure.second.busy.empty(); };
+    if (view_.cluster != 0 && std::ranges::none_of(failures_, is_busy))
       findings_ = visit_members(environment, group_, endpoints, view_, sentinel_password);
   }
 
@@ -45,6 +48,10 @@ class Round {
   bool has_answered(NodeId id) const {
     return std::ranges::any_of(
         views_, [&](const health::View& view) { return view.observer == id && !is_foreign(view); });
+  }
+  bool has_only_silence() const {
+    return views_.empty() &&
+           std::ranges::any_of(failures_, [](const auto& one) { return one.second.is_silent; });
   }
   const Findings& findings() const { return findings_; }
 
@@ -57,7 +64,8 @@ class Round {
         return one.address == address &&
                (!one.is_up || std::ranges::count(findings_.problems, one.id, &Problem::node) > 0);
       });
-      if (!failures_.contains(address) || is_explained) continue;
+      if (!failures_.contains(address) || !failures_.at(address).busy.empty() || is_explained)
+        continue;
       found.push_back(
           {.check = "no_answer",
            .severity = views_.empty() ? Problem::Severity::kCritical : Problem::Severity::kWarning,
@@ -66,6 +74,7 @@ class Round {
            .advice = failures_.at(address).advice +
                      " --endpoints needs the client port of a running node."});
     }
+    add_busy_nodes(found);
     found.insert(found.end(), findings_.problems.begin(), findings_.problems.end());
     for (const health::View& view : views_) {
       if (!is_foreign(view)) continue;
@@ -81,6 +90,20 @@ class Round {
   }
 
  private:
+  // The others may take a busy node for a frozen one, whose restart would be the wrong advice.
+  void add_busy_nodes(std::vector<Problem>& found) const {
+    for (const auto& [address, failure] : failures_) {
+      if (failure.busy.empty()) continue;
+      const auto member = std::ranges::find(view_.members, address, &health::Member::address);
+      const NodeId id = member == view_.members.end() ? NodeId() : member->id;
+      std::erase_if(found, [&](const Problem& one) {
+        return id && one.node == id &&
+               (one.check == "node_frozen" || one.check == "node_down" || one.check == "busy");
+      });
+      found.push_back(health::busy_problem(id, address, failure.busy));
+    }
+  }
+
   bool is_foreign(const health::View& view) const {
     return view.cluster != 0 && view_.cluster != 0 && view.cluster != view_.cluster;
   }
@@ -94,6 +117,8 @@ class Round {
         Cluster cluster(own, group_, endpoints_.access);
         cluster.accept_shards();
         answers[i] = ask_for_view(cluster, addresses[i]);
+        if (answers[i] || !answers[i].error().is_silent) return;
+        answers[i].error().busy = ask_whether_busy(own, cluster, addresses[i]);
       });
     }
     for (std::size_t i = 0; i < addresses.size(); ++i) {
@@ -116,7 +141,7 @@ class Round {
 
 // Nodes that have only just started need a moment to elect a leader and to catch up. And while one
 // round waits for a frozen node, the others notice that it is silent. An election may also spoil a
-// visit.
+// visit, and a long request may have ended just before its node was asked about it.
 std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& endpoints,
                                      const std::string& sentinel_password) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
@@ -129,8 +154,11 @@ std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& 
   const auto end = environment.now() + kTimeToSettle;
   for (bool is_first = true;; is_first = false) {
     auto round = std::make_unique<Round>(environment, endpoints, sentinel_password);
-    const bool is_in_doubt = (is_first && !round->findings().problems.empty()) ||
-                             std::ranges::any_of(round->view().members, is_starting);
+    if (std::ranges::count(round->problems(), std::string_view("busy"), &Problem::check) > 0)
+      return round;
+    const bool is_in_doubt =
+        (is_first && (!round->findings().problems.empty() || round->has_only_silence())) ||
+        std::ranges::any_of(round->view().members, is_starting);
     if (!is_in_doubt || (!is_first && environment.now() >= end)) return round;
     environment.pause(std::chrono::milliseconds(300));
   }
@@ -215,6 +243,11 @@ Diagnosis diagnose_cluster(Environment& environment, const Endpoints& endpoints,
   Diagnosis diagnosis{round->view(), round->problems(), round->findings().notes};
   for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
     diagnosis.notes.push_back(remark.text + " " + remark.advice);
+  }
+  for (const health::ScriptFacts& one : health::stopped_scripts(diagnosis.view)) {
+    if (one.throttled_ms > 0) continue;
+    diagnosis.notes.push_back("In the last ten minutes, a limit has stopped " +
+                              health::script_text(one.script, one.user) + ".");
   }
   note_learners(diagnosis.view, diagnosis.notes);
   note_spanning_requests(diagnosis.view, diagnosis.notes);

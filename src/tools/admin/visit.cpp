@@ -6,6 +6,8 @@
 #include <charconv>
 #include <iterator>
 
+#include "health/busy.hpp"
+
 namespace holdfast::tools {
 
 namespace {
@@ -43,7 +45,11 @@ NoView no_view(const Failure& failure, const Address& address) {
             .advice = "Upgrade it.",
             .is_too_old = true};
   }
-  return {failure.cause_at(address), advice_for(failure), failure.error().refuses_login()};
+  const auto* lost = dynamic_cast<const LinkLost*>(&failure);
+  return {.cause = failure.cause_at(address),
+          .advice = advice_for(failure),
+          .refuses_login = failure.error().refuses_login(),
+          .is_silent = lost != nullptr && lost->is_silence};
 }
 
 // The visit to one member.
@@ -64,7 +70,7 @@ class MemberVisit {
       // Other checks name the reason if the node knows that it can't answer.
       if (own.raft.is_caught_up && !own.obstacles.pauses_reads) try_read(link);
     } catch (const Failure& failure) {
-      cannot_ask(address, no_view(failure, address), setting);
+      if (!add_if_busy(failure, address)) cannot_ask(address, no_view(failure, address), setting);
     }
   }
 
@@ -108,6 +114,13 @@ class MemberVisit {
   }
   void note(std::string text) { findings_.notes.push_back(std::move(text)); }
 
+  bool add_if_busy(const Failure& failure, const Address& address) {
+    if (!no_view(failure, address).is_silent) return false;
+    const std::string busy = ask_whether_busy(environment_, cluster_, address);
+    if (!busy.empty()) findings_.problems.push_back(health::busy_problem(member_.id, {}, busy));
+    return !busy.empty();
+  }
+
   void cannot_ask(const Address& address, const NoView& failure, std::string_view setting) {
     const std::uint64_t id = member_.id.value();
     if (failure.is_too_old)
@@ -141,6 +154,7 @@ class MemberVisit {
     } catch (const Failure& failure) {
       if (failure.error().code == ErrorCode::kNoPermission)
         return note("No read was tried, because this user may not run DBSIZE.");
+      if (add_if_busy(failure, link.address())) return;
       add("no_read",
           fmt::format("Node {} does not answer a read: {}.", member_.id.value(),
                       failure.cause_at(link.address())),
@@ -204,6 +218,18 @@ Testimony ask_for_view(Cluster& cluster, const Address& address) {
   } catch (const Failure& failure) {
     return std::unexpected(no_view(failure, address));
   }
+}
+
+std::string ask_whether_busy(Environment& environment, const Cluster& cluster,
+                             const Address& address) {
+  try {
+    Link link(environment, {address, {.tls = cluster.access().tls}}, kDoctorPatience);
+    link.demand({"PING", std::string(health::kBusyQuestion)}, kDoctorPatience / 2);
+  } catch (const Failure& answer) {
+    if (answer.error().code == ErrorCode::kBusy)
+      return std::string(resp::error_detail(answer.reply, 0));
+  }
+  return {};
 }
 
 std::optional<Address> dialed_address(const std::string& text, const Endpoints& endpoints) {

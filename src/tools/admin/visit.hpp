@@ -14,10 +14,15 @@ struct NoView {
   std::string advice;
   bool refuses_login = false;
   bool is_too_old = false;
+  bool is_silent = false;
+  std::string busy = {};  // see ask_whether_busy()
 };
 using Testimony = std::expected<health::View, NoView>;
 
 Testimony ask_for_view(Cluster& cluster, const Address& address);
+// Returns the health::Busy::text() of a silent node, or nothing if it does not answer that either.
+std::string ask_whether_busy(Environment& environment, const Cluster& cluster,
+                             const Address& address);
 
 // Returns where the doctor connects for an address that the cluster hands out. One on all
 // interfaces belongs to the machine of the first endpoint.
