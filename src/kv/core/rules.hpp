@@ -22,7 +22,7 @@ struct Feature {
 };
 
 inline constexpr std::uint32_t kFirstRules = 1;  // every cluster is born under these
-inline constexpr std::uint32_t kRules = 6;       // the newest that this version knows
+inline constexpr std::uint32_t kRules = 7;       // the newest that this version knows
 
 // clang-format off
 namespace feature {
@@ -74,6 +74,13 @@ inline constexpr Feature kRequestMemory{6};       // a batch can have MemoryBudg
 inline constexpr Feature kFeedMemory{6};          // entries of feeds count for maxmemory at once; MAXBYTES
 inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due ones
 inline constexpr Feature kShards{6};              // see ShardState
+
+inline constexpr Feature kVisitedWork{7};         // commands and Lua are charged for all that they visit
+inline constexpr Feature kRunawayScripts{7};      // a script that keeps reaching its limit gets a lower one
+inline constexpr Feature kStateMemory{7};         // the state beside the keys counts for the limits of memory
+inline constexpr Feature kImportTarget{7};        // an import can follow into one database
+inline constexpr Feature kShortNumbers{7};        // numbers stay below 10^14 after an ordinary restore
+inline constexpr Feature kSnapshotTerms{7};       // see raft::SnapshotMeta::terms
 
 }  // namespace feature
 // clang-format on
