@@ -46,7 +46,9 @@ void MessageClient::send(const std::vector<std::string>& words) {
 void MessageClient::send_next() {
   if (!is_listening_ && subscribes_) return send({"SUBSCRIBE", kChannel});
   if (!is_listening_) return send({"CLIENT", "TRACKING", "ON"});
-  if (rng_.chance(0.7)) return send({"GET", "number"});
+  // The reply to PING is complete first, and must not delay the pushes that belong before GET's.
+  if (rng_.chance(0.3)) return cluster_.streams().send_to_node(stream_, "GET number\r\nPING\r\n");
+  if (rng_.chance(0.6)) return send({"GET", "number"});
   send({"EVAL", "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))", "1", "number"});
 }
 
@@ -62,6 +64,7 @@ void MessageClient::stream_received(StreamId, std::string_view bytes) {
       check_push(push->items);
       continue;
     }
+    if (reply == resp::Value{resp::Value::Status{"PONG"}}) continue;
     if (const auto* bulk = std::get_if<resp::Value::Bulk>(&reply.value)) {
       check_read(std::stoll(bulk->bytes));
     }

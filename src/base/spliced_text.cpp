@@ -6,6 +6,14 @@
 
 namespace holdfast {
 
+void SplicedText::append(const SplicedText& more) {
+  for (const Piece& piece : more.pieces_) {
+    pieces_.push_back({text_.size() + piece.at, piece.bytes, piece.owner});
+  }
+  text_ += more.text_;
+  piece_bytes_ += more.piece_bytes_;
+}
+
 std::vector<std::string_view> SplicedText::parts_from(std::size_t offset) const {
   std::vector<std::string_view> parts;
   parts.reserve(2 * pieces_.size() + 1);

@@ -23,6 +23,8 @@ class SplicedText {
     pieces_.push_back({text_.size(), piece, std::move(owner)});
     piece_bytes_ += piece.size();
   }
+  // Appends the bytes of `more`, and copies none of its pieces.
+  void append(const SplicedText& more);
   // Keeps the memory of the text.
   void clear() {
     text_.clear();

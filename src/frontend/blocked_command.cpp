@@ -45,6 +45,10 @@ bool BlockedCommand::begin(std::uint64_t request, const kv::Call& call) {
                .words = {call.words.begin(), call.words.end()},
                .since = c_.now - c_.waited_elsewhere,
                .place = c_.services.shared.waiters.take_place()};
+  constexpr std::size_t kAwaitedKeyBytes = 512, kCopies = 3;
+  kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+    wait_->bytes += kAwaitedKeyBytes + kCopies * call.args[at].size();
+  });
   if (call.once || !call.row->is_write()) return false;
   auto how = waiting();
   if (!how || is_of_streams) return look(how);

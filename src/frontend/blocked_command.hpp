@@ -25,6 +25,8 @@ class BlockedCommand {
   bool exists() const { return wait_.has_value(); }
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
   std::uint64_t request() const { return wait_->request; }
+  // An estimate for the words, and for the keys in Waiters; in bytes.
+  std::size_t memory() const { return wait_ ? wait_->bytes : 0; }
 
   static bool may_wait(const kv::Call& call);
   // Called before a data command is submitted. Returns true if it must not be submitted now.
@@ -47,6 +49,7 @@ class BlockedCommand {
     std::vector<std::string> words;       // of the command, which is sent again
     Instant since;
     std::uint64_t place = 0;            // among those that wait; see Waiters
+    std::size_t bytes = 0;              // see memory()
     bool is_trying = true;              // the command is on its way
     bool is_looking = false;            // the try is a look
     bool is_early = false;              // the try is for an element that is only expected

@@ -205,11 +205,8 @@ void Connection::deliver(replica::Completion& completion, ReplyQueue::Purpose& p
   }
 }
 
-// The limit applies to the lines that wait already, so one long line does not close the connection.
 bool Connection::send_monitor_line(std::string_view line) {
   if (!c_.client.is_monitor || c_.client.closing || c_.out.overflowed) return false;
-  const std::size_t unread = c_.out.bytes.size() + c_.out.replies.reply_bytes();
-  if (unread > c_.settings.monitor_bytes_max) return close_as_slow(unread), true;
   std::string message;
   resp::ReplyWriter(message, c_.client.protocol).status(line);
   c_.out.replies.put_message(message, c_.out.bytes.text());
@@ -235,8 +232,9 @@ bool Connection::announce_move(const Address& address, std::int64_t seconds, std
 
 void Connection::push(Instant now, Push& message) {
   c_.now = now;
-  c_.send(message.encoded(c_.client.protocol));
-  if (!c_.client.closing) close_if_slow();
+  if (c_.client.closing || c_.out.overflowed) return;
+  c_.out.put(message, c_.client.protocol);
+  close_if_slow();
 }
 
 void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
@@ -300,16 +298,23 @@ void Connection::end_login_delay(Instant now) {
 
 void Connection::resume(Instant now) {
   c_.now = now;
-  c_.out.sending_bytes = 0;
+  c_.out.note_sent();
   if (c_.out.slow_since) close_if_slow();
   process_input();
 }
 
+void Connection::end_turn(Instant now) {
+  c_.now = now;
+  producer_.end_turn();
+  if (c_.hold == Hold::kUntilWaitersTry) process_input();
+  if (c_.out.sending_bytes == 0) return;
+  if (c_.client.is_monitor) close_if_slow();
+  c_.out.left_over = c_.out.unread() - c_.out.sending_bytes;
+}
+
 SplicedText Connection::take_output() {
   c_.services.shared.statistics.sent(c_.now, c_.out.bytes.size());
-  c_.out.sending_bytes = c_.out.bytes.size();
-  c_.out.allowance = c_.out.before_exec = 0;
-  return std::exchange(c_.out.bytes, {});
+  return c_.out.take();
 }
 
 // While the client waits, further input is read but not parsed. Otherwise the node would not notice
@@ -341,8 +346,8 @@ std::string Connection::describe(Instant now, std::uint64_t id_offset) const {
 }
 
 std::size_t Connection::memory() const {
-  return c_.backlog_bytes + c_.parser.buffered_bytes() + c_.out.unread() +
-         c_.client.transaction.bytes() + c_.services.shared.subscriptions.bytes_of(c_.client.id);
+  return c_.backlog_bytes + c_.parser.buffered_bytes() + c_.out.unread() + c_.client.memory() +
+         blocked_.memory() + c_.services.shared.subscriptions.bytes_of(c_.client.id);
 }
 
 void Connection::process_input() {
@@ -391,6 +396,8 @@ bool Connection::is_released() {
       return c_.out.replies.waiting(Path::kRead) == 0;
     case Hold::kUntilAllAnswered:
       return c_.out.replies.empty();
+    case Hold::kUntilWaitersTry:
+      return !producer_.has_opaque_write();
     case Hold::kUntilPauseEnds:
       return !is_paused(c_, c_.parsed_call());
     case Hold::kUntilLoginMayBeTried:
@@ -425,12 +432,16 @@ Hold Connection::run_command(ClientCall& call) {
   }
   if (must_queue(c_, call)) return queue(c_, call), Hold::kNone;
   if (!call.is_on_data()) return run_local(call);
-  if (!call.is_exec_in_once()) return run_data(call);
+  if (!call.is_exec_in_once()) return producer_.run(call, [&] { return run_data(call); });
   auto refusal = refuse_access(c_, call);
   if (!refusal) refusal = refuse_access(c_, call.local->spec, call.args);
-  if (!refusal) return run_exec(c_, call);
+  if (!refusal) return run_transaction(call);
   c_.client.transaction.mark_failed();
   return c_.reject(call.outer()->name, std::move(*refusal)), Hold::kNone;
+}
+
+Hold Connection::run_transaction(const ClientCall& call) {
+  return producer_.run(call, [&] { return run_exec(c_, call); });
 }
 
 // `watch` is set for the read that WATCH makes.
@@ -448,11 +459,14 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
   // In the log, a long read would delay the clients of all nodes. The estimate does not know the
   // results of this client's pending writes. If they are long or move a value, they may create a
   // large collection.
-  if (behind_write && !may_write && spec.work.may_be_long() &&
-      c_.work_in_log + machine.estimate_work(call) >= kv::kShortReadWorkMax) {
-    return Hold::kUntilAllAnswered;
-  }
-  const Path path = may_write || behind_write ? Path::kLog : Path::kRead;
+  const auto is_long = [&](std::uint64_t work_before) {
+    return spec.work.may_be_long() &&
+           work_before + machine.estimate_work(call) >= kv::kShortReadWorkMax;
+  };
+  if (behind_write && !may_write && is_long(c_.work_in_log)) return Hold::kUntilAllAnswered;
+  const bool behind_tries =
+      producer_.follows_tries() && !spec.has(kv::flag::kOfThisNode) && !is_long(0);
+  const Path path = may_write || behind_write || behind_tries ? Path::kLog : Path::kRead;
   if (const Hold hold = path == Path::kLog ? c_.hold_for_log() : Hold::kNone; hold != Hold::kNone) {
     return hold;
   }
@@ -520,7 +534,7 @@ Hold Connection::run_local(const ClientCall& call) {
     return Hold::kUntilElectionEnds;
   }
   const bool is_alone = call.is(LocalKind::kAsksPeers) && peers_to_ask(c_.services).empty();
-  if (call.is(LocalKind::kExec)) return run_exec(c_, call);
+  if (call.is(LocalKind::kExec)) return run_transaction(call);
   if (call.is(LocalKind::kWatch)) return run_watch(call.args);
   if (call.is(LocalKind::kWait)) {
     blocked_.begin(command, call.args);
@@ -530,6 +544,7 @@ Hold Connection::run_local(const ClientCall& call) {
     c_.submit_local(command, call.args);
   } else {
     c_.add_reply(c_.execute_local(command, call.args));
+    if (call.is(LocalKind::kMonitor)) c_.out.replies.let_messages_follow_last();
   }
   return Hold::kNone;
 }
@@ -553,31 +568,20 @@ Hold Connection::run_watch(kv::Args args) {
 
 void Connection::close_if_slow() {
   if (c_.out.overflowed) return;
-  const config::OutputLimits& limits = c_.settings.output_limits;
   const bool subscribes = c_.services.shared.subscriptions.has_client(c_.client.id);
-  const config::OutputLimit& limit = subscribes ? limits.subscriber : limits.normal;
-  const std::size_t unread = c_.out.unread();
-  if (limit.bytes_max != 0 && unread > limit.bytes_max) return close_as_slow(unread);
-  if (limit.bytes_slow == 0 || unread <= limit.bytes_slow) return c_.out.slow_since.reset();
-  if (!c_.out.slow_since) c_.out.slow_since = c_.now;
-  const auto slow_time =
-      std::chrono::duration_cast<std::chrono::seconds>(c_.now - *c_.out.slow_since);
-  if (static_cast<std::uint64_t>(slow_time.count()) >= limit.slow_seconds) close_as_slow(unread);
-}
-
-void Connection::close_as_slow(std::size_t unread) {
+  const bool monitor_lags =
+      c_.client.is_monitor && c_.out.left_over > c_.settings.monitor_bytes_max;
+  if (!monitor_lags && !c_.out.exceeds(c_.now, c_.settings.output_limits, subscribes)) return;
   c_.services.audit.report_closed_client(
       c_.client.address,
-      "it did not read " + std::to_string(unread) + " bytes that were sent to it");
+      "it did not read " + std::to_string(c_.out.unread()) + " bytes that were sent to it");
   ++c_.services.shared.statistics.counts.slow_readers;
   drop_output();
 }
 
 void Connection::drop_output() {
   end_of_input();
-  c_.out.overflowed = true;
-  c_.out.replies = ReplyQueue();
-  std::exchange(c_.out.bytes, {}).clear();  // frees the text
+  c_.out.drop();
 }
 
 }  // namespace holdfast::frontend

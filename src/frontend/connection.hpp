@@ -7,6 +7,7 @@
 #include "frontend/blocked_command.hpp"
 #include "frontend/guest.hpp"
 #include "frontend/login_guard.hpp"
+#include "frontend/producer.hpp"
 #include "frontend/push.hpp"
 #include "frontend/subscriber.hpp"
 
@@ -100,6 +101,8 @@ class Connection {
   void end_login_delay(Instant now);
   // Must be called when the output of take_output() was sent. Continues with the remaining input.
   void resume(Instant now);
+  // Must be called before take_output() in each turn that has had an event for this connection.
+  void end_turn(Instant now);
 
   SplicedText take_output();
   bool has_output() const { return !c_.out.bytes.empty() && !is_output_early(); }
@@ -144,6 +147,13 @@ class Connection {
   // names that it watches or has subscribed to.
   std::size_t memory() const;
   std::size_t unread_bytes() const { return c_.out.unread(); }  // a part of memory()
+  // The part of unread_bytes() that is shared with other clients; see Push::Share.
+  std::size_t common_bytes() const { return c_.out.common_bytes + c_.out.common_sending; }
+  // The part of memory() that belongs to a request or transaction whose end has not arrived.
+  std::size_t upload_bytes() const {
+    const bool awaits_input = wants_read() && !c_.is_blocked;
+    return awaits_input ? c_.parser.buffered_bytes() + c_.client.transaction.bytes() : 0;
+  }
   // The memory that is kept for the client's next input, and is no part of memory().
   std::size_t spare_bytes() const { return c_.parser.spare_bytes(); }
   void release_spare() { c_.parser.release_spare(); }
@@ -163,16 +173,17 @@ class Connection {
   Hold run_command(ClientCall& call);
   Hold run_data(ClientCall& call, ReplyQueue::WatchRead* watch = nullptr);
   Hold run_local(const ClientCall& call);
+  Hold run_transaction(const ClientCall& call);
   Hold run_watch(kv::Args args);
   void answer(replica::Completion& completion);
   // Gives the reply to a request its place, after it was counted.
   void deliver(replica::Completion& completion, ReplyQueue::Purpose& purpose);
   void close_if_slow();
-  void close_as_slow(std::size_t unread);
 
   ConnectionContext c_;
   LoginGuard login_{c_};
   BlockedCommand blocked_{c_};
+  Producer producer_{c_};
   Subscriber subscriber_{c_};
   std::unique_ptr<Guest> guest_;
   bool input_ended_ = false;

@@ -6,31 +6,19 @@
 #include <string>
 
 #include "frontend/local_command.hpp"
-#include "frontend/reply_queue.hpp"
+#include "frontend/output.hpp"
 #include "resp/request_parser.hpp"
 
 namespace holdfast::frontend {
 
 class Relay;
 
-// The bytes on their way to a client.
-struct Output {
-  ReplyQueue replies;
-  SplicedText bytes;                  // are due, and not taken by the socket yet
-  std::size_t sending_bytes = 0;      // taken, but not sent yet
-  std::size_t before_exec = 0;        // `bytes`, while they are only a pending EXEC's OK and QUEUED
-  std::size_t allowance = 0;          // see Connection::allow_more_output()
-  std::optional<Instant> slow_since;  // see OutputLimit::bytes_slow
-  bool overflowed = false;
-
-  std::size_t unread() const { return sending_bytes + bytes.size() + replies.reply_bytes(); }
-};
-
 // The event that a parsed command must wait for before it may run.
 enum class Hold : std::uint8_t {
   kNone,
   kUntilReadsAnswered,
   kUntilAllAnswered,
+  kUntilWaitersTry,  // see Producer
   kUntilPauseEnds,
   kUntilLoginMayBeTried,
   kUntilElectionEnds,

@@ -90,6 +90,9 @@ struct NodeState {
   std::optional<Address> sentinel_address = {};
   std::optional<Address> replica_address = {};  // see ClientState::sees_true_role
   std::optional<Address> shard_address = {};
+  bool is_unready = false;  // it starts, joins, catches up, stops, or is cut off
+
+  bool can_serve() const { return is_up && !is_unready; }
 };
 
 // A shard as this node knows it.
@@ -106,6 +109,8 @@ struct ShardStatus {
   Duration disagrees_for = {};
   std::int64_t clock_ahead_ms = 0;  // of this node's wall clock
   kv::MoveStatus moves = {};
+  std::vector<kv::ShardNode> learners = {};
+  std::set<NodeId> unready = {};  // the members that are down, or can't serve clients
 };
 
 // The nodes of the cluster, as this one knows them.
@@ -119,6 +124,8 @@ class Cluster {
   virtual std::optional<Address> client_address(NodeId node) const = 0;
   virtual NodeState state_of(NodeId node) const = 0;
   virtual Link link() const = 0;
+  // Whether this node lacks so much that a read would wait for long.
+  virtual bool is_catching_up() const { return false; }
   virtual ShardStatus shard_status(ShardId /*shard*/) const { return {}; }
   virtual health::View health_view() = 0;
   // A client has saved a whole backup of the cluster.
@@ -166,6 +173,8 @@ class ConnectedClients {
   // Ends the command in which a client waits, with this reply unless it gets something just now.
   // Returns false if the client does not wait.
   virtual bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) = 0;
+  // Submits the tries of the clients that Waiters::take_ready() names.
+  virtual void let_waiters_try(Instant now) = 0;
 };
 
 // Tells the operator what clients have done.

@@ -43,6 +43,7 @@ bool RelayLine::prepare() {
 
 void RelayLine::forget_tunnel() {
   tunnel_ = 0;
+  static_cast<void>(std::exchange(parser_, resp::ReplyParser()));  // frees half a reply
   unconfirmed_bytes_ = mirror_commands_ = 0;
 }
 
@@ -86,6 +87,7 @@ std::optional<RelayLine::Answer> RelayLine::next_answer() {
       if (--mirror_commands_ == 0 && std::exchange(has_gap_, false)) mirror::note_gap(c_, shard_);
     }
   }
+  parser_.feed({});  // frees the buffer of a large reply
   return std::nullopt;
 }
 

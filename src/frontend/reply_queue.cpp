@@ -17,9 +17,11 @@ std::uint64_t ReplyQueue::expect(Path path, Form form, std::size_t request_bytes
 
 void ReplyQueue::put(kv::Reply reply, Form form) {
   const std::size_t bytes = frontend::reply_bytes(reply);
+  const bool is_early =
+      waiting_[0] + waiting_[1] > 0 && form.protocol == places_.back().form.protocol;
   places_.push_back({std::move(reply), Path::kRead, form, bytes, {}});
   reply_bytes_ += bytes;
-  last_complete_ = first_ + places_.size() - 1;
+  if (!is_early) let_messages_follow_last();
 }
 
 void ReplyQueue::complete(std::uint64_t request, kv::Reply&& reply) {
@@ -31,7 +33,8 @@ void ReplyQueue::complete(std::uint64_t request, kv::Reply&& reply) {
   place.bytes = frontend::reply_bytes(reply);
   place.reply = std::move(reply);
   reply_bytes_ += place.bytes;
-  last_complete_ = std::max(last_complete_, request);
+  const bool is_early = !places_.front().reply && place.reply->is_error();
+  if (!is_early) last_complete_ = std::max(last_complete_, request);
   recent_reply_bytes_ = std::max(place.bytes, recent_reply_bytes_ - recent_reply_bytes_ / 8);
 }
 
@@ -53,7 +56,7 @@ void ReplyQueue::drop_last() {
 }
 
 void ReplyQueue::put_message(std::string_view message, std::string& out) {
-  if (last_complete_ < first_) {
+  if (!holds_messages_back()) {
     out += message;
     return;
   }

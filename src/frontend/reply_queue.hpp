@@ -80,7 +80,13 @@ class ReplyQueue {
 
   // Adds a message that no request has asked for. It follows all replies that are complete by now:
   // appends it to `out` unless such a reply still waits here.
+  //
+  // A local reply or an error that is complete before an earlier request does not count. It has no
+  // data, and the message must come before the reply to that earlier request.
   void put_message(std::string_view message, std::string& out);
+  // Makes the reply of the last put() count all the same.
+  void let_messages_follow_last() { last_complete_ = next_number() - 1; }
+  bool holds_messages_back() const { return last_complete_ >= first_; }
 
   // Appends the replies that are due to `out`, until it has `out_bytes_max` bytes or more. An
   // encoded reply may be appended only in part.
@@ -109,7 +115,7 @@ class ReplyQueue {
 
   std::deque<Place> places_;
   std::uint64_t first_ = 1;          // the number of places_.front()
-  std::uint64_t last_complete_ = 0;  // the highest number of a complete reply
+  std::uint64_t last_complete_ = 0;  // the reply that the next message follows
   std::array<std::size_t, 2> waiting_{};
   std::size_t request_bytes_ = 0;
   std::size_t reply_bytes_ = 0;

@@ -109,6 +109,14 @@ std::string Subscriber::change_subscriptions(const LocalCommand& command, kv::Ar
   Subscriptions& subscriptions = c_.services.shared.subscriptions;
   const TopicKind kind = command.topic;
   kv::Args names = args.subspan(1);
+  // The node of a guest's client has checked this, and has confirmed the subscriptions already.
+  if (begins(command) && !c_.client.is_guest &&
+      !subscriptions.has_room_for(kind, names, c_.settings.client_bytes_max())) {
+    return "-" +
+           resp::error_text(resp::ErrorCode::kOutOfMemory,
+                            {"the subscriptions need more memory than --maxmemory-clients"}) +
+           "\r\n";
+  }
   const auto all =
       names.empty() ? subscriptions.names_of(c_.client.id, kind) : Subscriptions::Names();
   const std::vector<std::string_view> every(all.begin(), all.end());

@@ -135,11 +135,7 @@ void Node::process() {
   set_wall_clock(now);
   follow_rules();
   note_memory();
-  const bool has_readers = !shared_.tracking.clients().empty() || shared_.waiters.size() > 0;
-  node_.replica.set_interest({.messages = !shared_.subscriptions.empty(),
-                              .changes = has_readers,
-                              .calls = !shared_.statistics.monitors.empty(),
-                              .expiries = !shared_.tracking.clients().empty()});
+  node_.replica.set_interest(delivery_.interest());
   begin_work();
   replica::Output output = node_.replica.take_output(now);
   node_.environment.end_work();
@@ -152,7 +148,7 @@ void Node::process() {
   follow_presence(now);
   cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
-  shards_.end_turn(now);
+  shards_.end_turn(now, delivery_.is_behind());
   tell_peers(now);
   // A busy leader starts the disk write before it answers clients, so that both happen at once.
   const bool is_busy_leader = node_.raft().is_leader() && !node_.replica.is_free();
@@ -163,6 +159,7 @@ void Node::process() {
     node_.replica.forget_client(client);
     shards_.tunnels().forget_client(client);
   }
+  node_.replica.hold_results(delivery_.is_behind() || clients_.is_congested());
   shards_.send_relayed(now);
   if (sentinel_) sentinel_->end_turn(now);
   defragmenter_.end_turn(now);

@@ -15,6 +15,9 @@ struct LongRead {
   ReplyEncoder encode;
   Completion completion;      // without the reply
   std::stop_token abandoned;  // the client is gone
+
+  // Such reads have threads of their own, so that they don't delay the others.
+  bool is_very_long() const { return read.work >= 64 * kv::kShortReadWorkMax; }
 };
 
 // Returns the argument for Replica::read_done(). May be called on any thread.

@@ -24,6 +24,14 @@ class OwnResults final : public kv::ApplyEvents {
   void batch_begins(NodeId source) override {
     if (source == self_) writes_.batch_begins();
   }
+  bool wants_pause() override {
+    if (interest.wakes_reader == nullptr) return false;
+    for (; examined_ < output_.notices.size(); ++examined_) {
+      const auto* change = std::get_if<Notice::Changed>(&output_.notices[examined_].what);
+      if (change != nullptr && (*interest.wakes_reader)(change->key)) return true;
+    }
+    return false;
+  }
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
     if (source != self_) return keys_read_.clear();
     if (std::exchange(has_failed_call_, false) && reply.is_error()) {
@@ -86,8 +94,9 @@ class OwnResults final : public kv::ApplyEvents {
   Instant now_;
   Instant durable_at_;  // when the entry was durable here; zero if unknown
   Output& output_;
-  bool has_failed_call_ = false;  // in the current request
-  kv::KeyNames keys_read_;        // see kv::ApplyEvents::keys_read
+  std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
+  bool has_failed_call_ = false;                   // in the current request
+  kv::KeyNames keys_read_;                         // see kv::ApplyEvents::keys_read
 };
 
 }  // namespace holdfast::replica

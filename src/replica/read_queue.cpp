@@ -34,7 +34,8 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
   if (bytes_ >= config_.pending_bytes_max) {
     return kv::Reply::error(resp::ErrorCode::kTryAgain, {"too many reads are waiting"});
   }
-  const bool is_fresh_enough = fresh_at_ && now - *fresh_at_ < max_stale;
+  const bool was_woken = max_stale == Duration::max();
+  const bool is_fresh_enough = was_woken || (fresh_at_ && now - *fresh_at_ < max_stale);
   // A group has about as many reads as the one before it.
   if (unrequested_.empty()) unrequested_.reserve(last_group_size_);
   Read& read = (is_fresh_enough ? ready_ : unrequested_).emplace_back();
@@ -42,6 +43,7 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
   read.row = call.row;
   read.deadline = now + config_.request_timeout;
   read.encode = encode;
+  read.was_woken = was_woken;
   read.is_no_touch = call.is_no_touch;
   Writer writer(read.command);
   kv::put_command(kv::LoggedWords(call).words(), writer);
@@ -86,6 +88,8 @@ void ReadQueue::refused(std::uint64_t read_id) {
 // never sees an older state than the first.
 void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
   work_by_client_.clear();
+  work_in_turn_ = 0;
+  is_postponed_ = false;
   notes_keys_ = notes_keys;
   for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
   while (!groups_.empty()) {
@@ -97,6 +101,7 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
     answer(group, state);
     groups_.pop_front();
   }
+  put_first(passed_over_);
 }
 
 void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
@@ -132,6 +137,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   if (client != work_by_client_.end() && client->second > kv::kShortReadWorkMax) {
     return ready_.push_back(std::move(read));
   }
+  if (work_in_turn_ > kv::kWorkAtOnce) return passed_over_.push_back(std::move(read));
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
@@ -161,6 +167,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
                   .memory = memory_},
                  read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
   if (is_measured) done.timings.execution = config_.stopwatch() - began;
+  work_in_turn_ += work;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
   done.timings.asked = read.deadline - config_.request_timeout;
   done.timings.sent = asked;
@@ -168,22 +175,41 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   done.timings.command = std::move(read.command);
   if (!detached) return;
   bytes_ += long_read_bytes(done);
-  long_reads_.push_back({std::move(detached), read.encode, std::move(done),
-                         busy_[read.key.client].abandon.get_token()});
+  LongRead job{std::move(detached), read.encode, std::move(done),
+               busy_[read.key.client].abandon.get_token()};
+  LongReads& kind = long_reads_[job.is_very_long() ? 1 : 0];
+  kind.waiting.push_back(std::move(job));
   completions_.pop_back();
 }
 
+bool ReadQueue::has_woken() const {
+  return std::ranges::any_of(ready_, &Read::was_woken);
+}
+
+std::vector<LongRead> ReadQueue::take_long_reads() {
+  constexpr std::size_t kRunningMax = 3;
+  std::vector<LongRead> begun;
+  for (auto& [waiting, running] : long_reads_) {
+    for (; !waiting.empty() && running.size() < kRunningMax; waiting.pop_front()) {
+      running.insert(waiting.front().completion.key.client);
+      begun.push_back(std::move(waiting.front()));
+    }
+  }
+  return begun;
+}
+
 void ReadQueue::long_read_done(Completion completion) {
+  for (LongReads& kind : long_reads_) kind.running.erase(completion.key.client);
   bytes_ -= long_read_bytes(completion);
   const auto busy = busy_.extract(completion.key.client);
   if (!busy) return;  // the client is gone
-  release(busy.mapped());
+  put_first(busy.mapped().next_reads);
   completions_.push_back(std::move(completion));
 }
 
-void ReadQueue::release(BusyClient& client) {
-  std::vector<Read>& next = client.next_reads;
+void ReadQueue::put_first(std::vector<Read>& next) {
   ready_.insert(ready_.begin(), std::move_iterator(next.begin()), std::move_iterator(next.end()));
+  next.clear();
 }
 
 std::uint64_t ReadQueue::begin_expiry_round() {
@@ -194,7 +220,7 @@ std::uint64_t ReadQueue::begin_expiry_round() {
 void ReadQueue::end_expiry_round(std::uint64_t round) {
   for (auto at = busy_.begin(); at != busy_.end();) {
     const bool ends = at->second.expiry_round == round;
-    if (ends) release(at->second);
+    if (ends) put_first(at->second.next_reads);
     at = ends ? busy_.erase(at) : std::next(at);
   }
 }
@@ -211,6 +237,7 @@ void ReadQueue::refuse_above(Index index, const kv::Reply& refusal) {
 }
 
 void ReadQueue::refuse_ready(const kv::Reply& refusal) {
+  is_postponed_ = false;
   drop_if(ready_, [&](const Read& read) {
     completions_.push_back({read.key, refusal});
     return true;

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,7 +40,8 @@ class ReadQueue {
 
   // Returns an error reply if too many reads are waiting. With `max_stale` above zero the read may
   // see a state that was the newest at most that long ago, which often needs no request. With
-  // `encode` it may become a LongRead.
+  // `encode` it may become a LongRead. Duration::max() is for a client that was woken by a change,
+  // and must read the state before the next one; see has_woken().
   std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
                                Duration max_stale, ReplyEncoder encode = nullptr);
   // The id of a read-index request that the caller must make now; zero if none is needed. While too
@@ -50,9 +53,12 @@ class ReadQueue {
   void refused(std::uint64_t read_id);
   // Answers the reads whose index is applied. `notes_keys`: see Completion::keys_read.
   // When the reads of a client have taken long, its further ones are postponed to the next call, so
-  // that a pipeline of reads does not delay the other clients by their sum.
+  // that a pipeline of reads does not delay the other clients by their sum. The same happens to
+  // all reads when they have taken long together, which bounds the memory of their replies.
   void answer(const kv::StateMachine& state, bool notes_keys);
-  bool has_ready() const { return !ready_.empty(); }  // answer() must be called again
+  void postpone() { is_postponed_ = true; }                            // instead of answer()
+  bool has_ready() const { return !ready_.empty() || is_postponed_; }  // answer() must be called
+  bool has_woken() const;
   // The cluster time at which the leader confirmed the last read that was answered.
   std::uint64_t cluster_time_ms() const { return cluster_time_ms_; }
   // If wants_expiry(), the caller must begin a round, have an entry proposed, and end the round
@@ -62,7 +68,8 @@ class ReadQueue {
   void end_expiry_round(std::uint64_t round);
   void set_memory(const kv::MemoryBudget& memory) { memory_ = memory; }  // see kv::ReadContext
   // A client has one long read at a time. Its further reads wait until that one is done.
-  std::vector<LongRead> take_long_reads() { return std::exchange(long_reads_, {}); }
+  // Only a few run at once, so that their replies can't pile up while the clients are congested.
+  std::vector<LongRead> take_long_reads();
   void long_read_done(Completion completion);
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
@@ -87,6 +94,7 @@ class ReadQueue {
     Instant deadline;
     ReplyEncoder encode;
     bool is_no_touch;           // see kv::ReadContext
+    bool was_woken = false;     // see add()
     std::uint64_t time_ms = 0;  // waits for the keys that are due by then; zero: for none
   };
   // A client whose long read is being executed, or whose next read waits for an expiry.
@@ -94,6 +102,10 @@ class ReadQueue {
     std::stop_source abandon;
     std::vector<Read> next_reads;
     std::uint64_t expiry_round = 0;  // zero for a long read
+  };
+  struct LongReads {
+    std::deque<LongRead> waiting;
+    std::set<std::uint64_t> running;  // clients
   };
   struct Group {
     std::uint64_t read_id = 0;
@@ -106,7 +118,7 @@ class ReadQueue {
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
-  void release(BusyClient& client);
+  void put_first(std::vector<Read>& next);
   void drop_empty_groups();
   static std::size_t cost(const Read& read) { return read.command.size() + kRequestOverheadBytes; }
   template <class Condition>
@@ -119,8 +131,11 @@ class ReadQueue {
   std::uint64_t last_read_id_;
   std::uint64_t cluster_time_ms_ = 0;                      // of the last group that was answered
   std::map<std::uint64_t, std::uint64_t> work_by_client_;  // in this turn
-  bool notes_keys_ = false;                                // see answer()
-  std::vector<Read> unrequested_;                          // for the next read-index request
+  std::uint64_t work_in_turn_ = 0;                         // of all clients
+  std::vector<Read> passed_over_;  // of the clients that have not had their share in this turn
+  bool is_postponed_ = false;
+  bool notes_keys_ = false;        // see answer()
+  std::vector<Read> unrequested_;  // for the next read-index request
   std::vector<Read> ready_;  // may be answered at once: they accept stale data, or were postponed
   // The applied state includes every write that was acknowledged before this time.
   std::optional<Instant> fresh_at_;
@@ -133,7 +148,7 @@ class ReadQueue {
   std::uint64_t last_expiry_round_ = 0;
   bool wants_expiry_ = false;
   kv::MemoryBudget memory_;
-  std::vector<LongRead> long_reads_;
+  std::array<LongReads, 2> long_reads_;  // the second has the very long ones
   std::vector<Completion> completions_;
   std::vector<std::string_view> args_;  // reused, so that parsing does not allocate
 };

@@ -88,6 +88,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   const std::uint64_t for_log =
       limits.maxmemory == 0 ? UINT64_MAX : limits.maxmemory / kLogMemoryDivisor;
   s.core.set_log_memory(std::min(s.config.raft.log_memory_bytes, for_log));
+  s.machine.limit_compiled_code(limits.maxmemory);
   s.evictor.limit().set_limits(s.now, limits);
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   // The footprint says nothing while a snapshot is loaded.
@@ -95,6 +96,10 @@ void Replica::set_memory(const MemoryLimits& limits,
   const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();
   s.writes.set_memory_budget(
       s.evictor.limit().budget_for_writes(heap - std::min(heap, s.writes.bytes())));
+}
+
+void Replica::sweep(std::uint64_t members) {
+  state_->machine.sweep(members);
 }
 
 bool Replica::compact(collection::Compaction& compaction) {
@@ -119,6 +124,10 @@ void Replica::read_done(Completion completion) {
 
 void Replica::set_interest(kv::ApplyEvents::Interest interest) {
   state_->interest = interest;
+}
+
+void Replica::hold_results(bool holds) {
+  state_->holds_results = holds;
 }
 
 void Replica::forget_client(std::uint64_t client) {
@@ -265,7 +274,8 @@ Instant Replica::tick_due() const {
 
 Instant Replica::next_deadline() const {
   State& s = *state_;
-  if ((!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready()) return s.now;
+  const bool has_work = (!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready();
+  if (has_work && !s.holds_results) return s.now;
   if (s.machine.eviction().is_indexing() || s.reads.wants_expiry()) return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline()});
@@ -295,6 +305,8 @@ Output Replica::take_output(Instant now) {
   State& s = *state_;
   s.now = now;
   s.work_in_turn = 0;
+  s.machine.show_activity_in(s.config.activity);  // a snapshot may have replaced the state
+  s.yields_to_readers = s.reads.has_woken();
   s.notice_leader();
   s.disk.step(now, s.core);
   s.change_members();
@@ -308,14 +320,16 @@ Output Replica::take_output(Instant now) {
   s.notice_leader();
   s.send_writes();
   s.run_core();
-  if (s.snapshots.has_keys()) {
+  if (s.holds_results) {
+    s.reads.postpone();
+  } else if (s.snapshots.has_keys()) {
     s.reads.answer(s.machine, s.interest.changes);
   } else {
     s.reads.refuse_ready(
         kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
   s.evictor.end_turn(s.work_in_turn);
-  s.output.long_reads = s.reads.take_long_reads();
+  if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads();
   s.disk.maybe_refuse_reads(s.core, s.reads);
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();
@@ -441,12 +455,12 @@ void Replica::State::gather_completions() {
 void Replica::State::run_core() {
   take_effects();
   snapshots.skip_installed(committed);
-  if (!snapshots.has_keys()) return;
+  if (!snapshots.has_keys() || holds_results) return;
   if (committed.empty() && !next_load) return;
   const Instant began = config.stopwatch();
   Duration taken{};
   std::size_t done = 0;
-  while (done < committed.size() && work_in_turn < config.turn_work_max) {
+  while (done < committed.size() && work_in_turn < config.turn_work_max && !yields_to_readers) {
     // This node doesn't know how to execute the entry.
     if (kv::are_newer(machine.rules(), config.rules)) return committed.clear();
     const bool was_paused = machine.is_inside_entry();
@@ -509,6 +523,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   const bool was_paused = machine.is_inside_entry();
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
+  yields_to_readers = results.wants_pause();
   if (is_live) keys_expired += machine.expired_count() - expired_before;
   const std::uint64_t evicted = machine.eviction().evicted() - evicted_before;
   if (is_live) keys_evicted += evicted;

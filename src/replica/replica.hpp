@@ -57,7 +57,8 @@ class Replica {
   // Tells the limits of memory; to be called in each turn. Writes that are sent from now on may use
   // what is left of them; see kv::MemoryBudget. `heap_bytes` is called only if writes wait.
   void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);
-  // See kv::StateMachine::compact().
+  // See the functions of kv::StateMachine.
+  void sweep(std::uint64_t members);
   bool compact(collection::Compaction& compaction);
   // The client no longer wants what this write takes for it, for example because it is gone. Unless
   // the write is in the log already, it will change nothing, and its reply is null. Does nothing if
@@ -84,6 +85,9 @@ class Replica {
   // Which events Output::notices must contain from now on. Each costs a copy of its text. With
   // `changes`, completions also name the keys that scripts have read.
   void set_interest(kv::ApplyEvents::Interest interest);
+  // While this is set, no entry is applied and no read is executed, because the clients have no
+  // room for the results.
+  void hold_results(bool holds);
   // The client's connection is closed, so its requests need no replies. Its writes still go on.
   void forget_client(std::uint64_t client);
 
@@ -152,6 +156,10 @@ class Replica {
   const WallClocks& wall_clocks() const;
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
+  // Whether it has applied those entries, is a full member, and has sound data. An election does
+  // not change that.
+  bool is_ready() const;
+  bool is_receiving_snapshot() const;
   std::size_t pending_bytes() const;  // the same as in status(), but faster
   // Whether writes wait here to be forwarded or proposed.
   bool has_unsent_writes() const;

@@ -96,7 +96,9 @@ struct Replica::State {
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
-  std::uint64_t keys_expired = 0;              // see Status::keys_expired
+  bool holds_results = false;                  // see Replica::hold_results()
+  bool yields_to_readers = false;  // in this turn; see kv::ApplyEvents::Interest::wakes_reader
+  std::uint64_t keys_expired = 0;  // see Status::keys_expired
   std::uint64_t keys_evicted = 0;
 };
 

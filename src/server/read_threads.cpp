@@ -34,9 +34,8 @@ ReadThreads::~ReadThreads() {
 }
 
 void ReadThreads::run(replica::LongRead read) {
-  constexpr std::uint64_t kVeryLong = 64 * kv::kShortReadWorkMax;
   constexpr int kNiceness = 10;
-  asio::thread_pool& pool = read.read.work < kVeryLong ? pools_->for_long : pools_->for_very_long;
+  asio::thread_pool& pool = read.is_very_long() ? pools_->for_very_long : pools_->for_long;
   asio::post(pool, [&pools = *pools_, job = std::move(read)]() mutable {
     ::setpriority(PRIO_PROCESS, 0, kNiceness);  // on Linux, only for this thread
     const auto began = std::chrono::steady_clock::now();

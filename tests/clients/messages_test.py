@@ -4,7 +4,7 @@ import pytest
 
 from clients.steps import kill_leader, needs_other_nodes, read_until_closed, subscribe, three_nodes
 from harness import wire
-from harness.marks import WITH_SHARDS, fails_in, started_with
+from harness.marks import WITH_SHARDS, fails_in, not_in, started_with
 
 INVALIDATIONS = ([b"invalidate", [b"price"]], [b"invalidate", None])
 
@@ -84,6 +84,18 @@ def test_SubscriberDoesNotRead_IsClosedWithoutAGap(shape):
     assert numbers == list(range(len(numbers))) and len(numbers) < 200
 
 
+@started_with(sizes=(1, 1, 1))
+@pytest.mark.parametrize("threads", [0, 2])
+def test_LargeMessageForManySubscribers_AllGetIt(new_shape, threads):
+    shape = new_shape("--memory-limit=128mb", "--client-output-buffer-limit=pubsub 1mb 0 0", f"--io-threads={threads}")
+    shape.start()
+    subscribers = [subscribe(shape.entry, "SUBSCRIBE", "news") for _ in range(80)]
+    text = "x" * 2_000_000
+    shape.cluster.leader().connect().must("PUBLISH", "news", text)
+    assert all(subscriber.read()[2] == text for subscriber in subscribers)
+    assert shape.entry.resident_bytes(peak=True) < 128 << 20
+
+
 def start_caching(shape, cleanup, *mode):
     """Returns a connection with RESP3 that has read the key `price`."""
     assert shape.ask("SET", "price", "old") == "OK"
@@ -105,6 +117,14 @@ def test_CachedKeyChanges_InvalidationComesBeforeTheNewValue(shape, cleanup, mod
     assert wire.parse(cache.ask("GET", "price")) in INVALIDATIONS[:2 if shape.name == "moving" else 1]
     while (reply := wire.parse(cache.read())) != b"new":
         assert reply in INVALIDATIONS
+
+
+@not_in(*WITH_SHARDS, reason="messages reach other shards apart from invalidations")
+def test_MessageFollowsAWrite_InvalidationComesFirst(shape, cleanup):
+    cache = start_caching(shape, cleanup)
+    cache.ask("SUBSCRIBE", "news")
+    shape.cluster.leader().connect().must_all(["MULTI", "SET price new", "PUBLISH news look", "EXEC"])
+    assert [wire.parse(cache.read())[0] for _ in range(2)] == [b"invalidate", b"message"]
 
 
 @needs_other_nodes

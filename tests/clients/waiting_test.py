@@ -1,6 +1,8 @@
 """Tests the promises of docs/clients.md on blocking commands."""
 
-from clients.steps import await_waiting, kill_leader, needs_other_nodes
+import pytest
+
+from clients.steps import await_waiting, kill_leader, needs_other_nodes, three_nodes
 from harness import wait_until
 from harness.marks import WITH_SHARDS, fails_in, started_with
 
@@ -25,6 +27,53 @@ def test_ClientsWait_AreServedInTheirOrder(shape):
     await_waiting(shape, len(workers))
     shape.connect().must("RPUSH", "jobs", *range(len(workers)))
     assert [int(worker.read()[1]) for worker in workers] == list(range(len(workers)))
+
+
+def test_ProducerGoesOn_WaitingClientsAreServedFirst(shape):
+    push = "redis.call('rpush', 'jobs', 'a', 'b')"
+    fill = "RPUSH {jobs}:new a b"
+    producer = shape.connect()
+    with shape.at_rest():
+        for commands in (["LPUSH jobs a", "LPUSH jobs b"], ["MULTI", "RPUSH jobs a b", "EXEC"],
+                         ["WATCH jobs", "MULTI", "RPUSH jobs a b", "EXEC"], [("EVAL", push, 1, "jobs")],
+                         [("EVAL", push, 1, "{jobs}:other")], [fill, "RENAME {jobs}:new jobs"],
+                         [fill, *["LMOVE {jobs}:new jobs LEFT RIGHT"] * 2], [fill, "COPY {jobs}:new jobs"],
+                         ["SORT {jobs}:new ALPHA STORE jobs"]):
+            workers = [shape.connect(), shape.connect()]
+            for count, worker in enumerate(workers, 1):
+                worker.send("BLPOP", "jobs", 0)
+                await_waiting(shape, count)
+            assert producer.must_all([*commands, "LLEN jobs", "DEL jobs"])[-2:] == [0, 0], commands
+            assert [worker.read()[1] for worker in workers] == ["a", "b"], commands
+
+
+@pytest.mark.parametrize("wait, push", [("BZPOPMIN z 0", "ZADD z 1 job"),
+                                        ("XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "XADD s * a job")])
+def test_ProducerDeletesTheKey_WaitingClientHasItsElement(shape, wait, push):
+    with shape.at_rest():
+        shape.connect().must("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        worker = start_waiting(shape, wait)
+        shape.connect().must_all([push, ("DEL", push.split()[1])])
+    assert "job" in str(worker.read())
+
+
+def test_WaitingClientsFormAChain_ElementPassesItBeforeTheNextCommand(shape):
+    with shape.at_rest():
+        first, second = start_waiting(shape, "BLMOVE {q}1 {q}2 LEFT LEFT 0"), shape.connect()
+        second.send("BLMOVE", "{q}2", "{q}3", "LEFT", "LEFT", 0)
+        await_waiting(shape, 2)
+        assert shape.connect().must_all(["RPUSH {q}1 a", "LPOP {q}3"]) == [1, "a"]
+    assert first.read() == second.read() == "a"
+
+
+def test_ProducerDeletesTheStream_ReadersAtAllNodesHaveTheFirstEntry(shape):
+    with shape.at_rest():
+        readers = [node.connect() for node in three_nodes(shape)]
+        for reader in readers:
+            reader.send("XREAD", "BLOCK", 0, "STREAMS", "answer", "$")
+        await_waiting(shape, len(readers))
+        shape.connect().must_all(["XADD answer 1 n 1", "XADD answer 2 n 2", "DEL answer"])
+    assert [reader.read() for reader in readers] == [[["answer", [["1-0", ["n", "1"]]]]]] * 3
 
 
 def test_CommandsBehindAWait_RunAfterIt(shape):

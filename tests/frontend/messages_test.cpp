@@ -86,6 +86,17 @@ TEST(Subscribe, InResp3_AllCommandsAreAllowedAndMessagesArePushes) {
   EXPECT_EQ(client.complete(Reply::bulk("v")), message("one", '>') + "$1\r\nv\r\n");
 }
 
+// Kills: a message that is queued behind a later reply, only because that one is complete first.
+TEST(Subscribe, LocalRepliesAndRefusalsBehindARead_DoNotDelayAMessage) {
+  Client client;
+  client.call({"HELLO", "3"});
+  client.send("GET k\r\nPING\r\nGET l\r\n");
+  client.connection->complete(kNow, client.node.submitted.back().request, Reply::error("TRYAGAIN"));
+  push(client, "one");
+  EXPECT_EQ(client.complete(Reply::bulk("v")),
+            message("one", '>') + "$1\r\nv\r\n+PONG\r\n-TRYAGAIN\r\n");
+}
+
 TEST(Subscribe, ConnectionEnds_LeavesNothingBehind) {
   Client client;
   subscribe(client, {"SUBSCRIBE", "news"});
@@ -108,11 +119,14 @@ TEST(SlowSubscriber, AboveTheLimit_IsClosed) {
   Client client;
   client.settings.output_limits.subscriber.bytes_max = 1000;
   subscribe(client, {"SUBSCRIBE", "news"});
-  push(client, std::string(900, 'x'));
-  EXPECT_FALSE(client.connection->overflowed());
+  push(client, std::string(2000, 'x'));
+  client.connection->end_turn(kNow);
   const std::string being_sent = client.connection->take_output().joined();
-  push(client, std::string(90, 'x'));
-  EXPECT_TRUE(client.connection->overflowed()) << "what is being sent counts as well";
+  push(client, std::string(2000, 'x'));
+  client.connection->end_turn(kNow);
+  EXPECT_FALSE(client.connection->overflowed()) << "it has had no time to read";
+  push(client, "x");
+  EXPECT_TRUE(client.connection->overflowed());
   EXPECT_EQ(client.node.closed_clients, std::vector<std::string>{"client:9"});
 }
 

@@ -89,6 +89,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     unblocked.emplace_back(id, reply);
     return id == 7;
   }
+  void let_waiters_try(Instant) override {}
   void notify_monitors(const std::string& line) override { monitored.push_back(line); }
   // The node has one other client, with the id 7. The test's own client has the id 5.
   std::size_t kill(const ClientFilter& filter) override {

@@ -268,9 +268,13 @@ TEST(Monitor, ClientThatDoesNotReadItsLines_IsClosed) {
   settings.monitor_bytes_max = 1000;
   Client client(settings);
   client.call({"MONITOR"});
+  client.connection->send_monitor_line("this one fills the socket");
+  EXPECT_FALSE(client.connection->take_output().empty());
   client.connection->send_monitor_line(std::string(2000, 'x'));
+  client.connection->end_turn(Instant());
   EXPECT_FALSE(client.connection->overflowed()) << "one line may be longer";
   client.connection->send_monitor_line("a line");
+  client.connection->end_turn(Instant());
   EXPECT_TRUE(client.connection->overflowed());
 }
 

@@ -61,6 +61,21 @@ class Messages : public testing::Test {
   Cluster cluster_{kv_cluster(3, 1)};
 };
 
+TEST_F(Messages, BurstFarAboveTheLimitForClients_ReachesAllSubscribers) {
+  const NodeId node = cluster_.leader();
+  ASSERT_FALSE(ask(node, {"CONFIG", "SET", "maxmemory-clients", "1mb"})->is_error());
+  std::vector<std::unique_ptr<Subscriber>> subscribers(20);
+  for (auto& subscriber : subscribers) {
+    subscriber = std::make_unique<Subscriber>(cluster_, node);
+    ASSERT_TRUE(cluster_.run_until([&] { return subscriber->is_ready(); }, 20s));
+  }
+  ask(node,
+      {"EVAL", "for i = 1, 1500 do redis.call('publish', 'news', ('.'):rep(150) .. i) end", "0"});
+  cluster_.run_for(2s);
+  EXPECT_EQ(std::ranges::count(subscribers[0]->received(), '.'), 150 * 1500);
+  for (const auto& one : subscribers) EXPECT_TRUE(one->received() == subscribers[0]->received());
+}
+
 TEST_F(Messages, SubscribersOfAllNodes_GetTheSameOverChangesOfTheLeader) {
   std::vector<std::unique_ptr<Subscriber>> subscribers;
   for (const NodeId node : cluster_.nodes()) {

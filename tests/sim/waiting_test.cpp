@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "sim/command_call.hpp"
+#include "sim/conversation.hpp"
 #include "sim/kv_cluster.hpp"
 
 namespace holdfast::sim {
@@ -58,6 +59,16 @@ class WaitingClients : public testing::Test {
     cluster_.run_for(300ms);
     EXPECT_FALSE(call->is_done);
     return call;
+  }
+  // Returns the last reply.
+  std::optional<Value> pipeline(NodeId node, const Conversation::Commands& commands) {
+    Call last;
+    Conversation producer(cluster_, 1, node);
+    producer.ask(commands, [&](std::optional<Value> reply) {
+      last.reply = std::move(reply);
+      last.is_done = true;
+    });
+    return reply_to(last);
   }
   NodeId follower() { return cluster_.others(cluster_.leader()).front(); }
 
@@ -166,6 +177,30 @@ TEST_F(DistantWaitingClients, GetTheirJobInOneTrip) {
     EXPECT_EQ(hops(leader, push, one, wait), 5);
     EXPECT_EQ(hops(one, push, other, wait), 5);
   }
+}
+
+TEST_F(DistantWaitingClients, PipelineOfPushes_ServesEachOfThemInOneTrip) {
+  const NodeId leader = cluster_.leader();
+  std::vector<std::unique_ptr<Call>> workers;
+  Conversation::Commands commands;
+  for (int job = 0; job < 20; ++job) {
+    workers.push_back(wait_at(leader));
+    commands.insert(commands.end(), {{"LPUSH", "q", std::to_string(job)}, {"EXPIRE", "q", "0"}});
+  }
+  const Instant start = cluster_.now();
+  EXPECT_EQ(pipeline(leader, commands), Value{0});
+  for (int job = 0; const auto& worker : workers) {
+    EXPECT_EQ(reply_to(*worker), popped(std::to_string(job++)));
+  }
+  EXPECT_LE((cluster_.now() - start) / kHop, 4) << "the pipeline may arrive in two parts";
+}
+
+TEST_F(DistantWaitingClients, PipelineOfScripts_SharesItsCommits) {
+  const auto worker = wait_at(cluster_.leader());
+  const Instant start = cluster_.now();
+  const Conversation::Commands commands(20, script("return redis.call('del', KEYS[1])"));
+  EXPECT_EQ(pipeline(cluster_.leader(), commands), Value{0});
+  EXPECT_LE((cluster_.now() - start) / kHop, 4);
 }
 
 TEST_F(DistantWaitingClients, ThatOnlyRead_NeedNoFurtherRound) {

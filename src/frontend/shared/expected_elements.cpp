@@ -23,27 +23,30 @@ std::uint64_t elements_in(kv::Type type, std::size_t words) {
   return type == kv::Type::kList ? words : words / 2;
 }
 
-// Commands that wait are left out. Otherwise two clients that move elements in a circle would make
-// each other try for ever.
 void visit_additions(const kv::Call& call, bool may_be_skipped, const VisitAddition& visit) {
-  const bool is_script = call.has(kv::flag::kRunsScript);
-  if (!call.has(kv::flag::kDenyOom) && !is_script) return;
-  if (!call.row->is_write() || call.has(kv::flag::kBlocking)) return;
+  if (!call.has(kv::flag::kDenyOom | kv::flag::kRunsScript)) return;
   const auto type = awaited_type_of(*call.row);
-  if (!type && !is_script) return;
-  const kv::Keys& keys = call.row->keys;
-  const bool is_push = type && keys.first == 1 && keys.last == 1 && keys.count_at == 0;
   const ExpectedElements elements =
-      is_push && !may_be_skipped
+      type && is_push(*call.row) && !may_be_skipped
           ? ExpectedElements{.likely = elements_in(*type, call.args.size() - 2)}
           : ExpectedElements{.possible = 1};
-  kv::for_each_key(keys, call.args, [&](std::size_t at) {
-    const kv::UseTraits& use = kv::traits_of(keys.use_at(at));
-    if (use.writes && !use.takes_out) visit({call.args[at], call.database, type, elements});
+  kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+    if (is_addition(*call.row, at)) visit({call.args[at], call.database, type, elements});
   });
 }
 
 }  // namespace
+
+bool is_push(const kv::Command& row) {
+  return row.keys.first == 1 && row.keys.last == 1 && row.keys.count_at == 0 &&
+         awaited_type_of(row);
+}
+
+bool is_addition(const kv::Command& row, std::size_t at) {
+  const kv::UseTraits& use = kv::traits_of(row.keys.use_at(at));
+  return row.is_write() && use.writes && !use.takes_out &&
+         (row.has(kv::flag::kRunsScript) || (row.has(kv::flag::kDenyOom) && awaited_type_of(row)));
+}
 
 void for_each_addition(const kv::Call& call, const VisitAddition& visit) {
   if (!call.has(kv::flag::kTransaction)) return visit_additions(call, false, visit);

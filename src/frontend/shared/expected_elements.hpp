@@ -29,6 +29,10 @@ struct Addition {
   ExpectedElements elements;
 };
 
+// Whether the command adds as many elements as it names, as LPUSH does.
+bool is_push(const kv::Command& row);
+// Whether for_each_addition() visits the key at this position of a command.
+bool is_addition(const kv::Command& row, std::size_t at);
 // Visits what the write may add to lists, sorted sets and streams.
 void for_each_addition(const kv::Call& call, const std::function<void(const Addition&)>& visit);
 

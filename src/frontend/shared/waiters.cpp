@@ -27,6 +27,7 @@ void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awa
   for (kv::Awaited& key : awaited) {
     const auto [queue, is_first] = queues_.try_emplace(std::move(key));
     has_new_key_ |= is_first && is_contested(queue->first);
+    if (is_first && is_contested(queue->first)) ++contested_queues_;
     queue->second.idle.emplace(place, client);
     at->second.queues.push_back(queue);
     note_change(queue);  // the key may have something already
@@ -67,7 +68,7 @@ void Waiters::key_changed(std::optional<std::string_view> key) {
 
 void Waiters::expect(const kv::Call& write) {
   if (queues_.empty() && remote_.empty()) return;
-  for_each_addition(write, [this](const Addition& addition) {
+  for_each_addition(write, [&](const Addition& addition) {
     const auto gets_it = [&](const kv::Awaited& awaited) {
       return awaited.database == addition.database && is_contested(awaited) &&
              awaited.type == addition.type.value_or(awaited.type);
@@ -76,6 +77,8 @@ void Waiters::expect(const kv::Call& write) {
     for (auto queue = begin; queue != end; ++queue) {
       if (gets_it(queue->first)) expect(queue, addition.elements);
     }
+    // Clients at two nodes that move elements in a circle would make each other try for ever.
+    if (write.has(kv::flag::kBlocking)) return;
     remote_.for_each_in(addition.key, [&](const kv::Awaited& awaited) {
       if (gets_it(awaited)) announcements_[awaited] += addition.elements;
     });
@@ -118,6 +121,26 @@ bool Waiters::has_any(const std::vector<kv::Awaited>& awaited) const {
   return std::ranges::any_of(awaited, [&](const kv::Awaited& key) {
     const auto queue = queues_.find(key);
     return queue != queues_.end() && !(queue->second.idle.empty() && queue->second.trying.empty());
+  });
+}
+
+bool Waiters::has_takers(std::string_view key) const {
+  const auto [begin, end] = queues_.equal_range(key);
+  return std::any_of(begin, end, [](const auto& queue) { return is_contested(queue.first); });
+}
+
+bool Waiters::is_in_doubt(std::string_view key) const {
+  const auto [begin, end] = queues_.equal_range(key);
+  return std::any_of(begin, end, [](const auto& queue) { return queue.second.in_doubt > 0; });
+}
+
+bool Waiters::wakes_reader(std::optional<std::string_view> key,
+                           const kv::StateMachine& machine) const {
+  const auto [begin, end] =
+      key ? queues_.equal_range(*key) : std::pair(queues_.begin(), queues_.end());
+  return std::any_of(begin, end, [&](const auto& queue) {
+    return !is_contested(queue.first) && !queue.second.idle.empty() &&
+           machine.available(queue.first) > 0;
   });
 }
 
@@ -207,7 +230,9 @@ void Waiters::choose(Instant now, Queues::iterator at, std::uint64_t available,
   }
   choose_early(at, ready);
   remote_.set_yielding(now, at->first, has_next());
-  if (queue.idle.empty() && queue.trying.empty()) queues_.erase(at);
+  if (!queue.idle.empty() || !queue.trying.empty()) return;
+  if (is_contested(at->first)) --contested_queues_;
+  queues_.erase(at);
 }
 
 // The tries that begin here follow each other in the log, so they keep their order even if there
@@ -233,6 +258,7 @@ std::uint64_t Waiters::begin_to_try(Queue& first_of, Try state) {
   const std::uint64_t client = first_of.idle.begin()->second;
   Waiter& waiter = waiters_.at(client);
   waiter.state = state;
+  if (state == Try::kDue) ++due_tries_;
   for (const auto queue : waiter.queues) {
     queue->second.idle.erase(waiter.place);
     queue->second.trying.insert(waiter.place);
@@ -243,6 +269,7 @@ std::uint64_t Waiters::begin_to_try(Queue& first_of, Try state) {
 
 void Waiters::stop_trying(Waiter& waiter) {
   const Try state = std::exchange(waiter.state, Try::kNone);
+  if (state == Try::kDue) --due_tries_;
   for (const auto queue : waiter.queues) {
     queue->second.trying.erase(waiter.place);
     if (state == Try::kInDoubt) --queue->second.in_doubt;

@@ -14,6 +14,7 @@
 #include "frontend/shared/expected_elements.hpp"
 #include "frontend/shared/remote_waiters.hpp"
 #include "kv/commands/waiting.hpp"
+#include "kv/machine/state_machine.hpp"
 
 namespace holdfast::frontend {
 
@@ -84,6 +85,17 @@ class Waiters {
   // Another node has announced these elements.
   void expect(const kv::Awaited& awaited, ExpectedElements elements);
 
+  // Takers wait for a contested key, and readers wait in XREAD. A key may be of any database.
+  bool has_takers() const { return contested_queues_ > 0; }
+  bool has_takers(std::string_view key) const;
+  bool has_readers() const { return queues_.size() > contested_queues_; }
+  // Whether the key, or with nullopt any key, has entries for a reader that is not trying yet.
+  bool wakes_reader(std::optional<std::string_view> key, const kv::StateMachine& machine) const;
+  // Whether an early try for the key is in doubt, so that no further client tries early.
+  bool is_in_doubt(std::string_view key) const;
+  // Whether a client tries for an element that this node's state has.
+  bool has_due_tries() const { return due_tries_ > 0; }
+
   // Whether a client that came now would have to wait behind others.
   bool has_idle(const std::vector<kv::Awaited>& awaited) const;
   // Whether other clients of this node wait for one of the keys, or are trying.
@@ -143,6 +155,8 @@ class Waiters {
   // A queue without clients is erased by take_ready(), so changed_ never has a dangling iterator.
   Queues queues_;
   std::vector<Queues::iterator> changed_;
+  std::size_t contested_queues_ = 0;
+  std::size_t due_tries_ = 0;
   NodeId node_;
   RemoteWaiters remote_;
   std::set<kv::Awaited> news_;

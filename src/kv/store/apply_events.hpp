@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -26,6 +27,8 @@ class ApplyEvents {
   virtual ~ApplyEvents() = default;
   // The requests of a batch from this node follow, or the rest of them after a pause.
   virtual void batch_begins(NodeId /*source*/) {}
+  // Asked before each request. If it is true, StateMachine::apply() pauses.
+  virtual bool wants_pause() { return false; }
   // A request is about to be executed. Its result is reported next.
   virtual void executing() {}
   virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;
@@ -46,6 +49,7 @@ class ApplyEvents {
   virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
                            const Reply& /*error*/, bool /*was_executed*/) {}
 
+  using KeyTest = std::function<bool(std::optional<std::string_view> key)>;
   // Clients may also want to know about published messages and about changes of keys. Each is
   // reported before the result of the command that caused it.
   struct Interest {
@@ -54,6 +58,8 @@ class ApplyEvents {
     bool calls = false;  // the arguments of commands that scripts call
     bool expiries =
         false;  // with `changes`: also of keys that have expired but are not removed yet
+    // With `changes`: tells whether a client must read the changed key before the next request.
+    const KeyTest* wakes_reader = nullptr;
   };
   Interest interest;  // nothing else is reported
   // Gets the keys that the scripts of a command have read, before its result is reported. See

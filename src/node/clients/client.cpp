@@ -9,7 +9,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::size_t kUnmeasuredBytesMax = 64 << 10;  // of a client's output
+constexpr std::size_t kGatheredBytesMax = 64 << 10;  // see Clients::touch_receivers()
 
 }  // namespace
 
@@ -18,7 +18,12 @@ Client::Client(std::uint64_t id, std::string address, const frontend::Settings& 
                Instant now)
     : connection_(id, std::move(address), settings, services, now),
       stream_(stream),
-      clients_(clients) {}
+      clients_(clients),
+      account_(clients.buffers_.open(id)) {}
+
+Client::~Client() {
+  clients_.buffers_.close(account_);
+}
 
 void Client::received(Instant now, std::string_view bytes) {
   if (is_draining_) return;
@@ -51,7 +56,7 @@ void Client::sent(Instant now) {
 void Client::closed() {
   if (!std::exchange(is_open_, false)) return;
   connection_.end_of_input();
-  clients_.memory_ -= std::exchange(memory_, 0);
+  clients_.buffers_.update(account_, {});
   clients_.spare_bytes_ -= std::exchange(spare_bytes_, 0);
   clients_.closed_.push_back(connection_.id());
   if (connection_.state().is_guest) --clients_.guests_;
@@ -68,9 +73,13 @@ void Client::touch() {
 void Client::measure() {
   constexpr std::size_t kSpareBytesMax = 8 << 20, kSpareDivisor = 128;
   if (!is_open_) return;
-  clients_.memory_ -= memory_;
-  memory_ = connection_.memory();
-  clients_.memory_ += memory_;
+  const std::size_t unread = connection_.unread_bytes(), common = connection_.common_bytes();
+  clients_.buffers_.update(account_, {.input = connection_.memory() - unread,
+                                      .upload = connection_.upload_bytes(),
+                                      .output = unread - common,
+                                      .common = common,
+                                      .sending_since = is_sending_ ? sent_at_ : Instant::max(),
+                                      .is_kept = connection_.is_kept()});
   const std::uint64_t maxmemory = clients_.settings_.maxmemory;
   const std::size_t spare_max =
       maxmemory == 0 ? kSpareBytesMax : std::min(kSpareBytesMax, maxmemory / kSpareDivisor);
@@ -81,17 +90,24 @@ void Client::measure() {
 }
 
 // One turn can give many clients a large reply each, so the limit can't wait for its end.
-void Client::got_output() {
-  touch();
-  if (connection_.unread_bytes() <= memory_ + kUnmeasuredBytesMax) return;
+void Client::measure_output(Instant now) {
+  constexpr std::size_t kUnmeasuredBytesMax = 1 << 10;
+  const std::size_t measured = account_.usage.output + account_.usage.common;
+  if (connection_.unread_bytes() <= measured + kUnmeasuredBytesMax) return;
+  const std::size_t before = account_.usage.output;
   measure();
-  clients_.limit_memory();
+  if (account_.usage.output > before && clients_.buffers_.is_overrun()) clients_.limit_memory(now);
 }
 
-void Client::got_message() {
-  const bool may_wait =
-      connection_.has_output() && connection_.unread_bytes() <= kUnmeasuredBytesMax;
-  if (!may_wait) return got_output();
+void Client::got_output(Instant now) {
+  touch();
+  measure_output(now);
+}
+
+void Client::got_message(Instant now) {
+  const bool may_wait = connection_.has_output() && connection_.unread_bytes() <= kGatheredBytesMax;
+  if (!may_wait) return got_output(now);
+  measure_output(now);
   if (!std::exchange(has_messages_, true)) clients_.receivers_.push_back(connection_.id());
 }
 
@@ -103,17 +119,19 @@ void Client::flush(Instant now) {
   is_touched_ = false;
   if (!is_open_) return;
   if (connection_.is_authenticated()) clients_.strangers_.erase(connection_.id());
+  if (!is_killed_) connection_.end_turn(now);
   if (connection_.overflowed() || is_killed_) return abort();
   if (!is_sending_) send_output(now);
   if (is_open_) pass_backlog(now);
   if (is_open_) pass_end();
   if (is_open_) watch_stall(now);
+  measure();
   set_reading(wants_input(now));
 }
 
 // While the connection only waits for the cluster, the client must wait too.
 bool Client::wants_input(Instant now) const {
-  if (has_ended_) return false;
+  if (has_ended_ || account_.turn == BufferLimit::Account::Turn::kWaits) return false;
   if (backlog_.empty() && connection_.wants_read()) return true;
   return backlog_.wants_more(now) && connection_.is_authenticated();
 }
@@ -123,6 +141,7 @@ void Client::send_output(Instant now) {
   const bool had_output = !output.empty();
   if (had_output) {
     backlog_.set_stalled(now, false);
+    sent_at_ = now;
     is_sending_ = !stream_.send_spliced(std::move(output));
   }
   if (!is_open_ || is_sending_) return;

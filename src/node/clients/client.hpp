@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "frontend/connection.hpp"
+#include "node/clients/buffer_limit.hpp"
 #include "node/clients/input_backlog.hpp"
 #include "node/core/environment.hpp"
 
@@ -17,6 +18,9 @@ class Client {
  public:
   Client(std::uint64_t id, std::string address, const frontend::Settings& settings,
          frontend::NodeServices& services, ClientStream& stream, Clients& clients, Instant now);
+  ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
 
   // Events of the stream:
   void received(Instant now, std::string_view bytes);
@@ -36,8 +40,9 @@ class Client {
 
   void touch();
   void measure();
-  void got_output();
-  void got_message();
+  void measure_output(Instant now);
+  void got_output(Instant now);
+  void got_message(Instant now);
   void set_reading(bool reads);
   void flush(Instant now);
   bool wants_input(Instant now) const;
@@ -52,6 +57,7 @@ class Client {
   frontend::Connection connection_;
   ClientStream& stream_;
   Clients& clients_;
+  BufferLimit::Account& account_;
   InputBacklog backlog_;
   bool is_open_ = true;
   bool is_touched_ = false;  // has something to do at the end of the turn
@@ -63,8 +69,8 @@ class Client {
   bool is_writing_first_ = false;  // has read nothing for InputBacklog::kPatience
   bool is_told_to_move_ = false;
   bool is_killed_ = false;
-  std::size_t memory_ = 0;       // see Connection::memory(); as of the last measure()
-  std::size_t spare_bytes_ = 0;  // the same for Connection::spare_bytes()
+  Instant sent_at_;              // of the last ClientStream::send()
+  std::size_t spare_bytes_ = 0;  // see Connection::spare_bytes(); as of the last measure()
 };
 
 }  // namespace holdfast::node

@@ -95,7 +95,7 @@ void Clients::touch_stalled(Instant now) {
 void Clients::touch_receivers(Instant now) {
   constexpr Duration kPauseForEach = std::chrono::microseconds(15);
   constexpr Duration kPauseMax = std::chrono::milliseconds(5);
-  if (receivers_.empty() || now < messages_due_at_) return;
+  if (receivers_.empty() || (now < messages_due_at_ && !is_congested())) return;
   const auto others = static_cast<std::int64_t>(receivers_.size() - 1);
   messages_due_at_ = now + std::min<Duration>(others * kPauseForEach, kPauseMax);
   for (const std::uint64_t id : receivers_) {
@@ -107,39 +107,37 @@ void Clients::touch_receivers(Instant now) {
   receivers_.clear();
 }
 
-// Closes the connections of the clients that take the most memory, until the limit is kept.
-void Clients::limit_memory() {
-  const std::uint64_t bytes_max = settings_.client_bytes_max();
-  while (bytes_max != 0 && memory_ > bytes_max) {
-    Client* largest = nullptr;
-    const auto size = [](const Client& client) {
-      return std::pair(client.memory_, client.connection_.id());
-    };
-    for (const auto& client : clients_ | std::views::values) {
-      const bool may_be_closed = client->memory_ > 0 && !client->connection_.is_kept();
-      if (may_be_closed && (largest == nullptr || size(*client) > size(*largest))) {
-        largest = client.get();
-      }
-    }
-    if (largest == nullptr) return;
+void Clients::limit_memory(Instant now) {
+  while (const auto victim = buffers_.take_victim(now)) {
+    Client& client = *clients_.at(*victim);
     std::string reason =
-        "all clients together took more memory than --maxmemory-clients, and it took the most: " +
-        std::to_string(largest->memory_) + " bytes";
-    if (!largest->backlog_.empty()) {
-      reason += largest->is_sending_ ? ". It kept sending requests without reading the replies"
-                                     : ". It kept sending requests behind one that waits";
+        "all clients together took more memory than --maxmemory-clients, and it took " +
+        std::to_string(client.connection_.memory()) + " bytes";
+    if (!client.backlog_.empty()) {
+      reason += client.is_sending_ ? ". It kept sending requests without reading the replies"
+                                   : ". It kept sending requests behind one that waits";
+    } else if (client.is_sending_) {
+      reason += ". It did not read them in time";
     }
-    services_.audit.report_closed_client(largest->connection_.address(), reason);
+    services_.audit.report_closed_client(client.connection_.address(), reason);
     ++services_.shared.statistics.counts.evicted_clients;
-    largest->connection_.drop_output();
-    largest->abort();
+    client.connection_.drop_output();
+    client.abort();
   }
+}
+
+// To copy a short message is cheaper than to send it as a piece of its own.
+frontend::Push::Bytes Clients::maybe_share(const std::string& message) {
+  constexpr std::size_t kLongBytes = 16 << 10, kShortBytes = 256;
+  const bool pays =
+      message.size() >= kLongBytes || (message.size() > kShortBytes && is_congested());
+  return pays ? buffers_.share(message) : nullptr;
 }
 
 // The allocator's rounding adds up to a quarter.
 std::size_t Clients::memory() const {
   constexpr std::size_t kConnectionBytes = 4 << 10;
-  return memory_ + memory_ / 4 + spare_bytes_ + kConnectionBytes * clients_.size();
+  return buffers_.bytes() / 4 * 5 + spare_bytes_ + kConnectionBytes * clients_.size();
 }
 
 // Without this, a stranger could keep all other clients out by opening connections.
@@ -160,7 +158,7 @@ void Clients::complete(Instant now, replica::Completion&& completion) {
   const bool has_failed =
       completion.reply.is_error() && services_.cluster.link() == frontend::Link::kCutOff;
   client->connection_.complete(now, std::move(completion));
-  client->got_output();
+  client->got_output(now);
   if (has_failed && client->connection_.should_leave(now, true)) client->drain();
 }
 
@@ -175,11 +173,9 @@ std::vector<std::uint64_t> Clients::flush(Instant now) {
   touch_receivers(now);
   limit_tracked_keys(now);
   services_.shared.tracking.free_forgotten();
-  for (Client* client : std::exchange(touched_, {})) {
-    client->flush(now);
-    client->measure();
-  }
-  limit_memory();
+  for (Client* client : std::exchange(touched_, {})) client->flush(now);
+  limit_memory(now);
+  for (const std::uint64_t id : buffers_.take_admitted(now)) clients_.at(id)->touch();
   for (const std::uint64_t id : closed_) {
     const auto found = clients_.find(id);
     if (found->second->is_touched_) std::erase(touched_, found->second.get());
@@ -255,7 +251,8 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
   const Kind kind = message.is_sharded ? Kind::kShardChannel : Kind::kChannel;
   const std::array<std::string_view, 3> parts{message.is_sharded ? "smessage" : "message", channel,
                                               message.text};
-  frontend::Push plain(parts);
+  const auto share = [this](const std::string& encoded) { return maybe_share(encoded); };
+  frontend::Push plain(parts, share);
   // The clients of a pattern follow each other.
   const std::string* last_pattern = nullptr;
   std::array<std::string_view, 4> pattern_parts{"pmessage", "", channel, message.text};
@@ -266,10 +263,10 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
     if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
     if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
       pattern_parts[1] = *pattern;
-      of_pattern = frontend::Push(pattern_parts);
+      of_pattern = frontend::Push(pattern_parts, share);
     }
     client.connection_.push(now, pattern == nullptr ? plain : of_pattern);
-    client.got_message();
+    client.got_message(now);
   };
   // The message may come from a transaction that has also changed its client's subscriptions.
   Client* publisher = find_open(message.client);
@@ -289,6 +286,11 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
                                                  : changes->has(Kind::kPattern, *pattern));
         if (!is_done) deliver(*client, pattern);
       });
+}
+
+bool Clients::changes_subscriptions(std::uint64_t id) const {
+  const Client* client = find_open(id);
+  return client != nullptr && client->connection_.subscription_changes() != nullptr;
 }
 
 void Clients::invalidate(Instant now, Changes changes) {
@@ -358,7 +360,7 @@ void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
     return client.touch();
   }
   receiver->connection_.invalidate(now, keys, redirect != 0);
-  receiver->got_output();
+  receiver->got_output(now);
 }
 
 void Clients::invalidate(Instant now, std::uint64_t id, kv::Args keys) {
@@ -369,20 +371,27 @@ void Clients::tunnel_event(Instant now, std::uint64_t id, const frontend::Tunnel
   Client* client = find_open(id);
   if (client == nullptr) return;
   client->connection_.tunnel_event(now, event);
-  client->got_output();
+  client->got_output(now);
 }
 
 void Clients::limit_tracked_keys(Instant now) {
   frontend::Tracking& tracking = services_.shared.tracking;
-  const std::uint64_t keys_max = settings_.tracking_keys_max;
-  while (keys_max != 0 && tracking.keys() > keys_max) {
+  while (tracking.is_too_large(settings_.tracking_keys_max, settings_.memory_limit)) {
     tell_readers(now, tracking.next_victim(), 0);
   }
 }
 
-void Clients::try_again(Instant now, std::uint64_t id) {
-  Client* client = find_open(id);
-  if (client != nullptr && client->connection_.try_again(now)) client->touch();
+// A try of BLMOVE may add an element for further clients.
+void Clients::let_waiters_try(Instant now) {
+  if (services_.shared.pause) return;
+  frontend::Waiters& waiters = services_.shared.waiters;
+  const auto available = [&](const kv::Awaited& key) { return services_.machine.available(key); };
+  do {
+    for (const std::uint64_t id : waiters.take_ready(now, available)) {
+      Client* client = find_open(id);
+      if (client != nullptr && client->connection_.try_again(now)) client->touch();
+    }
+  } while (waiters.expects_elements());
 }
 
 bool Clients::end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) {

@@ -40,13 +40,15 @@ class Clients final : public frontend::ConnectedClients {
   // When flush() must be called to send messages, or to look after idle or stalled connections;
   // Instant::max() if there are none.
   Instant next_deadline() const {
-    return std::min({next_idle_check(), stall_check_at_,
+    return std::min({next_idle_check(), stall_check_at_, buffers_.next_deadline(),
                      receivers_.empty() ? Instant::max() : messages_due_at_});
   }
   // Whether another turn must run at once, even without a new event.
   bool has_work() const { return !touched_.empty() || services_.shared.tracking.has_forgotten(); }
   // An estimate of the memory of all connections, in bytes.
   std::size_t memory() const;
+  // Whether further replies and messages must wait until the clients have read; see BufferLimit.
+  bool is_congested() const { return buffers_.is_congested(); }
 
   // Asks the clients that support it to reconnect to `address` within `seconds`.
   void announce_move(const Address& address, std::int64_t seconds);
@@ -67,13 +69,14 @@ class Clients final : public frontend::ConnectedClients {
   // With `local_host`, only clients that have connected to that host get it.
   void publish(Instant now, const replica::Notice::Published& message,
                const std::string* local_host = nullptr);
+  // Whether the client's last transaction has changed its subscriptions.
+  bool changes_subscriptions(std::uint64_t id) const;
   // Tells the clients that may have these keys in their caches that they have changed.
   using Changes = std::span<const replica::Notice::Changed>;
   void invalidate(Instant now, Changes changes);
   void invalidate(Instant now, std::uint64_t id, kv::Args keys);  // no keys: all of them
   // See frontend::Connection. These do nothing if the client is gone.
   void tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event);
-  void try_again(Instant now, std::uint64_t id);
   void end_login_delay(Instant now, std::uint64_t id);
   // Reports an event, such as Connection::end_pause(), to all connections.
   void tell_all(Instant now, void (frontend::Connection::*event)(Instant));
@@ -96,6 +99,7 @@ class Clients final : public frontend::ConnectedClients {
                    std::uint64_t id_offset) const override;
   std::size_t kill(const frontend::ClientFilter& filter) override;
   bool end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) override;
+  void let_waiters_try(Instant now) override;
 
   // Connections since the start: all, and those that were refused because of `max_clients`.
   std::uint64_t accepted() const { return accepted_; }
@@ -114,7 +118,8 @@ class Clients final : public frontend::ConnectedClients {
   void close_idle(Instant now);
   void touch_stalled(Instant now);
   void touch_receivers(Instant now);
-  void limit_memory();
+  void limit_memory(Instant now);
+  frontend::Push::Bytes maybe_share(const std::string& message);
   void limit_tracked_keys(Instant now);
   // Tell the clients that have read the key, and those with BCAST. `changed_by` is the client that
   // has changed it, or zero.
@@ -129,6 +134,7 @@ class Clients final : public frontend::ConnectedClients {
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
 
+  BufferLimit buffers_{settings_};
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
   std::vector<Client*> touched_;          // see Client::is_touched_
   std::vector<std::uint64_t> closed_;     // closed connections that are still in clients_
@@ -136,7 +142,6 @@ class Clients final : public frontend::ConnectedClients {
   Instant messages_due_at_;
   // Open connections that had not authenticated at the end of the last turn; the oldest first.
   std::set<std::uint64_t> strangers_;
-  std::size_t memory_ = 0;  // of all clients, in bytes
   std::size_t spare_bytes_ = 0;
   Instant idle_check_at_;
   Instant stall_check_at_ = Instant::max();  // the earliest InputBacklog::patience_ends_at()

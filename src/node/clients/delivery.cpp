@@ -22,48 +22,70 @@ void Delivery::tell_clients(replica::Output& output) {
     clients_.notify_monitors(frontend::monitor_line(node_.environment.unix_time_us(), call.database,
                                                     "lua", frontend::views(call.words)));
   }
-  std::span<replica::Notice> notices = output.notices;
-  for (std::size_t done = 0; done <= output.completions.size(); ++done) {
-    const auto later = std::ranges::find_if(
-        notices, [&](const auto& notice) { return notice.completions_before > done; });
-    const auto due = static_cast<std::size_t>(later - notices.begin());
-    if (due > 0) notify_clients(notices.first(due));
-    notices = notices.subspan(due);
-    if (done < output.completions.size()) {
-      clients_.complete(now, std::move(output.completions[done]));
-    }
+  if (!output.completions.empty() || !output.notices.empty()) {
+    undelivered_.push_back({std::move(output.completions), std::move(output.notices)});
   }
+  while (is_behind() && deliver(now, undelivered_.front())) undelivered_.pop_front();
 }
 
-// All of these notices come between the same two replies.
-void Delivery::notify_clients(std::span<replica::Notice> notices) {
-  const Instant now = node_.now();
+kv::ApplyEvents::Interest Delivery::interest() const {
+  const bool has_caches = !shared_.tracking.clients().empty();
+  const bool has_readers = shared_.waiters.has_readers() && !shared_.pause;
+  return {.messages = !shared_.subscriptions.empty(),
+          .changes = has_caches || shared_.waiters.size() > 0,
+          .calls = !shared_.statistics.monitors.empty(),
+          .expiries = has_caches,
+          .wakes_reader = has_readers ? &wakes_reader_ : nullptr};
+}
+
+bool Delivery::deliver(Instant now, Results& results) {
+  while (results.noticed == results.notices.size() || notify_clients(now, results)) {
+    if (results.completed == results.completions.size()) return true;
+    if (clients_.is_congested()) return false;
+    clients_.complete(now, std::move(results.completions[results.completed++]));
+  }
+  return false;
+}
+
+// Passes on the notices that come before the next reply.
+bool Delivery::notify_clients(Instant now, Results& results) {
+  constexpr std::size_t kChangesAtOnceMax = 4096;
   std::vector<replica::Notice::Changed> changes;
   const auto note = [&](replica::Notice::Changed change) {
     shared_.waiters.key_changed(change.key);
     changes.push_back(std::move(change));
   };
-  for (replica::Notice& notice : notices) {
-    std::visit(
-        Overload{
-            [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
-            [&](replica::Notice::Changed& change) { note(std::move(change)); },
-            [&](const replica::Notice::Skipped&) {
-              if (!planted(Bug::kCachesOutliveSnapshot)) note({});
-              if (planted(Bug::kMissedMessagesIgnored)) return;
-              const std::size_t closed = clients_.close_subscribers();
-              if (closed == 0) return;
-              node_.log(
-                  LogLevel::kWarning,
-                  "this node was far behind and has loaded a snapshot, so it has missed messages "
-                  "of channels. It closes the connections of {} subscribers, which must "
-                  "subscribe again",
-                  closed);
-            },
-        },
-        notice.what);
+  for (; results.noticed < results.notices.size(); ++results.noticed) {
+    replica::Notice& notice = results.notices[results.noticed];
+    if (notice.completions_before > results.completed) break;
+    const auto* message = std::get_if<replica::Notice::Published>(&notice.what);
+    if (message != nullptr || changes.size() == kChangesAtOnceMax) {
+      clients_.invalidate(now, std::exchange(changes, {}));
+      // A client's next command must not come between its transaction and that one's messages.
+      const std::uint64_t publisher = message != nullptr ? message->client : 0;
+      if (clients_.is_congested() && !clients_.changes_subscriptions(publisher)) return false;
+    }
+    std::visit(Overload{
+                   [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
+                   [&](replica::Notice::Changed& change) { note(std::move(change)); },
+                   [&](const replica::Notice::Skipped&) {
+                     if (!planted(Bug::kCachesOutliveSnapshot)) note({});
+                     if (!planted(Bug::kMissedMessagesIgnored)) close_subscribers();
+                   },
+               },
+               notice.what);
   }
   clients_.invalidate(now, changes);
+  return true;
+}
+
+void Delivery::close_subscribers() {
+  const std::size_t closed = clients_.close_subscribers();
+  if (closed == 0) return;
+  node_.log(LogLevel::kWarning,
+            "this node was far behind and has loaded a snapshot, so it has missed messages of "
+            "channels. It closes the connections of {} subscribers, which must subscribe again",
+            closed);
 }
 
 void Delivery::serve_waiting_clients() {
@@ -75,7 +97,7 @@ void Delivery::serve_waiting_clients() {
   for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
     clients_.end_login_delay(now, client);
   }
-  let_ready_clients_try(now);
+  clients_.let_waiters_try(now);
   for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
     clients_.end_wait(now, client, kv::Reply::null_array());
   }
@@ -88,17 +110,7 @@ void Delivery::serve_waiting_clients() {
 }
 
 void Delivery::serve_expected_elements() {
-  if (shared_.waiters.expects_elements()) let_ready_clients_try(node_.now());
-}
-
-void Delivery::let_ready_clients_try(Instant now) {
-  if (shared_.pause) return;
-  const auto available = [&](const kv::Awaited& awaited) {
-    return node_.replica.machine().available(awaited);
-  };
-  for (const std::uint64_t client : shared_.waiters.take_ready(now, available)) {
-    clients_.try_again(now, client);
-  }
+  if (shared_.waiters.expects_elements()) clients_.let_waiters_try(node_.now());
 }
 
 void Delivery::link_changed(bool has_leader) {
@@ -114,6 +126,7 @@ void Delivery::maybe_announce_move() {
 }
 
 Instant Delivery::next_deadline() const {
+  if (is_behind() && !clients_.is_congested()) return {};
   return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
                    shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
                    waiting_ends_at_});

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <deque>
+#include <vector>
+
 #include "node/clients/clients.hpp"
 #include "node/core/context.hpp"
 
@@ -11,8 +14,12 @@ class Delivery {
   Delivery(Context& node, frontend::SharedState& shared, Clients& clients)
       : node_(node), shared_(shared), clients_(clients) {}
 
-  // Passes on the completions and the notices, in the order in which they arose.
+  // Passes on the completions and the notices, in the order in which they arose. While the
+  // clients are congested, the rest waits for a later call.
   void tell_clients(replica::Output& output);
+  bool is_behind() const { return !undelivered_.empty(); }
+  // The events that the replica must report in its next turn.
+  kv::ApplyEvents::Interest interest() const;
   // Continues with the clients that wait in commands such as BLPOP, in all commands because of
   // CLIENT PAUSE, or with their login because of wrong passwords.
   void serve_waiting_clients();
@@ -28,12 +35,26 @@ class Delivery {
   void maybe_announce_move();
 
  private:
-  void let_ready_clients_try(Instant now);
-  void notify_clients(std::span<replica::Notice> notices);
+  // The results of one turn, and how many of them were passed on.
+  struct Results {
+    std::vector<replica::Completion> completions;
+    std::vector<replica::Notice> notices;
+    std::size_t completed = 0;
+    std::size_t noticed = 0;
+  };
+
+  // These return false if they have stopped because the clients are congested.
+  bool deliver(Instant now, Results& results);
+  bool notify_clients(Instant now, Results& results);
+  void close_subscribers();
 
   Context& node_;
   frontend::SharedState& shared_;
   Clients& clients_;
+  std::deque<Results> undelivered_;
+  kv::ApplyEvents::KeyTest wakes_reader_ = [this](std::optional<std::string_view> key) {
+    return shared_.waiters.wakes_reader(key, node_.replica.machine());
+  };
   Index users_known_;  // kv::Users::changed_at() when the clients were last told
   // If no leader is known until then, clients that wait in commands such as BLPOP get an error, so
   // that they ask another node.

@@ -17,6 +17,8 @@ void Guests::Stream::confirm(Instant now, std::size_t bytes) {
 }
 
 void Guests::Stream::close(Trunk::Signal how) {
+  // A guest that is closed for its memory must leave none behind.
+  if (unconfirmed_bytes_ >= frontend::Tunnels::kWindowBytes) trunk_.drop_unsent(id_);
   trunk_.put(id_, how);
   client = nullptr;
   closed_.push_back(id_);

@@ -61,11 +61,11 @@ void Shards::take_output(replica::Output& output) {
   held_.take_completions(output.completions);
 }
 
-void Shards::end_turn(Instant now) {
+void Shards::end_turn(Instant now, bool clients_are_behind) {
   if (node_.exit) return;
   spans_.end_turn(now);
   if (is_sharded()) {
-    follow_own_slots(now);
+    if (!clients_are_behind) follow_own_slots(now);
     messages_.end_turn(now);
     links_.end_turn(now);
     calls_.end_turn(now);

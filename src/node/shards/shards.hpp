@@ -37,7 +37,8 @@ class Shards {
   bool cancel_write(replica::RequestKey key) { return held_.cancel_write(key); }
   // Must be called before the clients get the output.
   void take_output(replica::Output& output);
-  void end_turn(Instant now);
+  // `clients_are_behind`: some results of the applied entries have not reached them yet.
+  void end_turn(Instant now, bool clients_are_behind);
   // Must be called after the clients were flushed, because guests write into trunks.
   void send_relayed(Instant now);
   Instant next_deadline() const;

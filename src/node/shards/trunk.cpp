@@ -57,6 +57,16 @@ void Trunk::put(frontend::TunnelId tunnel, Signal signal, std::string_view bytes
   } while (!bytes.empty());
 }
 
+void Trunk::drop_unsent(frontend::TunnelId tunnel) {
+  std::vector<std::string> unsent;  // the newest first
+  for (; frames_.size() > sent_; frames_.pop_back()) unsent.push_back(std::move(frames_.back()));
+  for (; !unsent.empty(); unsent.pop_back()) {
+    visit_records(unsent.back(), [&](frontend::TunnelId id, Signal signal, std::string_view bytes) {
+      if (id != tunnel || signal != Signal::kBytes) put(id, signal, bytes);
+    });
+  }
+}
+
 void Trunk::receive(Instant now, const Frame& frame, const Visit& visit) {
   heard_at_ = now;
   note_received(now, frame.received);

@@ -49,6 +49,8 @@ class Trunk {
       : peer_(peer), name_(name), is_host_(is_host), heard_at_(now) {}
 
   void put(frontend::TunnelId tunnel, Signal signal, std::string_view bytes = {});
+  // Frees the bytes of this tunnel that have not been sent yet.
+  void drop_unsent(frontend::TunnelId tunnel);
   // `visit` may call put().
   void receive(Instant now, const Frame& frame, const Visit& visit);
   // Appends what must be sent now. REQUIRES: is called at least at each kInterval.

@@ -70,7 +70,7 @@ void ClientSession::read() {
 
 bool ClientSession::send_spliced(SplicedText bytes) {
   if (!unsent_.empty()) {
-    unsent_.text() += std::move(bytes).joined();
+    unsent_.append(bytes);
     return false;
   }
   unsent_ = std::move(bytes);
@@ -142,6 +142,7 @@ void ClientSession::abort() {
   linger_timer_.reset();
   watch_.reset();
   socket_->close();
+  std::exchange(unsent_, {}).clear();
   closed_.push_back(id_);
 }
 

@@ -29,9 +29,9 @@ class IoThread::Reporter final : public ClientSession::Events {
   Reporter(std::uint64_t id, ClientSession& session, std::vector<Report>& reports)
       : id_(id), session_(session), reports_(reports) {}
 
-  void send_and_confirm(std::string bytes) {
+  void send_and_confirm(SplicedText bytes) {
     is_confirmation_due_ = true;
-    if (session_.send(std::move(bytes))) sent();
+    if (session_.send_spliced(std::move(bytes))) sent();
   }
   void confirm_input() {
     unconfirmed_bytes_ = 0;
@@ -157,7 +157,7 @@ void IoThread::execute(Order& order) {
     case Order::Kind::kOpen:
       return;
     case Order::Kind::kSend:
-      return static_cast<void>(session->send(std::move(order.bytes)));
+      return static_cast<void>(session->send_spliced(std::move(order.bytes)));
     case Order::Kind::kSendAndConfirm:
       return reporter.send_and_confirm(std::move(order.bytes));
     case Order::Kind::kConfirmInput:

@@ -33,7 +33,7 @@ class IoThread {
     };
     std::uint64_t id;
     Kind kind;
-    std::string bytes = {};
+    SplicedText bytes = {};
     std::unique_ptr<ClientSocket> socket = {};  // for kOpen
   };
   struct Report {

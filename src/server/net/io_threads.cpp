@@ -34,10 +34,10 @@ class IoThreads::Stream final : public node::ClientStream {
       : threads_(threads), lane_(lane), id_(id), local_address_(std::move(local_address)) {
     ++lane_.sockets;
   }
-  ~Stream() override { --lane_.sockets; }
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
+  void leave_lane() { --lane_.sockets; }
   void start(std::unique_ptr<ClientSession::Events> client) { client_ = std::move(client); }
 
   void deliver(const IoThread::Report& report) {
@@ -52,6 +52,7 @@ class IoThreads::Stream final : public node::ClientStream {
       case Reported::kEnded:
         return client_->ended();
       case Reported::kSent:
+        std::exchange(lent_, {}).clear();
         return client_->sent();
       case Reported::kClosed:
         return client_->closed();
@@ -63,8 +64,18 @@ class IoThreads::Stream final : public node::ClientStream {
     unconfirmed_bytes_ += bytes.size();
     const bool fits = unconfirmed_bytes_ < IoThread::kWindowBytes;
     if (!fits) unconfirmed_bytes_ = 0;
-    order(fits ? Kind::kSend : Kind::kSendAndConfirm, std::move(bytes));
+    order(fits ? Kind::kSend : Kind::kSendAndConfirm, SplicedText(std::move(bytes)));
     return fits;
+  }
+  // The I/O thread gets only views, because it must not free the pieces.
+  bool send_spliced(SplicedText bytes) override {
+    if (!bytes.has_pieces()) return send(std::move(bytes.text()));
+    lent_ = std::move(bytes);
+    SplicedText views;
+    for (const std::string_view part : lent_.parts_from(0)) views.splice(part);
+    unconfirmed_bytes_ = 0;
+    order(Kind::kSendAndConfirm, std::move(views));
+    return false;
   }
   void set_reading(bool reads) override { order(reads ? Kind::kStartReading : Kind::kStopReading); }
   void read_arrived() override { threads_.read_arrived(id_); }
@@ -75,7 +86,7 @@ class IoThreads::Stream final : public node::ClientStream {
  private:
   using Kind = IoThread::Order::Kind;
 
-  void order(Kind kind, std::string bytes = {}) {
+  void order(Kind kind, SplicedText bytes = {}) {
     lane_.orders.push_back({id_, kind, std::move(bytes)});
   }
   void close(Kind kind) {
@@ -87,6 +98,7 @@ class IoThreads::Stream final : public node::ClientStream {
   Lane& lane_;
   std::uint64_t id_;
   std::unique_ptr<ClientSession::Events> client_;
+  SplicedText lent_;  // until the I/O thread has sent it, or closed the socket
   std::size_t unconfirmed_bytes_ = 0;
   bool is_open_ = true;  // the node has not closed the stream
   std::string local_address_;
@@ -98,6 +110,7 @@ IoThreads::IoThreads(EventLoop& loop, std::size_t count) : waker_(loop.poller())
 
 IoThreads::~IoThreads() {
   hand_over();
+  lanes_.clear();  // the threads may still be sending bytes that the streams own
 }
 
 void IoThreads::add(std::unique_ptr<ClientSocket> socket, const Accept& accept) {
@@ -141,7 +154,9 @@ void IoThreads::deliver(IoThread::Report report) {
   const auto found = streams_.find(report.id);
   if (found == streams_.end()) return;
   found->second->deliver(report);
-  if (report.kind == IoThread::Report::Kind::kClosed) streams_.erase(report.id);
+  if (report.kind != IoThread::Report::Kind::kClosed) return;
+  streams_.at(report.id)->leave_lane();
+  streams_.erase(report.id);
 }
 
 void IoThreads::hand_over() {

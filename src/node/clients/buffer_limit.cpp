@@ -1,0 +1,127 @@
+#include "node/clients/buffer_limit.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr std::size_t kLargeUploadBytes = 16 << 10;
+// A client sends about this much before the node stops reading.
+constexpr std::size_t kFirstUploadBytes = 128 << 10;
+// If an upload takes longer, the next one begins beside it.
+constexpr Duration kUploadPatience = std::chrono::milliseconds(250);
+constexpr int kReserveRecoveryFactor = 10;
+
+std::size_t unread_by(const BufferLimit::Account& account) {
+  return account.usage.is_kept ? 0 : account.usage.output + account.usage.common;
+}
+
+}  // namespace
+
+BufferLimit::Account& BufferLimit::open(std::uint64_t client) {
+  return accounts_[client] = {.client = client};
+}
+
+void BufferLimit::close(Account& account) {
+  update(account, {});
+  accounts_.erase(accounts_.find(account.client));
+}
+
+void BufferLimit::update(Account& account, const Usage& usage) {
+  using enum Account::Turn;
+  const Usage before = std::exchange(account.usage, usage);
+  input_ += usage.input - before.input;
+  (before.is_kept ? kept_output_ : output_) -= before.output;
+  (usage.is_kept ? kept_output_ : output_) += usage.output;
+  common_unread_ += (usage.is_kept ? 0 : usage.common) - (before.is_kept ? 0 : before.common);
+  if (usage.upload < before.upload) {
+    if (account.turn == kWaits) std::erase(uploaders_, account.client);
+    if (account.turn == kUploads) next_admission_ = {};
+    account.turn = kNone;
+  }
+  if (account.turn == kNone && usage.upload >= kLargeUploadBytes && is_crowded()) {
+    account.turn = kWaits;
+    uploaders_.push_back(account.client);
+  }
+}
+
+std::shared_ptr<const std::string> BufferLimit::share(std::string message) {
+  *common_ += message.size();
+  return {new std::string(std::move(message)), [common = common_](const std::string* freed) {
+            *common -= freed->size();
+            delete freed;
+          }};
+}
+
+std::optional<std::uint64_t> BufferLimit::take_victim(Instant now) {
+  const std::size_t excused = std::min(limit(), uploaders_.size() * kFirstUploadBytes);
+  if (input_ > limit() + excused) {
+    if (const auto client = largest_sender()) return client;
+  }
+  note_congestion(now);
+  return congested_since_ ? slow_reader(now) : std::nullopt;
+}
+
+void BufferLimit::note_congestion(Instant now) {
+  if (is_congested() && !congested_since_) {
+    congested_since_ = now;
+    reserve_ = std::min(kReserve, reserve_ + (now - relieved_at_) / kReserveRecoveryFactor);
+  } else if (!is_congested() && congested_since_) {
+    reserve_ -= std::clamp(now - *congested_since_ - kLeastPatience, Duration(), reserve_);
+    congested_since_.reset();
+    relieved_at_ = now;
+  }
+}
+
+// Of the clients with much output, the one that has not read for the longest time goes first.
+std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
+  const auto accounts = accounts_ | std::views::values;
+  std::size_t most = 0;
+  for (const Account& account : accounts) most = std::max(most, unread_by(account));
+  const Account* slowest = nullptr;
+  for (const Account& account : accounts) {
+    if (unread_by(account) <= most / 4) continue;
+    if (slowest == nullptr || account.usage.sending_since < slowest->usage.sending_since) {
+      slowest = &account;
+    }
+  }
+  if (slowest == nullptr) return std::nullopt;
+  // Replies and messages of other shards also arrive during a congestion.
+  const bool has_grown_on = (output_ - std::min(output_, most)) / 2 > limit() ||
+                            (most / 2 > limit() + options_.value_bytes_max && *common_ >= most);
+  const Instant since = std::min(slowest->usage.sending_since, congested_since_.value_or(now));
+  if (!has_grown_on && now - since < kLeastPatience + reserve_) return std::nullopt;
+  return slowest->client;
+}
+
+std::optional<std::uint64_t> BufferLimit::largest_sender() const {
+  std::optional<std::uint64_t> largest;
+  std::size_t most = 1;
+  for (const auto& [client, account] : accounts_) {
+    if (account.usage.is_kept || account.usage.input < most) continue;
+    most = account.usage.input;
+    largest = client;
+  }
+  return largest;
+}
+
+std::vector<std::uint64_t> BufferLimit::take_admitted(Instant now) {
+  std::vector<std::uint64_t> admitted;
+  while (!uploaders_.empty() && (!is_crowded() || now >= next_admission_)) {
+    Account& account = accounts_.at(admitted.emplace_back(uploaders_.front()));
+    uploaders_.pop_front();
+    account.turn = is_crowded() ? Account::Turn::kUploads : Account::Turn::kNone;
+    if (is_crowded()) next_admission_ = now + kUploadPatience;
+  }
+  return admitted;
+}
+
+Instant BufferLimit::next_deadline() const {
+  return std::min(congested_since_ ? *congested_since_ + kLeastPatience + reserve_ : Instant::max(),
+                  uploaders_.empty() ? Instant::max() : next_admission_);
+}
+
+}  // namespace holdfast::node

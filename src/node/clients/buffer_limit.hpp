@@ -1,0 +1,97 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.hpp"
+#include "config/options.hpp"
+
+namespace holdfast::node {
+
+// Keeps the buffers of all clients of a port within maxmemory-clients, if possible without closing
+// a connection.
+//
+// Output: above its share, the port is congested, and the node makes no further replies and
+// messages until the clients have read. That delays everybody, so the node's patience is limited.
+// Each congestion is granted kLeastPatience. Longer ones use up a reserve of one second, which
+// takes ten seconds to come back. After that, slow readers are closed.
+//
+// Input: when it takes half of the limit, large requests are read one after the other.
+class BufferLimit {
+ public:
+  static constexpr Duration kLeastPatience = std::chrono::milliseconds(50);
+  static constexpr Duration kReserve = std::chrono::seconds(1);
+
+  // The buffers of one client, in bytes.
+  struct Usage {
+    std::size_t input = 0;   // its requests, and the names that it watches or has subscribed to
+    std::size_t upload = 0;  // the part of `input` that waits for the rest of its request
+    std::size_t output = 0;  // without `common`
+    std::size_t common = 0;  // its unread messages that come from share()
+    Instant sending_since = Instant::max();  // when its socket got bytes that it has not taken yet
+    bool is_kept = false;                    // CLIENT NO-EVICT
+  };
+  struct Account {
+    enum class Turn : std::uint8_t { kNone, kWaits, kUploads };
+    std::uint64_t client = 0;
+    Usage usage = {};
+    Turn turn = Turn::kNone;
+  };
+
+  explicit BufferLimit(const config::Options& options) : options_(options) {}
+
+  // The account is valid until close().
+  Account& open(std::uint64_t client);
+  void close(Account& account);
+  void update(Account& account, const Usage& usage);
+  // Returns a message that counts once, however many clients have not read it.
+  std::shared_ptr<const std::string> share(std::string message);
+  std::size_t bytes() const { return input_ + output_ + kept_output_ + *common_; }
+
+  bool is_congested() const { return output() > output_max(); }
+  // Whether the output has grown so far that take_victim() can't wait for the end of the turn.
+  bool is_overrun() const { return output() / 2 > limit(); }
+  // Returns a client that the caller must close. To be called until there is none.
+  std::optional<std::uint64_t> take_victim(Instant now);
+  // Returns the clients whose turn is no longer Turn::kWaits.
+  std::vector<std::uint64_t> take_admitted(Instant now);
+  Instant next_deadline() const;  // for these two; Instant::max() if there is none
+
+ private:
+  std::size_t limit() const {
+    const std::size_t bytes = options_.client_bytes_max();
+    return bytes == 0 ? SIZE_MAX / 2 : bytes;
+  }
+  // Leaves out the messages that only closed or kept clients hold, since no victim would free them.
+  std::size_t output() const { return output_ + std::min(*common_, common_unread_); }
+  std::size_t output_max() const { return limit() - std::min(input_, limit() / 4 * 3); }
+  bool is_crowded() const { return input_ > limit() / 2; }
+  void note_congestion(Instant now);
+  std::optional<std::uint64_t> slow_reader(Instant now) const;
+  std::optional<std::uint64_t> largest_sender() const;
+
+  const config::Options& options_;
+  std::map<std::uint64_t, Account> accounts_;  // by client
+  std::size_t input_ = 0;
+  std::size_t output_ = 0;  // without `kept_output_`
+  std::size_t kept_output_ = 0;
+  std::size_t common_unread_ = 0;  // the sum of Usage::common, without kept clients
+  // A stream may free a message after this object is gone.
+  std::shared_ptr<std::size_t> common_ = std::make_shared<std::size_t>();
+
+  std::optional<Instant> congested_since_;
+  Instant relieved_at_;
+  Duration reserve_ = kReserve;
+
+  std::deque<std::uint64_t> uploaders_;  // the clients with Turn::kWaits
+  Instant next_admission_;
+};
+
+}  // namespace holdfast::node
