@@ -55,7 +55,9 @@ std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration p
       if (is_error(reply, resp::ErrorCode::kNotInForce)) throw LinkLost(*error_in(reply));
       if (is_error(reply, resp::ErrorCode::kMoved) && cluster_.shard())
         throw SlotMoved(*error_in(reply));
-      if (!is_error(reply, resp::ErrorCode::kWrongType)) node.link.throw_if_error(reply, words[0]);
+      if (!is_error(reply, resp::ErrorCode::kWrongType) &&
+          !is_error(reply, resp::ErrorCode::kReplyTooLong))
+        node.link.throw_if_error(reply, words[0]);
     }
     if (selects) replies.erase(replies.begin());
     return replies;
@@ -82,6 +84,12 @@ void Nodes::follow_slot() {
   cluster_.take_node();
   cluster_.group() = store.at(store.owner_of(prefix_, 0)).group();
   ++moves_;
+}
+
+resp::Value Nodes::call(const Words& words) {
+  resp::Value reply = std::move(call_all({words}).front());
+  if (!is_error(reply, resp::ErrorCode::kReplyTooLong)) return reply;
+  throw Failure("the cluster refuses " + words[0] + ": " + *error_in(reply), *error_in(reply));
 }
 
 resp::Value Nodes::call_at_owner(const Words& words) {
@@ -192,11 +200,22 @@ bool FeedReader::is_stream(const std::string& key) const {
   return key.starts_with(kOwnFeeds) || streams_.contains(key);
 }
 
+// Entries with large values may not fit into one reply together.
+resp::Value FeedReader::read_entries() {
+  for (std::size_t count = 1000;; count /= 10) {
+    try {
+      return node_.call({"XREAD", "COUNT", std::to_string(count), "BLOCK", "250", "STREAMS", key_,
+                         std::to_string(position_) + "-0"});
+    } catch (const Failure& failure) {
+      if (count == 1 || failure.error().code != resp::ErrorCode::kReplyTooLong) throw;
+    }
+  }
+}
+
 std::vector<Change> FeedReader::read() {
   keep_alive();
   if (end_ < position_) throw FeedGap("the cluster has gone back to earlier data");
-  const resp::Value reply = node_.call({"XREAD", "COUNT", "1000", "BLOCK", "250", "STREAMS", key_,
-                                        std::to_string(position_) + "-0"});
+  const resp::Value reply = read_entries();
   const auto& streams = items_in(reply);
   // The stream was deleted or trimmed, and nothing has been added since.
   if (streams.empty() && (is_behind() || is_inside_request())) {

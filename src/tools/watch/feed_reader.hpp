@@ -35,11 +35,12 @@ class Nodes {
   // interrupted.
   Nodes(Environment& environment, Cluster& cluster, const WatchOptions& options, Duration timeout);
 
-  // Sends a pipeline, and returns its replies. Throws an error reply, except WRONGTYPE, as Failure.
+  // Sends a pipeline, and returns its replies. Throws an error reply as Failure, unless it says
+  // that a key has another type or that the reply is too long.
   // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
   // REQUIRES: the commands may be executed several times.
   std::vector<resp::Value> call_all(const std::vector<Words>& commands);
-  resp::Value call(const Words& words) { return std::move(call_all({words}).front()); }
+  resp::Value call(const Words& words);  // it also throws if the reply is too long
   // For a command without keys, which a shard also answers after it has given the slot away.
   resp::Value call_at_owner(const Words& words);
   // Tries each node at most once. Returns false if none has served.
@@ -87,6 +88,7 @@ class FeedReader {
   std::vector<Fields> list_feeds();
   std::uint64_t create_feed();
   std::uint64_t find_feed();
+  resp::Value read_entries();
 
   Environment& environment_;
   Nodes& node_;
