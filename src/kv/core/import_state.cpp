@@ -16,10 +16,11 @@ void put_import_progress(const ImportProgress& progress, bool has_history, Write
   out.put(progress.offset);
   out.put(progress.database);
   if (!has_history) return;
-  const auto& [replication_id, offset, only_database] = progress.snapshot;
+  const auto& [replication_id, offset, only, into] = progress.snapshot;
   out.put_bytes(replication_id);
   out.put(offset);
-  out.put(only_database ? *only_database + 1 : std::uint32_t{0});
+  // Each half has a database plus one, or zero.
+  out.put(std::uint32_t{(only ? *only + 1 : 0) | (into ? *into + 1 : 0) << 16});
 }
 
 ImportProgress get_import_progress(bool has_history, Reader& in) {
@@ -30,7 +31,9 @@ ImportProgress get_import_progress(bool has_history, Reader& in) {
                           .database = in.u32()};
   if (!has_history) return progress;
   progress.snapshot = {.replication_id = std::string(in.bytes()), .offset = in.u64()};
-  if (const std::uint32_t only = in.u32(); only != 0) progress.snapshot.only_database = only - 1;
+  const std::uint32_t databases = in.u32();
+  if (const auto only = databases & 0xffff; only != 0) progress.snapshot.only_database = only - 1;
+  if (const auto into = databases >> 16; into != 0) progress.snapshot.into_database = into - 1;
   return progress;
 }
 

@@ -17,6 +17,8 @@ struct ImportProgress {
     std::string replication_id = {};  // empty if the tool has not named the snapshot
     std::uint64_t offset = 0;
     std::optional<std::uint32_t> only_database = {};
+    // The cluster's database that gets it. It is set only with feature::kImportTarget.
+    std::optional<std::uint32_t> into_database = {};
   };
 
   std::uint64_t writes = 0;      // of the owner that were executed

@@ -39,11 +39,12 @@ void describe_progress(const ImportProgress& state, std::uint32_t rules,
                                Reply::bulk("offset"), size_reply(state.offset),                   //
                                Reply::bulk("database"), size_reply(state.database)});
   if (!has(rules, feature::kImportHistory)) return;
-  const auto& [id, offset, only] = state.snapshot;
+  const auto& [id, offset, only, into] = state.snapshot;
   fields.insert(fields.end(),
                 {Reply::bulk("snapshot-id"), Reply::bulk(id),         //
                  Reply::bulk("snapshot-offset"), size_reply(offset),  //
                  Reply::bulk("only-database"), only ? size_reply(*only) : Reply::null()});
+  if (into) fields.insert(fields.end(), {Reply::bulk("into-database"), size_reply(*into)});
 }
 
 Reply describe_import(const ImportState& state, std::uint32_t rules) {
@@ -126,15 +127,23 @@ std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expec
       "repeat the import");
 }
 
-// IMPORT BEGIN url [REPLACE] [IF phase owner] [SLOTS ranges] [MASTERS name …]. If an import is
-// active, the sender takes it over, except that other masters, or masters with REPLACE, begin anew.
-// With IF, the state must still be the one that IMPORT STATUS has shown to the sender.
+// [INTO database]
+std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t rules) {
+  if (!has(rules, feature::kImportTarget) || !in.take("into", 1)) return std::nullopt;
+  return static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
+}
+
+// IMPORT BEGIN url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name …]. If
+// an import is active, the sender takes it over, except that other masters, or masters with
+// REPLACE, begin anew. With IF, the state must still be the one that IMPORT STATUS has shown to the
+// sender. With INTO, only that database must be empty.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
   const bool remembers = has(execution.rules, feature::kImportHistory);
   const bool knows_shards = has(execution.rules, feature::kShards);
   const Args expected = remembers && in.take("if", 2) ? in.words(2) : Args();
+  const auto into = read_import_target(in, execution.rules);
   const Args slots = knows_shards && in.take("slots", 1) ? in.words(1) : Args();
   const Args names = knows_shards && in.take("masters", 1) ? in.words(in.rest().size()) : Args();
   if (auto error = in.finish()) return std::move(*error);
@@ -150,11 +159,15 @@ Reply do_import_begin(Execution& execution, Args args) {
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
   if (!state.is_active() || (replaces && !names.empty()) ||
       !std::ranges::equal(state.masters, names, {}, &ImportState::Master::name)) {
-    const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty();
+    const bool is_empty =
+        into ? std::as_const(execution.databases)[*into].size() == 0
+             : execution.databases.size() == 0 && execution.libraries.all().empty();
     if (!is_empty && !replaces)
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {};
     for (const std::string_view name : names) state.masters.push_back({std::string(name)});
+    // A tool that resumes before the first step must not delete the other databases.
+    for (ImportProgress* progress : progress_in(state)) progress->snapshot.into_database = into;
     execution.databases.hold_expiry(true);
   }
   state.source = args[2];
@@ -168,13 +181,14 @@ Reply do_import_begin(Execution& execution, Args args) {
   return describe_import(state, execution.rules);
 }
 
-// [SNAPSHOT replication-id offset [ONLY database]]
-ImportState::Copied read_copied_snapshot(OptionReader& in) {
+// [SNAPSHOT replication-id offset [ONLY database [INTO database]]]
+ImportState::Copied read_copied_snapshot(OptionReader& in, std::uint32_t rules) {
   if (!in.take("snapshot", 2)) return {};
   ImportState::Copied snapshot{std::string(in.word()), in.count(kSyntaxError)};
   if (in.take("only", 1)) {
     snapshot.only_database =
         static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
+    snapshot.into_database = read_import_target(in, rules);
   }
   return snapshot;
 }
@@ -197,7 +211,8 @@ Reply do_import_step(Execution& execution, Args args) {
   const std::uint64_t master = names_master ? in.count(kSyntaxError) : 0;
   const bool copies = replication_id.empty();
   const bool may_name = copies && has(execution.rules, feature::kImportHistory);
-  const auto snapshot = may_name ? read_copied_snapshot(in) : ImportState::Copied();
+  const auto snapshot =
+      may_name ? read_copied_snapshot(in, execution.rules) : ImportState::Copied();
   if (auto error = in.finish()) return std::move(*error);
 
   ImportState state = execution.import;
@@ -299,7 +314,7 @@ constexpr Command kImportCommands[] = {
     {.name = "import|begin", .arity = -3,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript,
      .run = do_import_begin, .since = "0.3.0",
-     .syntax = "url [REPLACE] [IF phase owner] [SLOTS ranges] [MASTERS name ...]",
+     .syntax = "url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name ...]",
      .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
     {.name = "import|end", .arity = -2,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,
@@ -318,7 +333,7 @@ constexpr Command kImportCommands[] = {
      .summary = "Tells whether the cluster follows a Redis server, and how far it has got."},
     {.name = "import|step", .arity = -8, .flags = flag::kAdmin | kNoScript, .run = do_import_step,
      .since = "0.3.0", .syntax = "owner first last replication-id offset database [LENIENT] "
-         "[MASTER index] [SNAPSHOT replication-id offset [ONLY database]]",
+         "[MASTER index] [SNAPSHOT replication-id offset [ONLY database [INTO database]]]",
      .summary = "For `holdfast import`: makes a transaction the next step of the import."},
 };
 // clang-format on

@@ -119,10 +119,11 @@ TEST_F(Importing, StepOfACopy_NamesItsSnapshotButNoPositionToResumeAt) {
   auto restored = state_from(snapshot_of(machine_.state()));
   ASSERT_TRUE(restored);
   EXPECT_EQ(restored->digest(), machine_.state().digest());
-  const auto& [id, offset, only_database] = restored->import_state().snapshot;
+  const auto& [id, offset, only_database, into_database] = restored->import_state().snapshot;
   EXPECT_EQ(id, "id");
   EXPECT_EQ(offset, 70u);
   EXPECT_EQ(only_database, 0u);
+  EXPECT_FALSE(into_database);
   // The tool of 0.3.0 names no snapshot, so the old name must not stay for its copy.
   ASSERT_FALSE(transaction({{"IMPORT", "STEP", owner, "3", "3", "", "0", "0"}}).is_error());
   EXPECT_EQ(machine_.state().import_state().snapshot.replication_id, "");
@@ -254,6 +255,23 @@ TEST(ImportCommands, UnderTheRulesOfRelease3_RememberNothing) {
   EXPECT_TRUE(error_of(machine.run(step.words())).contains("syntax error"));
   EXPECT_EQ(machine.run({"IMPORT", "END"}), n(1));
   EXPECT_EQ(machine.state().import_state().source, "");
+}
+
+TEST(ImportCommands, IntoADatabase_NeedsItsFeatureAndOnlyThatDatabaseEmpty) {
+  Machine machine;
+  const auto begin = [&](const char* database) {
+    return machine.run({"IMPORT", "BEGIN", "redis://old:6379", "INTO", database});
+  };
+  machine.raise_rules(feature::kShards.since);
+  EXPECT_TRUE(begin("1023").is_error());
+  machine.raise_rules();
+  ASSERT_FALSE(machine.run({"SET", "a", "1"}).is_error());
+  EXPECT_TRUE(begin("0").is_error());
+  ASSERT_FALSE(begin("1023").is_error());
+  auto restored = state_from(snapshot_of(machine.state()));
+  ASSERT_TRUE(restored);
+  EXPECT_EQ(restored->digest(), machine.state().digest());
+  EXPECT_EQ(restored->import_state().snapshot.into_database, 1023u);
 }
 
 TEST(ImportCommands, UnderOlderRules_AreRefused) {
