@@ -41,6 +41,7 @@ class ClusterImportTrial {
       world_.run_for(world_.rng().between(1ms, 600ms));
       if (world_.rng().chance(0.3)) strike();
     }
+    if (masters_.front().is_of_cluster() && world_.rng().chance(0.2)) open_a_move();
     switch_over();
     world_.settle();
     check_values();
@@ -69,7 +70,8 @@ class ClusterImportTrial {
   void start_masters(std::size_t count) {
     constexpr std::size_t kRangeSlots = 1024;
     std::vector<RedisSource::Range> ranges;
-    for (std::size_t first = 0; first < kSlotCount && count > 1; first += kRangeSlots)
+    const bool is_cluster = count > 1 || world_.rng().chance(0.5);
+    for (std::size_t first = 0; first < kSlotCount && is_cluster; first += kRangeSlots)
       ranges.push_back({first, first + kRangeSlots - 1, address_of_master(ranges.size() % count)});
     std::vector<client::Words> keys(count);
     for (int number = 0; number < 18; ++number) {
@@ -140,7 +142,7 @@ class ClusterImportTrial {
   // server loses no writes, because the tool would stop for good.
   void fail_over(RedisSource& master, std::uint64_t kept_offset) {
     if (master.has_failed_over()) return;
-    master.fail_over(masters_.size() > 1 ? kept_offset : UINT64_MAX);
+    master.fail_over(master.is_of_cluster() ? kept_offset : UINT64_MAX);
     counters_.add("tools: a master of the source fails over");
   }
 
@@ -169,6 +171,22 @@ class ClusterImportTrial {
       counters_.add("tools: a failover loses writes that only some shards have");
     }
     streams.heal();
+  }
+
+  // The move is undone when the follower has stopped, so the import can go on.
+  void open_a_move() {
+    world_.recover();
+    if (follower_ != nullptr) follower_->strike(ToolProcess::Blow::kKill);
+    const auto has_ended = [this] { return follower_->has_ended(); };
+    follower_ = &start(Step::kFollow);
+    world_.await([&] { return has_ended() || follower_->errors().contains(", lag "); },
+                 "the import did not catch up");
+    if (has_ended()) return;  // it has met a master that hangs
+    RedisSource& master = masters_[world_.rng().below(masters_.size())];
+    master.set_moving(true);
+    world_.await(has_ended, "the import goes on although the source moves a slot");
+    master.set_moving(false);
+    counters_.add("tools: the source moves a slot to a new master");
   }
 
   std::size_t count_open_shards() {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <ranges>
+#include <set>
 #include <utility>
 
 #include "resp/reply_writer.hpp"
@@ -194,8 +195,13 @@ std::string RedisSource::execute(StreamId id, const Words& words) {
 
 std::string RedisSource::describe_cluster(const std::string& subcommand) const {
   if (ranges_.empty()) return "-ERR This instance has cluster support disabled\r\n";
-  if (subcommand == "cluster info") return bulk_reply("cluster_state:ok\r\ncluster_size:2\r\n");
-  if (subcommand == "cluster nodes") return bulk_reply(history_ + " :0@0 myself,master -\n");
+  if (subcommand == "cluster info") {
+    std::set<std::string> masters;
+    for (const Range& range : ranges_) masters.insert(range.master.host);
+    return bulk_reply(fmt::format("cluster_state:ok\r\ncluster_size:{}\r\n", masters.size()));
+  }
+  if (subcommand == "cluster nodes")
+    return bulk_reply(history_ + " :0@0 myself,master -" + (is_moving_ ? " [7->-new]\n" : "\n"));
   std::string reply = fmt::format("*{}\r\n", ranges_.size());
   for (const auto& [first, last, master] : ranges_) {
     reply += fmt::format("*3\r\n:{}\r\n:{}\r\n*2\r\n{}:{}\r\n", first, last,

@@ -42,6 +42,9 @@ class RedisSource final : private Streams::NodeSide {
   void restart();
   // A replica takes over at the same address. It may lack the writes after this offset.
   void fail_over(std::uint64_t kept_offset);
+  // A slot is on its way to a master without slots, which CLUSTER SLOTS does not show.
+  void set_moving(bool is_moving) { is_moving_ = is_moving; }
+  bool is_of_cluster() const { return !ranges_.empty(); }
   std::uint64_t offset() const { return offset_; }
   bool has_failed_over() const { return fork_offset_.has_value(); }
 
@@ -96,6 +99,7 @@ class RedisSource final : private Streams::NodeSide {
   std::string backlog_;  // the last bytes before offset_
   Instant paused_until_;
   Instant hangs_until_;
+  bool is_moving_ = false;
 };
 
 }  // namespace holdfast::sim

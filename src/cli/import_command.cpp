@@ -2,8 +2,10 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 
+#include "base/text_file.hpp"
 #include "cli/commands.hpp"
 #include "cli/endpoints.hpp"
 #include "cli/settings/addresses.hpp"
@@ -15,6 +17,25 @@ namespace holdfast::cli {
 namespace {
 
 namespace importing = tools::importing;
+
+// "ANNOUNCED=REACHED,…", where both sides are HOST:PORT, or both are hosts.
+importing::AddressMap read_address_map(const std::string& text) {
+  const auto side = [](std::string_view part) {
+    const std::string address(without_edge_blanks(part));
+    return read_address(address.contains(':') && !address.ends_with(']') ? address
+                                                                         : address + ":0");
+  };
+  importing::AddressMap map;
+  for (const auto part : std::views::split(text, ',')) {
+    const std::string_view item(part);
+    const std::size_t equals = item.find('=');
+    if (equals != item.npos)
+      map.emplace_back(side(item.substr(0, equals)), side(item.substr(equals + 1)));
+    if (equals == item.npos || (map.back().first.port == 0) != (map.back().second.port == 0))
+      throw BadValue(shown(item) + " is neither HOST:PORT=HOST:PORT nor HOST=HOST");
+  }
+  return map;
+}
 
 // The Redis server from which data comes.
 struct SourceSettings {
@@ -32,16 +53,27 @@ struct SourceSettings {
                       "Certificate by which this client proves to the\nsource who it is",
                       files.certificate);
     settings.add_path("source-tls-key-file", "FILE", "Private key of that certificate", files.key);
+    settings.add_text(
+        "source-tls-name",
+        "Name for which the source's certificate is checked,\nif it is not the host of the URL",
+        tls_name);
+    settings.add_list(
+        "source-address-map", "ANNOUNCED=REACHED,…",
+        "Where this machine reaches the servers that a Redis\n"
+        "Cluster or a sentinel announces, as\n"
+        "HOST:PORT=HOST:PORT or HOST=HOST",
+        [this](const Given& given, Remarks&) { address_map = read_address_map(given.text); });
   }
 
   // A URL of a sentinel may end with #NAME for one of its masters.
-  importing::Server read(std::string url, std::string& master) {
+  importing::Server read(std::string url, importing::Options& options) {
     if (const std::size_t mark = url.find_last_of("#@");
         mark != std::string::npos && url[mark] == '#') {
-      master = url.substr(mark + 1);
+      options.sentinel_master = url.substr(mark + 1);
       url.resize(mark);
     }
     read_and_warn(settings);
+    options.address_map = address_map;
     ServerList servers;
     try {
       servers = read_servers(url);
@@ -52,10 +84,11 @@ struct SourceSettings {
       throw CLI::ValidationError("the source is one server; of a Redis Cluster, name any node");
     take_login(servers, Source::kFlag, {access.user, settings.source_of("source-user")},
                {access.password, settings.source_of("source-password")});
-    if (servers.uses_tls || !files.authorities.empty() || !files.certificate.empty()) {
+    if (servers.uses_tls || !files.authorities.empty() || !files.certificate.empty() ||
+        !tls_name.empty()) {
       auto context = tls::Context::from_files(files, tls::Demand::kRequired);
       if (!context) throw CLI::ValidationError(context.error());
-      access.tls = std::make_shared<const tls::Context>(std::move(*context));
+      access.tls = std::make_shared<const tls::Context>(context->for_server_name(tls_name));
     }
     return {servers.addresses.front(), access};
   }
@@ -63,6 +96,8 @@ struct SourceSettings {
   Settings settings;
   client::Access access;
   tls::Files files;
+  std::string tls_name;
+  importing::AddressMap address_map;
 };
 
 struct ImportSettings {
@@ -84,7 +119,13 @@ client::Link connect_before_sending(client::Cluster& cluster) {
   }
 }
 
+void imply_source_database(importing::DatabaseChoice& databases) {
+  databases.must_be_only = databases.target && !databases.source;
+  if (databases.must_be_only) databases.source = 0;
+}
+
 int run_import(tools::Environment& environment, ImportSettings& settings) {
+  imply_source_database(settings.options.databases);
   client::Cluster cluster(environment, *settings.endpoints);
   cluster.accept_shards();
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
@@ -93,18 +134,16 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
   }
   settings.options.only_named_node =
       !settings.takes_all_masters && !settings.follows && !settings.switches;
-  if (!is_server && (settings.follows || settings.switches || settings.options.copies_users)) {
-    throw CLI::ValidationError(
-        "--follow, --switch-over and --copy-users need a server: redis://HOST:PORT");
+  if (!is_server && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError("--follow and --switch-over need a server: redis://HOST:PORT");
   }
   if (!is_server && !settings.ends) {
     auto files = importing::open_input_files(environment, settings.input);
     connect_before_sending(cluster);
     return importing::import_files(environment, std::move(files), cluster, settings.options);
   }
-  const auto source = settings.ends
-                          ? importing::Server()
-                          : settings.source->read(settings.input, settings.options.sentinel_master);
+  const auto source =
+      settings.ends ? importing::Server() : settings.source->read(settings.input, settings.options);
   connect_before_sending(cluster);
   if (settings.ends) return importing::end_import(environment, cluster);
   if (settings.follows)
@@ -116,8 +155,15 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
 
 void add_source_parts(CLI::App& command, importing::Options& options) {
   command
-      .add_option("--source-database", options.source_database,
-                  "Take only this database of the source. It keeps its\nnumber in the cluster")
+      .add_option("--source-database", options.databases.source,
+                  "Take only this database of the source")
+      ->type_name("N")
+      ->check(CLI::Range(0U, kv::kDatabasesMax - 1).description(""));
+  command
+      .add_option("--target-database", options.databases.target,
+                  "The cluster's database for it, instead of the one\n"
+                  "with the same number. Without --source-database,\n"
+                  "the source may have keys only in database 0")
       ->type_name("N")
       ->check(CLI::Range(0U, kv::kDatabasesMax - 1).description(""));
 }
@@ -141,7 +187,8 @@ void add_compare_command(CLI::App& app, int& exit_code) {
   set_tool(*command, exit_code, [settings](tools::Environment& environment) {
     client::Cluster cluster(environment, *settings->endpoints);
     cluster.accept_shards();
-    const auto source = settings->source->read(settings->input, settings->options.sentinel_master);
+    const auto source = settings->source->read(settings->input, settings->options);
+    imply_source_database(settings->options.databases);
     return importing::compare(environment, source, cluster, settings->options);
   });
 }
@@ -153,7 +200,8 @@ void add_import_command(CLI::App& app, int& exit_code) {
                                          "Bring data into a cluster: from a running Redis or\n"
                                          "Valkey, from its snapshot (RDB) or append-only file\n"
                                          "or folder, or from commands, as `holdfast export`\n"
-                                         "writes them. Files may be compressed.\n"
+                                         "writes them. Files may be compressed. An ACL file\n"
+                                         "creates the users that the cluster lacks.\n"
                                          "Exit code 1: a command or the whole import failed\n"
                                          "Exit code 4: some commands may or may not have\n"
                                          "been executed, or a switch-over is unfinished");
@@ -188,8 +236,9 @@ void add_import_command(CLI::App& app, int& exit_code) {
                    "refusal names, and copy anew")
       ->type_name("NUMBER")
       ->needs(follow);
-  auto* copy_users = command->add_flag("--copy-users", options.copies_users,
-                                       "Create the server's users that the cluster lacks");
+  auto* copy_users = command->add_flag(
+      "--copy-users", options.copies_users,
+      "Create the users of the server, or of a redis.conf,\nthat the cluster lacks");
   auto* switch_over = command->add_flag("--switch-over", settings->switches,
                                         "Make the server refuse writes, wait for its last\n"
                                         "ones, and open the cluster for writes");

@@ -64,7 +64,8 @@ class Link {
   Server server_;
   std::unique_ptr<Stream> stream_;
   std::string arrived_;  // and not yet given to the parser
-  resp::ReplyParser parser_;
+  // The dump of a collection has no limit in Redis.
+  resp::ReplyParser parser_{resp::ReplyLimits{.bulk_bytes_max = std::int64_t{1} << 40}};
   std::string command_;  // the one that call() waits for
   Duration hang_time_ = Duration::max();
   std::function<void()> while_waiting_;

@@ -148,8 +148,29 @@ void RequestParser::skip_command(Excess reason) {
   if (excess_ == Excess::kNone) excess_ = reason;
 }
 
+bool RequestParser::is_comment(std::string_view line) const {
+  return limits_.allows_comments &&
+         line.substr(std::min(line.find_first_not_of(" \t"), line.size())).starts_with('#');
+}
+
+// Returns the position of the last byte of the line end, or npos if that has not arrived.
+std::size_t RequestParser::find_inline_end() {
+  const std::size_t from = std::max(pos_, scanned_);
+  if (!limits_.allows_lone_cr || has_quoted_cr_) return buffer_.find('\n', from);
+  std::size_t end = from;
+  while (end < buffer_.size() && buffer_[end] != '\n' && buffer_[end] != '\r') ++end;
+  if (end == buffer_.size()) return std::string::npos;
+  if (buffer_[end] == '\r' && buffer_[end + 1] != '\n') {
+    const std::string_view line = unread().substr(0, end - pos_);
+    if (line.contains('\0') || is_comment(line) || split_inline(line, inline_text_, ranges_))
+      return end;
+    has_quoted_cr_ = true;
+  }
+  return buffer_.find('\n', end);
+}
+
 RequestParser::Step RequestParser::read_inline() {
-  const auto end = buffer_.find('\n', std::max(pos_, scanned_));
+  const auto end = find_inline_end();
   scanned_ = std::min(end, buffer_.size());
   if (scanned_ - pos_ > limits_.line_bytes_max) return fail("too big inline request");
   if (end == std::string::npos) return Step::kNeedMore;
@@ -158,9 +179,8 @@ RequestParser::Step RequestParser::read_inline() {
   // A load balancer may begin with a binary header (PROXY protocol). A part of it looks like QUIT.
   if (line.contains('\0')) return fail("zero byte in an inline request");
   pos_ = end + 1;
-  if (limits_.allows_comments &&
-      line.substr(std::min(line.find_first_not_of(" \t"), line.size())).starts_with('#'))
-    line = {};
+  has_quoted_cr_ = false;
+  if (is_comment(line)) line = {};
   if (!split_inline(line, inline_text_, ranges_)) return fail("unbalanced quotes in request");
   begin_ = pos_;
   inline_ = !ranges_.empty();

@@ -27,6 +27,8 @@ struct RequestLimits {
   std::int64_t arguments_max = 1'048'576;
   std::size_t argument_bytes_max = 64 << 20;
   std::size_t command_bytes_max = 128 << 20;  // of all arguments, with a fixed overhead for each
+
+  bool allows_lone_cr = false;  // outside of quotes, CR ends an inline command also without LF
 };
 
 // Parses the commands of clients: arrays of bulk strings, and inline commands, which are lines that
@@ -52,7 +54,8 @@ class RequestParser {
   // feed(). After feed(), args() may be called again for the same command. REQUIRES: the last event
   // was kCommand.
   std::span<const std::string_view> args();
-  bool is_inline() const { return inline_; }  // the last command was a line of text
+  bool is_inline() const { return inline_; }             // the last command was a line of text
+  bool has_quoted_cr() const { return has_quoted_cr_; }  // in the unfinished line
   // The limit that a skipped command exceeded: the size of one argument, the number of arguments,
   // or the size of the whole command.
   enum class Excess : std::uint8_t { kNone, kArgument, kArguments, kCommand };
@@ -77,6 +80,8 @@ class RequestParser {
   Step start_command();
   bool try_read_small_command();
   Step read_inline();
+  std::size_t find_inline_end();
+  bool is_comment(std::string_view line) const;
   Step read_argument();
   Step read_bulk_header();
   Step read_bulk_body();
@@ -97,6 +102,7 @@ class RequestParser {
   std::size_t command_bytes_ = 0;
   Excess excess_ = Excess::kNone;
   bool complete_ = false, inline_ = false;
+  bool has_quoted_cr_ = false;  // so only LF ends the current line
 
   std::vector<Range> ranges_;  // the arguments in inline_text_, or in buffer_ from begin_ on
   std::string inline_text_;

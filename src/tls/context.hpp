@@ -54,12 +54,22 @@ class Context {
   // Unless `other` is empty, the side that accepts also admits those who know that secret.
   [[nodiscard]] static Context from_secret(std::string_view secret, std::string_view other = {});
 
+  // Returns a copy that verifies a server's certificate for this name or IP address, instead of the
+  // host to which it connects.
+  [[nodiscard]] Context for_server_name(std::string name) const {
+    Context copy(shared_);
+    copy.server_name_ = std::move(name);
+    return copy;
+  }
+  const std::string& server_name() const { return server_name_; }  // empty: the host counts
+
   const std::shared_ptr<const Shared>& shared() const { return shared_; }
 
  private:
   explicit Context(std::shared_ptr<const Shared> shared) : shared_(std::move(shared)) {}
 
   std::shared_ptr<const Shared> shared_;
+  std::string server_name_;
 };
 
 }  // namespace holdfast::tls

@@ -93,12 +93,13 @@ Session Session::accept(const Context& context) {
 Session Session::connect(const Context& context, const std::string& host) {
   Session session(context, false);
   SSL* ssl = session.ssl_.get();
-  if (!host.empty()) {
+  const std::string& name = context.server_name().empty() ? host : context.server_name();
+  if (!name.empty()) {
     X509_VERIFY_PARAM* checks = SSL_get0_param(ssl);
-    const bool is_ip = X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) == 1;
+    const bool is_ip = X509_VERIFY_PARAM_set1_ip_asc(checks, name.c_str()) == 1;
     if (!is_ip) {
-      CHECK(X509_VERIFY_PARAM_set1_host(checks, host.data(), host.size()) == 1);
-      SSL_set_tlsext_host_name(ssl, host.c_str());
+      CHECK(X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1);
+      SSL_set_tlsext_host_name(ssl, name.c_str());
     }
   }
   ERR_clear_error();

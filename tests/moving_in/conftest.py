@@ -6,6 +6,7 @@ WORD is the program of Redis or Valkey; the default is redis-server.
 import pytest
 
 from harness import Shape
+from moving_in.redis_cluster import RedisCluster
 from moving_in.servers import Source
 from moving_in.target import LIMITS, Target
 
@@ -19,6 +20,14 @@ def program(pytestconfig):
 def source(program):
     with Source(program) as server:
         yield server
+
+
+@pytest.fixture
+def new_source(source, cleanup):
+    """Starts a RedisCluster."""
+    if source.version < (7,):
+        pytest.skip("this server can't choose the port of its cluster bus")
+    return lambda *arguments, **setup: cleanup.enter_context(RedisCluster(source.program, *arguments, **setup))
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import struct
 
 from harness import wait_until
 from moving_in.formats import GREETING, encoded, module_id, snapshot, string
-from moving_in.workload import LATER
+from moving_in.workload import LATER, LIBRARY
 
 
 class Filters:
@@ -83,3 +83,46 @@ class Filters:
         assert client.do("GET", "greeting") == b"hello"
         target.load(b"XGROUP CREATE changes readers 0\n")
         assert len(client.do("XINFO", "GROUPS", "changes")) == 1
+
+
+class TargetDatabase:
+    def test_FileOrServer_ArrivesThereAndNowhereElse(self, target, client, source):
+        assert "--source-database" in target.refused(snapshot(GREETING, b"\xfe\2\0\1a\1v"), "--target-database=3")
+        assert "--source-database" in target.refused(encoded("SET a 1", "SELECT 2", "SET b 1"), "--target-database=3")
+        assert "--databases" in target.refused(snapshot(GREETING), "--target-database=16")
+        client.must_all(["SET live 1"])
+        target.load(encoded("FLUSHALL", f"SET a 1 PXAT {LATER}", "COPY a b DB 0"), "--target-database=3")
+        assert [target.keys(0), target.keys(3)] == [[b"live"], [b"a", b"b"]]
+        assert target.shape.ask("PEXPIRETIME", "b", db=3) == LATER
+        source.client.must_all(["SET other 1", "SELECT 2", "MSET a 1 live 2"])
+        for number in (0, 4):  # by a snapshot, and then by SCAN
+            words = (source.url, "--source-database=2", f"--target-database={number}")
+            assert "2 differences" in target.run("compare", *words, code=1)
+            target.run("import", *words)
+            assert "2 keys compared" in target.run("compare", *words)
+            assert target.keys(number) == [b"a", b"live"]
+            source.client.do("ACL", "SETUSER", "default", "-psync")
+        for command in ("import", "compare"):
+            assert "--source-database" in target.run(command, source.url, "--target-database=5", code=1)
+        assert target.keys(2) == target.keys(5) == []
+
+    def test_Followed_TheOtherDatabasesAndTheFunctionsStay(self, target, client, source):
+        client.must_all([["FUNCTION", "LOAD", LIBRARY], "SET live 1", "SELECT 3", "SET old 1"])
+        source.client.must_all(["SET flushed 1"])
+        words = (source.url, "--source-database=0", "--target-database=3")
+        assert "database 3 of the cluster has keys" in target.run("import", *words, "--follow", code=1)
+        client.must_all(["DEL old"])
+        with target.start("import", *words, "--follow") as tool:
+            tool.await_log("following at")
+            assert target.keys(3) == [b"flushed"]
+            source.client.do("FUNCTION", "FLUSH")
+            source.client.must_all(["FLUSHALL", "SET a 1", "SELECT 3", "SET other 1"])
+            wait_until("the cluster has all", lambda: source.client.do("WAIT", 1, 100) == 1)
+        source.client.must_all(["SET other 2", "SELECT 0", "SET b 1"])
+        for step in ("--follow", "--switch-over"):
+            assert "--target-database 3" in target.run("import", *words[:2], step, code=1)
+        assert "resuming" in target.run("import", *words, "--follow", "--switch-over")
+        assert [target.keys(0), target.keys(3)] == [[b"live"], [b"a", b"b"]]
+        assert client.do("FCALL", "one", 0) == 1
+        target.run("compare", *words)
+        assert "--target-database 3" in target.run("import", *words[:2], "--target-database=4", "--follow", code=1)

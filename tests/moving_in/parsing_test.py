@@ -44,6 +44,23 @@ class Formats:
                               "EXPIRETIME greeting", "HPEXPIRETIME v FIELDS 2 a b"]) == [
             [b"a", b"x", b"b", b""], [b"a", b"1.5", b"b", b"inf"], 0, 2**31 - 1, [LATER, -1]]
 
+    def test_MarksOfRedisEnterprise_AreSkippedUnlikeUnknownOnes(self, target, client):
+        for opcode in (6, 101, 200, 246):
+            assert f"unknown type {opcode}" in target.refused(snapshot(bytes([opcode, 60]), GREETING),
+                                                              "--allow-truncated")
+        target.load(snapshot(bytes([121, 0x41, 0, 107, 60]), GREETING))
+        assert client.do("GET", "greeting") == b"hello"
+
+    def test_LinesThatEndWithCrAlone_AreCommands(self, target, client):
+        for end in (b"\r", b"\r\r\n", b"\n\r"):
+            text = end.join([b"# don't", b"DEL a", b"", b"RPUSH a 1", b"RPUSH a 'b c'", b"RPUSH a 3"])
+            assert "4 commands" in target.load(text)
+            assert "4 commands" in target.run("import", stdin=text + end)
+            assert client.do("LRANGE", "a", 0, -1) == [b"1", b"b c", b"3"]
+        target.load(b'SET a "1\r2"\n' + encoded(["SET", "b", "3\r4"]))
+        assert target.values("a b") == [b"1\r2", b"3\r4"]
+        assert "unbalanced" in target.load(b"SET a 1\rSET b it's\rSET c 1\r", "--allow-truncated", code=1)
+
     def test_StreamOfRedis88WithAReleasedEntry_KeepsItPending(self, target, client):
         entry_id = struct.pack(">QQ", 1, 1)
         group = string(b"g") + b"\1\1\1" + b"\1" + entry_id + bytes(8) + b"\3" + b"\0" + b"\1" + entry_id
@@ -65,7 +82,7 @@ class Formats:
     def test_LengthAboveAnyLimit_IsDamageBeforeItsBytesAreRead(self, target):
         huge = b"\x81" + struct.pack(">Q", 9 << 30)
         for part in (b"\0" + huge, b"\1\1l\1" + huge, b"\x10\1h" + huge, b"\0\1s\xc3" + huge + huge):
-            output = target.refused(snapshot(part), "--allow-truncated")
+            output = target.refused(snapshot(part)[:-1], "--allow-truncated")
             assert f"damaged before offset {9 + len(part)}" in output
 
     def test_CountOfWordsIsTooSmall_TheRestIsNotTakenForCommands(self, target):
@@ -105,6 +122,22 @@ class Damage:
                 damaged = head + self.COMMANDS.replace(old, new, 1)
                 self.assert_unharmed(client, target.load(damaged, "--skip-unsupported", code=1))
         self.assert_unharmed(client, target.load(b"?TS:1\r\n" + self.COMMANDS, code=1))
+
+    def test_LengthBeyondTheEndOfAWholeFile_IsNotTakenForACut(self, target, client):
+        swallowing = snapshot(GREETING, b"\0\1k\x7f\0v", GREETING)[:-8] + b"checksum"
+        commands = self.COMMANDS.replace(b"$8", b"$8000000")
+        for damaged in (swallowing, swallowing + b"0123456789" * 4, swallowing + self.COMMANDS, commands,
+                        commands + encoded(["SET", "long", "x" * 600_000]), gzip.compress(commands),
+                        snapshot(GREETING)[:-12] + bytes(100)):
+            output = target.load(damaged, "--allow-truncated", code=1)
+            assert "damaged" in output
+            self.assert_unharmed(client, output)
+        assert "head -c 25" in target.load(swallowing, code=1)
+        target.load(swallowing[:25], "--allow-truncated")
+        assert client.do("GET", "greeting") == b"hello"
+
+    def test_TwoSnapshotsInOneFile_ChangeNothing(self, target, client):
+        self.assert_unharmed(client, target.load(snapshot(GREETING) * 2, code=1))
 
     def test_LineOfTextInAFileOfAManifest_ChangesNothing(self, target, client, tmp_path):
         files = {"a.manifest": b"file base seq 1 type b\nfile more seq 1 type i\n", "base": self.COMMANDS,
@@ -153,5 +186,5 @@ class Damage:
         assert client.do("GET", "a") == b"1"
 
     def test_ControlCharactersInAnError_AreShownAsText(self, target):
-        output = target.load(b"NOSUCH \x1b[2J\x07\n", code=1)
+        output = target.load(b"CLIENT \x1b[2J\x07\n", code=1)
         assert r"\x1b[2J\x07" in output

@@ -18,10 +18,11 @@ def slot_of(key: str) -> int:
 
 
 class RedisCluster(contextlib.ExitStack):
-    """The masters have equal ranges of slots. Only the last one has a replica."""
+    """The masters have equal ranges of slots. Only the last one has a replica, or a further master has no slots."""
 
-    def __init__(self, program: str, masters: int = 3, *options: str) -> None:
+    def __init__(self, program: str, masters: int = 3, *options: str, replicates: bool = True) -> None:
         super().__init__()
+        self.replicates = replicates
         self.buses = free_ports(masters + 1)
         self.nodes = [Source(program, "--cluster-enabled", "yes", "--cluster-port", str(bus),
                              "--repl-backlog-size", "256mb", *options) for bus in self.buses]
@@ -40,8 +41,9 @@ class RedisCluster(contextlib.ExitStack):
                 node.client.must_all([["CLUSTER", "MEET", "127.0.0.1", other.port, bus]
                                       for other, bus in zip(self.nodes[:at], self.buses)])
             self.await_agreement(self.nodes)
-            self.replica.client.must_all([["CLUSTER", "REPLICATE", self.masters[-1].client.do("CLUSTER", "MYID")]])
-            wait_until("the replica is linked", lambda: self.replica.info().get("master_link_status") == "up")
+            if self.replicates:
+                self.replica.client.must("CLUSTER", "REPLICATE", self.masters[-1].client.do("CLUSTER", "MYID"))
+                wait_until("the replica is linked", lambda: self.replica.info().get("master_link_status") == "up")
             cleanup.pop_all()
         return self
 

@@ -6,7 +6,7 @@ import pytest
 
 from harness import Store, wait_until
 from harness.marks import shapeless
-from moving_in.redis_cluster import RedisCluster, slot_of, writing_to_all
+from moving_in.redis_cluster import slot_of, writing_to_all
 from moving_in.servers import Proxy
 from moving_in.target import output_of, switch_over
 from moving_in.workload import LIBRARY, await_more
@@ -18,13 +18,6 @@ in_two_shards = shapeless("each of two shards has half of the slots")
 def store(holdfast):
     with Store(holdfast, (1, 1)) as made:
         yield made.join()
-
-
-@pytest.fixture
-def new_source(source, cleanup):
-    if source.version < (7,):
-        pytest.skip("this server can't choose the port of its cluster bus")
-    return lambda *arguments: cleanup.enter_context(RedisCluster(source.program, *arguments))
 
 
 def follow(store, source):
@@ -103,10 +96,13 @@ class FromRedisCluster:
         giver.client.must_all([["SET", key, 1]])
         with target.start("import", source.url, "--follow") as follower:
             follower.await_log("following 2 masters")
-            taker.client.must_all([["CLUSTER", "SETSLOT", slot, "IMPORTING", giver.client.do("CLUSTER", "MYID")]])
-            giver.client.must_all([["CLUSTER", "SETSLOT", slot, "MIGRATING", taker_id],
-                                   ["MIGRATE", "127.0.0.1", taker.port, key, 0, 60000]])
+            # This move is open only within one pipeline, so nothing but the stream shows it.
+            importing = ["CLUSTER", "SETSLOT", slot, "IMPORTING", giver.client.do("CLUSTER", "MYID")]
+            taker.client.must_all([importing, "ASKING", ["SET", key, 1], ["CLUSTER", "SETSLOT", slot, "STABLE"]])
             assert re.search(f"(?s)keys of slot {slot}.*--start-over", follower.finish(1))
+        taker.client.must_all([importing])
+        giver.client.must_all([["CLUSTER", "SETSLOT", slot, "MIGRATING", taker_id],
+                               ["MIGRATE", "127.0.0.1", taker.port, key, 0, 60000, "REPLACE"]])
         for options in (("--all-masters",), ("--follow",), ("--switch-over",)):
             assert f"is moving slot {slot}" in target.run("import", source.url, *options, code=1)
         for master in (taker, giver):

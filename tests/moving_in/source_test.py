@@ -7,6 +7,7 @@ import pytest
 from harness import HOST, free_port, wait_until
 from harness.marks import shapeless
 from moving_in.servers import Proxy, Sentinel, Source
+from moving_in.workload import LIBRARY
 
 
 def replica_of(master):
@@ -48,8 +49,22 @@ class FindingTheSource:
         source.client.must_all(["SELECT 3", "SET a 1", "ACL SETUSER blind on >word ~* +@all -info -psync"])
         url = source.url.replace("//", "//blind:word@")
         target.run("compare", url, code=1)
-        target.run("import", url)
+        assert "does not tell whether it was written to" in target.run("import", url)
         assert "1 keys compared" in target.run("compare", url)
+        source.client.must_all(["ACL SETUSER blind -select +select|0"])
+        assert "further databases" in target.run("import", url)
+        assert "further databases" in target.run("compare", url, code=1)
+
+    def test_SourceThatHidesItsFunctions_IsNotTakenForOneWithoutAny(self, target, program):
+        with Source(program, "--rename-command", "PSYNC", "") as source:
+            if not source.has("FUNCTION"):
+                pytest.skip("this server has no functions")
+            source.client.must_all([["FUNCTION", "LOAD", LIBRARY], "SAVE"])
+            source.kill()
+            source.options += ["--rename-command", "FUNCTION", ""]
+            source.start()
+            for command in ("import", "compare"):
+                assert "its functions" in target.run(command, source.url, code=1)
 
     def test_BacklogRunsOutAgainAndAgain_ThePausesGrow(self, target, program):
         overflow = ["MULTI", "CLIENT KILL TYPE slave", "EXEC", *[["SET", "filler", "x" * 10000]] * 50]

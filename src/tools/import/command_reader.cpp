@@ -18,7 +18,8 @@ resp::RequestLimits limits_of(const CommandFormat& format, bool has_text) {
           .allows_comments = true,
           .arguments_max = INT32_MAX,
           .argument_bytes_max = format.kept_bytes_max,
-          .command_bytes_max = SIZE_MAX};
+          .command_bytes_max = SIZE_MAX,
+          .allows_lone_cr = has_text};
 }
 
 }  // namespace
@@ -114,12 +115,16 @@ void CommandReader::take(Args args) {
 void CommandReader::finish(bool needs_last_line_break) {
   bool is_cut = parser_.is_within_command() || zeros_ > 0;
   if (is_cut && zeros_ == 0 && !needs_last_line_break) {
+    // In a file with CR alone, an open quote takes all later lines, which is no cut.
+    const bool spans_lines = parser_.has_quoted_cr();
     parser_.feed("\r\n");
     const auto event = parser_.next();
     if (event == resp::RequestParser::Event::kCommand) {
       check_form(parser_.args());
       take(parser_.args());
+      next_.offset = fed_;
     }
+    if (event == resp::RequestParser::Event::kError && spans_lines) fail(parser_.error(), true);
     is_cut = event == resp::RequestParser::Event::kError || parser_.is_within_command();
   }
   if (!transaction_.empty()) {

@@ -39,6 +39,7 @@ class CommandReader {
   // leave out the last line break, but Redis never does.
   void finish(bool needs_last_line_break);
 
+  std::uint64_t offset() const { return next_.offset; }  // after the last whole command
   bool is_typed() const { return is_typed_; }
   bool has_skipped() const { return has_skipped_; }
 

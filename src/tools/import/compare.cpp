@@ -24,28 +24,30 @@ struct ComparedServer {
   KeyReader reader{link};
   std::size_t index;
   SlotSet slots;
-  bool is_info_partial = false;
+  SourceInfo about;  // empty for a shard
 };
 
 // The two sides are read at different moments, so a key may expire or be written in between. A key
 // counts as different only if the source's version has stayed the same around a second look.
 class Comparison {
  public:
-  Comparison(Environment& environment, SourceView& source, TargetShards& shards)
-      : environment_(environment), target_(shards) {
+  Comparison(Environment& environment, SourceView& source, TargetShards& shards,
+             DatabaseChoice choice)
+      : environment_(environment), source_(source), target_(shards), choice_(choice) {
     for (SourceView::Master& master : source.masters) {
       const SlotSet& slots = master.source.slots();
       masters_.emplace_back(std::move(*master.link), masters_.size(),
                             slots.empty() ? SlotSet(SlotSpan()) : slots);
-      masters_.back().is_info_partial = master.about.is_partial();
+      masters_.back().about = master.about;
     }
     for (std::size_t shard = 0; shard < shards.size(); ++shard)
       shards_.emplace_back(connect(shards[shard]), shard, shards.slots_of(shard));
   }
 
-  int run(std::optional<std::uint32_t> only_database) {
-    compare_databases(only_database);
+  int run() {
+    compare_databases();
     compare_functions();
+    source_.require_unmoved_slots();
     if (elsewhere_ > 0) {
       environment_.print(fmt::format(
           "{} keys belong to other shards of the source, and were left out\n", elsewhere_));
@@ -62,39 +64,49 @@ class Comparison {
  private:
   using Server = ComparedServer;
 
-  void compare_databases(std::optional<std::uint32_t> only) {
+  void compare_databases() {
     // INFO does not wait until the node is up to date.
     for (Server& shard : shards_) shard.link.demand({"DBSIZE"});
     std::set<std::uint32_t> databases;
-    for (auto* side : {&masters_, &shards_}) {
-      for (Server& server : *side) {
-        for (const std::uint32_t database : databases_of(server.link, server.is_info_partial))
+    const auto add_those_of = [&](std::deque<Server>& side) {
+      const Doubt doubt = [this](const std::string& text) { report(text); };
+      for (Server& server : side) {
+        for (const std::uint32_t database :
+             databases_of(server.link, server.about.is_partial(), doubt))
           databases.insert(database);
       }
+    };
+    if (!choice_.source || choice_.must_be_only) add_those_of(masters_);
+    if (choice_.source) {
+      if (databases.size() > databases.count(0)) choice_.leave_out_others();
+      return compare_database(*choice_.source);
     }
-    for (const std::uint32_t database : databases) {
-      if (database == only.value_or(database)) compare_database(database);
-    }
+    add_those_of(shards_);
+    for (const std::uint32_t database : databases) compare_database(database);
   }
 
   // Only the home shard has other databases than 0.
   void compare_database(std::uint32_t database) {
     database_ = database;
-    const auto lacks_it = [&](Server& server) {
-      return server.link.call({"SELECT", std::to_string(database)}).is_error();
+    const std::uint32_t target = choice_.target_of(database);
+    const auto lacks = [](std::uint32_t number) {
+      return [number](Server& server) {
+        return server.link.call({"SELECT", std::to_string(number)}).is_error();
+      };
     };
-    auto shards = shards_ | std::views::take(database == 0 ? shards_.size() : 1);
-    if (std::ranges::any_of(masters_, lacks_it) || std::ranges::any_of(shards, lacks_it)) {
-      return report(fmt::format("database {} has keys, but exists only on one side", database));
-    }
+    auto shards = shards_ | std::views::take(target == 0 ? shards_.size() : 1);
+    if (std::ranges::any_of(masters_, lacks(database)))
+      return report(fmt::format("database {} can't be selected at the source", database));
+    if (std::ranges::any_of(shards, lacks(target)))
+      return report(fmt::format("database {} can't be selected in the cluster", target));
     for (Server& master : masters_) {
       scan(master.link, database, [&](const Words& keys) {
         for (Server& shard : shards)
-          compare_keys(master, shard, database == 0 ? keys_of(shard, keys) : keys);
+          compare_keys(master, shard, target == 0 ? keys_of(shard, keys) : keys);
       });
     }
     for (Server& shard : shards) {
-      scan(shard.link, database, [&](const Words& keys) {
+      scan(shard.link, target, [&](const Words& keys) {
         for (Server& master : masters_) find_extra_keys(master, shard, keys_of(master, keys));
       });
     }
@@ -139,6 +151,11 @@ class Comparison {
     if (line_.is_due()) line_.show("looking for keys that only the cluster has");
   }
 
+  DumpedKey read(Server& server, const std::string& key) {
+    return server.reader.read(key, environment_.unix_ms());
+  }
+
+  // This also reads the keys that are too large for DUMP.
   void look_again(Server& master, Server& shard, Words keys) {
     constexpr int kLooksMax = 5;
     const auto summary_of = [&](const DumpedKey& key) {
@@ -146,17 +163,15 @@ class Comparison {
                        master.reader.is_exact() ? key.expires_ms : 0);
     };
     for (int look = 0; look < kLooksMax && !keys.empty(); ++look) {
-      master.reader.request(keys);
       std::vector<std::pair<std::size_t, std::uint64_t>> before(keys.size());
-      for (auto& summary : before) summary = summary_of(master.reader.next());
+      std::ranges::transform(keys, before.begin(),
+                             [&](const std::string& key) { return summary_of(read(master, key)); });
       await_import(master, shard);
       Words changed;
       // Each side is asked for one key at a time, so that the source is read after the cluster.
       for (std::size_t i = 0; i < keys.size(); ++i) {
-        shard.reader.request({keys[i]});
-        const DumpedKey copy = shard.reader.next();
-        master.reader.request({keys[i]});
-        const DumpedKey original = master.reader.next();
+        const DumpedKey copy = read(shard, keys[i]);
+        const DumpedKey original = read(master, keys[i]);
         const std::string difference = differ(master, original, copy);
         if (difference.empty()) continue;
         if (summary_of(original) != before[i]) {
@@ -184,17 +199,17 @@ class Comparison {
   }
 
   void compare_functions() {
-    // A server before Redis 7 refuses the command, and has no functions.
-    const auto libraries_of = [this](Link& link) {
-      const resp::Value reply = link.call({"FUNCTION", "DUMP"});
-      if (reply.is_error() && !lacks_command(reply)) {
-        report(link.name() + " does not show its functions: " + in_quotes(*error_in(reply)));
+    const auto libraries_of = [this](Server& server) {
+      const resp::Value reply = server.link.call({"FUNCTION", "DUMP"});
+      if (reply.is_error() && (!lacks_command(reply) || server.about.counts_functions())) {
+        report(server.link.name() + " does not show its functions: " + in_quotes(*error_in(reply)));
       }
       return libraries_in(reply);
     };
-    const Words copied = libraries_of(shards_.front().link);
+    const Words copied = libraries_of(shards_.front());
     for (Server& master : masters_) {
-      if (libraries_of(master.link) == copied) continue;
+      const Words own = libraries_of(master);
+      if (choice_.target ? std::ranges::includes(copied, own) : own == copied) continue;
       report("the libraries of functions differ" +
              (masters_.size() == 1 ? "" : " from those of " + master.link.name()));
     }
@@ -213,7 +228,9 @@ class Comparison {
   }
 
   Environment& environment_;
+  SourceView& source_;
   TargetShards& target_;
+  DatabaseChoice choice_;
   std::deque<Server> masters_;
   std::deque<Server> shards_;
   StatusLine line_{environment_};
@@ -233,7 +250,7 @@ int compare(Environment& environment, const Server& server, Cluster& cluster,
   connect(cluster);  // a cluster that is down is reported at once
   TargetShards shards(environment, cluster);
   shards.hold_slots(environment);
-  return Comparison(environment, source, shards).run(options.source_database);
+  return Comparison(environment, source, shards, options.databases).run();
 }
 
 }  // namespace holdfast::tools::importing

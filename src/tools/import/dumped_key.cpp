@@ -11,6 +11,7 @@
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "resp/reply_writer.hpp"
+#include "tools/import/paged_value.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -147,7 +148,10 @@ DumpedKey KeyReader::next() {
   DumpedKey key;
   const auto receive = [&] {
     resp::Value reply = link_.receive();
-    if (reply.is_error() && key.error.empty()) key.error = *error_in(reply);
+    if (reply.is_error() && (key.error.empty() || key.is_too_large)) {
+      key.error = *error_in(reply);
+      key.is_too_large = is_too_large(reply);
+    }
     return reply;
   };
   const auto integer_in = [](const resp::Value& reply) {
@@ -162,10 +166,21 @@ DumpedKey KeyReader::next() {
       ms += 1000 * integer_in(parts[0]) + integer_in(parts[1]) / 1000;
   }
   auto* bulk = std::get_if<resp::Value::Bulk>(&payload.value);
-  if (bulk == nullptr || ms == kMissing) return key;
-  key.payload = std::move(bulk->bytes);
-  key.expires_ms = ms < 0 ? 0 : static_cast<std::uint64_t>(ms);
+  if (bulk != nullptr && ms != kMissing) key.payload = std::move(bulk->bytes);
+  if ((key.payload || key.is_too_large) && ms > 0) key.expires_ms = static_cast<std::uint64_t>(ms);
   return key;
+}
+
+DumpedKey KeyReader::read(const std::string& name, std::uint64_t now_ms) {
+  request({name});
+  DumpedKey key = next();
+  if (!key.is_too_large) return key;
+  try {
+    return {dump_in_pages(link_, name, now_ms), key.expires_ms};
+  } catch (const Failure& failure) {
+    if (failure.reply.empty()) throw;
+    return {.error = failure.reply};
+  }
 }
 
 std::string difference_of(const DumpedKey& source, const DumpedKey& cluster,

@@ -13,6 +13,7 @@ struct DumpedKey {
   std::optional<std::string> payload = {};  // nullopt: there is no such key
   std::uint64_t expires_ms = 0;             // Unix time; zero: never
   std::string error = {};                   // why the server has not dumped it
+  bool is_too_large = false;                // for one reply, so KeyReader::read() can fetch it
 };
 
 // Fetches keys with DUMP, many at a time, but holds only one in memory.
@@ -26,6 +27,8 @@ class KeyReader {
   void request(const Words& keys);
   // Returns the next one of the requested keys.
   DumpedKey next();
+  // Fetches one key of any size. REQUIRES: next() has returned all requested keys.
+  DumpedKey read(const std::string& name, std::uint64_t now_ms);
   // Servers before Redis 7 tell only the time to live, so their expiries are approximate.
   bool is_exact() const { return is_exact_; }
 

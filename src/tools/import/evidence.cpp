@@ -13,12 +13,12 @@ namespace {
 // The stream continues only the databases that the snapshot has brought.
 void require_same_databases(const ImportRecord& record, const Options& options) {
   for (const ImportRecord::Master& master : record.masters) {
-    if (master.snapshot.id.empty() || master.only_database == options.source_database) continue;
+    if (master.databases.target == options.databases.target &&
+        (master.snapshot.id.empty() || master.databases.source == options.databases.source))
+      continue;
     throw Failure(fmt::format(
         "this import has begun {}, and can go on only in that way, so nothing was changed. {}",
-        master.only_database ? fmt::format("with --source-database {}", *master.only_database)
-                             : "without --source-database",
-        record.how_to_start_over()));
+        master.databases.text(), record.how_to_start_over()));
   }
 }
 
@@ -57,7 +57,8 @@ ImportRecord::Master::Master(const Fields& status)
       position{status.text("replication-id"), status.number("offset")},
       database(static_cast<std::uint32_t>(status.number("database"))),
       snapshot{status.text("snapshot-id"), status.number("snapshot-offset")},
-      only_database(status.maybe_number("only-database")) {}
+      databases{database_named(status.text("only-database")),
+                database_named(status.text("into-database"))} {}
 
 ImportRecord::ImportRecord(const Fields& status)
     : phase(status.text("phase")),
@@ -93,6 +94,19 @@ void ImportRecord::require_same_masters(const SourceView& source) const {
                   url, source.url == url ? "that source" : source.url, how_to_start_over()));
 }
 
+void ImportRecord::require_covers(const DatabaseChoice& chosen) const {
+  if (!chosen.source) return;
+  const std::uint32_t wanted = *chosen.source;
+  for (const Master& master : masters) {
+    const DatabaseChoice& taken = master.databases;
+    if (master.snapshot.id.empty() || (taken.source.value_or(wanted) == wanted &&
+                                       taken.target_of(wanted) == chosen.target_of(wanted)))
+      continue;
+    throw Failure(fmt::format("the import from {} has begun {}, and not {}, so nothing was changed",
+                              url, taken.text(), chosen.text()));
+  }
+}
+
 std::string ImportRecord::how_to_start_over() const {
   return fmt::format("`--follow --start-over {}` deletes the cluster's data, and copies anew",
                      number);
@@ -105,11 +119,11 @@ ImportRecords read_records(TargetShards& shards, Attempts attempts) {
   return records;
 }
 
-bool is_store_empty(TargetShards& shards, Attempts attempts) {
+bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attempts attempts) {
   return std::ranges::all_of(shards, [&](Cluster& shard) {
-    return shard.run(attempts, [](Cluster::Node& node) {
-      return databases_of(node.link).empty() &&
-             items_in(node.link.call({"FUNCTION", "LIST"})).empty();
+    return shard.run(attempts, [&](Cluster::Node& node) {
+      return !has_keys(node.link, databases.target) &&
+             (databases.target || items_in(node.link.call({"FUNCTION", "LIST"})).empty());
     });
   });
 }
@@ -147,6 +161,12 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   if (is_cluster_empty && !record.is_active()) return Plan::kFill;
   if (options.replaces) {
     throw refusal("the source is empty, and the cluster has the data of " + record.url);
+  }
+  if (options.databases.target && !record.is_active()) {
+    throw Failure(fmt::format(
+        "database {} of the cluster has keys, and following begins by deleting them. Add --replace "
+        "if that is what you want",
+        *options.databases.target));
   }
   throw Failure(record.is_active()
                     ? "the cluster follows " + record.url +

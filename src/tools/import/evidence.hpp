@@ -25,7 +25,7 @@ struct ImportRecord {
     std::uint32_t database;
     // These two need has_memory.
     Position snapshot;
-    std::optional<std::uint64_t> only_database;  // known only together with `snapshot`
+    DatabaseChoice databases;  // its source is known only together with `snapshot`
   };
 
   explicit ImportRecord(const Fields& status);
@@ -40,6 +40,8 @@ struct ImportRecord {
   bool has_followed(const SourceView& source) const;
   // Throws Failure unless the source's masters have the slots with which the import has begun.
   void require_same_masters(const SourceView& source) const;
+  // Throws Failure if a database is chosen that the import does not bring to the chosen place.
+  void require_covers(const DatabaseChoice& chosen) const;
   // Returns the sentence that tells how to delete the data and copy anew.
   std::string how_to_start_over() const;
 
@@ -57,8 +59,8 @@ struct ImportRecord {
 using ImportRecords = std::vector<ImportRecord>;
 // It asks the home shard last, so no other record is newer.
 ImportRecords read_records(TargetShards& shards, Attempts attempts = {});
-// Whether the store has no keys and no functions.
-bool is_store_empty(TargetShards& shards, Attempts attempts = {});
+// Whether the store has no keys and no functions, or with a target database, no keys in that.
+bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attempts attempts = {});
 
 enum class Plan : std::uint8_t {
   kResume,

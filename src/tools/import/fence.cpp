@@ -24,7 +24,7 @@ Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
   if (!about.is_fenced.has_value()) {
     throw Failure(
         "the source does not allow CONFIG, so it can't be made to refuse writes. Stop its writers, "
-        "wait until the lag is zero, and run `holdfast import --end`");
+        "wait until `holdfast compare` finds no difference, and run `holdfast import --end`");
   }
 }
 

@@ -12,6 +12,7 @@
 #include "tools/import/import.hpp"
 #include "tools/import/input.hpp"
 #include "tools/import/store_importer.hpp"
+#include "tools/import/users.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -67,16 +68,21 @@ bool begins_like_append_only_file(Input& input) {
   return input.starts_with("*") || input.starts_with("#TS:");
 }
 
-// Redis ignores all that follows the snapshot in dump.rdb, such as the mark of 40 characters with
+// Redis ignores all that follows the snapshot in dump.rdb, such as the mark with
 // which the output of `redis-cli --rdb -` ends.
 bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
                         bool tells) {
-  constexpr std::size_t kMarkBytes = 40;
-  const std::string_view rest = input.peek(kMarkBytes + 1);
+  const std::string_view rest = input.peek(2 * kSnapshotMarkBytes);
   if (rest.empty()) return false;
+  for (const std::size_t at : {std::size_t{0}, std::min(kSnapshotMarkBytes, rest.size())}) {
+    if (Input next(rest.substr(at)); rest[0] == '*' || rest[0] == '#' || !is_snapshot(next))
+      continue;
+    throw Failure("a second snapshot begins at offset " + std::to_string(input.offset() + at) +
+                  ". Import the snapshots one by one");
+  }
   if (rest[0] == '*' || rest[0] == '#' || rest.contains("\r\n$") || snapshot.precedes_commands())
     return true;
-  if (tells && rest.size() != kMarkBytes) {
+  if (tells && rest.size() != kSnapshotMarkBytes) {
     environment.notice("the snapshot ends at offset " + std::to_string(input.offset()) +
                        ". The bytes after it are no commands, and are ignored, as Redis does");
   }
@@ -91,6 +97,36 @@ void feed_all(Input& input, CommandReader& commands) {
   }
 }
 
+void finish_commands(const Input& input, CommandReader& commands, bool needs_last_line_break) {
+  try {
+    commands.finish(needs_last_line_break);
+  } catch (const TruncatedInput&) {
+    if (const InputEnd* end = input.end()) end->require_cut_command(commands.offset());
+    throw;
+  }
+}
+
+// Reads the whole input if it is an ACL file or a redis.conf, and otherwise nothing.
+std::optional<UserRules> read_users(Environment& environment, Input& input,
+                                    const Options& options) {
+  constexpr std::size_t kFileBytesMax = 1 << 30;
+  const bool has_data = is_snapshot(input) || begins_like_append_only_file(input);
+  const TextKind kind = has_data ? TextKind::kOther : kind_of_text(input.peek());
+  if (kind == TextKind::kOther) {
+    if (!options.copies_users) return std::nullopt;
+    throw Failure("--copy-users needs a server, an ACL file or a redis.conf",
+                  Failure::Kind::kUsage);
+  }
+  if (kind == TextKind::kSettings && !options.copies_users) {
+    throw Failure(
+        "the input is a redis.conf. `holdfast settings --from-redis FILE` translates its settings, "
+        "and --copy-users imports its users");
+  }
+  const std::string_view bytes = input.peek(kFileBytesMax);
+  if (bytes.size() >= kFileBytesMax) throw Failure("the input is too large for a file of users");
+  return users_in_file(environment, bytes, kind);
+}
+
 struct Nowhere : Destination {
   void add(const Place& /*place*/, Args /*args*/) override {}
 };
@@ -103,7 +139,7 @@ void look_for_damage(Input& input, CommandFormat format) {
   CommandReader commands({}, input.offset(), nowhere, format);
   try {
     feed_all(input, commands);
-    if (!commands.is_typed()) commands.finish(false);
+    if (!commands.is_typed()) finish_commands(input, commands, false);
   } catch (const Mistyped&) {
     while (!input.peek().empty()) input.skip(input.peek().size());  // for a decompressor's checksum
   }
@@ -111,7 +147,7 @@ void look_for_damage(Input& input, CommandFormat format) {
 
 void read_snapshot_at(SnapshotReader& snapshot, Input& input, std::string_view name,
                       const Options& options) {
-  snapshot.only_database = options.source_database;
+  snapshot.only_database = options.databases.source;
   try {
     snapshot.read(name);
   } catch (const std::bad_alloc&) {
@@ -154,7 +190,10 @@ class Survey : Destination {
 
   // Throws Failure if the files can't be imported.
   void judge(Link& node) {
-    if (options_.source_database) largest_.highest_database = *options_.source_database;
+    if (const auto only = options_.databases.source) {
+      if (largest_.highest_database > 0) options_.databases.leave_out_others();
+      largest_.highest_database = options_.databases.target_of(*only);
+    }
     if (unsupported_ > 0) {
       throw Failure("the input has " + std::to_string(unsupported_) +
                     " keys, commands or other things that Holdfast can't store. --skip-unsupported "
@@ -186,16 +225,16 @@ class Survey : Destination {
     OnlyMissing missing(*this, 0, false);
     Translator translator(environment_,
                           options_.only_missing ? missing : static_cast<Destination&>(*this),
-                          target_, note, OneDatabase(options_.source_database));
+                          target_, note, OneDatabase(options_.databases));
     CommandReader commands(name, input.offset(), translator, {.kept_bytes_max = kept_bytes_max});
     feed_all(input, commands);
-    commands.finish(true);
+    finish_commands(input, commands, true);
     return !commands.has_skipped();
   }
 
   void add(const Place& place, Args args) override {
     has_commands_ = true;
-    if (args.size() == 2 && kv::same_word(args[0], "select")) {
+    if (args.size() == 2 && kv::same_word(args[0], "select") && !options_.databases.source) {
       const std::uint64_t database = parse_unsigned<std::uint64_t>(args[1]).value_or(0);
       largest_.highest_database = std::max(largest_.highest_database, database);
     }
@@ -244,7 +283,8 @@ class FileImport {
   std::vector<InputFile> files_;
   const Target& target_;
   const Options& options_;
-  std::optional<Pass> pipe_;  // a pipe with commands, whose beginning was read
+  std::optional<Pass> pipe_;        // a pipe with commands, whose beginning was read
+  std::optional<UserRules> users_;  // the input has these instead of data
   bool is_typed_ = false;
   bool has_commands_ = true;
 };
@@ -266,7 +306,7 @@ bool FileImport::read_whole(const InputFile& file, bool tells,
     if (tells) environment_.notice(text + ". All that comes before the cut is imported");
     return false;
   } catch (const Failure& failure) {
-    throw Failure(with_name(failure.what()));
+    throw Failure(with_name(failure.what()), failure.kind);
   }
 }
 
@@ -274,6 +314,8 @@ void FileImport::check(Cluster& cluster) {
   if (File& first = files_.front().file; first.is_pipe()) {
     pipe_.emplace(environment_, first, "reading");
     if (!pipe_->is_compressed() && !is_snapshot(pipe_->input())) {
+      users_ = read_users(environment_, pipe_->input(), options_);
+      if (users_) return;
       refuse_other_formats(pipe_->input());
       is_typed_ = !begins_like_append_only_file(pipe_->input());
       return;
@@ -287,6 +329,9 @@ void FileImport::check(Cluster& cluster) {
       constexpr std::size_t kShortestSnapshotBytes = 10;
       Pass pass(environment_, file.file, "checking");
       Input& input = pass.input();
+      if (file.name.empty() || options_.copies_users)
+        users_ = read_users(environment_, input, options_);
+      if (users_) return;
       refuse_other_formats(input);
       if (file.is_named_rdb && input.peek(kShortestSnapshotBytes).size() < kShortestSnapshotBytes) {
         throw Failure("the snapshot is empty or cut off: it ends at offset " +
@@ -322,10 +367,15 @@ void FileImport::send_file(const InputFile& file, StoreImporter& importer, Trans
     commands.feed(bytes);
     if (!file.file.is_readable(kPipeWaitMs)) importer.flush();
   }
-  commands.finish(!is_typed_ && !pipe_);
+  finish_commands(input, commands, !is_typed_ && !pipe_);
 }
 
 int FileImport::send(Cluster& cluster) {
+  if (users_) {
+    TargetShards shards(environment_, cluster);
+    import_users(environment_, *users_, shards.home(), options_.only_missing);
+    return 0;
+  }
   StoreImporter importer(environment_, cluster);
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
@@ -335,7 +385,7 @@ int FileImport::send(Cluster& cluster) {
   OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,
                         leave_out_if_allowed(environment_, options_),
-                        OneDatabase(options_.source_database));
+                        OneDatabase(options_.databases));
   const auto release = [&](bool is_whole) {
     try {
       translator.flush();
@@ -389,7 +439,7 @@ int import_files(Environment& environment, std::vector<InputFile> files, Cluster
   try {
     job.check(cluster);
   } catch (const Failure& failure) {
-    throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported");
+    throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported", failure.kind);
   }
   return job.send(cluster);
 }

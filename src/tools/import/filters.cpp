@@ -27,13 +27,18 @@ std::size_t only_key_of(const kv::Call& call) {
   return keys == 1 ? last : 0;
 }
 
-// Returns the database to which MOVE or COPY … DB writes.
-std::optional<std::uint32_t> target_database_of(const kv::Call& call) {
-  if (name_of(call) == "move") return database_named(call.args[2], INT32_MAX);
+// Returns the position of the database to which MOVE or COPY … DB writes, or zero.
+std::size_t find_target_database(const kv::Call& call) {
+  if (name_of(call) == "move") return 2;
   for (std::size_t at = 3; name_of(call) == "copy" && at + 1 < call.args.size(); ++at) {
-    if (kv::same_word(call.args[at], "db")) return database_named(call.args[at + 1], INT32_MAX);
+    if (kv::same_word(call.args[at], "db")) return at + 1;
   }
-  return std::nullopt;
+  return 0;
+}
+
+std::optional<std::uint32_t> target_database_of(const kv::Call& call) {
+  const std::size_t at = find_target_database(call);
+  return at == 0 ? std::nullopt : database_named(call.args[at], INT32_MAX);
 }
 
 bool is_stream_payload(std::string_view payload) {
@@ -43,10 +48,29 @@ bool is_stream_payload(std::string_view payload) {
 
 }  // namespace
 
+std::string DatabaseChoice::text() const {
+  if (!source && !target) return "without --source-database";
+  return "with" + (source ? " --source-database " + std::to_string(*source) : "") +
+         (target ? " --target-database " + std::to_string(*target) : "");
+}
+
+void DatabaseChoice::leave_out_others() const {
+  if (!must_be_only) return;
+  throw Failure(
+      "the source has data in other databases than 0, and --target-database takes only one. Choose "
+      "it with --source-database");
+}
+
+void OneDatabase::begin(Destination& next) const {
+  if (choice_.target) select({}, is_selected_, next);
+}
+
 bool OneDatabase::passes(const Place& place, Args args, Destination& next) {
-  if (!only_) return true;
+  if (!choice_.source) return true;
   const auto is_ours = [&](std::string_view word) {
-    return database_named(word, INT32_MAX) == only_;
+    const auto database = database_named(word, INT32_MAX);
+    if (!database) throw Failure(place.text() + ": " + in_quotes(word) + " is no database");
+    return database == choice_.source;
   };
   if (args.size() == 2 && kv::same_word(args[0], "select")) {
     is_selected_ = is_ours(args[1]);
@@ -55,32 +79,63 @@ bool OneDatabase::passes(const Place& place, Args args, Destination& next) {
   }
   const frontend::ClientCall call = frontend::resolve(args);
   const std::string_view name = name_of(call);
-  const auto target = target_database_of(call);
+  const auto written = target_database_of(call);
   if (name == "swapdb" ? is_ours(call.args[1]) != is_ours(call.args[2])
-                       : !is_selected_ && target == only_) {
+                       : !is_selected_ && written == choice_.source) {
     throw Failure(place.text() + ": " + in_quotes(call.args[0]) + " brings data of another " +
-                  "database into database " + std::to_string(*only_) + ". Import all databases, " +
-                  "or begin anew with a later snapshot");
+                  "database into database " + std::to_string(*choice_.source) +
+                  ". Import all databases, or begin anew with a later snapshot");
   }
   if (name == "swapdb") return false;
-  if (is_selected_ && target && target != only_) {
-    if (name == "move") next.add_words(place, {"UNLINK", call.args[1]});
-    return false;
-  }
-  if (is_selected_ && name != "flushall") return true;
-  if (name == "flushall" || call.first != nullptr || is_about_scripts(name) ||
-      call.has(kv::flag::kPubsub)) {
+  if (is_selected_ && written) {
+    add_transfer(place, call, args, next);
+  } else if (name == "flushall" || is_about_scripts(name) ||
+             (!is_selected_ && (call.first != nullptr || call.has(kv::flag::kPubsub)))) {
     select(place.uncounted(), true, next);
-    name == "flushall" ? next.add_words(place, {"FLUSHDB"}) : next.add(place, args);
+    add_global(place, call, args, next);
     select(place.uncounted(), is_selected_, next);
+  } else if (is_selected_) {
+    return true;
+  } else if (name != "flushdb") {
+    choice_.leave_out_others();
   }
   return false;
+}
+
+// For MOVE or COPY … DB out of the chosen database.
+void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args args,
+                               Destination& next) const {
+  if (target_database_of(call) != choice_.source) {
+    choice_.leave_out_others();
+    if (name_of(call) == "move") next.add_words(place, {"UNLINK", call.args[1]});
+    return;
+  }
+  const std::string number = std::to_string(target());
+  std::vector<std::string_view> words(args.begin(), args.end());
+  words[args.size() - call.args.size() + find_target_database(call)] = number;
+  next.add(place, words);
+}
+
+// For a command that belongs to no database. With a target, the cluster has the functions of other
+// applications too, so these are never flushed, and the source's replace those of their names.
+void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args,
+                             Destination& next) const {
+  const std::string_view name = name_of(call);
+  if (name == "flushall") return next.add_words(place, {"FLUSHDB"});
+  if (!choice_.target) return next.add(place, args);
+  if (name == "function|load") {
+    next.add_words(place, {"FUNCTION", "LOAD", "REPLACE", args.back()});
+  } else if (name == "function|restore") {
+    next.add_words(place, {"FUNCTION", "RESTORE", call.args[2], "REPLACE"});
+  } else if (name != "function|flush" && name != "script|flush") {
+    next.add(place, args);
+  }
 }
 
 // One number stands for all other databases. No command is sent there, but a cluster that follows
 // stores the number, and so the next process knows whose commands come next.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
-  const std::uint32_t ours = only_.value_or(0);
+  const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
   next.add_words(place, {"SELECT", std::to_string(is_ours ? ours : other)});
 }

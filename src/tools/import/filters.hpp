@@ -12,22 +12,41 @@
 // The stages of an import that leave some of its commands out.
 namespace holdfast::tools::importing {
 
-// Keeps only the commands for one database, which keeps its number.
+// The databases that an import takes. Without `source`, it takes all.
+struct DatabaseChoice {
+  std::optional<std::uint32_t> source = {};
+  // With a target, the import leaves the cluster's other databases and functions alone.
+  std::optional<std::uint32_t> target = {};
+  bool must_be_only = false;  // the user has named only the target, so no data may be left out
+
+  std::uint32_t target_of(std::uint32_t database) const { return target.value_or(database); }
+  std::string text() const;  // for example "with --source-database 1"
+  // Says that the source has data in another database. Throws Failure with `must_be_only`.
+  void leave_out_others() const;
+};
+
+// Keeps only the commands for the chosen database, and directs them to its target.
 class OneDatabase {
  public:
-  // Without `only`, it keeps all commands. `selected` is the database at the first command.
-  explicit OneDatabase(std::optional<std::uint32_t> only = {}, std::uint32_t selected = 0)
-      : only_(only), is_selected_(!only || only == selected) {}
+  // `selected` is the cluster's database at the first command, if the input continues earlier ones.
+  explicit OneDatabase(DatabaseChoice choice = {}, std::optional<std::uint32_t> selected = {})
+      : choice_(choice),
+        is_selected_(!choice.source || (selected ? *selected == target() : choice.source == 0U)) {}
 
+  // Must be called before the first command.
+  void begin(Destination& next) const;
   // Returns true if the command is to be passed on as it is. Otherwise this function gives its
   // replacement to `next`, if it has one. Throws Failure if data comes from another database.
   bool passes(const Place& place, Args args, Destination& next);
   bool is_selected() const { return is_selected_; }
 
  private:
+  std::uint32_t target() const { return choice_.target_of(choice_.source.value_or(0)); }
   void select(const Place& place, bool is_ours, Destination& next) const;
+  void add_transfer(const Place& place, const kv::Call& call, Args args, Destination& next) const;
+  void add_global(const Place& place, const kv::Call& call, Args args, Destination& next) const;
 
-  std::optional<std::uint32_t> only_;
+  DatabaseChoice choice_;
   bool is_selected_;
 };
 

@@ -14,12 +14,14 @@ using namespace std::chrono_literals;
 
 // The shard executes this only in the state of `record`. Under older rules it can't check that.
 Words import_begin_words(TargetShards& shards, std::size_t shard, const ImportRecord& record,
-                         const SourceView& source, Plan plan) {
+                         const SourceView& source, Plan plan, const Options& options) {
   Words words{"IMPORT", "BEGIN", source.url};
   if (plan == Plan::kReplace) words.emplace_back("REPLACE");
   if (record.has_memory) {
     words.insert(words.end(), {"IF", record.phase, std::to_string(record.number)});
   }
+  if (const auto target = options.databases.target)
+    words.insert(words.end(), {"INTO", std::to_string(*target)});
   if (shards[shard].shard()) words.insert(words.end(), {"SLOTS", shards.slots_of(shard).text()});
   if (source.masters.size() == 1) return words;
   words.emplace_back("MASTERS");
@@ -74,7 +76,8 @@ class FollowedImport {
 };
 
 Plan FollowedImport::plan(const ImportRecord& record) {
-  const Plan plan = plan_import(record, is_store_empty(shards_, kUntilItServes), source_, options_);
+  const Plan plan = plan_import(record, is_store_empty(shards_, options_.databases, kUntilItServes),
+                                source_, options_);
   if (plan == Plan::kNothing) throw ImportEnded("it was switched over");
   return plan;
 }
@@ -86,6 +89,13 @@ void FollowedImport::examine_both_sides() {
     throw Failure(
         "to follow a server, all nodes must run Holdfast 0.3 or later, and the user needs +import");
   }
+  const auto takes_target = [&](Cluster& shard) {
+    return shard.run({}, [&](Cluster::Node& node) {
+      return has_feature(environment_, node.link, kv::feature::kImportTarget);
+    });
+  };
+  if (options_.databases.target && !std::ranges::all_of(shards_, takes_target))
+    throw Failure("to follow with --target-database, all nodes must run Holdfast 0.5 or later");
   const ImportRecord record(shards_.home(), kUntilItServes);
   try {
     source_ = look_at_source(environment_, server_, options_);
@@ -96,7 +106,8 @@ void FollowedImport::examine_both_sides() {
     for (std::size_t index = 0; const SourceView::Master& master : source_.masters) {
       if (switches_) require_switchable(master.about);
       if (resumes && !master.about.info.fields.empty()) {
-        require_same_history({record}, index, is_store_empty(shards_, kUntilItServes),
+        require_same_history({record}, index,
+                             is_store_empty(shards_, options_.databases, kUntilItServes),
                              master.source, master.about, false);
       }
       ++index;
@@ -120,7 +131,8 @@ void FollowedImport::begin() {
     const Plan planned = plan(records.front());
     try {
       for (std::size_t shard = shards_.size(); shard-- > 0;) {
-        const Words words = import_begin_words(shards_, shard, records[shard], source_, planned);
+        const Words words =
+            import_begin_words(shards_, shard, records[shard], source_, planned, options_);
         records[shard] =
             ImportRecord(Fields::of_pairs(shards_[shard].demand(words, {.patience = {}})));
         has_closed_a_shard_ = true;
@@ -225,7 +237,7 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
     // new one as soon as it allows PSYNC.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {
-      home.demand(import_begin_words(shards, 0, record, source, Plan::kFill));
+      home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));
       home.demand({"IMPORT", "END"});
     }
     return copy_by_scanning(environment, source, home, options, refusal.what());
@@ -255,8 +267,9 @@ int follow(Environment& environment, const Server& server, Cluster& cluster, con
     job.stop_following();
     if (const auto* refusal = dynamic_cast<const NoSnapshot*>(&failure);
         refusal != nullptr && !job.has_begun()) {
-      return copy_hosted_server(environment, job.source(), shards, options, *refusal,
-                                !switches && is_store_empty(shards, kUntilItServes));
+      return copy_hosted_server(
+          environment, job.source(), shards, options, *refusal,
+          !switches && is_store_empty(shards, options.databases, kUntilItServes));
     }
     if (!job.has_closed_a_shard()) throw;
     const int code = job.stop_switch();

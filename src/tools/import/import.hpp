@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "tools/import/input.hpp"
-#include "tools/import/servers.hpp"
+#include "tools/import/source_routes.hpp"
 #include "tools/import/translator.hpp"
 
 namespace holdfast::tools::importing {
@@ -16,10 +16,10 @@ struct Options {
   bool replaces = false;          // --follow may delete what the cluster has; see evidence.hpp
   std::uint64_t starts_over = 0;  // the number of the import whose data may be deleted
   bool copies_users = false;
-  bool only_named_node = false;  // the other masters of a Redis Cluster are left out
-  std::string sentinel_master = {};
-  // Only this database of the source is copied and compared. It keeps its number.
-  std::optional<std::uint32_t> source_database;
+  bool only_named_node = false;      // the other masters of a Redis Cluster are left out
+  std::string sentinel_master = {};  // it may be empty if the sentinel has only one
+  AddressMap address_map = {};
+  DatabaseChoice databases = {};
 };
 
 // Lists what Holdfast can't store if the user has chosen to skip it, and otherwise refuses it.
@@ -27,7 +27,7 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 
 // Imports the files in their order, and returns the exit code. The files that Redis writes are read
 // twice, so that a file that can't be imported changes nothing. Commands that are typed or come
-// from a pipe are sent as they come.
+// from a pipe are sent as they come. An ACL file creates users.
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options);
 

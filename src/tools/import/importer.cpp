@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "frontend/local_command.hpp"
+#include "tools/import/users.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -245,7 +246,7 @@ void Importer::report(Pipeline::Writes writes) {
   for (const Pipeline::Write& write : writes) {
     for (const Pipeline::Command& command : write.commands) {
       if (!command.error.empty())
-        report_error(command.place.text() + ": " + with_remedy(command.error));
+        report_error(command.place.text() + ": " + with_remedy(without_secrets(command.error)));
     }
   }
 }

@@ -13,8 +13,8 @@
 
 #include "base/text_file.hpp"
 #include "kv/rdb/rdb_reader.hpp"
-#include "resp/inline_args.hpp"
 #include "tools/common/terminal.hpp"
+#include "tools/import/redis_text.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -57,31 +57,19 @@ fs::path find_manifest(Environment& environment, const fs::path& folder) {
 std::vector<InputFile> open_listed_files(Environment& environment, const fs::path& manifest) {
   const auto bytes = read_small_file(manifest);
   if (!bytes) throw Failure(manifest.string() + ": " + bytes.error());
-  const std::string text = plain_text(*bytes);
   std::vector<InputFile> files;
-  std::size_t number = 0;
   bool has_base = false;
-  for (std::string_view rest = text; !rest.empty();) {
-    const std::size_t end = std::min(rest.find('\n'), rest.size() - 1);
-    const std::string_view line = without_edge_blanks(rest.substr(0, end + 1));
-    rest.remove_prefix(end + 1);
-    ++number;
-    if (line.empty() || line.starts_with('#')) continue;
-    std::string words;
-    std::vector<resp::Range> ranges;
+  for (const TextLine& line : text_lines(*bytes)) {
+    const Words words = line.words();
     std::map<std::string, std::string> values;
-    if (line.contains('\0') || !resp::split_inline(line, words, ranges)) ranges.clear();
-    for (std::size_t i = 0; i + 1 < ranges.size(); i += 2) {
-      values[words.substr(ranges[i].offset, ranges[i].size)] =
-          words.substr(ranges[i + 1].offset, ranges[i + 1].size);
-    }
+    for (std::size_t i = 0; i + 1 < words.size(); i += 2) values[words[i]] = words[i + 1];
     const std::string& name = values["file"];
     const std::string& type = values["type"];
     const bool is_repeated = std::ranges::count(files, name, &InputFile::name) > 0 ||
                              (type == "b" && std::exchange(has_base, true));
     if (is_repeated || name.empty() || name.contains('/') ||
         (type != "b" && type != "i" && type != "h")) {
-      throw Failure(manifest.string() + ": line " + std::to_string(number) + " is malformed");
+      throw Failure(manifest.string() + ": line " + std::to_string(line.number) + " is malformed");
     }
     if (type == "h") continue;
     const fs::path path = fs::absolute(manifest).parent_path() / name;
@@ -104,7 +92,14 @@ File File::open(Environment& environment, const std::string& path) {
   const int opened = path == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
                                  : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (opened >= 0) file.named_.reset(::fdopen(opened, "r"));
-  if (!file.named_) throw Failure(path + ": " + std::strerror(errno));
+  if (!file.named_) {
+    const std::string cause = std::strerror(errno);
+    // A URL with a mistyped beginning is taken for a path, and may have a password before its '@'.
+    const std::size_t at = path.rfind('@');
+    const bool may_be_url = at != std::string::npos && !path.starts_with('/');
+    throw Failure((may_be_url ? "…" + path.substr(at) : path) + ": " + cause +
+                  (may_be_url ? ". The URL of a server begins with redis://" : ""));
+  }
   const int descriptor = ::fileno(file.named_.get());
   struct ::stat status {};
   // The shell may have read a part of the standard input.
@@ -189,6 +184,7 @@ bool Input::read_more() {
   unread_ = {buffer_.data(), kept};
   const std::size_t size = source_->read(std::span(buffer_).subspan(kept));
   unread_ = {buffer_.data(), kept + size};
+  end_.note(unread_.substr(kept));
   if (size == 0) source_ = nullptr;  // a terminal would be read again after its end
   return size > 0;
 }
@@ -204,6 +200,9 @@ std::vector<InputFile> open_input_files(Environment& environment, const std::str
   Input input(source);
   if (is_manifest_name(path) || begins_like_manifest(input))
     return open_listed_files(environment, path);
+  if (const fs::path role = fs::path(path).stem().extension(); role == ".base" || role == ".incr")
+    environment.notice(
+        "this file is only a part of an append-only folder; name the folder for all data");
   return files;
 }
 

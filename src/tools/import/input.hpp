@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/common/files.hpp"
+#include "tools/import/input_end.hpp"
 
 // Reads bytes from files, pipes and memory. Errors are thrown as Failure.
 namespace holdfast::tools::importing {
@@ -82,6 +83,8 @@ class Input {
     offset_ += size;
   }
   std::uint64_t offset() const { return offset_; }
+  // Null until the source has ended without an error.
+  const InputEnd* end() const { return source_ == nullptr ? &end_ : nullptr; }
 
   // end_checksum() returns the RDB checksum of all bytes that were skipped between the two calls.
   void begin_checksum();
@@ -92,6 +95,7 @@ class Input {
   void update_checksum();
 
   ByteSource* source_ = nullptr;
+  InputEnd end_;
   std::string buffer_;
   std::string_view unread_;
   std::uint64_t offset_ = 0;

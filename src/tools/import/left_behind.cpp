@@ -8,6 +8,7 @@
 #include <set>
 
 #include "tools/import/source.hpp"
+#include "tools/import/users.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -25,34 +26,6 @@ constexpr auto kReliedSettings = std::to_array<ReliedSetting>({
     {"proto-max-bulk-len", "536870912"},
     {"timeout", "0"},
 });
-
-using UserRules = std::map<std::string, Words>;
-
-UserRules users_in(const resp::Value& acl_list) {
-  UserRules users;
-  for (const resp::Value& item : items_in(acl_list)) {
-    const std::string line = text_in(item);
-    Words words;
-    for (const auto word : std::views::split(line, ' '))
-      words.emplace_back(word.begin(), word.end());
-    if (words.size() >= 2) users[words[1]].assign(words.begin() + 2, words.end());
-  }
-  return users;
-}
-
-// Leaves out the words that only some versions print, and that grant nothing.
-std::set<std::string> essence_of(const Words& rules) {
-  std::set<std::string> essence;
-  for (std::string rule : rules) {
-    std::erase_if(rule, [](char c) { return c == '(' || c == ')'; });
-    essence.insert(std::move(rule));
-  }
-  for (const char* word :
-       {"alldbs", "resetchannels", "sanitize-payload", "skip-sanitize-payload"}) {
-    essence.erase(word);
-  }
-  return essence;
-}
 
 // The answers of one side.
 struct Setup {
@@ -77,15 +50,11 @@ void compare_users(const Setup& source, const Setup& cluster, Words& lines) {
     return;
   }
   const UserRules present = users_in(cluster.acl_list);
+  const UserRules wanted = users_in(source.acl_list);
+  const Words different = differing_users(wanted, present);
   Words missing;
-  Words different;
-  for (const auto& [name, rules] : users_in(source.acl_list)) {
-    const auto found = present.find(name);
-    if (found == present.end()) {
-      missing.push_back(in_quotes(name));
-    } else if (essence_of(rules) != essence_of(found->second)) {
-      different.push_back(in_quotes(name));
-    }
+  for (const std::string& name : std::views::keys(wanted)) {
+    if (!present.contains(name)) missing.push_back(in_quotes(name));
   }
   if (!missing.empty()) {
     lines.push_back(fmt::format("users that the cluster {}: {}. --copy-users creates them",
@@ -138,24 +107,19 @@ Words replicas_in(const Fields& info) {
 
 }  // namespace
 
-void copy_users(Environment& environment, SourceView& view, Cluster& cluster) {
-  Link& source = *view.masters.front().link;
-  const UserRules present = users_in(cluster.demand({"ACL", "LIST"}));
-  std::size_t refused = 0;
-  for (auto [name, words] : users_in(source.demand({"ACL", "LIST"}))) {
-    if (present.contains(name)) continue;
-    words.insert(words.begin(), {"ACL", "SETUSER", name, "reset"});
-    const resp::Value reply = cluster.call(words);
-    refused += reply.is_error() ? 1 : 0;
-    environment.notice(reply.is_error() ? "the cluster refuses the user " + in_quotes(name) + ": " +
-                                              *error_in(reply)
-                                        : "copied the user " + in_quotes(name));
+// The nodes of a Redis Cluster don't share their users.
+void copy_users(Environment& environment, SourceView& source, Cluster& cluster) {
+  UserRules users;
+  for (SourceView::Master& master : source.masters) {
+    UserRules own = users_in(master.link->demand({"ACL", "LIST"}));
+    if (const Words different = differing_users(own, users); !different.empty()) {
+      environment.notice(
+          fmt::format("{} has other rules than an earlier master, which counts, for {}",
+                      master.link->name(), fmt::join(different, ", ")));
+    }
+    users.merge(own);
   }
-  if (refused > 0) {
-    throw Failure(std::to_string(refused) +
-                  " users were refused. Create them in the cluster with " +
-                  "other rules, or leave out --copy-users, and repeat this command");
-  }
+  create_users(environment, users, cluster);
 }
 
 void name_differences(Environment& environment, SourceView& source, Cluster& cluster) {

@@ -157,9 +157,10 @@ SourceInfo MasterFollower::check_source() {
         "the source has moved slots: it has become a Redis Cluster with several masters");
   }
   if (has_begun() && !about.info.fields.empty()) {
-    const bool has_moved = followed_ && *followed_ != source_.server().address;
-    require_same_history(records, master_, is_store_empty(shards_, kUntilItServes), source_, about,
-                         has_moved);
+    const bool has_moved = followed_ && *followed_ != source_.announced();
+    require_same_history(records, master_,
+                         is_store_empty(shards_, options_.databases, kUntilItServes), source_,
+                         about, has_moved);
   }
   return about;
 }
@@ -181,7 +182,7 @@ Position MasterFollower::resumable_position(const SourceInfo& about) const {
 void MasterFollower::follow_one_connection() {
   const SourceInfo about = check_source();
   const Position stored = resumable_position(about);
-  ReplicaLink replica(environment_, source_.server());
+  ReplicaLink replica(environment_, source_.connect_again());
   const ReplicaLink::Answer answer = replica.attach(stored);
   if (!answer.sends_snapshot) {
     const auto is_ahead = [&](const Position& own) { return own.offset > stored.offset; };
@@ -204,7 +205,7 @@ void MasterFollower::follow_one_connection() {
     if (!copy(replica, answer.position)) return;
   }
   last_trouble_.clear();
-  followed_ = source_.server().address;
+  followed_ = source_.announced();
   apply_stream(replica, answer.position);
 }
 
@@ -228,10 +229,10 @@ bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
   const bool may_be_late = !has_begun() && await_begin(about) != Plan::kReplace;
   const ImportRecords records = read_own_records();
   if (may_be_late && !records.front().masters[master_].newest().id.empty()) return false;
-  writer_->begin_copy(position, options_.source_database);
+  writer_->begin_copy(position, options_.databases);
   Translator translator(environment_, *writer_, target_,
                         leave_out_if_allowed(environment_, options_),
-                        OneDatabase(options_.source_database));
+                        OneDatabase(options_.databases));
   load_snapshot(environment_, snapshot, translator, options_);
   writer_->end_copy(position);
   check_caches();
@@ -242,7 +243,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   writer_->begin_stream(position);
   Translator translator(environment_, *writer_, target_,
                         leave_out_if_allowed(environment_, options_),
-                        OneDatabase(options_.source_database, writer_->database()));
+                        OneDatabase(options_.databases, writer_->database()));
   WithoutPings writes(translator);
   CommandReader commands({}, position.offset, writes);
   std::uint64_t offset = position.offset;
@@ -275,7 +276,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
                   {.is_streaming = true, .offset = writer_->stored_offset(), .lag = replica.lag()});
     if (failover && failover->is_done()) {
       throw LinkLost(source_.has_sentinel() ? "the sentinels have replaced the master"
-                                            : "the source has given these slots to another master");
+                                            : "the source has changed its masters or slots");
     }
     if (bytes.empty()) bytes = replica.take(200ms);
     if (!bytes.empty()) heard_at = environment_.now();

@@ -32,8 +32,8 @@ struct NoSnapshot : Failure {
 // the snapshot is loaded or the cluster is down. The functions throw LinkLost.
 class ReplicaLink {
  public:
-  ReplicaLink(Environment& environment, const Server& source)
-      : environment_(environment), link_(environment, source) {}
+  ReplicaLink(Environment& environment, Link source)
+      : environment_(environment), link_(std::move(source)) {}
 
   struct Answer {
     bool sends_snapshot = false;

@@ -11,17 +11,28 @@ namespace holdfast::tools::importing {
 namespace {
 
 // The count of changes begins again when the server saves a snapshot.
-bool has_changed(const Fields& before, const Fields& after) {
+void require_unchanged(Environment& environment, Link& source, const Fields& before) {
   constexpr const char* kChanges = "rdb_changes_since_last_save";
+  const Fields after = Fields::of_info(source.call({"INFO", "persistence"}));
   const bool has_saved = before.text("rdb_last_save_time") != after.text("rdb_last_save_time");
-  return after.number(kChanges) > (has_saved ? 0 : before.number(kChanges));
+  if (after.number(kChanges) > (has_saved ? 0 : before.number(kChanges))) {
+    throw Failure(
+        "the source was written to during the copy, so some of these writes may be missing. Stop "
+        "its writers, empty the cluster, and copy again");
+  }
+  if (!has_saved && after.fields.contains(kChanges)) return;
+  environment.notice(source.name() +
+                     " does not tell whether it was written to during the copy. "
+                     "`holdfast compare` shows whether writes are missing");
 }
 
-void copy_functions(Link& source, Translator& translator, const LeaveOut& leave_out) {
+void copy_functions(Link& source, const SourceInfo& about, Translator& translator,
+                    const LeaveOut& leave_out) {
   constexpr std::size_t kEmptyPayloadBytes = 10;
   const resp::Value reply = source.call({"FUNCTION", "DUMP"});
   if (const std::string* error = error_in(reply)) {
-    if (lacks_command(reply) || leave_out({}, "the functions (" + *error + ")")) return;
+    if (lacks_command(reply) && !about.counts_functions()) return;
+    if (leave_out({}, "the functions (" + *error + ")")) return;
     throw Failure("the source refuses FUNCTION DUMP: " + *error +
                   ". --skip-unsupported goes on without its functions");
   }
@@ -30,26 +41,31 @@ void copy_functions(Link& source, Translator& translator, const LeaveOut& leave_
   translator.add_words({.count = 1}, {"FUNCTION", "RESTORE", payload, "REPLACE"});
 }
 
-void copy_keys(Environment& environment, Link& source, const SourceInfo& about,
+void copy_key(const std::string& name, const DumpedKey& key, Translator& translator) {
+  if (!key.error.empty()) throw Failure("the source refuses " + in_quotes(name) + ": " + key.error);
+  if (key.payload && !translator.add_dumped({{.count = 1}, name, key.expires_ms}, *key.payload))
+    throw Failure("the dump of " + in_quotes(name) + " has a wrong checksum");
+}
+
+void copy_keys(Environment& environment, Link& source, const std::vector<std::uint32_t>& databases,
                Translator& translator) {
   KeyReader reader(source);
   StatusLine line(environment);
   std::uint64_t count = 0;
-  for (const std::uint32_t database : databases_of(source, about.is_partial())) {
-    const std::string place = "database " + std::to_string(database);
+  for (const std::uint32_t database : databases) {
     translator.add_words({}, {"SELECT", std::to_string(database)});
     scan(source, database, [&](const Words& keys) {
       reader.request(keys);
+      Words large;
       for (const std::string& name : keys) {
-        const DumpedKey key = reader.next();
-        if (!key.error.empty())
-          throw Failure("the source refuses " + in_quotes(name) + ": " + key.error);
-        if (key.payload &&
-            !translator.add_dumped({{.count = 1}, name, key.expires_ms}, *key.payload)) {
-          throw Failure("the dump of " + in_quotes(name) + " in " + place +
-                        " has a wrong checksum");
+        if (const DumpedKey key = reader.next(); key.is_too_large) {
+          large.push_back(name);
+        } else {
+          copy_key(name, key, translator);
         }
       }
+      for (const std::string& name : large)
+        copy_key(name, reader.read(name, environment.unix_ms()), translator);
       count += keys.size();
       if (line.is_due()) line.show("copying, " + std::to_string(count) + " keys so far");
     });
@@ -57,12 +73,23 @@ void copy_keys(Environment& environment, Link& source, const SourceInfo& about,
   translator.flush();
 }
 
+std::vector<std::uint32_t> databases_to_copy(Environment& environment, Link& source,
+                                             const SourceInfo& about,
+                                             const DatabaseChoice& choice) {
+  if (choice.source && !choice.must_be_only) return {*choice.source};
+  auto used = databases_of(source, about.is_partial(),
+                           [&](const std::string& doubt) { environment.notice(doubt); });
+  if (!used.empty() && used.back() > 0) choice.leave_out_others();
+  return used;
+}
+
 // The old values would overwrite what clients have written since.
-void refuse_after_following(TargetShards& shards, const SourceView& source) {
+void refuse_after_following(TargetShards& shards, const SourceView& source,
+                            std::optional<std::uint32_t> target) {
   const ImportRecord record(Fields::of_pairs(shards.home().call({"IMPORT", "STATUS"})));
   if (record.is_active() || !record.has_followed(source)) return;
-  const auto is_empty = [](Cluster& shard) {
-    return shard.run({}, [](Cluster::Node& node) { return databases_of(node.link).empty(); });
+  const auto is_empty = [&](Cluster& shard) {
+    return shard.run({}, [&](Cluster::Node& node) { return !has_keys(node.link, target); });
   };
   if (std::ranges::all_of(shards, is_empty)) return;
   throw Failure(
@@ -73,20 +100,16 @@ void refuse_after_following(TargetShards& shards, const SourceView& source) {
 
 // A copy works like the import of a file, and programs rely on that to refresh a cluster. So it
 // can't be refused only because the cluster has keys.
-void warn_of_replacing(Environment& environment, TargetShards& shards) {
-  const auto has_keys = [](Cluster& shard) {
-    return text_in(shard.call({"INFO", "keyspace"})).contains(":keys=");
+void warn_of_replacing(Environment& environment, TargetShards& shards,
+                       std::optional<std::uint32_t> target) {
+  const std::string field = (target ? "db" + std::to_string(*target) : "") + ":keys=";
+  const auto counts_keys = [&](Cluster& shard) {
+    return text_in(shard.call({"INFO", "keyspace"})).contains(field);
   };
-  if (std::ranges::none_of(shards, has_keys)) return;
+  if (std::ranges::none_of(shards, counts_keys)) return;
   environment.notice(
       "the cluster has keys. Those of the source replace the ones with the same names, also newer "
       "ones; --only-missing would keep them");
-}
-
-// The masters are read at different moments, so a key that has moved meanwhile may be in no copy.
-void require_unmoved_slots(SourceView& source) {
-  if (source.masters.size() == 1) return;
-  for (SourceView::Master& master : source.masters) master.source.connect();
 }
 
 }  // namespace
@@ -109,12 +132,14 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
   OnlyMissing missing(importer, environment.random(), importer.has_several_shards());
   Translator translator(environment,
                         options.only_missing ? missing : static_cast<Destination&>(importer),
-                        target, leave_out, OneDatabase(options.source_database));
+                        target, leave_out, OneDatabase(options.databases));
   const auto copy_all = [&] {
     try {
-      for (auto& [from, before] : masters) {
-        if (!options.only_missing) copy_functions(from, translator, leave_out);
-        copy_keys(environment, from, source.masters.front().about, translator);
+      for (std::size_t index = 0; auto& [from, before] : masters) {
+        const SourceInfo& about = source.masters[index++].about;
+        const auto databases = databases_to_copy(environment, from, about, options.databases);
+        if (!options.only_missing) copy_functions(from, about, translator, leave_out);
+        copy_keys(environment, from, databases, translator);
       }
     } catch (const Failure&) {
       environment.forget_interruption();
@@ -122,13 +147,8 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
       throw;
     }
     missing.end_key();
-    require_unmoved_slots(source);
-    for (auto& [from, before] : masters) {
-      if (!has_changed(before, Fields::of_info(from.call({"INFO", "persistence"})))) continue;
-      throw Failure(
-          "the source was written to during the copy, so some of these writes may be missing. Stop "
-          "its writers, empty the cluster, and copy again");
-    }
+    source.require_unmoved_slots();
+    for (auto& [from, before] : masters) require_unchanged(environment, from, before);
   };
   return importer.run(copy_all);
 }
@@ -136,22 +156,23 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
 int copy_server(Environment& environment, const Server& server, Cluster& cluster,
                 const Options& options) {
   SourceView source = look_at_source(environment, server, options);
-  if (options.only_named_node && source.masters.front().about.is_shard) {
-    environment.notice(source.masters.front().link->name() +
-                       " has only a part of the keys of a Redis Cluster: import each master, or "
+  SourceView::Master& named = source.masters.front();
+  if (options.only_named_node && named.about.is_cluster && !has_all_slots(*named.link)) {
+    environment.notice(named.link->name() + (named.about.is_shard ? " has" : " may have") +
+                       " only a part of the keys of a Redis Cluster: import each master, or "
                        "add --all-masters");
   }
   TargetShards shards(environment, cluster);
   if (!options.only_missing) {
-    refuse_after_following(shards, source);
-    warn_of_replacing(environment, shards);
+    refuse_after_following(shards, source, options.databases.target);
+    warn_of_replacing(environment, shards, options.databases.target);
   }
   if (options.copies_users) copy_users(environment, source, shards.home());
   name_differences(environment, source, shards.home());
   std::vector<InputFile> files;
   try {
     for (SourceView::Master& master : source.masters) {
-      ReplicaLink replica(environment, master.source.server());
+      ReplicaLink replica(environment, master.source.connect_again());
       replica.attach({});
       environment.notice("copying a snapshot of " + master.source.name() +
                          (files.empty() ? ". Only --follow also copies later writes" : ""));
@@ -161,8 +182,10 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
   } catch (const NoSnapshot& refusal) {
     return copy_by_scanning(environment, source, cluster, options, refusal.what());
   }
-  require_unmoved_slots(source);
-  return import_files(environment, std::move(files), cluster, options);
+  source.require_unmoved_slots();
+  Options for_snapshots = options;
+  for_snapshots.copies_users = false;
+  return import_files(environment, std::move(files), cluster, for_snapshots);
 }
 
 }  // namespace holdfast::tools::importing

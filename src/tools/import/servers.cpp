@@ -34,25 +34,17 @@ std::string_view option_behind(std::string_view error) {
   return code == kNoSuchDatabase ? "--databases" : "";
 }
 
-// A new cluster puts its newest rules in force shortly after its first election.
-bool has_rules_for_imports(Environment& environment, Link& node) {
-  const auto end = environment.now() + std::chrono::seconds(5);
-  for (;;) {
-    const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
-    if (kv::has(status.number("rules"), kv::feature::kImport)) return true;
-    if (!kv::has(status.number("rules_known"), kv::feature::kImport) || environment.now() > end)
-      return false;
-    environment.pause(std::chrono::milliseconds(20));
-  }
-}
-
 // A server that shows no list of its databases may still have keys.
-std::vector<std::uint32_t> probe_databases(Link& link) {
+std::vector<std::uint32_t> probe_databases(Link& link, const Doubt& doubt) {
   constexpr std::uint32_t kProbedMax = 1024;
   std::vector<std::uint32_t> numbers;
   for (std::uint32_t database = 0; database < kProbedMax; ++database) {
     const resp::Value reply = link.call({"SELECT", std::to_string(database)});
     if (database == 0) link.throw_if_error(reply, "SELECT");
+    if (doubt && is_error(reply, resp::ErrorCode::kNoPermission)) {
+      doubt(fmt::format("{} refuses INFO and SELECT {}, so it may have keys in further databases",
+                        link.name(), database));
+    }
     if (reply.is_error()) break;
     if (text_in(link.demand({"DBSIZE"})) != "0") numbers.push_back(database);
   }
@@ -122,10 +114,10 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
   return items_in(reply).size() == 2 ? std::optional(text_in(items_in(reply)[1])) : std::nullopt;
 }
 
-std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial) {
+std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial, const Doubt& doubt) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
-  if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link);
+  if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link, doubt);
   const Fields keyspace = Fields::of_info(info);
   for (const auto& [name, counts] : keyspace.fields) {
     const auto number =
@@ -134,6 +126,11 @@ std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial) {
   }
   std::ranges::sort(numbers);
   return numbers;
+}
+
+bool has_keys(Link& link, std::optional<std::uint32_t> database) {
+  const std::vector<std::uint32_t> used = databases_of(link);
+  return database ? std::ranges::count(used, *database) > 0 : !used.empty();
 }
 
 Words libraries_in(const resp::Value& reply) {
@@ -163,6 +160,17 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
+// A new cluster puts its newest rules in force shortly after its first election.
+bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
+  const auto end = environment.now() + std::chrono::seconds(5);
+  for (;;) {
+    const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
+    if (kv::has(status.number("rules"), feature)) return true;
+    if (!kv::has(status.number("rules_known"), feature) || environment.now() > end) return false;
+    environment.pause(std::chrono::milliseconds(20));
+  }
+}
+
 Target examine_target(Environment& environment, Link& node) {
   Target target;
   const auto number_of = [&](const std::string& name) {
@@ -171,7 +179,7 @@ Target examine_target(Environment& environment, Link& node) {
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
   // A user who may not write this key gets another error, and may still write the imported ones.
-  target.takes_import_commands = has_rules_for_imports(environment, node) &&
+  target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});
   return target;

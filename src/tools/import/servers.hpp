@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/core/rules.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/import/destination.hpp"
 
@@ -20,8 +21,12 @@ bool lacks_command(const resp::Value& reply);
 std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
-// Those that have keys.
-std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial = false);
+// Returns those that have keys. `doubt` is told if the server may hide further ones.
+using Doubt = std::function<void(const std::string&)>;
+std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial = false,
+                                        const Doubt& doubt = {});
+// Whether the server has keys in this database, or without one, in any.
+bool has_keys(Link& link, std::optional<std::uint32_t> database);
 // Returns the sorted sources in a reply to FUNCTION DUMP, or none if it is an error.
 Words libraries_in(const resp::Value& reply);
 // Selects the database, and passes all its keys in groups. Some may come twice.
@@ -30,6 +35,7 @@ void scan(Link& link, std::uint32_t database, const std::function<void(const Wor
 // Tries each node once, and prefers the leader, which need not forward commands.
 Link connect(Cluster& cluster);
 
+bool has_feature(Environment& environment, Link& node, kv::Feature feature);
 // Asks a node for its limits. It needs no leader for that.
 Target examine_target(Environment& environment, Link& node);
 // Throws Failure if the input has something above the node's limits.

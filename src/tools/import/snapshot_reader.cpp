@@ -12,6 +12,17 @@ namespace {
 
 constexpr std::size_t kSnapshotHeaderBytes = 9;  // the name of the server, and the version
 
+// Redis Enterprise writes these opcodes, each with one number that is no part of the data.
+constexpr unsigned kEnterpriseIdleTime = 107;
+constexpr unsigned kEnterpriseSlot = 121;
+
+void require_known_type(unsigned type, std::uint64_t offset) {
+  if (type == kv::rdb::kModule || type == kv::rdb::kArray || kv::holdfast_type_of(type)) return;
+  throw Failure("the value at offset " + std::to_string(offset) + " has the unknown type " +
+                std::to_string(type) + ": the snapshot is damaged, or comes from another server " +
+                "than Redis up to 8.8 and Valkey up to 9.1");
+}
+
 // Redis reads -1 as no expiry, and any other time up to zero as one that has passed.
 std::uint64_t expiry_of(std::int64_t ms) {
   return ms == -1 ? 0 : static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 1));
@@ -44,13 +55,11 @@ void SnapshotReader::read(std::string_view file) {
   if (sink_ == nullptr) input_.begin_checksum();
   key_.version = snapshot_version(in_.raw(kSnapshotHeaderBytes)).value_or(0);
   if (key_.version == 0) in_.fail();
-  for (;;) {
-    key_.place = {.file = file, .offset = in_.offset(), .count = 1};
-    const unsigned opcode = in_.byte();
-    if (opcode == kv::rdb::kEndOfSnapshot) break;
-    if (read_opcode(opcode)) continue;
-    key_.name = in_.string();
-    read_value(opcode);
+  try {
+    read_records(file);
+  } catch (const TruncatedInput&) {
+    if (const InputEnd* end = input_.end()) end->require_cut_snapshot(key_.place.offset);
+    throw;
   }
   const std::uint64_t computed = input_.end_checksum();
   if (key_.version < kFirstWithChecksum) return;
@@ -63,6 +72,24 @@ void SnapshotReader::read(std::string_view file) {
   }
 }
 
+void SnapshotReader::read_records(std::string_view file) {
+  for (bool was_unnamed = false;;) {
+    key_.place = {.file = file, .offset = in_.offset(), .count = 1};
+    const unsigned opcode = in_.byte();
+    if (opcode == kv::rdb::kEndOfSnapshot) return;
+    if (read_opcode(opcode)) {
+      was_unnamed = false;
+      continue;
+    }
+    // The bytes after an unknown opcode need not be a key.
+    require_known_type(opcode, key_.place.offset);
+    key_.name = in_.string();
+    // A run of zeros reads as the empty key, again and again.
+    if (std::exchange(was_unnamed, key_.name.empty()) && key_.name.empty()) in_.fail();
+    read_value(opcode);
+  }
+}
+
 void SnapshotReader::read_dumped(StoredKey key) {
   key_ = std::move(key);
   unsigned type = in_.byte();
@@ -70,6 +97,7 @@ void SnapshotReader::read_dumped(StoredKey key) {
     metadata_ = read_key_metadata();
     type = in_.byte();
   }
+  require_known_type(type, 0);
   read_value(type);
 }
 
@@ -113,6 +141,8 @@ bool SnapshotReader::read_opcode(unsigned opcode) {
     case kSlotInfo:
     case kTableSizes:
     case kIdleTime:
+    case kEnterpriseIdleTime:
+    case kEnterpriseSlot:
       for (int i = opcode == kSlotInfo ? 3 : opcode == kTableSizes ? 2 : 1; i > 0; --i)
         in_.length();
       break;

@@ -66,6 +66,7 @@ class SnapshotReader {
   const std::string& stream_database() const { return stream_database_; }
 
  private:
+  void read_records(std::string_view file);
   // Returns false if the byte is the type of a value.
   bool read_opcode(unsigned opcode);
   void read_auxiliary();

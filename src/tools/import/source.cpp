@@ -10,6 +10,7 @@ namespace holdfast::tools::importing {
 namespace {
 
 constexpr Duration kSentinelTime = std::chrono::seconds(3);
+constexpr Duration kSourceConnectTime = std::chrono::seconds(10);
 
 // A user may lack the right to a command that only informs, and a hosted server may hide it.
 resp::Value ask_if_allowed(Link& server, const Words& words) {
@@ -23,10 +24,30 @@ resp::Value ask_if_allowed(Link& server, const Words& words) {
 
 // For a server that has refused CLUSTER INFO with `refusal`. HELLO needs no permission.
 bool is_surely_no_cluster(Link& server, const Fields& info, const resp::Value& refusal) {
-  if (!info.fields.empty()) return info.text("cluster_enabled") != "1";
+  if (info.text("cluster_enabled") == "1") return false;
   const std::string* error = error_in(refusal);
   if (error != nullptr && error->contains("cluster support disabled")) return true;
-  return Fields::of_pairs(server.call({"HELLO", "2"})).text("mode") == "standalone";
+  std::string mode = info.text(info.fields.contains("server_mode") ? "server_mode" : "redis_mode");
+  if (mode.empty()) mode = Fields::of_pairs(server.call({"HELLO", "2"})).text("mode");
+  // A proxy may know neither modes nor CLUSTER, so no cluster client can be using it.
+  return mode == "standalone" || (mode.empty() && !info.fields.empty() && lacks_command(refusal));
+}
+
+// Warns of what the named server can't vouch for. Throws Failure if all masters are needed.
+void weigh_doubts(Environment& environment, Link& link, const SourceInfo& about,
+                  const Options& options) {
+  if (about.may_be_shard) {
+    const std::string doubt =
+        link.name() + " may be a node of a Redis Cluster, and refuses CLUSTER INFO. ";
+    if (!options.only_named_node) {
+      throw Failure(doubt +
+                    "So its other masters can't be found. Give the source's user the "
+                    "permissions +info +cluster|info +cluster|slots +cluster|nodes");
+    }
+    environment.notice(doubt + "So the keys of other masters are left out");
+  }
+  if (about.is_replica() && about.info.text("master_link_status") != "up")
+    environment.notice(link.name() + " has lost its master, so its data may be old");
 }
 
 Address address_from(const std::string& host, std::uint64_t port) {
@@ -63,6 +84,10 @@ SourceInfo ask_about(Link& server) {
     const Fields cluster = Fields::of_info(reply);
     about.may_be_shard = cluster.fields.empty() && !is_surely_no_cluster(server, about.info, reply);
     about.is_shard = cluster.number("cluster_size") > 1;
+    // A node of Holdfast serves all keys, whichever one leads, except at its port for shards.
+    const bool forwards =
+        about.is_holdfast() && !is_error(server.call({"EXISTS", ""}), resp::ErrorCode::kMoved);
+    about.is_cluster = about.is_shard || (!cluster.fields.empty() && !forwards);
     if (about.is_replica()) server.call({"READONLY"});  // otherwise it redirects all reads
   }
   if (const auto value = setting_of(server, kFenceSetting)) about.is_fenced = *value == kFenceValue;
@@ -73,19 +98,23 @@ std::string url_of_source(const Server& named, const std::string& sentinel_maste
   return named.url() + (sentinel_master.empty() ? "" : "#" + sentinel_master);
 }
 
-Source::Source(Environment& environment, Server named, const std::string& master)
+Source::Source(Environment& environment, const Server& named, const Options& options)
     : environment_(&environment),
-      server_(std::move(named)),
-      master_(master),
-      url_(url_of_source(server_, master)) {}
+      routes_(named, options.address_map),
+      server_(named),
+      node_{named.address},
+      master_(options.sentinel_master),
+      url_(url_of_source(named, master_)) {}
 
+// The cluster records the only master of a Redis Cluster like a single server, without slots.
 Source::Source(const Source& named, SourceCluster cluster, SlotSet slots) : Source(named) {
   cluster_ = std::move(cluster);
-  slots_ = std::move(slots);
+  if (slots.size() < kSlotCount) slots_ = std::move(slots);
 }
 
 std::string Source::label() const {
-  return "slots " + slots_.spans().front().text() + (slots_.spans().size() > 1 ? ",…" : "");
+  const SlotSet slots = served_slots();
+  return "slots " + slots.spans().front().text() + (slots.spans().size() > 1 ? ",…" : "");
 }
 
 SourceInfo Source::examine(Link& link) const {
@@ -96,15 +125,16 @@ SourceInfo Source::examine(Link& link) const {
 
 Link Source::connect() {
   if (cluster_) {
-    server_.address = find_master().address;
-    Link link(*environment_, server_);
-    cluster_->require_settled(link, slots_);
+    node_ = find_master().node;
+    Link link = connect_again();
+    server_.address = link.address();
+    cluster_->require_settled(link, served_slots());
     return link;
   }
   if (!has_sentinel()) {
     // The login may be meant only for the master, because many sentinels have no password.
     const Server without_login{server_.address, {.tls = server_.access.tls}};
-    Link link(*environment_, without_login);
+    Link link = routes_.open(*environment_, without_login, kSourceConnectTime);
     const Words login = server_.access.auth_command();
     const resp::Value welcome = login.empty() ? resp::Value() : link.call(login);
     const Fields about = Fields::of_info(link.call({"INFO", "server"}));
@@ -116,12 +146,19 @@ Link Source::connect() {
     }
     sentinels_.push_back(welcome.is_error() ? without_login : server_);
   }
-  const Address master = ask_sentinels().address;
+  node_ = ask_sentinels().node;
+  const Address master = routes_.mapped(announced());
   if (std::exchange(server_.address, master) != master) {
     environment_->notice(fmt::format("the sentinels name {} as the master {}", master.to_string(),
                                      in_quotes(master_)));
   }
-  return {*environment_, server_};
+  return connect_again();
+}
+
+Link Source::connect_again() {
+  if (cluster_) return cluster_->open(*environment_, node_);
+  if (!has_sentinel()) return {*environment_, server_};
+  return routes_.open(*environment_, server_, kSourceConnectTime, {announced().host});
 }
 
 // A server that fails to write the file only closes the connection.
@@ -129,7 +166,7 @@ File Source::receive_snapshot(ReplicaLink& replica) {
   try {
     return replica.receive_snapshot();
   } catch (const LinkLost&) {
-    Link link(*environment_, server_);
+    Link link = connect_again();
     if (ask_about(link).info.text("rdb_last_bgsave_status") != "err") throw;
     throw NoSnapshot(
         "the source can't save a snapshot (after CONFIG SET repl-diskless-sync yes, it needs no "
@@ -140,13 +177,13 @@ File Source::receive_snapshot(ReplicaLink& replica) {
 Source::Master Source::find_master() {
   if (!cluster_) return ask_sentinels();
   const SourceCluster::Layout layout = cluster_->ask(*environment_);
-  return {layout.master_of(slots_).address, !layout.is_up};
+  return {layout.master_of(served_slots()).node, !layout.is_up};
 }
 
 Source::Master Source::ask_sentinels() {
   for (std::size_t left = sentinels_.size();;) {
     try {
-      Link sentinel(*environment_, sentinels_.front(), kSentinelTime);
+      Link sentinel = routes_.open(*environment_, sentinels_.front(), kSentinelTime);
       return ask_sentinel(sentinel);
     } catch (const LinkLost&) {
       std::ranges::rotate(sentinels_, sentinels_.begin() + 1);
@@ -169,7 +206,8 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
   }
   const resp::Value peers = sentinel.call({"SENTINEL", "SENTINELS", master_}, kSentinelTime);
   for (const Fields& peer : Fields::of_rows(peers)) {
-    const Server other{address_from(peer.text("ip"), peer.number("port")), sentinels_[0].access};
+    const Server other{routes_.mapped(address_from(peer.text("ip"), peer.number("port"))),
+                       sentinels_[0].access};
     if (std::ranges::count(sentinels_, other.address, &Server::address) == 0) {
       sentinels_.push_back(other);
     }
@@ -180,29 +218,36 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
   const auto& parts = items_in(reply);
   if (parts.size() != 2) throw LinkLost(sentinel.name() + " knows no address of the master");
   const std::string flags = masters[at].text("flags");
-  return {address_from(text_in(parts[0]), number_in(parts[1]).value_or(0)),
+  return {{address_from(text_in(parts[0]), number_in(parts[1]).value_or(0))},
           flags.contains("_down") || flags.contains("failover")};
+}
+
+// Only the two masters of a move know of it before its end, and the receiver may have no slots yet.
+void Source::require_settled() {
+  if (!cluster_) return;
+  Link link = connect_again();
+  cluster_->require_settled(link, served_slots());
 }
 
 bool Source::is_failing_over() {
   if (!has_failovers()) return false;
-  if (cluster_) {
-    Link link(*environment_, server_, kSentinelTime);
-    cluster_->require_settled(link, slots_);
-  }
+  require_settled();
   const Master master = find_master();
-  return master.is_in_doubt || master.address != server_.address;
+  return master.is_in_doubt || master.node.announced != announced();
 }
 
 // A master that hangs or is cut off keeps its connections, so only others tell of its end. The task
 // also ends by MustStartOver, which the next connect() throws again.
-std::unique_ptr<Task> Source::watch_for_failover() const {
+std::unique_ptr<Task> Source::watch_for_failover() {
   if (!has_failovers()) return nullptr;
-  return environment_->spawn([source = *this](Environment& own) mutable {
+  return environment_->spawn([this, source = *this](Environment& own) mutable {
     for (source.use(own);;) {
       own.pause(std::chrono::seconds(1));
       try {
-        if (source.find_master().address != source.server_.address) return;
+        const Master master = source.find_master();
+        cluster_ = source.cluster_;  // a replica that has joined since may be the only survivor
+        if (master.node.announced != source.announced()) return;
+        source.require_settled();
       } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the master may still be well
       }
     }
@@ -219,26 +264,23 @@ bool SourceView::is_empty() const {
   return std::ranges::all_of(masters, [](const Master& master) { return master.about.is_empty; });
 }
 
+void SourceView::require_unmoved_slots() {
+  for (Master& master : masters) {
+    if (master.source.is_of_cluster()) master.source.connect();
+  }
+}
+
 SourceView look_at_source(Environment& environment, const Server& named, const Options& options) {
   SourceView view{url_of_source(named, options.sentinel_master), {}};
-  Source entry(environment, named, options.sentinel_master);
+  Source entry(environment, named, options);
   Link link = entry.connect();
   SourceInfo about = ask_about(link);
-  if (about.may_be_shard) {
-    const std::string doubt =
-        link.name() + " may be a node of a Redis Cluster, and refuses CLUSTER INFO. ";
-    if (!options.only_named_node) {
-      throw Failure(doubt +
-                    "So its other masters can't be found. Give the source's user the "
-                    "permissions +info +cluster|info +cluster|slots +cluster|nodes");
-    }
-    environment.notice(doubt + "So the keys of other masters are left out");
-  }
-  if (!about.is_shard || options.only_named_node) {
+  weigh_doubts(environment, link, about, options);
+  if (!about.is_cluster || options.only_named_node) {
     view.masters.push_back({std::move(entry), std::move(link), std::move(about)});
     return view;
   }
-  SourceCluster cluster(entry.server());
+  SourceCluster cluster({named, options.address_map}, link);
   const SourceCluster::Layout layout = cluster.ask(environment);
   if (!layout.unserved.empty()) {
     throw Failure(fmt::format(
@@ -252,9 +294,20 @@ SourceView look_at_source(Environment& environment, const Server& named, const O
       SourceInfo own_about = source.examine(own);
       view.masters.push_back({source, std::move(own), std::move(own_about)});
     } catch (const LinkLost& lost) {
-      throw LinkLost(fmt::format("the source's master of the {} can't be reached: {}",
-                                 source.label(), lost.what()));
+      throw LinkLost(
+          fmt::format("the source's master of the {} can't be reached: {}\nIf it has another "
+                      "address from here, add --source-address-map ANNOUNCED=REACHED",
+                      source.label(), lost.what()));
     }
+  }
+  const auto is_home = [](SourceView::Master& master) {
+    return client::shard_in(master.link->call({"RAFT", "ID"})).value() <= kHomeShard.value();
+  };
+  if (about.is_holdfast() && options.databases.source != 0U &&
+      std::ranges::none_of(view.masters, is_home)) {
+    throw Failure(
+        "shard 1 of the source has no slots, so its databases can't be found. Add "
+        "--source-database 0, or use `holdfast export`");
   }
   return view;
 }

@@ -19,6 +19,7 @@ inline constexpr const char* kFenceValue = "1000000";
 struct SourceInfo {
   Fields info = {};                    // empty if the server refuses INFO
   bool is_empty = false;               // false if that is not known
+  bool is_cluster = false;             // it is a node of a Redis Cluster
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
   bool may_be_shard = false;           // it refuses to tell
   std::optional<bool> is_fenced = {};  // nullopt if it refuses CONFIG
@@ -32,10 +33,11 @@ struct SourceInfo {
   bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
   // The fence of a server before Redis 7 makes it a replica of port 0, which does not count.
   bool is_replica() const { return info.number("master_port") != 0; }
+  // A server before Redis 7 lacks FUNCTION and has no functions, but a hosted one may hide it.
+  bool counts_functions() const { return info.number("number_of_libraries") > 0; }
+  bool is_holdfast() const { return info.text("server_name") == "holdfast"; }
   // Such a node may serve the keys of several shards, while its INFO counts only those of its own.
-  bool is_partial() const {
-    return info.text("server_name") == "holdfast" && info.text("cluster_enabled") == "0";
-  }
+  bool is_partial() const { return is_holdfast() && !is_cluster; }
 };
 
 // Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
@@ -48,8 +50,7 @@ std::string url_of_source(const Server& named, const std::string& sentinel_maste
 // Redis Cluster.
 class Source {
  public:
-  // `master` chooses among the masters of a sentinel. It may be empty if there is only one.
-  Source(Environment& environment, Server named, const std::string& master);
+  Source(Environment& environment, const Server& named, const Options& options);
   // Stands for whichever master of the Redis Cluster has these slots.
   Source(const Source& named, SourceCluster cluster, SlotSet slots);
   // Lets another task use this object.
@@ -57,36 +58,46 @@ class Source {
 
   // Connects to the server that has the data now.
   Link connect();
+  // Opens a further connection to the server of the last connect().
+  Link connect_again();
   // Like ask_about(). It also throws LinkLost if a master of a Redis Cluster has resigned.
   SourceInfo examine(Link& link) const;
-  const Server& server() const { return server_; }  // of the last connect()
-  const SlotSet& slots() const { return slots_; }   // empty unless there are several masters
+  const Server& server() const { return server_; }              // of the last connect()
+  const Address& announced() const { return node_.announced; }  // it changes only by a failover
+  const SlotSet& slots() const { return slots_; }  // empty unless there are several masters
   // These two are for messages.
-  std::string name() const { return cluster_ ? server_.url() : url_; }
-  std::string label() const;  // REQUIRES: it has slots
+  std::string name() const { return slots_.empty() ? url_ : server_.url(); }
+  std::string label() const;  // REQUIRES: is_of_cluster()
 
   // Receives the snapshot that the server has announced. Throws NoSnapshot if it can't save one.
   File receive_snapshot(ReplicaLink& replica);
 
   bool has_sentinel() const { return !sentinels_.empty(); }
+  bool is_of_cluster() const { return cluster_.has_value(); }
   bool has_failovers() const { return has_sentinel() || cluster_; }
   // Whether the sentinels or the Redis Cluster name another server than server(), or may be about
   // to. Throws Failure if slots move.
   bool is_failing_over();
-  // Returns a task that ends when they name another server, or null without has_failovers().
-  std::unique_ptr<Task> watch_for_failover() const;
+  // Returns a task that ends when they name another server or when slots move, or null without
+  // has_failovers().
+  // REQUIRES: while the task exists, only has_sentinel() is called.
+  std::unique_ptr<Task> watch_for_failover();
 
  private:
   struct Master {
-    Address address;
+    SourceCluster::Node node;
     bool is_in_doubt = false;
   };
+  SlotSet served_slots() const { return slots_.empty() ? SlotSet(SlotSpan()) : slots_; }
+  void require_settled();
   Master find_master();
   Master ask_sentinels();
   Master ask_sentinel(Link& sentinel);
 
   Environment* environment_;
+  SourceRoutes routes_;
   Server server_;
+  SourceCluster::Node node_;  // the same server, as the source announces it
   std::string master_;
   std::string url_;
   std::vector<Server> sentinels_;  // the one that has answered last comes first
@@ -105,6 +116,8 @@ struct SourceView {
   // The names of the masters in IMPORT BEGIN. That of a single server is empty.
   Words names() const;
   bool is_empty() const;
+  // The masters are read at different moments, so a key that has moved meanwhile may be missed.
+  void require_unmoved_slots();
 
   std::string url;
   std::vector<Master> masters;
@@ -116,8 +129,7 @@ SourceView look_at_source(Environment& environment, const Server& named, const O
 
 // The next two are for the parts of a source that are no data: its users, settings and replicas.
 
-// Creates the source's users in the cluster. It changes none that the cluster has, so it locks
-// nobody out and may be repeated. Throws Failure if any is refused.
+// Creates the users of all masters in the cluster; see create_users().
 void copy_users(Environment& environment, SourceView& source, Cluster& cluster);
 
 // Tells the user what applications will miss in the cluster, or will find different.

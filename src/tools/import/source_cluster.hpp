@@ -1,8 +1,10 @@
 #pragma once
 
+#include <map>
+#include <string>
 #include <vector>
 
-#include "tools/import/servers.hpp"
+#include "tools/import/source_routes.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -15,8 +17,13 @@ struct MustStartOver : Failure {
 // slots, because these stay the same through failovers.
 class SourceCluster {
  public:
+  struct Node {
+    Address announced;
+    std::string hostname = {};
+    Words ids = {};  // a proxy may stand for several nodes; empty if they are not known
+  };
   struct Master {
-    Address address;
+    Node node;
     SlotSet slots;
   };
   struct Layout {
@@ -29,17 +36,29 @@ class SourceCluster {
     const Master& master_of(const SlotSet& slots) const;
   };
 
-  explicit SourceCluster(Server node) : nodes_{std::move(node)} {}
+  // `named` is connected to the server that the user has named.
+  SourceCluster(SourceRoutes routes, Link& named);
 
   // Throws Failure if no node answers. It learns the other nodes for later calls.
   Layout ask(Environment& environment);
-  // Throws Failure if this master moves slots, or has seen that its slots were moved.
+  // Tries the addresses at which the node may be, until the server there has the node's id.
+  Link open(Environment& environment, const Node& node);
+  // Throws MustStartOver if this master moves slots, or has seen that its slots were moved.
   void require_settled(Link& master, const SlotSet& slots);
 
  private:
   Layout ask_node(Link& node);
+  void remember(const Node& node);
+  std::vector<Address> addresses_of(const Node& node) const;
 
-  std::vector<Server> nodes_;  // the one that has answered last comes first
+  SourceRoutes routes_;
+  Words named_ids_;
+  bool has_one_master_ = false;
+  std::vector<Node> nodes_;                 // the one that has answered last comes first
+  std::map<std::string, Address> reached_;  // by the announced address
 };
+
+// Whether this node of a Redis Cluster says that it is the master of all slots, and moves none.
+bool has_all_slots(Link& node);
 
 }  // namespace holdfast::tools::importing

@@ -53,11 +53,12 @@ void StepWriter::use_stream(const std::string& id) {
   snapshot_words_.clear();
 }
 
-void StepWriter::name_snapshot(const Position& position,
-                               std::optional<std::uint32_t> only_database) {
+void StepWriter::name_snapshot(const Position& position, const DatabaseChoice& databases) {
   snapshot_words_ = {"SNAPSHOT", position.id, std::to_string(position.offset)};
-  if (!only_database) return;
-  snapshot_words_.insert(snapshot_words_.end(), {"ONLY", std::to_string(*only_database)});
+  if (!databases.source) return;
+  snapshot_words_.insert(snapshot_words_.end(), {"ONLY", std::to_string(*databases.source)});
+  if (!databases.target) return;
+  snapshot_words_.insert(snapshot_words_.end(), {"INTO", std::to_string(*databases.target)});
 }
 
 void StepWriter::add(Pipeline::Command command, Args args) {

@@ -28,7 +28,7 @@ class StepWriter : Pipeline::Guard {
   // snapshot, and each command is a write of its own.
   void use_stream(const std::string& id);
   // Until the next use_stream(), each step tells the cluster which snapshot it copies.
-  void name_snapshot(const Position& position, std::optional<std::uint32_t> only_database);
+  void name_snapshot(const Position& position, const DatabaseChoice& databases);
   void add(Pipeline::Command command, Args args);
   // The commands that were added since the last call are one write. After it, the stream is at this
   // offset, and has selected this database.

@@ -22,17 +22,18 @@ StoreWriter::StoreWriter(Environment& environment, TargetShards& shards, const I
     writers_.emplace_back(environment, shards[shard], begun[shard], master, skips_errors);
 }
 
-void StoreWriter::begin_copy(const Position& snapshot, std::optional<std::uint32_t> only_database) {
+void StoreWriter::begin_copy(const Position& snapshot, const DatabaseChoice& databases) {
   for (StepWriter& writer : writers_) {
     writer.use_stream({});
-    if (names_snapshots_) writer.name_snapshot(snapshot, only_database);
+    if (names_snapshots_) writer.name_snapshot(snapshot, databases);
   }
   std::ranges::fill(first_offsets_, 0);
-  database_ = 0;
+  database_ = databases.target_of(0);
   if (writers_.size() > 1) {
     writers_.front().end_write(0, 0);
     writers_.front().flush();
   }
+  if (databases.target) return add_words({}, {"FLUSHDB"});
   add_words({}, {"FLUSHALL"});
   add_words({}, {"FUNCTION", "FLUSH"});
 }

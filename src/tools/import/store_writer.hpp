@@ -24,7 +24,7 @@ class StoreWriter : public Destination {
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
   // Deletes the master's data. The commands up to end_copy() rebuild it from this snapshot.
-  void begin_copy(const Position& snapshot, std::optional<std::uint32_t> only_database);
+  void begin_copy(const Position& snapshot, const DatabaseChoice& databases);
   void end_copy(const Position& snapshot);
   // The next write begins at this position. REQUIRES: the stream leads through all positions().
   void begin_stream(const Position& position);

@@ -151,7 +151,7 @@ Positions SwitchOver::stop_writers(Instant end) {
   }
   for (Fence& fence : fences_) fence.save();
   // A slot or a master may have changed hands before the last fence stood.
-  if (fences_.size() > 1) require_same_servers();
+  if (source_.masters.front().source.is_of_cluster()) require_same_servers();
   return last;
 }
 
@@ -272,10 +272,11 @@ void release_held_deadlines(Cluster& shard) {
 
 void require_switchable(const SourceInfo& about) {
   // Its fence would need REPLICAOF, which a Redis Cluster refuses.
-  if (about.is_shard && about.has_unchecked_scripts()) {
+  if (about.is_cluster && about.has_unchecked_scripts()) {
     throw Failure(
         "a Redis Cluster before version 7 can't be made to refuse the writes of scripts. Follow "
-        "it, stop its writers, wait until the lag is zero, and run `holdfast import --end`");
+        "it, stop its writers, wait until `holdfast compare` finds no difference, and run "
+        "`holdfast import --end`");
   }
   if (about.is_replica()) {
     throw Failure(
@@ -306,9 +307,12 @@ int confirm_switch_over(Environment& environment, const Server& server, TargetSh
     throw Failure("the cluster follows no server. Run `holdfast import " + source.url +
                   " --follow` first, or add --follow");
   }
+  record.require_covers(options.databases);
   try {
     source = look_at_source(environment, server, options);
-  } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the source is no longer needed
+  } catch (const LinkLost& lost) {
+    environment.notice(std::string("it is not known whether the source still refuses writes: ") +
+                       lost.what());
   }
   const std::string done =
       fmt::format("The cluster was switched over from {} {}, so nothing was changed.", record.url,
@@ -334,6 +338,7 @@ int switch_over(Environment& environment, const Server& server, TargetShards& sh
     const ImportRecord record = active_import(shards).front();
     SourceView source = look_at_source(environment, server, options);
     record.require_same_masters(source);
+    record.require_covers(options.databases);
     for (std::size_t index = 0; const SourceView::Master& master : source.masters) {
       require_switchable(master.about);
       const std::string& id = record.masters[index++].newest().id;
@@ -358,12 +363,17 @@ int switch_over(Environment& environment, const Server& server, Cluster& cluster
 int end_import(Environment& environment, Cluster& cluster) {
   TargetShards shards(environment, cluster);
   bool was_active = false;
+  bool was_copying = false;
   for (Cluster& shard : shards) {
+    was_copying |= Fields::of_pairs(shard.call({"IMPORT", "STATUS"})).text("phase") == "copying";
     const resp::Value reply = shard.call({"IMPORT", "END"});
     if (reply.is_error()) throw Failure("the cluster refuses IMPORT END: " + *error_in(reply));
     was_active = was_active || text_in(reply) == "1";
   }
   if (was_active) {
+    environment.notice(was_copying ? "the copy was not finished, so keys are missing"
+                                   : "the source was not asked whether all of its data has "
+                                     "arrived; `holdfast compare` does that");
     environment.print(
         "The import has ended. The cluster keeps what it has got, and takes writes again.\n");
     return 0;

@@ -7,12 +7,14 @@
 #include "base/codec.hpp"
 #include "base/integer.hpp"
 #include "frontend/local_command.hpp"
+#include "frontend/redis_commands.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "resp/request_parser.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/rebuild_commands.hpp"
+#include "tools/import/users.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -56,6 +58,13 @@ std::size_t size_in_command(Args words) {
   return size;
 }
 
+// The first argument is shown only for commands of Redis and of modules, where it is a key.
+std::string describe_unknown(Args args) {
+  const bool is_known = args[0].contains('.') || !frontend::find_redis_command(args[0]).empty();
+  return "the command " + name_unknown_command(args[0]) +
+         (is_known && args.size() > 1 ? " for " + in_quotes(args[1]) : "");
+}
+
 }  // namespace
 
 std::size_t Translator::part_bytes() const {
@@ -84,8 +93,7 @@ void Translator::add_unknown(const Place& place, Args args) {
   }
   if (same_word(args[0], "xnack") && target_.takes_import_commands) {
     words.insert(words.begin(), "IMPORT");
-  } else if (leave_out_(place, "the command " + in_quotes(args[0]) +
-                                   (args.size() > 1 ? " for " + in_quotes(args[1]) : ""))) {
+  } else if (leave_out_(place, describe_unknown(args))) {
     return;
   }
   next_.add(place, words);

@@ -20,7 +20,9 @@ class Translator : public Destination, public SnapshotSink {
         next_(next),
         target_(target),
         leave_out_(std::move(leave_out)),
-        database_(database) {}
+        database_(database) {
+    database_.begin(next_);
+  }
 
   void add(const Place& place, Args args) override;
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.

@@ -76,15 +76,11 @@ ValueReader::Outcome ValueReader::read(unsigned type, unsigned version) {
   } else if (type == rdb::kArray) {
     outcome_.left_out = "the array";
     pass_array();
-  } else if (kv::holdfast_type_of(type)) {
+  } else {
     const kv::RdbHead head = kv::read_rdb_head(type, version, in_);
     in_.copy = take_ ? &bytes_ : nullptr;
     type == kv::kRdbString ? read_string() : read_collection(head);
     in_.copy = nullptr;
-  } else {
-    throw Failure("the value at offset " + std::to_string(in_.offset()) + " has the unknown type " +
-                  std::to_string(type) + ": the snapshot is damaged, or comes from a server " +
-                  "that is newer than Redis 8.8 and Valkey 9.1");
   }
   return std::move(outcome_);
 }

@@ -55,6 +55,7 @@ class ValueReader {
       : in_(in), part_bytes_(part_bytes), take_(std::move(take)) {}
 
   // Reads the value that follows a type and a key. `version` is that of the RDB format.
+  // REQUIRES: the type is one of kv::rdb::Type, or that of a string.
   Outcome read(unsigned type, unsigned version);
 
  private:

@@ -1,0 +1,183 @@
+#include "tools/import/paged_value.hpp"
+
+#include <algorithm>
+#include <functional>
+
+#include "base/integer.hpp"
+#include "kv/commands/stream/stream_arguments.hpp"
+#include "kv/core/floats.hpp"
+#include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_value.hpp"
+
+namespace holdfast::tools::importing {
+namespace {
+
+class PagedValue {
+ public:
+  PagedValue(Link& server, const std::string& key, std::uint64_t now_ms)
+      : server_(server), key_(key), now_ms_(now_ms) {}
+
+  void read(collection::List& list) {
+    for (;;) {
+      const Words elements = texts_in(page([&] {
+        return Words{"LRANGE", key_, std::to_string(list.count()),
+                     std::to_string(list.count() + count_ - 1)};
+      }));
+      if (elements.empty()) return;
+      for (const std::string& element : elements) list.push_back(element);
+    }
+  }
+
+  void read(collection::Set& set) {
+    scan("SSCAN", [&](const Words& members) {
+      for (const std::string& member : members) set.add(member);
+    });
+  }
+
+  void read(collection::SortedSet& set) {
+    scan("ZSCAN", [&](const Words& pairs) {
+      for (std::size_t at = 0; at + 1 < pairs.size(); at += 2)
+        set.set(pairs[at], present(kv::parse_double(pairs[at + 1])));
+    });
+  }
+
+  void read(collection::Hash& hash) {
+    constexpr std::int64_t kNoField = -2;
+    scan("HSCAN", [&](const Words& pairs) {
+      const std::size_t count = pairs.size() / 2;
+      Words question{"HPEXPIRETIME", key_, "FIELDS", std::to_string(count)};
+      for (std::size_t i = 0; i < count; ++i) question.push_back(pairs[2 * i]);
+      const resp::Value times = server_.demand(question);
+      for (std::size_t i = 0; i < count; ++i) {
+        const std::int64_t ms = present(parse_integer(text_in(item(times, i))));
+        if (ms == kNoField) continue;
+        hash.set(pairs[2 * i], pairs[2 * i + 1], ms < 0 ? 0 : static_cast<std::uint64_t>(ms));
+      }
+    });
+  }
+
+  void read(collection::Stream& stream) {
+    walk({"XRANGE", key_}, {"+", "COUNT"}, [&](StreamId id, const resp::Value& entry) {
+      const Words fields = texts_in(item(entry, 1));
+      if (fields.empty() || fields.size() % 2 != 0) fail();
+      stream.append(id, std::vector<std::string_view>(fields.begin(), fields.end()));
+    });
+    const Fields about = Fields::of_pairs(server_.demand({"XINFO", "STREAM", key_}));
+    stream.last_id = std::max(stream.last_id, id_of(about.text("last-generated-id")));
+    stream.max_deleted_id = id_of(about.text("max-deleted-entry-id"));
+    stream.entries_added = about.number("entries-added");
+    for (const Fields& group : Fields::of_rows(server_.demand({"XINFO", "GROUPS", key_})))
+      read_group(group, stream.groups[group.text("name")]);
+  }
+
+ private:
+  using StreamId = collection::StreamId;
+  static constexpr std::uint64_t kCountMax = 1024;
+
+  void read_group(const Fields& about, collection::ConsumerGroup& group) {
+    const std::string name = about.text("name");
+    group.last_delivered = id_of(about.text("last-delivered-id"));
+    group.entries_read = about.maybe_number("entries-read");
+    for (const Fields& one : Fields::of_rows(server_.demand({"XINFO", "CONSUMERS", key_, name})))
+      group.set_consumer({one.text("name"), ago(one.number("idle")), ago(one.number("inactive"))});
+    walk({"XPENDING", key_, name}, {"+"}, [&](StreamId id, const resp::Value& entry) {
+      const std::string consumer = text_in(item(entry, 1));
+      if (!group.find_consumer(consumer)) group.set_consumer({consumer, now_ms_, now_ms_});
+      group.set_pending({id, consumer, ago(present(number_in(item(entry, 2)))),
+                         present(number_in(item(entry, 3)))});
+    });
+  }
+
+  // `command` asks for count_ elements. That number is halved until the reply fits.
+  resp::Value page(const std::function<Words()>& command) {
+    for (;; count_ /= 2) {
+      const Words words = command();
+      resp::Value reply = server_.call(words);
+      if (is_too_large(reply) && count_ > 1) continue;
+      server_.throw_if_error(reply, words[0]);
+      count_ = std::min(count_ + count_ / 8 + 1, kCountMax);
+      return reply;
+    }
+  }
+
+  void scan(const std::string& command, const std::function<void(const Words&)>& take) {
+    std::string cursor = "0";
+    do {
+      const resp::Value reply = page([&] {
+        return Words{command, key_, cursor, "COUNT", std::to_string(count_)};
+      });
+      cursor = text_in(item(reply, 0));
+      if (const Words elements = texts_in(item(reply, 1)); !elements.empty()) take(elements);
+    } while (cursor != "0");
+  }
+
+  // Passes the entries of the command "HEAD (last-id TAIL count" by ascending id.
+  void walk(const Words& head, const Words& tail,
+            const std::function<void(StreamId, const resp::Value&)>& take) {
+    for (StreamId last; last != collection::kHighestId;) {
+      const resp::Value entries = page([&] {
+        Words words = head;
+        words.push_back("(" + std::to_string(last.ms) + "-" + std::to_string(last.seq));
+        words.insert(words.end(), tail.begin(), tail.end());
+        words.push_back(std::to_string(count_));
+        return words;
+      });
+      if (items_in(entries).empty()) return;
+      for (const resp::Value& entry : items_in(entries)) {
+        const StreamId id = id_of(text_in(item(entry, 0)));
+        if (id <= last) fail();
+        last = id;
+        take(id, entry);
+      }
+    }
+  }
+
+  static Words texts_in(const resp::Value& reply) {
+    Words texts(items_in(reply).size());
+    std::ranges::transform(items_in(reply), texts.begin(), text_in);
+    return texts;
+  }
+  const resp::Value& item(const resp::Value& reply, std::size_t at) const {
+    if (at >= items_in(reply).size()) fail();
+    return items_in(reply)[at];
+  }
+  template <class T>
+  T present(const std::optional<T>& value) const {
+    if (!value) fail();
+    return *value;
+  }
+  StreamId id_of(const std::string& text) const { return present(kv::parse_stream_id(text, 0)); }
+  std::uint64_t ago(std::uint64_t ms) const { return now_ms_ - std::min(ms, now_ms_); }
+  [[noreturn]] void fail() const { throw Failure(server_.name() + " has sent a malformed reply"); }
+
+  Link& server_;
+  const std::string& key_;
+  std::uint64_t now_ms_;
+  std::uint64_t count_ = kCountMax;
+};
+
+}  // namespace
+
+bool is_too_large(const resp::Value& reply) {
+  return is_error(reply, resp::ErrorCode::kReplyTooLong) ||
+         is_error(reply, resp::ErrorCode::kTooMuchWork);
+}
+
+std::optional<std::string> dump_in_pages(Link& server, const std::string& key,
+                                         std::uint64_t now_ms) {
+  using enum kv::Type;
+  const std::string name = text_in(server.demand({"TYPE", key}));
+  if (name == kv::name_of(kString)) return kv::dump_string(text_in(server.demand({"GET", key})));
+  for (const kv::Type type : {kList, kSet, kSortedSet, kHash, kStream}) {
+    if (name != kv::name_of(type)) continue;
+    kv::Content content = kv::make_content(type);
+    kv::with_collection(content, [&](auto& value) { PagedValue(server, key, now_ms).read(value); });
+    if (type != kStream && kv::count_in(content) == 0) break;
+    std::string body;
+    kv::put_rdb_collection(content, body);
+    return kv::with_footer(std::move(body), kv::rdb::kFieldExpiryVersion);
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::tools::importing

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/common/environment.hpp"
+
+// The text files of Redis: redis.conf, users.acl, and the manifest of an append-only folder.
+namespace holdfast::tools::importing {
+
+struct TextLine {
+  std::size_t number = 0;  // from one
+  std::string text;        // without blanks at its ends
+
+  std::string first_word() const;  // in lower case
+  // Splits the line as redis.conf is split, with quotes. Returns no words if it is malformed.
+  Words words() const;
+};
+
+// Returns the lines other than comments and empty ones. The bytes are read as by plain_text().
+std::vector<TextLine> text_lines(std::string_view bytes);
+
+enum class TextKind : std::uint8_t { kOther, kUsers, kSettings };
+// Recognizes an ACL file or a redis.conf by its first bytes.
+TextKind kind_of_text(std::string_view head);
+
+}  // namespace holdfast::tools::importing

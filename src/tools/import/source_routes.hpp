@@ -1,0 +1,36 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/import/servers.hpp"
+
+namespace holdfast::tools::importing {
+
+// Each pair has an address that the source announces, and the one at which this machine reaches
+// that server. Port zero in both stands for all ports of a host.
+using AddressMap = std::vector<std::pair<Address, Address>>;
+
+// Connects to the servers that a sentinel or a node of a Redis Cluster has announced.
+class SourceRoutes {
+ public:
+  SourceRoutes(Server named, AddressMap map) : named_(std::move(named)), map_(std::move(map)) {}
+
+  const Server& named() const { return named_; }  // by the user
+  // Returns `announced` itself if the map does not have it.
+  Address mapped(const Address& announced) const;
+  // Connects and logs in, each within `time`. Servers announce IP addresses, while certificates are
+  // made for names. So the certificate may also be one for the named server, or for one of `names`.
+  Link open(Environment& environment, const Server& server, Duration time, Words names = {});
+
+ private:
+  Link open_with_tls(Environment& environment, const Server& server, Duration time, Words names);
+
+  Server named_;
+  AddressMap map_;
+  std::map<std::string, std::string> certified_;  // by address: the name that has matched last
+};
+
+}  // namespace holdfast::tools::importing

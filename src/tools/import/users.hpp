@@ -1,0 +1,35 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "tools/import/redis_text.hpp"
+
+// Brings users into a cluster. An import changes no user that the cluster has, so it locks nobody
+// out and may be repeated.
+namespace holdfast::tools::importing {
+
+using UserRules = std::map<std::string, Words>;  // by name, as ACL LIST shows them
+
+UserRules users_in(const resp::Value& acl_list);
+// Returns the users of an ACL file or a redis.conf. If it has mistakes, this names their lines, and
+// throws Failure.
+UserRules users_in_file(Environment& environment, std::string_view bytes, TextKind kind);
+// Returns the names, in quotes, of the users that both have, but with other passwords or rights.
+Words differing_users(const UserRules& wanted, const UserRules& present);
+
+// Creates the users that the cluster lacks, and returns those that it had before. Throws Failure if
+// any is refused.
+UserRules create_users(Environment& environment, const UserRules& users, Cluster& cluster);
+// Does that with the users of a file, and prints the outcome. Unless `only_missing` is set, it
+// throws Failure if the cluster's users then differ from these.
+void import_users(Environment& environment, const UserRules& users, Cluster& cluster,
+                  bool only_missing);
+
+// Returns an error reply without those quoted words of its command that may be passwords.
+std::string without_secrets(const std::string& error);
+// Names a command that Holdfast lacks. The line may as well be a password, or a setting with one.
+std::string name_unknown_command(std::string_view name);
+
+}  // namespace holdfast::tools::importing
