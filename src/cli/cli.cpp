@@ -118,7 +118,7 @@ int run(int argc, char** argv) {
   add_log_command(app, exit_code);
   add_certs_command(app);
   add_commands_command(app);
-  add_settings_command(app);
+  add_settings_command(app, exit_code);
   add_lab_commands(app);
   add_manual_command(app);
   add_completion_command(app);

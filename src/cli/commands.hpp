@@ -26,7 +26,7 @@ void add_import_command(CLI::App& app, int& exit_code);
 void add_log_command(CLI::App& app, int& exit_code);
 void add_certs_command(CLI::App& app);
 void add_commands_command(CLI::App& app);
-void add_settings_command(CLI::App& app);
+void add_settings_command(CLI::App& app, int& exit_code);
 void add_manual_command(CLI::App& app);
 void add_completion_command(CLI::App& app);
 

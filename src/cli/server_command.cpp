@@ -221,14 +221,6 @@ Options ServerSettings::read_again() {
   return options_;
 }
 
-void add_settings_command(CLI::App& app) {
-  app.add_subcommand("settings", "Print the settings of a server, as a Markdown page")
-      ->callback([] {
-        std::cout << settings_page();
-        if (!std::cout.flush()) throw std::runtime_error("can't write to the standard output");
-      });
-}
-
 void add_server_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("server",
                                          "Run one node of a cluster.\n"

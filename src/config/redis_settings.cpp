@@ -1,6 +1,8 @@
 // The settings of Redis and Valkey that are not Holdfast's own, but that CONFIG GET shows.
 // docs/internals/protocol.md lists those that are left out.
 
+#include "config/redis_settings.hpp"
+
 #include <sys/socket.h>
 
 #include "base/integer.hpp"
@@ -173,7 +175,44 @@ constexpr Setting kRedisRows[] = {
     accepted("zset-max-listpack-value", "64", "zset-max-ziplist-value"),
 };
 
+struct Advice {
+  std::string_view names;  // between blanks
+  std::string_view text;
+};
+constexpr Advice kAdviceForRedisSettings[] = {
+    {" aclfile ", "users are replicated data: `holdfast import FILE` creates those of an ACL file"},
+    {" user ",
+     "users are replicated data: `holdfast import redis.conf --copy-users` or ACL SETUSER creates "
+     "them"},
+    {" acl-pubsub-default ", "a new user gets no channels; the rule &* gives it all"},
+    {" rename-command ",
+     "commands keep their names and stay allowed; ACL SETUSER USER -COMMAND forbids one"},
+    {" loadmodule ", "there are no modules, so applications can't use their commands"},
+    {" replicaof slaveof masterauth masteruser primaryauth primaryuser ",
+     "`cluster` or `join` makes a node a member, and `holdfast import --follow` follows a Redis"},
+    {" min-replicas-to-write min-slaves-to-write min-replicas-max-lag min-slaves-max-lag ",
+     "a majority of the nodes has every acknowledged write"},
+    {" save appendonly appendfsync ", "every acknowledged write is on disk"},
+    {" dbfilename appendfilename appenddirname ", "`holdfast import FILE` brings this data in"},
+    {" busy-reply-threshold lua-time-limit ", "`max-work-ms` ends a long script, and undoes it"},
+    {" daemonize pidfile supervised ",
+     "the server runs in the foreground, under a service manager"},
+    {" logfile syslog-enabled syslog-ident syslog-facility ", "the log goes to the standard error"},
+    {" sentinel ", "with `sentinel-listen`, the nodes answer as sentinels themselves"},
+    {" tls-cluster tls-replication ", "nodes with a password, a secret or certificates use TLS"},
+    {" tls-key-file-pass ", "a service needs a key without a pass phrase"},
+    {" tls-ca-cert-dir ", "put the certificates into one file for `tls-ca-cert-file`"},
+};
+
 }  // namespace
+
+std::string_view advice_for_redis_setting(std::string_view name) {
+  const std::string word = " " + kv::lower_case(name) + " ";
+  for (const auto& [names, text] : kAdviceForRedisSettings) {
+    if (names.contains(word)) return text;
+  }
+  return {};
+}
 
 std::span<const Setting> redis_settings() {
   return kRedisRows;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/settings/secrets.hpp"
+#include "config/redis_settings.hpp"
 
 namespace holdfast::cli {
 
@@ -50,6 +51,9 @@ std::string explain_extras(const CLI::App& app) {
     }
     const std::string name =
         first.substr(0, first.starts_with("--") ? first.find_first_of("= ") : 2);
+    const std::string advice(config::advice_for_redis_setting(name.substr(name.rfind('-', 1) + 1)));
+    if (command->get_name() == "server" && !advice.empty())
+      return "there is no option " + name + "; " + advice;
     return "there is no option " + name + (command == &app ? " before the command" : "") +
            suggest(name, names, "--");
   }
@@ -61,6 +65,14 @@ std::string explain_extras(const CLI::App& app) {
   return (may_be_secret ? "an argument" : "the argument " + shown(first)) +
          " is not expected; a value with blanks needs quotes, and a list needs commas without "
          "blanks";
+}
+
+// CLI11 quotes a value that it can't convert. That may be a URL, if the value before it is missing.
+std::string without_login(std::string text) {
+  const std::size_t scheme = text.find("://");
+  const std::size_t at = text.rfind('@');
+  if (at == std::string::npos || scheme > at || text.contains("://USER:PASSWORD@")) return text;
+  return text.replace(scheme, at - scheme, "://…");
 }
 
 }  // namespace
@@ -108,7 +120,7 @@ void translate_help(std::vector<std::string>& args) {
 
 std::string explain_usage_error(const CLI::App* app, const CLI::Error& error) {
   const bool has_extras = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr;
-  return "holdfast: " + (has_extras ? explain_extras(*app) : error.what()) +
+  return "holdfast: " + (has_extras ? explain_extras(*app) : without_login(error.what())) +
          "\nRun with --help for more information.\n";
 }
 

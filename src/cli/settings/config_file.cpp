@@ -8,6 +8,7 @@
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
 #include "cli/settings/values.hpp"
+#include "config/redis_settings.hpp"
 
 namespace holdfast::cli {
 
@@ -57,7 +58,9 @@ std::string explain_syntax(const std::string& line, std::string_view description
       return "in double quotes, a backslash begins an escape sequence; use single quotes";
     }
   } else if (!line.empty() && line.find_first_of("[\"'#") != 0) {
-    return (rest.empty() ? "the line has no value" : "this looks like a redis.conf") + in_toml;
+    if (rest.empty()) return "the line has no value" + in_toml;
+    return "this looks like a redis.conf" + in_toml +
+           ". `holdfast settings --from-redis FILE` translates it";
   }
   const std::size_t quotation = std::min(description.find(", saw"), description.find(" '"));
   const bool says_expected = description.substr(0, quotation).ends_with("expected");
@@ -139,6 +142,9 @@ std::vector<FileEntry> read_config_file(const std::string& path, const Names& na
       entries.push_back(entry_of(path, name, node, names));
       continue;
     }
+    if (const std::string_view advice = config::advice_for_redis_setting(name); !advice.empty())
+      throw error_at(path, node.source(),
+                     "there is no setting '" + name + "'; " + std::string(advice));
     const auto meant = probably_meant(name, names);
     if (node.is_table() && !meant) {
       throw error_at(path, node.source(),

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace holdfast::cli {
+
+// None of these texts has a password.
+struct RedisTranslation {
+  std::string toml;                   // the configuration file of one node
+  std::vector<std::string> notes;     // on the lines that have no exact counterpart, in their order
+  std::vector<std::string> mistakes;  // values that Holdfast refuses
+};
+
+// Translates a redis.conf, with the files that it includes. Throws BadValue if a file can't be read
+// or is malformed.
+RedisTranslation translate_redis_conf(const std::string& path);
+
+}  // namespace holdfast::cli
