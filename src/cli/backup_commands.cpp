@@ -127,6 +127,9 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                                "For a store with several shards: the node's shard"),
             1, kShardsMax)
       ->type_name("N");
+  command.add_flag("--long-numbers", settings.long_numbers,
+                   "Give new revisions 15 digits or more, so that they\n"
+                   "are above those of any earlier restore. Use it for\nall nodes or for none");
   as_path(command.add_option(
               "--config", options.config_file,
               "The node's configuration file. Without it, --data\nand --id are required"))

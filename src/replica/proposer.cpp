@@ -150,7 +150,10 @@ void Proposer::maybe_renumber(Instant now) {
     return;
   }
   if (!kv::has(config_.rules, kv::feature::kRenumbering)) return;
-  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{kv::feature::kRenumbering.since}),
+  const bool is_short = cluster % kv::kShortNumbersIdFactor == 0 &&
+                        kv::has(config_.rules, kv::feature::kShortNumbers);
+  const kv::Feature needed = is_short ? kv::feature::kShortNumbers : kv::feature::kRenumbering;
+  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{needed.since}),
                                  kv::Batch(kv::Renumber{cluster, cluster_time_ms(now)})}) {
     std::string payload;
     Writer writer(payload);

@@ -2,19 +2,25 @@
 
 #include <cstdint>
 
+#include "kv/core/number_floor.hpp"
+
 // The id of a cluster tells whether it began with a backup. So every leader knows whether it must
 // propose kv::Renumber, whatever has happened since the cluster's first entry, and whichever
 // version of Holdfast has made or restored the backup.
 //
-// The id of such a cluster ends with 24 zero bits. All other ids are odd, except for those of the
-// first release, which are checksums.
+// The id of such a cluster ends with 24 zero bits, or with 25 if it takes short floors. All other
+// ids are odd, except for those of the first release, which are checksums.
 
 namespace holdfast::replica {
 
 inline constexpr std::uint64_t kRestoredIdFactor = std::uint64_t{1} << 24;
 
-constexpr std::uint64_t new_cluster_id(std::uint64_t random, bool is_restored) {
-  return (random | 1) * (is_restored ? kRestoredIdFactor : 1);
+// Where the numbers of a new cluster begin; see kv/core/number_floor.hpp.
+enum class Floor : std::uint8_t { kNone, kLong, kShort };
+
+constexpr std::uint64_t new_cluster_id(std::uint64_t random, Floor floor) {
+  if (floor == Floor::kNone) return random | 1;
+  return (random | 1) * (floor == Floor::kLong ? kRestoredIdFactor : kv::kShortNumbersIdFactor);
 }
 
 constexpr bool is_restored_cluster(std::uint64_t id) {

@@ -55,10 +55,11 @@ std::expected<Snapshot, StorageError> restore_backup(Disk& disk, const std::stri
 std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
                                                      const std::string& path,
                                                      const std::string& dir,
-                                                     const Identity& identity) {
+                                                     const Identity& identity, bool long_numbers) {
   const auto decoded = read_snapshot_header(backup, path);
   if (!decoded) return std::unexpected(decoded.error());
-  const SnapshotHeader& header = decoded->header;
+  SnapshotHeader header = decoded->header;
+  if (long_numbers) header.number = (header.number | 1) * kLongNumbersFactor;
   Snapshot snapshot;
   const auto fill = [&]() -> std::expected<void, StorageError> {
     auto made = copy_chunks(disk, backup, path, dir, header);

@@ -8,6 +8,13 @@
 
 namespace holdfast::storage {
 
+// The number of a restored snapshot is a multiple of this if the operator has asked for long
+// numbers. Nodes compare that number before they begin a cluster, so they agree on this, too.
+inline constexpr std::uint64_t kLongNumbersFactor = std::uint64_t{1} << 32;
+constexpr bool asks_for_long_numbers(std::uint64_t snapshot_number) {
+  return snapshot_number % kLongNumbersFactor == 0;
+}
+
 // Creates the data folder DIR for a node of a new cluster, with the backup at `path` as its first
 // snapshot. The snapshot has the position, the number and the state of the backup, and no members:
 // the cluster begins when its nodes start. Fails if DIR exists and is not empty.
@@ -25,6 +32,7 @@ namespace holdfast::storage {
 [[nodiscard]] std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
                                                                    const std::string& path,
                                                                    const std::string& dir,
-                                                                   const Identity& identity);
+                                                                   const Identity& identity,
+                                                                   bool long_numbers = false);
 
 }  // namespace holdfast::storage

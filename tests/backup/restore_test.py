@@ -1,5 +1,6 @@
 """A restored store has all that its backup has promised."""
 
+import json
 import os
 from pathlib import Path
 
@@ -69,6 +70,36 @@ class Restores:
 
 
 class Numbers:
+    @staticmethod
+    def token(shape):
+        script = "redis.call('SET', KEYS[1], 1) return cjson.encode(redis.call('REVISION', KEYS[1]))"
+        return json.loads(shape.connect().must("EVAL", script, 1, "lock"))
+
+    def test_OlderAndThenNewerBackupIsRestored_TokensFromLuaRise(self, tool, shape):
+        tokens = []
+        for backup in ("older", "newer"):
+            tokens.append(self.token(shape))
+            tool.run("backup", backup, endpoints(shape))
+        for backup in ("older", "newer"):
+            shape.close()
+            shape = tool.restored(shape, backup, nodes=1)
+            tokens += [self.token(shape) for _ in range(3)]
+        assert tokens == sorted(set(tokens)) and tokens[-1] < 10**14
+
+    def test_LongNumbers_StayLongAndRestoreWarns(self, tool, shape):
+        def warns(backup):
+            words = ("restore", backup, "--id=1", f"--data={backup}.data", *shard_option(shape))
+            return "string.format" in tool.run(*words).stderr
+
+        revisions = [10**14]
+        for backup, options in (("short", ["--long-numbers"]), ("long", [])):
+            tool.run("backup", backup, endpoints(shape))
+            assert warns(backup) == (backup == "long")
+            shape.close()
+            shape = tool.restored(shape, backup, *options, nodes=1)
+            revisions.append(do(shape.connect(), "SET k v", "REVISION k"))
+        assert revisions == sorted(set(revisions))
+
     def test_BackupIsRestoredTwiceAndThenThatOfARestoredCluster_NoNumberRepeats(self, tool, shape):
         def give_out():
             """Returns a revision in each of two databases, a number of the feed, and the id of a session."""

@@ -81,7 +81,7 @@ class EachRelease:
         (node,) = stored.restored(stored / "backup")
         expect_answers([node], stored.read("one"))
         assert node.ask("SET", "first write", "v") == "OK"
-        assert node.ask("REVISION", "first write") > 2**40
+        assert 2**40 < node.ask("REVISION", "first write") < 10**14
 
     def test_log_is_printed_and_stays_as_it_is(self, stored, holdfast):
         cluster = stored.cluster("three")

@@ -222,6 +222,7 @@ class Failures:
         store.tool.must("shard", "move", client.keyslot(gone), "--to", 1)
         store.tool.must("shard", "move", client.keyslot(gained), "--to", 2)
         client.set(gone, "newer")
+        token = direct(store[2]).execute_command("REVISION", gained)
         lost, spare = store[2], store.new_shard(2)
         holdfast.must("restore", tmp_path / "backup", "--shard=2", "--id=1", "--data", spare[1].data)
         spare.start()
@@ -235,3 +236,5 @@ class Failures:
             direct(spare).get(gained)
         store.tool.must("shard", "replace", spare.endpoints, "--accept-loss")
         assert (direct(spare).get(gained), direct(store[1]).get(gone)) == (None, "newer")
+        direct(spare).set(gained, "again")
+        assert token < direct(spare).execute_command("REVISION", gained) < 10**14

@@ -288,6 +288,13 @@ TEST_F(Birth, FirstLeaderDiesAtOnce_NextOneRaisesTheRevisions) {
   EXPECT_GT(revision_of_a_write(cluster.others(first).front()), kAboveTheBackup);
 }
 
+TEST_F(Birth, NodeKnowsNoShortNumbers_TheRulesStayAndTheRevisionsRise) {
+  cluster.process(NodeId(3)).set_known_rules(kv::feature::kRenumbering.since);
+  cluster.start_all();
+  ASSERT_TRUE(begins());
+  EXPECT_GT(revision_of_a_write(NodeId(3)), kAboveTheBackup);
+}
+
 TEST_F(Birth, NodeHasAnOlderVersion_TakesPartUnderItsRules) {
   cluster.process(NodeId(3)).set_known_rules(kv::feature::kUndo.since);
   cluster.start_all();

@@ -141,7 +141,7 @@ std::optional<std::string> Peers::objection_to_first_node(const wire::Hello& hel
            ": --cluster and --cluster-name must be the same on all nodes";
   }
   const bool differ = hello.backup != 0 && self_.backup != 0 && hello.backup != self_.backup;
-  if (differ) return "it was restored from another backup than this node";
+  if (differ) return "it was restored from another backup than this node, or with other options";
   return std::nullopt;
 }
 

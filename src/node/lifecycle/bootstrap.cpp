@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/core/rules.hpp"
+#include "storage/restore.hpp"
 
 namespace holdfast::node {
 
@@ -31,10 +31,16 @@ bool Bootstrap::has_restored_majority() const {
   return 2 * restored().size() > first_nodes_.size();
 }
 
-bool Bootstrap::can_renumber() const {
-  return std::ranges::all_of(hellos_, [](const auto& node) {
-    return kv::has(node.second.rules, kv::feature::kRenumbering);
-  });
+bool Bootstrap::all_know(kv::Feature feature) const {
+  return std::ranges::all_of(hellos_,
+                             [&](const auto& node) { return kv::has(node.second.rules, feature); });
+}
+
+replica::Floor Bootstrap::floor() const {
+  if (!has_backup() || !all_know(kv::feature::kRenumbering)) return replica::Floor::kNone;
+  const bool is_short = all_know(kv::feature::kShortNumbers) &&
+                        !storage::asks_for_long_numbers(hellos_.at(founder()).backup);
+  return is_short ? replica::Floor::kShort : replica::Floor::kLong;
 }
 
 NodeId Bootstrap::founder() const {

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "kv/core/rules.hpp"
 #include "raft/membership.hpp"
+#include "replica/restored_cluster.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::node {
@@ -27,9 +29,10 @@ class Bootstrap {
   bool is_complete() const { return hellos_.size() == first_nodes_.size(); }
   // Whether the cluster may begin although nodes are missing.
   bool has_restored_majority() const;
-  // Whether the cluster begins with a backup, and whether all nodes with a hello know kv::Renumber.
   bool has_backup() const { return !restored().empty(); }
-  bool can_renumber() const;
+  // Whether all nodes with a hello know the feature.
+  bool all_know(kv::Feature feature) const;
+  replica::Floor floor() const;
   // The node that begins the cluster: the one with the lowest id among those with the backup's
   // data, if there are any, otherwise among all.
   NodeId founder() const;

@@ -45,6 +45,7 @@ struct RestoreOptions {
   NodeId id;
   ReplayOptions replay = {};
   ShardId shard = {};  // is needed if the store has shards
+  bool long_numbers = false;
 };
 
 struct LogOptions {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/core/number_floor.hpp"
 #include "storage/restore.hpp"
 #include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
@@ -20,6 +21,25 @@ Failure needs_shard(const RestoreOptions& options, std::size_t shards) {
                               options.file, shards));
 }
 
+// Warns unless new revisions are both short and above all earlier ones.
+void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers) {
+  kv::KnownNumber known{state.revision_floor, state.cluster_time_ms};
+  for (const kv::Revisions& revisions : state.databases)
+    known.highest = std::max(known.highest, revisions.last);
+  const std::uint64_t floor = kv::floor_after(known, environment.unix_ms());
+  if (long_numbers || floor >= kv::kShortFloorEnd) {
+    return environment.notice(
+        "warning: new revisions need 15 digits or more to be above all earlier ones. Lua and cjson "
+        "print only 14, so fencing tokens repeat unless scripts use string.format('%d', token)");
+  }
+  const bool is_fast = kv::is_above_short_floor(known);
+  if (!is_fast && kv::has(state.rules, kv::feature::kShortNumbers)) return;
+  environment.notice(fmt::format(
+      "new revisions begin above {}. If {} since this backup was made, clients may have higher "
+      "fencing tokens; then restore all nodes with --long-numbers",
+      floor, is_fast ? "the cluster was restored" : "Holdfast 0.4.0 has restored the cluster"));
+}
+
 // Reads the backup twice, so that nothing is created from a damaged one.
 BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
                            const RestoreOptions& options) {
@@ -28,7 +48,9 @@ BackupSummary restore_file(Environment& environment, storage::File& file, const 
   if (shards.has_several() ? shards.own != options.shard : options.shard > kHomeShard)
     throw needs_shard(options, shards.groups.size());
   or_throw(storage::restore_backup(environment.disk(), file, name, options.data,
-                                   storage::new_identity(options.id, environment.random())));
+                                   storage::new_identity(options.id, environment.random()),
+                                   options.long_numbers));
+  warn_of_numbers(environment, backup.state, options.long_numbers);
   environment.print(fmt::format("node {} in {}: {} keys and {} sessions, as of entry {}\n",
                                 options.id.value(), options.data, backup.state.keys,
                                 backup.state.sessions, backup.file.meta.last.index.value()));

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "kv/core/number_floor.hpp"
 #include "kv/snapshots.hpp"
 
 // See Renumber.
@@ -88,6 +89,41 @@ TEST_F(Renumbering, EachFeedGetsOneReset_AndNewFeedsBeginAbove) {
     EXPECT_EQ(machine.read({"XRANGE", stream, "-", "+"}),
               Reply::array({Reply::array({b(std::to_string(floor + 1) + "-0"), fields})}));
   }
+}
+
+TEST_F(Renumbering, ShortFloor_AllNumbersHaveAtMostFourteenDigits) {
+  machine.now_ms = kRestoredAtMs - 86'400'000;
+  next_revision();
+  machine.renumber(kShortNumbersIdFactor, kRestoredAtMs);
+  for (const std::int64_t number : {next_revision(3), number_of({"FEED", "CREATE", "f", "a"}),
+                                    number_of({"SESSION", "OPEN"})}) {
+    EXPECT_GT(number, kFarAbove);
+    EXPECT_LT(number, 100'000'000'000'000);
+  }
+}
+
+TEST_F(Renumbering, ShortFloorAfterALongOne_StaysAbove) {
+  machine.renumber(1, kRestoredAtMs);
+  const std::int64_t first = next_revision();
+  machine.renumber(kShortNumbersIdFactor, kRestoredAtMs + 1000);
+  EXPECT_GT(next_revision(), first + 4'000'000);
+}
+
+TEST(ShortFloors, LaterRestoreOfAnyBackup_BeginsHigher) {
+  constexpr std::uint64_t kMonthMs = 30 * 86'400'000ULL;
+  for (std::uint64_t ms = kRestoredAtMs; ms < kRestoredAtMs + 600 * kMonthMs; ms += kMonthMs) {
+    const std::uint64_t first = floor_after({5, ms - 12 * kMonthMs}, ms);
+    EXPECT_GE(floor_after({900, ms - 1}, ms + 1000), first + 200'000);
+    EXPECT_GE(floor_after({first + 9, ms + 1}, ms + 1000), first + 200'000);
+  }
+}
+
+TEST(ShortFloors, BackupOfAFasterCluster_GetsMoreRoom) {
+  const std::uint64_t ahead = floor_after({}, kRestoredAtMs) + 1'000'000;
+  EXPECT_GT(floor_after({ahead, kRestoredAtMs}, kRestoredAtMs + 1000), ahead + 4'000'000);
+  const std::uint64_t index = 50'000'000'000;
+  EXPECT_GT(session_floor_after({0, kRestoredAtMs}, index, kRestoredAtMs + 1000),
+            (index + 10'000) * 1024);
 }
 
 TEST_F(Renumbering, StateFromASnapshot_GoesOnAlike) {
