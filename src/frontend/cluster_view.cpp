@@ -19,6 +19,14 @@ std::optional<Address> address_for(const ClientState& client, const NodeServices
 
 }  // namespace
 
+std::set<NodeId> known_nodes(const replica::Status& status) {
+  std::set<NodeId> nodes(status.voters.begin(), status.voters.end());
+  for (const raft::Member& member : status.membership.members) nodes.insert(member.id);
+  nodes.insert(status.id);
+  if (status.leader) nodes.insert(status.leader);
+  return nodes;
+}
+
 std::optional<Address> master_elsewhere(const ClientState& client, const NodeServices& services,
                                         const Settings& settings) {
   if (!client.cluster_aware) return std::nullopt;
@@ -39,8 +47,9 @@ ClusterView view_cluster(const ClientState& client, const NodeServices& services
                          const Settings& settings) {
   ClusterView view;
   view.status = services.replica.status();
-  const NodeId master = master_of(client, services, settings);
-  for (const NodeId id : view.status.voters) {
+  const bool has_cluster = view.status.leader || !view.status.voters.empty();
+  const NodeId master = has_cluster ? master_of(client, services, settings) : NodeId();
+  for (const NodeId id : known_nodes(view.status)) {
     const auto address = address_for(client, services, id);
     if (!address) continue;
     view.nodes.push_back(
@@ -53,11 +62,20 @@ ClusterView view_cluster(const ClientState& client, const NodeServices& services
 ShardView view_far_shard(ShardId shard, const NodeServices& services) {
   const ShardStatus status = services.cluster.shard_status(shard);
   ShardView view{shard, status.term, status.applied, {}};
-  for (const kv::ShardNode& node : status.group.nodes) {
+  const auto add = [&](const kv::ShardNode& node, bool is_vouched_for) {
     const auto address =
         Address::parse(node.shard_address.empty() ? node.client_address : node.shard_address);
-    const bool is_up = status.up.contains(node.id) || node.id == status.contact;
-    if (address) view.nodes.push_back({node.id, *address, false, false, {is_up, is_up}});
+    const bool is_up = status.up.contains(node.id) || is_vouched_for;
+    const NodeState state{.is_up = is_up,
+                          .is_current = is_up,
+                          .is_unready = !status.contact || status.unready.contains(node.id)};
+    if (address) view.nodes.push_back({node.id, *address, false, false, state});
+  };
+  for (const kv::ShardNode& node : status.group.nodes) add(node, node.id == status.contact);
+  // The learners of two shards have no connection. One that was just promoted may be in both lists.
+  for (const kv::ShardNode& node : status.learners) {
+    if (std::ranges::count(view.nodes, node.id, &ClusterNode::id) == 0)
+      add(node, !status.unready.contains(node.id));
   }
   std::ranges::stable_partition(view.nodes,
                                 [&](const ClusterNode& node) { return node.id == status.contact; });

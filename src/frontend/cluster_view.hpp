@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,9 @@ std::optional<Address> master_elsewhere(const ClientState& client, const NodeSer
 // names nobody. And clients that a sentinel has sent to a replica check that it is one, so
 // ClientState::sees_true_role names the leader, although this node serves those clients, too.
 NodeId master_of(const ClientState& client, const NodeServices& services, const Settings& settings);
+
+// The voters and learners. This node and the leader are among them even while they join or leave.
+std::set<NodeId> known_nodes(const replica::Status& status);
 
 // This node's cluster as a client sees it.
 struct ClusterNode {

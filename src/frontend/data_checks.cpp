@@ -32,6 +32,14 @@ std::optional<kv::Reply> moved(std::string_view key, const ClientState& client,
                           {std::to_string(kv::key_slot(key)), address->to_string()});
 }
 
+// A client that has sent READONLY knows other nodes, so it need not wait for this one. With
+// MAXSTALE, this node's data may still be new enough.
+std::optional<Reply> refuse_while_catching_up(const ConnectionContext& c, std::string_view key) {
+  if (c.client.max_stale > Duration() || !c.services.cluster.is_catching_up()) return std::nullopt;
+  if (auto redirect = moved(key, c.client, c.settings, c.services)) return redirect;
+  return catching_up();
+}
+
 // Usually the replicas decide instead of this node; see kv::MemoryBudget.
 bool is_over_maxmemory(const Settings& settings, const NodeServices& services) {
   const std::uint64_t bound = settings.maxmemory;
@@ -137,7 +145,8 @@ std::optional<Reply> refuse_data(const ConnectionContext& c, const ClientCall& c
     if (auto refusal = refuse_data_on_shards(c, call, checks_slot)) return refusal;
   }
   const bool stays_here = c.client.read_only && !call.outer()->is_write();
-  if (stays_here || !first_key) return std::nullopt;
+  if (!first_key) return std::nullopt;
+  if (stays_here) return refuse_while_catching_up(c, *first_key);
   return moved(*first_key, c.client, c.settings, c.services);
 }
 
@@ -196,6 +205,10 @@ kv::ScriptLimits script_limits(const ConnectionContext& c) {
 
 bool has_recorded_reply(const kv::Call& call, const NodeServices& services) {
   return call.once && services.machine.has_recorded_reply(call.once->session, call.once->request);
+}
+
+kv::Reply catching_up() {
+  return Reply::error(resp::ErrorCode::kLoading, {"this node is catching up with the leader"});
 }
 
 kv::Reply transaction_too_large(const Settings& settings) {

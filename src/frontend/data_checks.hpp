@@ -38,5 +38,7 @@ bool has_recorded_reply(const kv::Call& call, const NodeServices& services);
 kv::Reply too_large(resp::RequestParser::Excess excess, const Settings& settings);
 
 kv::Reply transaction_too_large(const Settings& settings);
+// Tells a client that knows other nodes to use one of them; see Cluster::is_catching_up().
+kv::Reply catching_up();
 
 }  // namespace holdfast::frontend

@@ -72,6 +72,8 @@ LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
                         : local != nullptr && (local->run == nullptr || local->submit != nullptr ||
                                                call.is(kMonitor));
   if (!needs_cluster) return Verdict::kSuffices;
+  const bool knows_others = c_.client.read_only || c_.client.cluster_aware;
+  if (knows_others && c_.services.cluster.is_catching_up()) confirmation_ = catching_up();
   if (!confirmation_) return ask_for_users(true), Verdict::kIsBeingConfirmed;
   c_.client.transaction.mark_failed();
   if (call.is(kWatch)) c_.client.transaction.fail_watch();

@@ -17,7 +17,7 @@ struct SentinelView {
     Address address;  // for clients
     NodeState state;
 
-    bool serves() const { return state.is_up && state.is_current; }
+    bool serves() const { return state.can_serve() && state.is_current; }
   };
 
   const Node* find(NodeId id) const;

@@ -34,6 +34,7 @@ class Services final : public frontend::LocalReplica,
   }
   replica::Status status() const override { return node_.replica.status(); }
   std::uint64_t state_digest() override { return node_.replica.digest(); }
+  bool is_catching_up() const override { return node_.is_catching_up(); }
   bool is_current() const override { return node_.replica.is_current(); }
   bool has_users() const override {
     return log_changes_users_ || node_.replica.machine().users().changed_at();

@@ -117,6 +117,15 @@ const WallClocks& Replica::wall_clocks() const {
 bool Replica::is_current() const {
   return state_->core.leader() && state_->writes.has_opened();
 }
+
+bool Replica::is_ready() const {
+  return state_->writes.has_opened() && !state_->is_joining && !state_->state_check.is_damaged();
+}
+
+bool Replica::is_receiving_snapshot() const {
+  return state_->snapshots.is_receiving();
+}
+
 std::size_t Replica::pending_bytes() const {
   return state_->writes.bytes() + state_->reads.bytes();
 }

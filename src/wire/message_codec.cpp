@@ -132,6 +132,7 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(11, m.shard);
   visit(12, m.published);
   visit(13, m.relayed);
+  visit(14, m.can_serve);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

@@ -163,6 +163,7 @@ struct Report {
   std::optional<Payload> shard = {};
   std::optional<Payload> published = {};
   std::optional<Payload> relayed = {};
+  std::optional<bool> can_serve = {};  // see node::Context::can_serve()
 
   bool operator==(const Report&) const = default;
 };

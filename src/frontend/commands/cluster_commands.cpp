@@ -32,13 +32,14 @@ Reply shard_node(const ClusterNode& node, const ShardView& view) {
   fields.add("endpoint", node.address.host);
   fields.add("role", node.is_master ? "master" : "replica");
   fields.add("replication-offset", view.applied.value());
-  const bool is_loading = !node.state.is_current && node.state.unapplied > 0;
+  const bool is_loading =
+      node.is_master ? !node.state.is_current && node.state.unapplied > 0 : node.state.is_unready;
   fields.add("health", !node.state.is_up ? "fail" : is_loading ? "loading" : "online");
   return fields.take();
 }
 
-// [[first slot, last slot, [host, port, id, metadata] of the master and of each replica that is
-// up]]
+// [[first slot, last slot, [host, port, id, metadata] of the master and of each replica that can
+// serve]]
 Reply do_cluster_slots(LocalCall& call) {
   const std::vector<ShardView> views = view_for_aware_client(call);
   // After an error, clients ask another node.
@@ -47,12 +48,13 @@ Reply do_cluster_slots(LocalCall& call) {
   }
   std::map<std::int64_t, Reply::Array> by_first_slot;
   for (const ShardView& view : views) {
+    if (view.nodes.empty() || !view.nodes.front().is_master) continue;
     const Reply::Array bounds = bounds_of(view, call);
-    for (std::size_t at = 0; at < bounds.size() && !view.nodes.empty(); at += 2) {
+    for (std::size_t at = 0; at < bounds.size(); at += 2) {
       Reply::Array& range = by_first_slot[std::get<std::int64_t>(bounds[at].value)];
       range = {bounds[at], bounds[at + 1]};
       for (const ClusterNode& node : view.nodes) {
-        if (!node.state.is_up && !node.is_master) continue;
+        if (!node.state.can_serve() && !node.is_master) continue;
         range.push_back(
             Reply::array({Reply::bulk(node.address.host), Reply::integer(node.address.port),
                           Reply::bulk(node_name(node.id, view.shard)), Reply::array({})}));
@@ -81,7 +83,9 @@ std::string node_line(const ClusterNode& node, const ShardView& view, const Loca
   std::string text = node_name(node.id, view.shard) + " " + node.address.to_string() + "@0 ";
   if (node.is_self) text += "myself,";
   text += node.is_master ? "master" : "slave";
-  text += node.state.is_up ? " " : ",fail ";
+  // This format has no other flag that keeps clients away from a replica.
+  const bool is_offered = node.is_master ? node.state.is_up : node.state.can_serve();
+  text += is_offered ? " " : ",fail ";
   text += node.is_master || !first.is_master ? "-" : node_name(first.id, view.shard);
   text += " 0 0 " + std::to_string(view.term.value());
   text += node.state.is_up ? " connected" : " disconnected";
@@ -126,14 +130,14 @@ Reply do_cluster_info(LocalCall& call) {
   const kv::ShardState& shards = call.services.machine.shards();
   const bool has_leader =
       call.services.cluster.leader() && call.services.cluster.link() != Link::kCutOff;
-  std::size_t nodes = status.voters.size(), masters = shards.is_sharded() ? 0 : 1, failed = 0;
+  std::size_t nodes = known_nodes(status).size(), masters = shards.is_sharded() ? 0 : 1, failed = 0;
   Term newest = status.term;
   for (const auto& [shard, group] : shards.groups) {
     const std::size_t slots = shards.slots.count_of(shard);
     if (slots > 0) ++masters;
     if (shard == shards.own) continue;
     const ShardStatus other = call.services.cluster.shard_status(shard);
-    nodes += other.group.nodes.size();
+    nodes += other.group.nodes.size() + other.learners.size();
     newest = std::max(newest, other.term);
     if (!other.contact) failed += slots;
   }

@@ -269,7 +269,8 @@ void add_replicas(const Facts& facts, Section& section) {
     const auto match = matches.find(node.id);
     if (match == matches.end()) continue;
     lines.push_back("ip=" + node.address.host + ",port=" + std::to_string(node.address.port) +
-                    ",state=online,offset=" + std::to_string(match->second.value()) + ",lag=0");
+                    ",state=" + (node.state.can_serve() ? "online" : "send_bulk") +
+                    ",offset=" + std::to_string(match->second.value()) + ",lag=0");
   }
   section.add("connected_slaves", lines.size());
   for (std::size_t i = 0; i < lines.size(); ++i) section.add("slave" + std::to_string(i), lines[i]);

@@ -161,7 +161,7 @@ Reply do_role(LocalCall& call) {
   for (const auto& [node, index] : status.match) {
     const auto address =
         node == status.id ? std::nullopt : call.services.cluster.client_address(node);
-    if (!address || !call.services.cluster.state_of(node).is_up) continue;
+    if (!address || !call.services.cluster.state_of(node).can_serve()) continue;
     replicas.push_back(
         Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port)),
                       Reply::bulk(std::to_string(index.value()))}));

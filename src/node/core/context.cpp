@@ -87,6 +87,21 @@ bool Context::is_up(NodeId node) const {
   return environment.is_connected(node) && (known == reports.end() || !known->second.is_silent);
 }
 
+bool Context::can_serve(NodeId node) const {
+  if (node == options.id) {
+    return replica.is_ready() && accepts_clients && link != frontend::Link::kCutOff &&
+           !is_catching_up();
+  }
+  const wire::ServingState* serving = serving_state_of(node);
+  return serving != nullptr && is_up(node) &&
+         reports.at(node).can_serve.value_or(serving->is_current);
+}
+
+bool Context::is_catching_up() const {
+  return (is_far_behind || replica.is_receiving_snapshot()) && !raft().is_leader() &&
+         link != frontend::Link::kCutOff;
+}
+
 const wire::ServingState* Context::serving_state_of(NodeId peer) const {
   const auto known = reports.find(peer);
   if (known == reports.end()) return nullptr;

@@ -52,6 +52,10 @@ struct Context {
   std::optional<Address> address_to_move_to() const;
   // Whether the node is connected, and has not been silent for long. True for this node itself.
   bool is_up(NodeId node) const;
+  // Whether clients may be sent to this node, or to a peer as far as it has told.
+  bool can_serve(NodeId node) const;
+  // Whether this node follows a leader, but lacks so much that a read would wait for long.
+  bool is_catching_up() const;
   const wire::ServingState* serving_state_of(NodeId peer) const;  // null if it has not told it
   // Whether both nodes send their serving states, and answer questions.
   bool knows_reports(NodeId peer) const;
@@ -92,6 +96,8 @@ struct Context {
   std::vector<replica::Outgoing> outbox;  // see send_later()
   Instant submitted_at;                   // see submission_time()
   bool has_work = false;                  // something was submitted while the turn ended
+  bool is_far_behind = false;             // see HealthCollector
+  bool accepts_clients = true;            // see Shutdown
   std::optional<Exit> exit;
 };
 

@@ -16,6 +16,7 @@ struct PeerReport {
   // These are the newest ones that it has told since it has connected.
   std::optional<wire::ServingState> serving = {};
   Payload health = {};
+  std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't tell it
 };
 using PeerReports = std::map<NodeId, PeerReport>;
 

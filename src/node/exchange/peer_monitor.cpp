@@ -37,6 +37,7 @@ void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
   if (report.health) node_.reports[peer].health = *report.health;
   if (!report.serving) return;
   node_.reports[peer].serving = report.serving;
+  node_.reports[peer].can_serve = report.can_serve;
   give_hints();
 }
 
@@ -50,6 +51,7 @@ bool PeerMonitor::end_turn(Instant now, bool has_listeners) {
   const bool is_complete = std::exchange(has_new_peer_, false) || is_due || is_urgent(state);
   if (is_complete) {
     sent_ = state;
+    sent_can_serve_ = node_.can_serve(node_.options.id);
     give_hints();
   }
   send_reports(is_complete);
@@ -73,7 +75,8 @@ wire::ServingState PeerMonitor::own_state(bool has_listeners) const {
 bool PeerMonitor::is_urgent(const wire::ServingState& state) const {
   const bool has_replayed = !state.is_current && state.unapplied == 0 && sent_.unapplied > 0;
   return has_replayed || state.is_current != sent_.is_current ||
-         (state.has_listeners && !sent_.has_listeners);
+         (state.has_listeners && !sent_.has_listeners) ||
+         node_.can_serve(node_.options.id) != sent_can_serve_;
 }
 
 void PeerMonitor::check_silence(Instant now) {
@@ -92,6 +95,7 @@ void PeerMonitor::send_reports(bool is_complete) {
   wire::Report report = node_.replica.take_report(node_.now(), is_complete);
   if (is_complete) {
     report.serving = sent_;
+    report.can_serve = sent_can_serve_;
     report.unix_ms = node_.unix_ms();
     report.health = node_.facts;
   }

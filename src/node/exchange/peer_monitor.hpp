@@ -36,6 +36,7 @@ class PeerMonitor {
   Context& node_;
   Instant due_;              // of the next regular reports
   wire::ServingState sent_;  // the last one
+  bool sent_can_serve_ = false;
   bool has_new_peer_ = false;
   NodeId leader_;           // at the end of the last turn
   Instant unlinked_since_;  // when this node was last linked to a leader

@@ -43,6 +43,7 @@ void Shutdown::stop_if_spare(const health::View& view) {
 void Shutdown::begin(const std::string& reason) {
   node_.log(LogLevel::kInfo, "stopping ({})", reason);
   node_.environment.stop_accepting_clients();
+  node_.accepts_clients = false;
   const Instant now = node_.now();
   const bool leads = node_.raft().is_leader();
   stop_ = Stop{Stop::Step::kTransfer, now + kTransferTime, leads};
@@ -54,6 +55,7 @@ void Shutdown::stop_as_removed() {
   if (stop_ && stop_->step == Stop::Step::kAnswer) return;
   node_.log(LogLevel::kInfo, "stopping: this node was removed from the cluster");
   node_.environment.stop_accepting_clients();
+  node_.accepts_clients = false;
   begin_answering(kAnswerTimeRemoved);
 }
 

@@ -90,7 +90,17 @@ ShardReport ShardLinks::own_report() const {
           .applied = machine.applied_index(),
           .unix_ms = node_.unix_ms(),
           .moves = move_status(),
-          .process = process_};
+          .process = process_,
+          .learners = own_members(false),
+          .unready = unready_members()};
+}
+
+std::set<NodeId> ShardLinks::unready_members() const {
+  std::set<NodeId> unready;
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (!node_.can_serve(member.id)) unready.insert(member.id);
+  }
+  return unready;
 }
 
 // A tenth of the memory is left for the clients' own writes. A shard that evicts makes room.
@@ -129,16 +139,22 @@ bool ShardLinks::agrees(const ShardReport& report) const {
          report.standing.catalog_version == state().catalog_version;
 }
 
-// A member that has been down since this node started keeps the addresses in the catalog.
 kv::ShardGroup ShardLinks::own_group() const {
-  const raft::Membership& membership = node_.raft().membership();
+  const std::uint64_t cluster = node_.raft().membership().cluster;
+  const kv::ShardGroup* listed = state().find_group(state().own);
+  return {.cluster = cluster,
+          .origin = listed == nullptr ? cluster : listed->origin,
+          .nodes = own_members(true)};
+}
+
+// A member that has been down since this node started keeps the addresses in the catalog.
+std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
   const kv::ShardGroup* listed = state().find_group(state().own);
   const wire::Hello own_hello = node_.peers.hello_to(NodeId(), 0);
-  kv::ShardGroup group{.cluster = membership.cluster,
-                       .origin = listed == nullptr ? membership.cluster : listed->origin};
-  for (const raft::Member& member : membership.members) {
-    if (!member.votes) continue;
-    kv::ShardNode& node = group.nodes.emplace_back(kv::ShardNode{member.id, "", "", ""});
+  std::vector<kv::ShardNode> nodes;
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (member.votes != voters) continue;
+    kv::ShardNode& node = nodes.emplace_back(kv::ShardNode{member.id, "", "", ""});
     if (listed != nullptr) {
       const auto known = std::ranges::find(listed->nodes, member.id, &kv::ShardNode::id);
       if (known != listed->nodes.end()) node = *known;
@@ -159,7 +175,7 @@ kv::ShardGroup ShardLinks::own_group() const {
     node.client_address = reachable(hello->client_address);
     node.shard_address = reachable(hello->shard_address);
   }
-  return group;
+  return nodes;
 }
 
 void ShardLinks::connect() {
@@ -241,6 +257,8 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     status.keys = report.keys;
     status.memory_bytes = report.memory_bytes;
     status.moves = report.moves;
+    status.learners = report.learners;
+    status.unready = report.unready;
   };
   if (!state().is_sharded() || shard == state().own) {
     take(own_report());

@@ -55,6 +55,8 @@ class ShardLinks {
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   ShardReport::Standing standing() const;
   ShardReport own_report() const;
+  std::vector<kv::ShardNode> own_members(bool voters) const;  // or else the learners
+  std::set<NodeId> unready_members() const;
   kv::MoveStatus move_status() const;
   bool has_news() const;
   bool agrees(const ShardReport& report) const;

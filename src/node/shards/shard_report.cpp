@@ -22,6 +22,14 @@ std::string ShardReport::encoded() const {
   out.put(unix_ms);
   moves.encode(out);
   out.put(process);
+  out.put(static_cast<std::uint32_t>(learners.size()));
+  for (const kv::ShardNode& node : learners) {
+    out.put(node.id);
+    out.put_bytes(node.client_address);
+    out.put_bytes(node.shard_address);
+  }
+  out.put(static_cast<std::uint32_t>(unready.size()));
+  for (const NodeId node : unready) out.put(node);
   return bytes;
 }
 
@@ -39,6 +47,14 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
                      .unix_ms = in.u64(),
                      .moves = kv::MoveStatus::decode(in),
                      .process = in.u64()};
+  if (!in.at_end()) {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+      report.learners.push_back(
+          {in.id<NodeId>(), "", std::string(in.bytes()), std::string(in.bytes())});
+    }
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+      report.unready.insert(in.id<NodeId>());
+  }
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "kv/state/shard_state.hpp"
 
@@ -34,6 +36,9 @@ struct ShardReport {
   std::uint64_t unix_ms = 0;
   kv::MoveStatus moves = {};
   std::uint64_t process = 0;  // differs after each start of the node
+  // See frontend::ShardStatus. Release 0.4.0 does not send these.
+  std::vector<kv::ShardNode> learners = {};  // without their peer addresses
+  std::set<NodeId> unready = {};
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.
