@@ -67,6 +67,7 @@ class Cluster final : private Process::Surroundings,
   // Gives the node an empty disk with a new data folder, and returns the folder's id. Its data is
   // lost. The node is down afterwards.
   std::uint64_t lose_data(NodeId id);
+  VirtualDisk& old_disk(NodeId id) { return old_disks_.at(id); }  // the last one that it has lost
   // Like lose_data(), but the node gets a disk that it must not use: one of another cluster, or one
   // that was taken out earlier.
   void insert_wrong_disk(NodeId id, Rng& rng);

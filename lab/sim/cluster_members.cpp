@@ -191,7 +191,7 @@ void Cluster::check_damage(Process& process) const {
 // when it notices that.
 void Cluster::check_forgotten(Process& process) const {
   const node::Node* node = process.program()->node();
-  if (process.program()->core().is_contradicted()) {
+  if (process.program()->core().is_contradicted() && !monitor_.has_given_up()) {
     throw Monitor::Violation("a leader contradicts entries that a follower has committed");
   }
   if (node == nullptr || !process.program()->core().has_forgotten()) return;

@@ -37,6 +37,7 @@ void Monitor::restored_from(raft::Position backup) {
 }
 
 void Monitor::booted(NodeId id, const raft::Restored& restored) {
+  if (has_given_up_) return;
   Node& node = nodes_[id];
   require(restored.hard_state.term >= node.durable.term, "a durable term was forgotten", id);
   const bool same_term = restored.hard_state.term == node.durable.term;
@@ -64,6 +65,7 @@ void Monitor::booted(NodeId id, const raft::Restored& restored) {
 }
 
 void Monitor::made_durable(NodeId id, const std::vector<raft::Persist>& batches) {
+  if (has_given_up_) return;
   Node& node = nodes_[id];
   for (const raft::Persist& batch : batches) apply(node, batch);
 }
@@ -110,11 +112,13 @@ bool Monitor::has_recovered(NodeId id) const {
 }
 
 void Monitor::written(const raft::Core& core, const std::vector<raft::Persist>& batches) {
+  if (has_given_up_) return;
   for (const raft::Persist& batch : batches) check_log(batch, core);
 }
 
 void Monitor::sent(Instant now, const raft::Core& core,
                    const std::vector<replica::Outgoing>& messages) {
+  if (has_given_up_) return;
   for (const replica::Outgoing& outgoing : messages) {
     const auto* message = std::get_if<raft::Message>(&outgoing.message);
     if (message != nullptr) check_message(now, core, outgoing.to, *message);
@@ -122,6 +126,7 @@ void Monitor::sent(Instant now, const raft::Core& core,
 }
 
 void Monitor::turn_ended(Program& program) {
+  if (has_given_up_) return;
   const raft::Core& core = program.core();
   const NodeId id = core.id();
   Node& node = nodes_[id];

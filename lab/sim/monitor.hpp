@@ -54,6 +54,9 @@ class Monitor {
   // The node starts again with another disk, so it has lost its term, votes and entries, or some of
   // them.
   void disk_replaced(NodeId id);
+  // A fault has made the cluster lose committed entries. None of the invariants holds any more.
+  void give_up() { has_given_up_ = true; }
+  bool has_given_up() const { return has_given_up_; }
   // All nodes begin with the data of a backup, which ends with this entry.
   void restored_from(raft::Position backup);
 
@@ -120,6 +123,7 @@ class Monitor {
   static void apply(Node& node, const raft::Persist& batch);
 
   std::size_t pending_bytes_max_ = SIZE_MAX;
+  bool has_given_up_ = false;
   std::map<NodeId, Node> nodes_;
   std::map<NodeId, std::vector<Node>> replaced_;  // the state of each disk when it was replaced
   std::uint64_t cluster_ = 0;  // the id of the cluster that has committed entries

@@ -128,6 +128,9 @@ void Process::finish(node::Exit exit) {
     program_->node()->close_clients();
     log_->close();
   }
+  if (!node::record_commit(disk_, kFolder, *folder_, program_->core(), exit)) {
+    log(node::LogLevel::kWarning, "can't store the commit index");
+  }
   end(Health::kDown);
   disk_.kill_process();
   must_join ? surroundings_.must_join(*this) : surroundings_.ended(*this, exit, last_error_);

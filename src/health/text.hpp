@@ -16,5 +16,7 @@ std::string size_text(std::uint64_t bytes);  // for example "1.5 GiB"
 std::string time_text(std::uint64_t ms);     // for example "3 hours"
 // Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
 std::string nodes_text(const std::vector<NodeId>& nodes);
+// Quotes a word of a command that the operator is to run, if a shell needs that.
+std::string for_the_shell(const std::string& word);
 
 }  // namespace holdfast::health

@@ -20,6 +20,7 @@ Core::Core(Config config, Restored restored, Instant now)
       hard_state_(restored.hard_state),
       log_(restored.base, restored.on_disk, std::move(restored.entries)),
       snapshot_(restored.snapshot.last),
+      snapshot_terms_(std::move(restored.snapshot.terms)),
       commit_index_(snapshot_.index),
       handed_out_(snapshot_.index),
       durability_(log_.last_index()) {
@@ -32,6 +33,9 @@ Core::Core(Config config, Restored restored, Instant now)
   } else if (!log_.term_at(log_.base().index)) {
     effects_.dropped.push_back(log_.compact_to(snapshot_.index));
   }
+  // A majority may have committed entries that never reached this node's disk.
+  const Index committed = std::min(restored.committed.index, log_.last_index());
+  if (log_.contains({committed, restored.committed.term})) committed_before_ = committed;
   for (const auto& [index, entry] : restored.memberships_on_disk) {
     if (index > snapshot_.index && index <= log_.last_index()) note_membership(index, entry);
   }

@@ -95,6 +95,9 @@ class Core {
   // `tail_bytes_max` lowers the first part. REQUIRES: entry `last` has been handed out.
   void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {},
                std::size_t tail_bytes_max = SIZE_MAX);
+  // Returns false if the leader's snapshot lacks entries that are committed here; see
+  // is_contradicted(). To be called before the snapshot replaces anything on disk.
+  bool accepts(const SnapshotMeta& snapshot);
   // A snapshot from another node is on disk. Returns true if the caller must replace its state with
   // the snapshot, and false if all entries in it were committed here before. The leader gets an
   // acknowledgement in both cases.
@@ -155,9 +158,13 @@ class Core {
   // The metadata for a snapshot of the state after entry `index`. REQUIRES: the entry is committed,
   // and not older than the newest snapshot.
   SnapshotMeta meta_at(Index index) const;
+  // The value of SnapshotMeta::terms, which meta_at() leaves empty. It requires the same.
+  std::vector<TermRun> terms_until(Index index) const;
   // This node was removed from the cluster and may stop. Becomes false if it is added again.
   bool is_removed() const { return removed_; }
   Index commit_index() const { return commit_index_; }
+  // The last entry that this node, or an earlier process on its disk, has known to be committed.
+  Position last_committed() const;
   Index durable_index() const { return durability_.durable_index(); }
   // So many entries wait for the disk that no more should be appended: they would fill the memory
   // if the disk hangs. A follower in this state ignores new entries.
@@ -180,8 +187,9 @@ class Core {
   void check_invariants() const;
 
   // Passes all state that decides the core's future behaviour to a visitor, which may hash or print
-  // it. Only the configuration and the random numbers are left out. The types of the fields tell
-  // the visitor what is a node id, a ticket or a time; private structs are aggregates.
+  // it. The configuration and the random numbers are left out, and so is what only serves to
+  // notice a disk that was put back. The types of the fields tell the visitor what is a node id, a
+  // ticket or a time; private structs are aggregates.
   // REQUIRES: take_effects() was called after the last event.
   template <class Visitor>
   void describe(Visitor& visit) const {
@@ -280,6 +288,10 @@ class Core {
   void truncate_from(Index index);
   void refuse_append(NodeId leader, Index prev_index);
 
+  // contradiction.cpp
+  bool differs(Position theirs) const;
+  bool contradicts(const AppendRequest& request) const;
+
   // leader.cpp
   void on(Instant now, NodeId from, const AppendResponse& response);
   void on(Instant now, NodeId from, const HeartbeatResponse& response);
@@ -323,10 +335,12 @@ class Core {
   Prng prng_;
   HardState hard_state_;
   Log log_;
-  Index unreadable_;   // up to here, the disk may be unable to read entries
-  Position snapshot_;  // the last entry of the newest snapshot on disk
+  Index unreadable_;                     // up to here, the disk may be unable to read entries
+  Position snapshot_;                    // the last entry of the newest snapshot on disk
+  std::vector<TermRun> snapshot_terms_;  // see SnapshotMeta::terms
   MembershipLog memberships_;
   Index commit_index_;
+  Index committed_before_;  // by an earlier process; see last_committed()
   Index handed_out_;        // take_effects() has returned the committed entries up to here
   LoadedEntries replayed_;  // after a restart: the next entries to hand out
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;

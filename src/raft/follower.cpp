@@ -21,21 +21,6 @@ bool well_formed(const AppendRequest& request) {
   return floor <= request.term && request.prev_index.value() < (std::uint64_t{1} << 62);
 }
 
-// Whether the request shows that its sender has other entries than those of `log` up to `commit`.
-bool contradicts(const AppendRequest& request, const Log& log, Index commit) {
-  const auto differs = [&](Index index, Term term) {
-    const auto own = log.term_at(index);
-    return own ? *own != term : term > log.base().term;  // terms never fall in a log
-  };
-  Index index = request.prev_index;
-  if (index <= commit && differs(index, request.prev_term)) return true;
-  for (const Entry& entry : request.entries) {
-    if (++index > commit) break;
-    if (differs(index, entry.term)) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 // Accepts the sender as this term's leader. Returns false if the term has another leader already,
@@ -55,7 +40,7 @@ bool Core::follow(Instant now, NodeId leader) {
 void Core::on(Instant now, NodeId from, const AppendRequest& request) {
   if (!well_formed(request)) return trace("dropped a malformed AppendRequest");
   if (!follow(now, from)) return;
-  if (contradicts(request, log_, commit_index_)) {
+  if (contradicts(request)) {
     is_contradicted_ = true;
     return trace("dropped an AppendRequest that contradicts committed entries");
   }

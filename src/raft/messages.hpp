@@ -41,14 +41,6 @@ struct AppendRequest {
   bool operator==(const AppendRequest&) const = default;
 };
 
-// The entries of one term are contiguous in a log. This is where they begin.
-struct TermRun {
-  Term term{};
-  Index first{};
-
-  bool operator==(const TermRun&) const = default;
-};
-
 struct AppendResponse {
   Term term{};
   bool accepted = false;

@@ -22,6 +22,7 @@ void Core::compact(Index last, std::size_t bytes_for_peers, Index needed,
                    std::size_t tail_bytes_max) {
   if (fault_ || last < snapshot_.index) return;
   CHECK(last <= handed_out_);
+  snapshot_terms_ = terms_until(last);
   snapshot_ = {last, *log_.term_at(last)};
   memberships_.compact_to(last);
   needed = needed ? std::min(needed, first_needed_by_peers()) : first_needed_by_peers();
@@ -84,6 +85,7 @@ bool Core::install(Instant, const SnapshotMeta& snapshot) {
     }
     trace("installs a snapshot of entry " + std::to_string(last.index.value()));
     snapshot_ = last;
+    snapshot_terms_ = snapshot.terms;
     commit_index_ = handed_out_ = last.index;
     if (is_ahead) {
       memberships_.compact_to(last.index);

@@ -41,6 +41,14 @@ struct Position {
   auto operator<=>(const Position&) const = default;
 };
 
+// The entries of one term are contiguous in a log. This is where they begin.
+struct TermRun {
+  Term term{};
+  Index first{};
+
+  bool operator==(const TermRun&) const = default;
+};
+
 // Whether a log that ends with `last` is at least as up-to-date as one that ends with `with` (Raft
 // §5.4.1).
 constexpr bool is_up_to_date(const Position& last, const Position& with) {
@@ -71,6 +79,8 @@ struct HardState {
 struct SnapshotMeta {
   Position last;
   Membership membership;  // in force after `last`
+  // The newest terms of the entries up to `last`, oldest first; see Core::accepts(). May be empty.
+  std::vector<TermRun> terms = {};
 
   bool operator==(const SnapshotMeta&) const = default;
 };
@@ -95,6 +105,7 @@ struct Restored {
   std::vector<EntriesOnDisk> on_disk = {};
   std::map<Index, Entry> memberships_on_disk = {};  // the membership entries in `on_disk`
   std::vector<Entry> entries;
+  Position committed = {};  // Core::last_committed() of an earlier process, if that has stored it
 
   Index first_in_memory() const {
     return (on_disk.empty() ? base : on_disk.back().last).index.next();

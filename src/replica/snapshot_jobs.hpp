@@ -117,6 +117,7 @@ struct ReceiveProgress {
 // The result of CheckReceived.
 struct ReceivedIsWhole {
   storage::SnapshotId id;
+  std::vector<raft::TermRun> terms = {};  // see raft::SnapshotMeta
 };
 // The result of FinishReceive.
 struct LoadedSnapshot {

@@ -129,6 +129,9 @@ bool SnapshotMaker::ignores_rate_limit(const kv::StateMachine& machine) const {
 void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
                           std::vector<SnapshotJob>& jobs) {
   making_ = core.meta_at(machine.applied_index());
+  if (kv::has(machine.rules(), kv::feature::kSnapshotTerms)) {
+    making_->terms = core.terms_until(machine.applied_index());
+  }
   is_copied_ = false;
   unwritten_bytes_ = 0;
   next_chunk_ = Instant();

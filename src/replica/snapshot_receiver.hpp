@@ -19,10 +19,14 @@ class SnapshotReceiver {
   void on(NodeId from, const wire::SnapshotChunk& chunk, Output& output);
   void on(const raft::Core& core, const result::ReceiveProgress& received, Output& output);
   void on(const raft::Core& core, const result::ReceiveFailed& failed, Output& output);
-  // The snapshot was received completely.
+  // The snapshot was received completely, or is no longer needed.
   void end();
 
   bool is_receiving() const { return incoming_.has_value(); }
+  // Whether the transfer will never go on, because another leader has sent these entries instead.
+  bool is_overtaken_by(Index committed) const {
+    return incoming_ && !incoming_->is_complete && incoming_->id.last.index <= committed;
+  }
   // Whether this file is on disk, and no leader has offered another one since.
   bool has_whole(const storage::SnapshotId& id) const {
     return incoming_ && incoming_->id == id && incoming_->is_complete;

@@ -120,7 +120,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::CheckReceived&) {
   if (!reader.is_complete() || reader.header().applied_index != meta->last.index) {
     return give_up_receiving(storage::incomplete_state("the snapshot").message);
   }
-  return result::ReceivedIsWhole{receiving_};
+  return result::ReceivedIsWhole{receiving_, meta->terms};
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::AbandonReceive&) {

@@ -22,6 +22,10 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
 void Snapshots::step(Instant now, bool is_disk_full) {
   maker_.set_disk_full(is_disk_full, newest_.bytes);
   if (core_.has_unreadable_entries()) maker_.replace();
+  if (receiver_.is_overtaken_by(core_.commit_index())) {
+    receiver_.end();
+    output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
+  }
   if (has_keys() && !is_ahead_of_core_) {
     const bool was_waiting = maker_.turns().is_waiting();
     maker_.step(now, core_, machine_, output_.snapshot_jobs);
@@ -48,6 +52,7 @@ void Snapshots::fetch(RequestKey key, FetchRequest request) {
 // outdated.
 void Snapshots::receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk) {
   if (chunk.term != core_.term() || from != core_.leader() || core_.is_leader()) return;
+  if (!core_.accepts({.last = chunk.last, .membership = {}})) return;
   if (chunk.last.index <= core_.commit_index()) {
     // This node does not need the snapshot: the core tells the leader how far the log goes.
     core_.install(now, {.last = chunk.last, .membership = {}});
@@ -76,7 +81,7 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
                  [&](result::ChunkRead& r) { read(now, r); },
                  [&](const result::ReceiveProgress& r) { receiver_.on(core_, r, output_); },
                  [&](const result::ReceiveFailed& r) { receive_failed(r); },
-                 [&](const result::ReceivedIsWhole& r) { make_room(now, r.id); },
+                 [&](const result::ReceivedIsWhole& r) { make_room(now, r); },
                  [&](result::LoadedSnapshot& r) { is_state_replaced = install(now, r); },
                  [&](result::FetchResult& r) { answer_fetch(r); },
                  [&](result::EntriesLoaded& r) { loaded(r); },
@@ -139,8 +144,10 @@ void Snapshots::replace_newest(const std::string& reason) {
                              "): this node makes a new one");
 }
 
-void Snapshots::make_room(Instant now, const storage::SnapshotId& id) {
+void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
+  const storage::SnapshotId& id = whole.id;
   if (!receiver_.has_whole(id)) return;
+  if (!core_.accepts({.last = id.last, .membership = {}, .terms = whole.terms})) return;
   const bool is_needed = id.last.index > core_.commit_index();
   if (!is_needed || id.last.term > core_.term()) {
     receiver_.end();

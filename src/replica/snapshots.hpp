@@ -54,6 +54,7 @@ class Snapshots {
   // False while the keys are freed for a received snapshot. The state machine must then neither
   // apply entries nor answer reads.
   bool has_keys() const { return keys_ == Keys::kPresent; }
+  bool is_receiving() const { return receiver_.is_receiving() || !has_keys(); }
   // Removes the entries that the state has from a received snapshot. To be called before the
   // committed entries that the core has handed out are applied.
   void skip_installed(std::vector<raft::Committed>& committed);
@@ -78,7 +79,7 @@ class Snapshots {
   void made(Instant now, const result::SnapshotMade& made);
   void read(Instant now, result::ChunkRead& chunk);
   void loaded(result::EntriesLoaded& loaded);
-  void make_room(Instant now, const storage::SnapshotId& id);
+  void make_room(Instant now, const result::ReceivedIsWhole& whole);
   void receive_failed(const result::ReceiveFailed& failed);
   bool install(Instant now, result::LoadedSnapshot& loaded);
   void answer_fetch(result::FetchResult& fetched);

@@ -9,10 +9,6 @@ namespace {
 
 constexpr std::string_view kTitle = "holdfast data folder\n";
 
-std::string checksum_line(std::string_view fields) {
-  return "checksum " + std::to_string(checksum(fields)) + "\n";
-}
-
 std::string first_lines(std::uint64_t version) {
   return std::string(kTitle) + "version " + std::to_string(version) + "\n";
 }
@@ -55,6 +51,10 @@ std::optional<std::string_view> take_field(std::string_view& text, std::string_v
 std::optional<std::uint64_t> take_number(std::string_view& text, std::string_view name) {
   const auto value = take_field(text, name);
   return value ? parse_unsigned<std::uint64_t>(*value) : std::nullopt;
+}
+
+std::string checksum_line(std::string_view fields) {
+  return "checksum " + std::to_string(checksum(fields)) + "\n";
 }
 
 std::string identity_path(const std::string& dir) {

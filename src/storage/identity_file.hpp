@@ -36,6 +36,8 @@ struct IdentityFlaw {
 };
 std::expected<IdentityFile, IdentityFlaw> decode_identity(std::string_view text);
 
+// Returns the last line of a text file with these fields.
+std::string checksum_line(std::string_view fields);
 // These remove the line "NAME VALUE" from the front of `text` and return VALUE.
 std::optional<std::string_view> take_field(std::string_view& text, std::string_view name);
 std::optional<std::uint64_t> take_number(std::string_view& text, std::string_view name);

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "base/integer.hpp"
+#include "storage/commit_file.hpp"
 #include "storage/data_folder.hpp"
 
 namespace holdfast::storage {
@@ -10,7 +11,8 @@ namespace {
 constexpr std::string_view kDamagedPrefix = "damaged-";
 // The identity is moved first. Without it, no node can start with the log and the snapshots that
 // are still there.
-constexpr auto kMoved = std::to_array<std::string_view>({"identity", "log", "snapshot"});
+constexpr auto kMoved =
+    std::to_array<std::string_view>({"identity", kCommitFileName, "log", "snapshot"});
 
 using Names = std::vector<std::string>;
 

@@ -261,6 +261,18 @@ TEST_F(SnapshotIsWhole, LogHasCaughtUpMeanwhile_KeysStayAndTheFileIsDeleted) {
   EXPECT_GE(place_of<job::AbandonReceive>(node->take_output(now)), 0);
 }
 
+// Kills: the node counts as receiving for good, and is never offered to clients again.
+TEST_F(SnapshotIsWhole, EntriesOvertakeATransfer_ItEnds) {
+  node->receive(
+      now, kLeader,
+      wire::SnapshotChunk{
+          .term = kTerm, .last = id.last, .number = id.number + 1, .total = 9, .bytes = {}});
+  turn();
+  EXPECT_TRUE(node->is_receiving_snapshot());
+  append_entry(Index(5), time_only());
+  EXPECT_FALSE(node->is_receiving_snapshot());
+}
+
 // Kills: a read finds no key while the keys are freed.
 TEST_F(SnapshotIsWhole, KeysAreFreed_ReadsWaitOrAreRefused) {
   read({});

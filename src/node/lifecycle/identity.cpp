@@ -92,8 +92,8 @@ bool Identity::end_if_unfit() {
   has_served_ = has_served_ || node_.replica.is_current();
   if (is_outdated_ || kv::are_newer(node_.rules(), node_.options.replica.rules))
     return end_as_outdated(), true;
-  if (core.has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss(), true;
   if (core.is_contradicted()) return end_as_contradicted(), true;
+  if (core.has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss(), true;
   if (can_replace_damaged_data()) return end_as_damaged(), true;
   return false;
 }
@@ -175,8 +175,7 @@ void Identity::end_after_data_loss(const wire::Hello* hello) {
   end_to_rejoin(true, hello);
 }
 
-// If this node only stopped, it would not know after a restart what was committed. The leader would
-// then overwrite what may be the last copy of these writes.
+// This folder may have the last copy of these writes.
 void Identity::end_as_contradicted() {
   node_.log(
       LogLevel::kCritical,

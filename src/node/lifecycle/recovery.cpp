@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/commit_file.hpp"
+
 namespace holdfast::node {
 
 namespace {
@@ -29,6 +31,11 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
                                 .memory_bytes = options.replica.raft.log_memory_bytes};
   auto stored = replica::open_persistent_state(disk, options.data, log, options.replica.limits);
   if (!stored) return refuse(stored.error());
+  // An earlier version leaves this file behind when it sets the data aside.
+  const auto known = storage::read_commit_file(disk, options.data);
+  if (known && known->directory == folder->identity().directory) {
+    stored->restored.committed = known->committed;
+  }
   return Recovered{std::move(*folder), std::move(*stored)};
 }
 
@@ -127,6 +134,15 @@ Result recover(storage::Disk& disk, const Options& options, std::uint64_t new_di
   if (auto unknown = why_cluster_is_unknown(options)) return refuse(Exit::kFailed, *unknown);
   opened->may_begin_cluster = !opened->folder.was_set_aside();
   return opened;
+}
+
+storage::IoResult<void> record_commit(storage::Disk& disk, const std::string& dir,
+                                      const storage::DataFolder& folder, const raft::Core& core,
+                                      Exit exit) {
+  const storage::CommitFile file{folder.identity().directory, core.last_committed(),
+                                 core.is_contradicted()};
+  if (!file.committed.index || (exit != Exit::kClean && !file.is_contradicted)) return {};
+  return storage::write_commit_file(disk, dir, file);
 }
 
 }  // namespace holdfast::node

@@ -6,6 +6,7 @@
 
 #include "node/core/exit.hpp"
 #include "node/core/options.hpp"
+#include "raft/core.hpp"
 #include "replica/persistent_state.hpp"
 #include "storage/data_folder.hpp"
 
@@ -49,5 +50,12 @@ std::optional<std::string> why_cluster_is_unknown(const Options& options);
 [[nodiscard]] std::expected<Recovered, StartError> recover(
     storage::Disk& disk, const Options& options, std::uint64_t new_directory,
     ClusterToJoin& cluster, const storage::legacy::Report& report = {});
+
+// Stores which entries are committed, so that no leader can overwrite them after the next start.
+// Does nothing after an exit that makes the disk or the core doubtful. REQUIRES: the node has
+// ended, and `folder`, which is `dir`, is still open.
+[[nodiscard]] storage::IoResult<void> record_commit(storage::Disk& disk, const std::string& dir,
+                                                    const storage::DataFolder& folder,
+                                                    const raft::Core& core, Exit exit);
 
 }  // namespace holdfast::node

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <utility>
 
 #include "server/net/asio.hpp"
+#include "storage/commit_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "tls/examination.hpp"
 
@@ -85,7 +87,12 @@ void Sensors::measure() {
   std::ifstream("/proc/self/statm") >> pages >> resident_pages;
   static_assert(CLOCKS_PER_SEC == 1'000'000);
   const auto processor_us = static_cast<std::uint64_t>(std::clock());
+  storage::PosixDisk disk;
+  std::error_code ignored;
+  std::string lost_writes =
+      storage::find_lost_writes(disk, std::filesystem::absolute(data_folder_, ignored));
   const std::lock_guard lock(mutex_);
+  host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
   host_.disk.free_bytes = is_known ? space.free : 0;
   host_.resident_bytes = bytes_of_pages(resident_pages);

@@ -10,17 +10,24 @@ namespace {
 
 constexpr std::string_view kMagic = "HOLDSNAP";
 constexpr std::size_t kHeaderBytesMin = 48;  // with a membership of no bytes
+constexpr std::uint32_t kVersionWithoutTerms = 2;
 
 std::string encode_header(const SnapshotHeader& header) {
   std::string out;
   Writer writer(out);
   writer.put_raw(kMagic);
-  writer.put(kSnapshotVersion);
+  const std::vector<raft::TermRun>& terms = header.meta.terms;
+  writer.put(terms.empty() ? kVersionWithoutTerms : kSnapshotVersion);
   const auto length_at = writer.size();
   writer.put(std::uint32_t{0});
   writer.put(header.number);
   writer.put(header.meta.last.index);
   writer.put(header.meta.last.term);
+  if (!terms.empty()) writer.put(static_cast<std::uint32_t>(terms.size()));
+  for (const raft::TermRun& run : terms) {
+    writer.put(run.term);
+    writer.put(run.first);
+  }
   writer.put_raw(raft::encode(header.meta.membership));
   const auto length = out.size() + sizeof(std::uint64_t);
   CHECK(length <= kSnapshotHeaderBytesMax);
@@ -61,13 +68,29 @@ std::uint64_t chained(std::uint64_t chain, std::uint64_t body_checksum) {
   return checksum(bytes, chain);
 }
 
+// Fails the reader unless the terms rise, and lead to the entry `last`.
+std::vector<raft::TermRun> decode_terms(Reader& reader, raft::Position last) {
+  std::vector<raft::TermRun> terms;
+  raft::TermRun newest;
+  for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left) {
+    const raft::TermRun run{reader.id<Term>(), reader.id<Index>()};
+    if (run.term <= newest.term || run.first <= newest.first) reader.fail();
+    newest = terms.emplace_back(run);
+  }
+  if (terms.empty() || newest.term > last.term || newest.first > last.index) reader.fail();
+  return terms;
+}
+
 // `fields` are the bytes of the header between its size and its checksum.
-std::optional<SnapshotHeader> decode_fields(std::string_view fields) {
+std::optional<SnapshotHeader> decode_fields(std::uint32_t version, std::string_view fields) {
+  if (version == legacy::kOldSnapshotVersion) return legacy::decode_old_snapshot_header(fields);
   Reader reader(fields);
   SnapshotHeader header;
   header.number = reader.u64();
   header.meta.last.index = reader.id<Index>();
   header.meta.last.term = reader.id<Term>();
+  if (version != kVersionWithoutTerms) header.meta.terms = decode_terms(reader, header.meta.last);
+  if (!reader.ok()) return std::nullopt;
   auto membership = raft::decode_membership(reader.raw(reader.remaining()));
   if (!membership) return std::nullopt;
   header.meta.membership = std::move(*membership);
@@ -77,7 +100,7 @@ std::optional<SnapshotHeader> decode_fields(std::string_view fields) {
 // Whether the header would be valid with another number in the place of its version.
 bool has_changed_version(std::string_view file) {
   std::string mended(file);
-  for (const std::uint32_t version : {legacy::kOldSnapshotVersion, kSnapshotVersion}) {
+  for (auto version = legacy::kOldSnapshotVersion; version <= kSnapshotVersion; ++version) {
     Writer(mended).patch(kMagic.size(), version);
     if (decode_snapshot_header(mended)) return true;
   }
@@ -94,7 +117,7 @@ std::expected<DecodedSnapshotHeader, HeaderFlaw> decode_snapshot_header(std::str
     return flaw("the snapshot's header is damaged: it does not begin with HOLDSNAP");
   }
   const auto version = reader.u32();
-  if (version != kSnapshotVersion && version != legacy::kOldSnapshotVersion) {
+  if (version < legacy::kOldSnapshotVersion || version > kSnapshotVersion) {
     return std::unexpected(
         HeaderFlaw::of_version("snapshot", version, kSnapshotVersion, has_changed_version(file)));
   }
@@ -108,8 +131,7 @@ std::expected<DecodedSnapshotHeader, HeaderFlaw> decode_snapshot_header(std::str
     return flaw("the snapshot's header is damaged: its checksum is wrong");
   }
   const auto fields = covered.substr(file.size() - reader.remaining());
-  auto header = version == kSnapshotVersion ? decode_fields(fields)
-                                            : legacy::decode_old_snapshot_header(fields);
+  auto header = decode_fields(version, fields);
   if (!header || !header->meta.last.index || !header->meta.last.term) {
     return flaw("the snapshot's header has a correct checksum, but its content is invalid");
   }

@@ -20,7 +20,7 @@
 // is invalid at any other place and in any other file.
 namespace holdfast::storage {
 
-inline constexpr std::uint32_t kSnapshotVersion = 2;
+inline constexpr std::uint32_t kSnapshotVersion = 3;
 inline constexpr std::uint64_t kSnapshotHeaderBytesMax = 64 << 10;
 inline constexpr std::uint64_t kBlockHeadBytes = 32;
 inline constexpr std::uint64_t kFooterBytes = kBlockHeadBytes + 24;

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "health/text.hpp"
 #include "kv/request/transaction.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/legacy_formats.hpp"
@@ -24,16 +24,6 @@
 namespace holdfast::tools {
 
 namespace {
-
-std::string for_the_shell(const std::string& word) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view("/._-+:@").contains(static_cast<char>(c));
-  };
-  if (std::ranges::all_of(word, is_plain)) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
 
 std::string command_text(const kv::Call& call) {
   std::string text = call.database == 0 ? "" : fmt::format(" database {}:", call.database);
@@ -111,7 +101,7 @@ class ArchivePrinter {
     for (const auto& [name, count] : others) {
       counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count, name);
     }
-    const std::string dir = for_the_shell(archive_.dir());
+    const std::string dir = health::for_the_shell(archive_.dir());
     if (!counts.empty()) {
       out_(fmt::format("    also in this entry ({}): holdfast log {} --from {} --limit 1\n", counts,
                        dir, index.value()));

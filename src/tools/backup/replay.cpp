@@ -93,7 +93,9 @@ std::pair<Replay, Index> load_best_base(Environment& environment, const Archive&
 }  // namespace
 
 Replay::Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin)
-    : state_(std::move(state)), end_(std::move(end)), origin_(std::move(origin)) {}
+    : state_(std::move(state)), end_(std::move(end)), origin_(std::move(origin)) {
+  end_.terms.clear();  // a backup needs none, so apply() does not keep them up to date
+}
 
 void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing) {
   const Index index = end_.last.index.next();

@@ -136,6 +136,13 @@ TEST_F(SnapshotDamage, BlockOfAnotherAttempt_IsRefusedByTheFooter) {
   expect_refused(first.size(), "footer");
 }
 
+TEST(SnapshotTerms, Header_HasThemOnlyIfTheyRise) {
+  SnapshotHeader header{1, {{Index(9), Term(4)}, {}, {{Term(1), Index(1)}, {Term(4), Index(6)}}}};
+  EXPECT_EQ(decode_snapshot_header(SnapshotEncoder(header).header()).value().header, header);
+  std::ranges::reverse(header.meta.terms);
+  EXPECT_FALSE(decode_snapshot_header(SnapshotEncoder(header).header()));
+}
+
 TEST_F(SnapshotDamage, OtherVersion_IsRefusedByName) {
   auto bytes = bytes_;
   bytes[8] = 9;

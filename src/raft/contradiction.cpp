@@ -1,0 +1,77 @@
+// Notices a leader that lacks committed entries. Raft rules that out (§5.4.3), unless the disk of a
+// voter was put back to an earlier state. This node may then have the last copy of those entries.
+
+#include <algorithm>
+#include <iterator>
+
+#include "raft/core.hpp"
+
+namespace holdfast::raft {
+
+namespace {
+
+constexpr std::ptrdiff_t kSnapshotTermsMax = 1024;
+
+// Returns nullopt if the entry is older than the runs.
+std::optional<Term> term_in(std::span<const TermRun> runs, Index index) {
+  const auto later = std::ranges::upper_bound(runs, index, {}, &TermRun::first);
+  if (later == runs.begin()) return std::nullopt;
+  return std::prev(later)->term;
+}
+
+}  // namespace
+
+Position Core::last_committed() const {
+  const Index index = std::max(commit_index_, committed_before_);
+  return {index, log_.term_at(index).value_or(Term())};
+}
+
+std::vector<TermRun> Core::terms_until(Index index) const {
+  std::vector<TermRun> terms = snapshot_terms_;
+  if (terms.empty() && snapshot_.index) terms.push_back({snapshot_.term, snapshot_.index});
+  for (Index at = snapshot_.index.next(); at <= index; at = log_.last_of_term(at).next()) {
+    const Term term = log_.term_at(at).value_or(Term());
+    if (terms.empty() || terms.back().term < term) terms.push_back({term, at});
+  }
+  terms.erase(terms.begin(), terms.end() - std::min(std::ssize(terms), kSnapshotTermsMax));
+  return terms;
+}
+
+// Whether this node certainly has another entry at that index. REQUIRES: the index is committed.
+bool Core::differs(Position theirs) const {
+  auto own = log_.term_at(theirs.index);
+  if (!own) own = term_in(snapshot_terms_, theirs.index);
+  return own ? *own != theirs.term : theirs.term > log_.base().term;  // terms never fall in a log
+}
+
+bool Core::contradicts(const AppendRequest& request) const {
+  const Index committed = std::max(commit_index_, committed_before_);
+  Index index = request.prev_index;
+  if (index <= committed && differs({index, request.prev_term})) return true;
+  for (const Entry& entry : request.entries) {
+    if (++index > committed) break;
+    if (differs({index, entry.term})) return true;
+    // A disk that was put back has forgotten its votes too, so a term may have had two leaders.
+    if (index >= log_.first_in_memory() && log_.at(index) != entry) return true;
+  }
+  return false;
+}
+
+bool Core::accepts(const SnapshotMeta& snapshot) {
+  const Position committed = last_committed();
+  const auto differs_if_committed = [&](Position theirs) {
+    return theirs.index <= committed.index && differs(theirs);
+  };
+  bool lacks = differs_if_committed(snapshot.last) ||
+               std::ranges::any_of(snapshot.terms, [&](const TermRun& run) {
+                 return differs_if_committed({run.first, run.term});
+               });
+  if (snapshot.last.index > committed.index) {
+    const auto theirs = term_in(snapshot.terms, committed.index);
+    lacks |= theirs ? *theirs != committed.term : snapshot.last.term < committed.term;
+  }
+  is_contradicted_ |= lacks;
+  return !lacks;
+}
+
+}  // namespace holdfast::raft

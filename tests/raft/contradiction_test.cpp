@@ -1,0 +1,86 @@
+// A leader that lacks what a restarted follower has known to be committed.
+#include <gtest/gtest.h>
+
+#include "raft/core.hpp"
+
+namespace holdfast::raft {
+namespace {
+
+// Node 1 has four entries, with the terms 1, 2, 2 and 2.
+class Contradiction : public testing::Test {
+ protected:
+  static Entry entry(std::uint64_t term, const std::string& text = "old") {
+    return {Term(term), EntryKind::kCommand, Payload(text)};
+  }
+  static Core restarted(Position committed = {Index(3), Term(2)}) {
+    return {{.id = NodeId(1), .voters = {NodeId(1), NodeId(2), NodeId(3)}},
+            {.hard_state = {Term(2), NodeId()},
+             .entries = {entry(1), entry(2), entry(2), entry(2)},
+             .committed = committed},
+            Instant()};
+  }
+  // The leader sends this entry with this index, and commits it.
+  static void send(Core& core, std::uint64_t index, const Entry& sent) {
+    const Index prev(index - 1);
+    const AppendRequest request{.term = sent.term,
+                                .prev_index = prev,
+                                .prev_term = core.log().term_at(prev).value_or(Term()),
+                                .commit = Index(index),
+                                .entries = {sent}};
+    core.receive(Instant(), {NodeId(2), NodeId(1), request});
+    core.take_effects(Instant());
+  }
+  // A snapshot of entry `last`, in whose log term 3 begins with entry `first`.
+  static SnapshotMeta snapshot(std::uint64_t first, std::uint64_t last) {
+    return {{Index(last), Term(3)},
+            {},
+            {{Term(1), Index(1)}, {Term(2), Index(2)}, {Term(3), Index(first)}}};
+  }
+};
+
+TEST_F(Contradiction, CommittedEntry_IsKeptEvenAgainstOneOfTheSameTerm) {
+  for (const Entry& other : {entry(3), entry(2, "new")}) {
+    Core core = restarted();
+    send(core, 3, other);
+    EXPECT_TRUE(core.is_contradicted());
+    EXPECT_EQ(core.log().last(), (Position{Index(4), Term(2)}));
+  }
+}
+
+TEST_F(Contradiction, EntryAfterTheCommittedOnes_IsOverwritten) {
+  Core core = restarted();
+  send(core, 3, entry(2));
+  send(core, 4, entry(3));
+  EXPECT_FALSE(core.is_contradicted());
+  EXPECT_EQ(core.last_committed(), (Position{Index(4), Term(3)}));
+}
+
+TEST_F(Contradiction, CommittedEntryMissedTheDisk_OnlyEntriesOfItsTermCount) {
+  EXPECT_EQ(restarted({Index(9), Term(2)}).last_committed().index, Index(4));
+  EXPECT_EQ(restarted({Index(9), Term(3)}).last_committed().index, Index());
+  EXPECT_EQ(restarted({Index(3), Term(3)}).last_committed().index, Index());
+}
+
+TEST_F(Contradiction, Snapshot_IsRefusedOnlyIfItLacksACommittedEntry) {
+  EXPECT_FALSE(restarted().accepts(snapshot(3, 3)));
+  EXPECT_FALSE(restarted().accepts(snapshot(3, 90)));
+  EXPECT_FALSE(restarted().accepts({{Index(90), Term(1)}, {}}));
+  EXPECT_TRUE(restarted().accepts(snapshot(4, 90)));
+  EXPECT_TRUE(restarted().accepts({{Index(90), Term(3)}, {}, {{Term(3), Index(50)}}}));
+  EXPECT_TRUE(restarted({}).accepts(snapshot(3, 90)));
+}
+
+TEST_F(Contradiction, ManySnapshots_KeepTheNewestTerms) {
+  Core core = restarted();
+  for (std::uint64_t index = 5; index <= 2000; ++index) {
+    send(core, index, entry(index));
+    if (index % 100 == 0) core.compact(Index(index), 0, {}, 0);
+  }
+  const std::vector<TermRun> terms = core.terms_until(Index(2000));
+  ASSERT_EQ(terms.size(), 1024U);
+  EXPECT_EQ(terms.front(), (TermRun{Term(977), Index(977)}));
+  EXPECT_FALSE(core.accepts({{Index(1000), Term(999)}, {}}));
+}
+
+}  // namespace
+}  // namespace holdfast::raft
