@@ -69,10 +69,22 @@ void MemoryClient::check_fitting_keys() {
     }
     counters_.add("keys that fit stayed", count >= 0 ? 1 : 0);
     if (rng_.chance(0.4)) return fill_feed();
+    if (rng_.chance(0.3)) return trim_sorted_set();
     run_script(script_that_writes("key:more", rng_.chance(0.5) ? 20 : 80), [this](std::int64_t) {
       later(std::chrono::milliseconds(300), [this] { fill_feed(); });
     });
   });
+}
+
+void MemoryClient::trim_sorted_set() {
+  run_script(
+      "for i = 1, 400 do redis.call('zadd', 'events', i, i) end redis.call('expire', 'events', "
+      "9999) "
+      "return redis.call('zremrangebyrank', 'events', 0, 299)",
+      [this](std::int64_t removed) {
+        counters_.add("sorted sets trimmed", removed > 0 ? 1 : 0);
+        fill_feed();
+      });
 }
 
 void MemoryClient::fill_feed() {
@@ -91,7 +103,7 @@ void MemoryClient::check_limit() {
   const auto fits = [this] {
     const kv::StateMachine* machine =
         cluster_.leader() ? machine_at(cluster_, cluster_.leader()) : nullptr;
-    if (machine == nullptr) return false;
+    if (machine == nullptr || machine->needs_sweep()) return false;
     const raft::Membership membership = cluster_.membership();
     return !machine->eviction().settings().has_policy() ||
            std::ranges::all_of(membership.members, [&](const raft::Member& member) {

@@ -17,7 +17,7 @@ namespace holdfast::sim {
 // round, the buffers of one node take most of its memory.
 //
 //  1. Flush, and write keys that fit. None of them may be evicted.
-//  2. Write far more keys than fit.
+//  2. Write far more keys than fit, or trim a sorted set, which each node must sweep by itself.
 //  3. Overwrite one key whose feed has no limit in bytes. The writes must be refused in time.
 class MemoryClient final : public Client {
  public:
@@ -38,6 +38,7 @@ class MemoryClient final : public Client {
 
   void begin_round();
   void check_fitting_keys();
+  void trim_sorted_set();
   void fill_feed();
   // The reply is -1 if the round is over.
   void run_script(const std::string& body, Then then);

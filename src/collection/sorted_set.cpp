@@ -3,9 +3,11 @@
 #include <bit>
 #include <cmath>
 #include <utility>
+#include <vector>
 
 #include "base/check.hpp"
 #include "base/codec.hpp"
+#include "base/work_meter.hpp"
 #include "collection/hash_position.hpp"
 #include "collection/ordered_number.hpp"
 
@@ -15,6 +17,7 @@ namespace {
 constexpr std::size_t kIndexHeadBytes = HashPosition::kBytes + MemberCell::kScoreBytes;
 // The tree and the index share longer names.
 constexpr std::size_t kNameMax = 48;
+constexpr std::uint64_t kSweptByChange = 3;  // members; this work is not counted
 
 NewCell index_cell(double score, std::string_view name, const Ref<Blob>& blob) {
   return NewCell({HashPosition(name).bytes(), OrderedNumber(ordered_score(score)).view(),
@@ -36,7 +39,9 @@ SortedSet::Member SortedSet::indexed_member_of(const Cell& cell) {
 SortedSet SortedSet::clone() const {
   SortedSet set;
   set.members_ = members_.clone();
-  if (index_) set.index_ = std::make_unique<Index>(Index{index_->cells.clone(), index_->swept});
+  if (index_)
+    set.index_ =
+        std::make_unique<Index>(Index{index_->cells.clone(), index_->swept, index_->left_bytes});
   return set;
 }
 
@@ -71,6 +76,7 @@ Cursor SortedSet::find(std::uint64_t score, std::string_view name) const {
 Cursor SortedSet::find_among_few(std::string_view name) const {
   const PackedText packed(name);
   return members_.find_if([&, wanted = Wanted(packed.bytes())](const Cell& cell) {
+    if (cell.blob != nullptr) return wanted == cell.text();  // this counts long comparisons
     return MemberCell::has_name(cell, name, packed, wanted);
   });
 }
@@ -91,7 +97,10 @@ bool SortedSet::is_current(const Member& indexed) const {
 }
 
 std::optional<double> SortedSet::score(std::string_view name) const {
-  if (index_) {
+  // Replicas differ in whether a few members have an index, but must count the same work.
+  if (count() > kFewMax) {
+    count_work(Effort::kHashSearch, depth_of(count()));
+    count_work(Effort::kCopy, 2 * name.size());
     const Cursor at = find_indexed(name);
     if (at.at_end()) return std::nullopt;
     const Member member = indexed_member_of(*at);
@@ -99,10 +108,12 @@ std::optional<double> SortedSet::score(std::string_view name) const {
     return exists ? std::optional(member.score) : std::nullopt;
   }
   const Cursor at = find_among_few(name);
+  count_work(Effort::kComparison, 2 * at.index());
   return at.at_end() ? std::nullopt : std::optional(score_of_ordered(MemberCell::key(*at)));
 }
 
 std::optional<std::uint64_t> SortedSet::rank(std::string_view name) const {
+  count_work(Effort::kScoreSearch, depth_of(count()));
   const auto score = this->score(name);
   if (!score) return std::nullopt;
   return find(ordered_score(*score), name).index();
@@ -119,11 +130,13 @@ bool SortedSet::set(std::string_view name, double score) {
 }
 
 void SortedSet::insert(std::string_view name, double score) {
+  count_work(Effort::kScoreChange, depth_of(count()));
+  count_work(Effort::kCopy, 12 * name.size());
   const Ref<Blob> blob = name.size() > kNameMax ? Blob::make(name) : Ref<Blob>();
   members_.insert(find(ordered_score(score), name), MemberCell::make(score, name, blob),
                   count() < kFewMax ? Leaf::kBytesMax : Members::kLeafBytes);
   if (index_) {
-    sweep(8);
+    sweep(kSweptByChange);
     const Cursor at = find_indexed(name);
     const NewCell cell = index_cell(score, name, blob);
     if (!at.at_end() && indexed_member_of(*at).name.view() == name) {
@@ -132,27 +145,34 @@ void SortedSet::insert(std::string_view name, double score) {
       index_->cells.insert(at, cell);
     }
   } else if (count() > kFewMax) {
-    index_ = std::make_unique<Index>();
-    members_.visit(0, count(), Direction::kForward, [&](const Cell& cell) {
-      const Member member = member_of(cell);
-      index_->cells.insert(find_indexed(member.name.view()),
-                           index_cell(member.score, member.name.view(), cell.share_blob()));
-    });
+    build_index();
   }
+}
+
+void SortedSet::build_index() {
+  index_ = std::make_unique<Index>();
+  members_.visit(0, count(), Direction::kForward, [&](const Cell& cell) {
+    const Member member = member_of(cell);
+    index_->cells.insert(find_indexed(member.name.view()),
+                         index_cell(member.score, member.name.view(), cell.share_blob()));
+  });
 }
 
 bool SortedSet::erase(std::string_view name) {
   const auto score = this->score(name);
   if (!score) return false;
   const Cursor at = find(ordered_score(*score), name);
+  count_work(Effort::kScoreChange, depth_of(count()));
   if (index_) index_->cells.erase(find_indexed(name));
   members_.erase(at);
-  sweep(8);
+  sweep(kSweptByChange);
   return true;
 }
 
 void SortedSet::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
   constexpr std::uint64_t kAtOnce = 256;  // so many members are erased from the index at once
+  count_work(end - begin == 1 ? Effort::kIdChange : Effort::kCut, depth_of(count()));
+  if (count() > kFewMax && end - begin <= kAtOnce) count_work(Effort::kIndexChange, end - begin);
   if (index_ && end - begin <= kAtOnce) {
     members_.visit(begin, end - begin, Direction::kForward, [&](const Cell& cell) {
       index_->cells.erase(find_indexed(member_of(cell).name.view()));
@@ -161,45 +181,57 @@ void SortedSet::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) 
   if (end - begin == 1) {
     members_.erase(members_.at(begin));
   } else {
-    for (Members& removed : members_.cut(begin, end)) removed.discard(garbage);
+    for (Members& removed : members_.cut(begin, end)) {
+      if (index_ && end - begin > kAtOnce) index_->left_bytes += removed.bytes();
+      removed.discard(garbage);
+    }
   }
   if (count() <= kFewMax / 2) discard_index(garbage);
-  sweep(8);
+  // A scan passes the erased members, which can't count as work. A small index is quickly rebuilt.
+  constexpr std::uint64_t kRebuiltMax = 32'768, kErasedPerMember = 4;
+  const auto is_most = [&](std::uint64_t erased) {
+    return count() > kFewMax && count() <= kRebuiltMax && erased > kErasedPerMember * count();
+  };
+  if (is_most(end - begin)) count_work(Effort::kIndexChange, count());
+  if (index_ && is_most(index_->cells.count() - count())) {
+    discard_index(garbage);
+    build_index();
+  }
+  sweep(kSweptByChange);
 }
 
 bool SortedSet::sweep(std::uint64_t count) {
-  for (std::uint64_t visited = 0; needs_sweep();) {
-    Cursor at = index_->cells.find(index_->swept, [&](const Cell& cell) {
-      return IndexCells::key_of(cell) <=> index_->swept;
-    });
-    for (; !at.at_end(); at.next()) {
-      const std::uint64_t position = IndexCells::key_of(*at);
-      const bool is_next = position != index_->swept;
-      index_->swept = position;
-      // The next call can't continue between members with the same position.
-      if (visited >= count && is_next) return true;
-      ++visited;
-      if (!is_current(indexed_member_of(*at))) break;
-    }
-    if (at.at_end()) {
-      index_->swept = 0;
-    } else {
-      index_->cells.erase(at);
-    }
+  if (!needs_sweep()) return false;
+  Cursor at = index_->cells.find(
+      index_->swept, [&](const Cell& cell) { return IndexCells::key_of(cell) <=> index_->swept; });
+  const std::uint64_t first = at.index();
+  std::vector<std::uint64_t> erased;
+  for (std::uint64_t visited = 0; !at.at_end(); at.next(), ++visited) {
+    const std::uint64_t position = IndexCells::key_of(*at);
+    // The next call can't continue between members with the same position.
+    if (std::exchange(index_->swept, position) != position && visited >= count) break;
+    if (!is_current(indexed_member_of(*at))) erased.push_back(first + visited);
   }
-  return false;
+  if (at.at_end()) index_->swept = 0;
+  const std::uint64_t left = index_->cells.count() - this->count();
+  index_->left_bytes -= index_->left_bytes * erased.size() / left;
+  index_->cells.erase(erased);
+  return needs_sweep();
 }
 
 std::uint64_t SortedSet::count_below(double score) const {
+  count_work(Effort::kScoreSearch, depth_of(count()));
   return find(ordered_score(score), "").index();
 }
 
 std::uint64_t SortedSet::count_up_to(double score) const {
+  count_work(Effort::kScoreSearch, depth_of(count()));
   // No member comes before the empty name with the next number.
   return find(ordered_score(score) + 1, "").index();
 }
 
 std::uint64_t SortedSet::count_below(std::string_view name) const {
+  count_work(Effort::kScoreSearch, depth_of(count()));
   return count() == 0 ? 0 : find(ordered_score(at(0).score), name).index();
 }
 

@@ -16,9 +16,9 @@ namespace holdfast::collection {
 // takes O(log n), besides its output.
 //
 // A set with more than a few members also has an index of them. Erasing a range would take long if
-// all its members had to be found in the index. So they stay there at first, and the following
-// changes erase some of them each. Until then, the index is not trusted: a member only exists if it
-// is found in the sorted tree as well.
+// all its members had to be found in the index. So they stay there at first, and sweep() erases
+// them step by step. Until then, the index is not trusted: a member only exists if it is
+// found in the sorted tree as well.
 class SortedSet {
  public:
   // Larger sets have an index, and ZSCAN returns them in parts.
@@ -67,8 +67,12 @@ class SortedSet {
   template <class Visit>
   void visit(std::uint64_t rank, std::uint64_t count, Direction direction,
              const Visit& visit) const {
-    members_.visit(rank, count, direction,
-                   [&](const Cell& cell) { return continues(visit, member_of(cell)); });
+    std::uint64_t visited = 0;
+    members_.visit(rank, count, direction, [&](const Cell& cell) {
+      ++visited;
+      return continues(visit, member_of(cell));
+    });
+    count_visits(visited);
   }
   // For ZSCAN. Calls visit(member) for about `count` members whose hash positions are at least
   // `position`, or for all if there are only a few. Returns the position with which to continue, or
@@ -81,6 +85,11 @@ class SortedSet {
   // for that. Returns false if nothing is left. Every change does this for a few members; a caller
   // with time can free the memory earlier.
   bool sweep(std::uint64_t count);
+  // Whether so much memory is left in the index that a walk through all of it is worth its time.
+  bool is_worth_sweeping() const {
+    return index_ && index_->left_bytes > 0 && needs_sweep() &&
+           index_->left_bytes > members_.bytes() / 16;
+  }
 
   // As for List.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
@@ -92,7 +101,8 @@ class SortedSet {
   using IndexCells = Tree<Order::kIndex>;
   struct Index {
     IndexCells cells;
-    std::uint64_t swept = 0;  // sweep() continues at this hash position
+    std::uint64_t swept = 0;       // sweep() continues at this hash position
+    std::uint64_t left_bytes = 0;  // about the memory of the erased members, if there are any
   };
 
   static Member member_of(const Cell& cell);
@@ -104,6 +114,7 @@ class SortedSet {
   bool needs_sweep() const { return index_ && index_->cells.count() > count(); }
   bool is_current(const Member& indexed) const;
   void insert(std::string_view name, double score);
+  void build_index();
   void discard_index(Garbage& garbage);
 
   Members members_;

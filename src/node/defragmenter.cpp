@@ -7,6 +7,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kHeapLookPause = std::chrono::seconds(1);
+constexpr Duration kStepPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kLastingWasteTime = std::chrono::minutes(5);
 constexpr std::uint64_t kBlocksInStep = 1000;  // these take about half a millisecond
 
@@ -20,7 +21,22 @@ bool is_giving_keys_away(const kv::StateMachine& machine) {
 
 }  // namespace
 
+Instant Defragmenter::next_deadline() const {
+  if (node_.replica.machine().needs_sweep()) return next_sweep_at_;
+  return is_walking_ ? next_at_ : Instant::max();
+}
+
+void Defragmenter::sweep() {
+  constexpr std::uint64_t kMembersInStep = 4000;  // these take about a millisecond
+  const Instant begin = node_.now();
+  if (begin < next_sweep_at_) return;
+  node_.replica.sweep(kMembersInStep);
+  const Instant end = node_.now();
+  next_sweep_at_ = end + std::max(kStepPauseMin, end - begin);
+}
+
 void Defragmenter::end_turn(Instant now) {
+  if (node_.replica.machine().needs_sweep()) return sweep();
   if (now < next_at_) return;
   next_at_ = now + kHeapLookPause;
   is_walking_ = node_.options.defragments && (is_walking_ || is_worthwhile(now));
@@ -40,7 +56,6 @@ bool Defragmenter::is_worthwhile(Instant now) {
 
 void Defragmenter::step() {
   const Instant now = node_.now();
-  constexpr Duration kPauseMin = std::chrono::milliseconds(1);
   constexpr std::uint64_t kFewMovedDivisor = 50;
   node_.environment.move_memory([&](const collection::Compaction::IsSparse& is_sparse) {
     collection::Compaction compaction(is_sparse, kBlocksInStep);
@@ -50,7 +65,7 @@ void Defragmenter::step() {
   });
   if (is_walking_) {
     const Instant end = node_.now();
-    next_at_ = end + std::max(kPauseMin, 3 * (end - now));
+    next_at_ = end + std::max(kStepPauseMin, 3 * (end - now));
   } else if (moved_ <= seen_ / kFewMovedDivisor) {
     lasting_waste_ = node_.environment.wasted_bytes();
     lasting_until_ = now + kLastingWasteTime;

@@ -132,8 +132,10 @@ TEST(SortedSet, ErasedRange_IsGoneAtOnceAndFromTheIndexLater) {
   EXPECT_EQ(found.size(), 2001u);
 
   const std::uint64_t bytes = set.bytes();
+  EXPECT_TRUE(set.is_worth_sweeping());
   int calls = 1;
   while (set.sweep(100)) ++calls;
+  EXPECT_FALSE(set.is_worth_sweeping());
   EXPECT_GT(calls, 30);
   EXPECT_LT(calls, 60);
   EXPECT_LT(set.bytes(), bytes * 2 / 3);

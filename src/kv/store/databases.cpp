@@ -7,6 +7,7 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::kv {
 
@@ -21,6 +22,7 @@ void Databases::Sums::add(const Keyspace& keyspace, int sign) {
   weight += factor * keyspace.weight();
   footprint += factor * keyspace.footprint();
   memory += factor * keyspace.memory();
+  unswept += factor * keyspace.unswept();
   indexing += keyspace.is_indexing_caches() ? factor : 0;
   snapshots += factor * snapshots_of(keyspace);
 }
@@ -63,6 +65,12 @@ std::vector<Keyspace::Dropped> Databases::take_dropped() {
   return std::exchange(dropped_, {});
 }
 
+void Databases::sweep(std::uint64_t members) {
+  for (std::uint32_t number = 0; number < count(); ++number) {
+    if (keyspaces_[number].unswept() > 0) return (*this)[number].sweep(members);
+  }
+}
+
 Keyspace& Databases::find_or_add(std::uint32_t number) {
   CHECK(number < kDatabasesMax);
   const std::uint64_t now_ms = keyspaces_.front().now_ms();
@@ -76,6 +84,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     resting_.add(keyspace, 1);
   }
   activate(number);
+  is_used_in_step_.set(number);
   return keyspaces_[number];
 }
 
@@ -155,10 +164,13 @@ void Databases::swap(std::uint32_t first, std::uint32_t second) {
 }
 
 void Databases::clear() {
-  for (Keyspace& keyspace : activate_all()) keyspace.clear();
+  for (std::uint32_t number = 0; number < count(); ++number) {
+    if (keyspaces_[number].size() > 0) (*this)[number].clear();
+  }
 }
 
 void Databases::begin_step() {
+  is_used_in_step_.reset();
   is_in_step_ = true;
   for (const std::uint32_t number : active_) keyspaces_[number].begin_step();
 }
@@ -180,6 +192,9 @@ void Databases::undo_step() {
 
 std::uint64_t Databases::weight(std::uint32_t rules) const {
   if (!has(rules, feature::kWorkLimits)) return bytes();
+  // This stands for all sums that a write needs.
+  if (is_in_step_ && active_.size() > kActiveMax && is_used_in_step_.count() > kActiveMax)
+    count_work(Effort::kDatabaseSums, is_used_in_step_.count());
   return sum_of(&Sums::weight, &Keyspace::weight);
 }
 

@@ -72,6 +72,7 @@ class Databases {
   void undo_step();
 
   std::vector<Keyspace::Dropped> take_dropped();
+  void sweep(std::uint64_t members);  // see Keyspace::sweep()
 
   // These are the sums of what the keyspaces tell. The revision grows with each change.
   std::size_t size() const { return sum_of(&Sums::size, &Keyspace::size); }
@@ -82,6 +83,7 @@ class Databases {
   std::size_t bytes() const { return sum_of(&Sums::bytes, &Keyspace::bytes); }
   std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
   std::uint64_t memory() const { return sum_of(&Sums::memory, &Keyspace::memory); }
+  std::size_t unswept() const { return sum_of(&Sums::unswept, &Keyspace::unswept); }
   bool is_indexing_caches() const {
     return sum_of(&Sums::indexing, &Keyspace::is_indexing_caches) > 0;
   }
@@ -101,7 +103,7 @@ class Databases {
 
   struct Sums {
     std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, revision = 0, bytes = 0;
-    std::uint64_t weight = 0, footprint = 0, memory = 0, indexing = 0, snapshots = 0;
+    std::uint64_t weight = 0, footprint = 0, memory = 0, indexing = 0, snapshots = 0, unswept = 0;
 
     // `sign` is 1, or -1 to take the keyspace out again.
     void add(const Keyspace& keyspace, int sign);
@@ -127,6 +129,7 @@ class Databases {
   std::deque<Keyspace> keyspaces_;     // never empty
   std::vector<std::uint32_t> active_;  // sorted; always has database 0
   std::bitset<kDatabasesMax> is_active_;
+  std::bitset<kDatabasesMax> is_used_in_step_;  // unlike is_active_, equal on all replicas
   Sums resting_;
   std::set<std::pair<std::uint64_t, std::uint32_t>> resting_expiries_;  // the next ones, and where
   std::vector<Keyspace::Dropped> dropped_;

@@ -105,6 +105,7 @@ void KeyJournal::commit(collection::Garbage& garbage) {
   if (saved_.entries.bucket_count() > kReusedMax) saved_.entries = Entries();
   saved_.entries.clear();
   saved_.removals.clear();
+  if (saved_.removals.capacity() > kReusedMax) saved_.removals.shrink_to_fit();
 }
 
 KeyJournal::Saved KeyJournal::undo_patches() {

@@ -23,6 +23,11 @@ std::uint64_t field_expiry_ms(const Entry& entry) {
   return hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
 }
 
+bool is_unswept(const Entry& entry) {
+  const auto* set = find_in<collection::SortedSet>(entry.content());
+  return set != nullptr && set->is_worth_sweeping();
+}
+
 // The memory of a small key besides its weight: its place in the tables, its deadlines, and the
 // empty structure of its type. The numbers are generous estimates, and part of the rules.
 std::uint64_t overhead_of(const Entry& entry) {
@@ -98,6 +103,7 @@ std::size_t KeyTables::size_of(SlotSpan span) const {
 void KeyTables::forget(const Entry& entry) {
   deadlines_.remove(entry.expires_ms(), entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);
+  if (is_unswept(entry)) unswept_.remove(1, entry);
   totals_.bytes -= bytes_of(entry);
   totals_.weight -= weight_of(entry);
   totals_.overhead -= overhead_of(entry);
@@ -108,6 +114,7 @@ void KeyTables::forget(const Entry& entry) {
 void KeyTables::remember(const Entry& entry) {
   deadlines_.add(entry.expires_ms(), entry);
   field_deadlines_.add(field_expiry_ms(entry), entry);
+  if (is_unswept(entry)) unswept_.add(1, entry);
   totals_.bytes += bytes_of(entry);
   totals_.weight += weight_of(entry);
   totals_.overhead += overhead_of(entry);
@@ -145,7 +152,9 @@ bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
   forget(*entry);
   count(location.slot, *entry, -1);
   entry.discard_large(garbage);
-  return slots_[location.slot].entries.erase(location.position, *location.entry);
+  SlotTable& entries = slots_[location.slot].entries;
+  return entries.erase(location.position, *location.entry) ||
+         entries.part_of(location.position).maybe_shrink();
 }
 
 // Adds to the digest while the bytes are in the cache. Otherwise the first call of digest() would

@@ -53,12 +53,14 @@ class KeyTables {
   const Deadlines& field_deadlines() const { return field_deadlines_; }
   Deadlines& deadlines() { return deadlines_; }
   Deadlines& field_deadlines() { return field_deadlines_; }
+  // The sorted sets that are worth sweeping; see collection::SortedSet. All of them are due.
+  const Deadlines& unswept() const { return unswept_; }
   std::size_t size_of(SlotSpan span) const;
   std::uint64_t digest() { return digests_.sum(slots_); }
 
   Location locate(std::string_view key);
   const EntryHandle& insert(const Location& location, EntryHandle entry);
-  // Returns true if a part of the slot was deleted; see SlotTable::erase().
+  // Returns true if a part of the slot has shrunk or was deleted, so its iterators are invalid.
   bool erase(const Location& location, collection::Garbage& garbage);
   // To change an entry in place, call forget() before, and remember() and mark_changed() after it.
   void forget(const Entry& entry);
@@ -94,6 +96,7 @@ class KeyTables {
   Totals totals_;
   Deadlines deadlines_;
   Deadlines field_deadlines_;  // hashes by the first expiry of a field
+  Deadlines unswept_;
   SlotDigests digests_;
   // The number of keys in each block of slots. slot_of() would be slow without it.
   std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};

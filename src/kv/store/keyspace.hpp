@@ -267,6 +267,11 @@ class Keyspace {
   // Moves memory until `compaction` is spent. Returns true when the whole keyspace is done.
   // REQUIRES: neither a snapshot nor a step is in progress.
   bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
+  // The sorted sets that still hold the memory of erased members. Their number differs between
+  // replicas. sweep() visits about `count` members, and changes nothing that a command can see.
+  // REQUIRES: no step is in progress.
+  std::size_t unswept() const { return keys_.unswept().size(); }
+  void sweep(std::uint64_t count);
 
   // These serve the moves of slots; see docs/internals/shards.md. None of them reports a change, or
   // may be called in a step. size(), find() and add_keys() include hidden keys.

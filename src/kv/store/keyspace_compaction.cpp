@@ -1,4 +1,4 @@
-// How a keyspace moves its memory out of sparse pages; see collection::Compaction.
+// How a keyspace gives memory back between requests; see node::Defragmenter.
 
 #include "kv/store/keyspace.hpp"
 
@@ -31,6 +31,20 @@ bool Keyspace::compact(CompactionCursor& cursor, collection::Compaction& compact
   return cursor.slot == kSlotCount && cursor.unfinished.empty() &&
          keys_.compact_deadlines(cursor.deadlines, cursor.field_deadlines, compaction) &&
          cached_.compact(cursor.cache, cursor.members, compaction);
+}
+
+void Keyspace::sweep(std::uint64_t count) {
+  constexpr std::uint64_t kAtOnce = 500;
+  CHECK(!journal_.is_open());
+  for (std::uint64_t visited = 0; visited < count && unswept() > 0; visited += kAtOnce) {
+    const Location location = keys_.locate(keys_.unswept().next_key());
+    const EntryHandle& entry = **location.entry;
+    const Usage usage = cached_.remove(*entry);
+    keys_.forget(*entry);
+    find_in<collection::SortedSet>(entry.edit())->sweep(kAtOnce);
+    keys_.remember(*entry);
+    cached_.add(*entry, usage);
+  }
 }
 
 void Keyspace::move_entry(const EntryHandle& entry) {

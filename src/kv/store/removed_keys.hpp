@@ -39,6 +39,7 @@ class RemovedKeys {
   void commit_step() {
     size_before_step_ = 0;
     maybe_forget();
+    if (keys_.capacity() > 8 * kKept) keys_.shrink_to_fit();
   }
   void undo_step();
 

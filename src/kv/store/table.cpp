@@ -111,6 +111,13 @@ void Table::reserve(std::size_t count) {
   if (count > capacity()) rebuild(count);
 }
 
+// The new table is at most half full, so that it does not grow again soon.
+bool Table::maybe_shrink() {
+  if (size() > capacity() / 8 || bucket_count_ <= 2) return false;
+  rebuild(2 * size());
+  return true;
+}
+
 void Table::compact(collection::Compaction& compaction) {
   if (empty()) return;
   const bool is_oversized = bucket_count_ > 1 && size() < capacity() / 2;

@@ -45,7 +45,8 @@ inline std::uint64_t position_of(std::string_view key) {
 // next bucket with room. Compared with a general hash table, a lookup waits for memory only once
 // before it has the entry's address, and the table grows without reading any entry.
 //
-// Handles move only when the table grows or is compacted. Until then, iterators to them stay valid.
+// Handles move only when the table grows, shrinks or is compacted. Until then, iterators to them
+// stay valid.
 class Table {
   struct Bucket;
 
@@ -83,6 +84,7 @@ class Table {
   // The table grows if it gets more entries than this.
   std::size_t capacity() const { return capacity_of(bucket_count_); }
   void reserve(std::size_t count);
+  bool maybe_shrink();  // returns whether it has
   // Moves the buckets if `compaction` asks for it, or if most of them are not needed any more.
   void compact(collection::Compaction& compaction);
 
