@@ -49,7 +49,7 @@ void supply_script(const ConnectionContext& c, kv::Call& call,
   ScriptSources& sources = c.services.shared.script_sources;
   sources.note_flushes(c.services.machine.shards().script_flushes);
   const ShardId shard = shard_for(c, route_of(c, call).slot);
-  if (call.row->name == "eval") sources.remember(call.args[1], shard);
+  if (call.row->name == "eval") sources.remember(call.args[1], shard, c.settings.maxmemory);
   if (call.row->name != "evalsha" || call.once) return;
   std::vector<std::string_view> eval(call.args.begin(), call.args.end());
   eval[0] = "eval";

@@ -28,6 +28,9 @@ std::uint64_t DataLimit::own_bytes() const {
 }
 
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
+  // A key shares its memory with its copies only until a node loads them from a snapshot.
+  if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
+    heap_bytes = std::max(heap_bytes, machine_.memory());
   heap_bytes_ = heap_bytes;
   const std::uint64_t footprint = machine_.footprint();
   const auto footprint_at = [&](std::uint64_t limit, std::uint64_t used) {

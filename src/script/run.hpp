@@ -38,11 +38,12 @@ struct Run {
   Commands& commands;
   Random random;
   Protocol protocol = Protocol::kResp2;
-  std::vector<Function>* registered = nullptr;  // while a library is loaded
-  std::vector<std::string_view> args;           // of the command that is called
-  std::string text;                             // of an error
-  std::string place;                            // of the error: source and line
-  std::int64_t steps = 0;                       // that were used, once the interpreter is gone
+  std::vector<Function>* registered = nullptr;   // while a library is loaded
+  std::size_t registered_bytes_left = SIZE_MAX;  // for the descriptions of its functions
+  std::vector<std::string_view> args;            // of the command that is called
+  std::string text;                              // of an error
+  std::string place;                             // of the error: source and line
+  std::int64_t steps = 0;                        // that were used, once the interpreter is gone
 };
 
 }  // namespace holdfast::script

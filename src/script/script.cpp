@@ -25,7 +25,12 @@ Limits load_limits(Rules rules) {
 bool has_excerpts(Rules rules, const Arena::Image& image) {
   const std::size_t all = image.bytes.size();
   const std::size_t of_code = all - std::min(all, empty_interpreter(rules).bytes.size());
-  return rules == Rules::kRedis74 && of_code > (32 << 10) && of_code <= (8 << 20);
+  return is_like_redis_74(rules) && of_code > (32 << 10) && of_code <= (8 << 20);
+}
+
+std::size_t memory_of(const Arena::Excerpt& excerpt) {
+  return excerpt.ranges.capacity() * sizeof(excerpt.ranges[0]) +
+         excerpt.words.capacity() * sizeof(excerpt.words[0]);
 }
 
 std::string describe(LimitReached limit, const Limits& limits) {
@@ -84,7 +89,8 @@ void finish_run(Interpreter& interpreter, Run& run, int args, std::string_view n
 
 }  // namespace
 
-std::expected<Script, std::string> Script::compile(std::string_view source, Rules rules) {
+std::expected<Script, std::string> Script::compile(std::string_view source, Rules rules,
+                                                   std::size_t bytes_max) {
   Script script;
   script.rules_ = rules;
   script.hash_ = Sha1Hex(source).view();
@@ -97,6 +103,7 @@ std::expected<Script, std::string> Script::compile(std::string_view source, Rule
   NoCommands commands;
   Run run(commands);
   Limits limits = load_limits(rules);
+  limits.memory_bytes_max = std::min(limits.memory_bytes_max, bytes_max);
   // Compiling ends with the source, and a script that older rules have kept must compile again.
   if (has_real_cost(rules)) limits.steps_max = INT64_MAX;
   try {
@@ -113,6 +120,10 @@ std::expected<Script, std::string> Script::compile(std::string_view source, Rule
   } catch (const LimitReached limit) {
     return std::unexpected(describe(limit, limits));
   }
+}
+
+std::size_t Script::memory_bytes() const {
+  return sizeof(Script) + image_.bytes.size() + (excerpt_ ? memory_of(*excerpt_) : 0);
 }
 
 Outcome Script::run(const Call& call, const Limits& limits, Commands& commands,
@@ -133,19 +144,20 @@ Outcome Script::run(const Call& call, const Limits& limits, Commands& commands,
 }
 
 std::expected<Library, std::string> Library::load(std::string_view source, Commands& commands,
-                                                  Rules rules) {
-  return load(source, commands, rules, load_limits(rules));
+                                                  Rules rules, std::size_t bytes_max) {
+  return load(source, commands, rules, load_limits(rules), bytes_max);
 }
 
 std::expected<Library, std::string> Library::load_again(std::string_view source, Rules rules) {
   NoCommands commands;  // the messages of the library are in the log already
   Limits limits = load_limits(rules);
   limits.steps_max = INT64_MAX;  // the rules that accepted the source may have counted less
-  return load(source, commands, rules, limits);
+  return load(source, commands, rules, limits, SIZE_MAX);
 }
 
 std::expected<Library, std::string> Library::load(std::string_view source, Commands& commands,
-                                                  Rules rules, const Limits& limits) {
+                                                  Rules rules, Limits limits,
+                                                  std::size_t bytes_max) {
   auto first_line = read_library_line(source);
   if (!first_line) return std::unexpected(first_line.error());
   source.remove_prefix(source.find('\n'));
@@ -154,6 +166,8 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
   library.name_ = std::move(*first_line);
   Run run(commands);
   run.registered = &library.functions_;
+  run.registered_bytes_left = bytes_max;
+  limits.memory_bytes_max = std::min(limits.memory_bytes_max, bytes_max);
   try {
     Interpreter interpreter(empty_interpreter(rules), rules, run, limits);
     lua_State* const lua = interpreter.lua();
@@ -170,7 +184,7 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
     library.image_ = interpreter.save();
     library.load_steps_ = run.steps;
     if (has_excerpts(rules, library.image_)) {
-      library.excerpts_ = std::make_shared<std::vector<LazyExcerpt>>(library.functions_.size());
+      library.excerpts_ = std::make_shared<Excerpts>();
     }
     return library;
   } catch (const LimitReached limit) {
@@ -178,26 +192,32 @@ std::expected<Library, std::string> Library::load(std::string_view source, Comma
   }
 }
 
-const Arena::Excerpt* Library::excerpt_for(const Function& function) const {
+void Library::limit_excerpts(std::size_t bytes) const {
+  if (excerpts_ == nullptr) return;
+  const std::scoped_lock lock(excerpts_->mutex);
+  excerpts_->by_function.set_bytes_max(bytes);
+}
+
+std::shared_ptr<const Arena::Excerpt> Library::excerpt_for(const Function& function) const {
   if (excerpts_ == nullptr) return nullptr;
-  LazyExcerpt& lazy = (*excerpts_)[static_cast<std::size_t>(&function - functions_.data())];
-  std::call_once(lazy.is_made, [&] {
-    NoCommands commands;
-    Run run(commands);
-    Interpreter interpreter(image_, rules_, run, {.steps_max = INT64_MAX});
-    lua_getfield(interpreter.lua(), kLoaded, function.name.c_str());
-    lua_replace(interpreter.lua(), kLoaded);
-    lazy.excerpt = interpreter.save_excerpt(image_);
-  });
-  return &lazy.excerpt;
+  const std::scoped_lock lock(excerpts_->mutex);
+  if (auto known = excerpts_->by_function.find(function.name)) return known;
+  NoCommands commands;
+  Run run(commands);
+  Interpreter interpreter(image_, rules_, run, {.steps_max = INT64_MAX});
+  lua_getfield(interpreter.lua(), kLoaded, function.name.c_str());
+  lua_replace(interpreter.lua(), kLoaded);
+  auto excerpt = std::make_shared<const Arena::Excerpt>(interpreter.save_excerpt(image_));
+  excerpts_->by_function.add(function.name, excerpt, memory_of(*excerpt));
+  return excerpt;
 }
 
 Outcome Library::run(const Function& function, const Call& call, const Limits& limits,
                      Commands& commands, ReplySink& result) const {
   Run run(commands, call.random_seed);
   try {
-    const Arena::Excerpt* excerpt = excerpt_for(function);
-    Interpreter interpreter(image_, rules_, run, limits, excerpt);
+    const auto excerpt = excerpt_for(function);
+    Interpreter interpreter(image_, rules_, run, limits, excerpt.get());
     lua_State* const lua = interpreter.lua();
     excerpt == nullptr ? lua_getfield(lua, kLoaded, function.name.c_str())
                        : lua_pushvalue(lua, kLoaded);

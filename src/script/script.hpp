@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "script/arena.hpp"
+#include "script/code_cache.hpp"
 #include "script/commands.hpp"
 #include "script/function.hpp"
 #include "script/limits.hpp"
@@ -35,16 +36,18 @@ struct Call {
 // A script of EVAL or SCRIPT LOAD.
 class Script {
  public:
-  // The script runs by `rules`. On an error, returns the text of the reply.
+  // The script runs by `rules`. `bytes_max` may lower the limit for the compiler's memory. On an
+  // error, returns the text of the reply.
   static std::expected<Script, std::string> compile(std::string_view source,
-                                                    Rules rules = kNewestRules);
+                                                    Rules rules = kNewestRules,
+                                                    std::size_t bytes_max = SIZE_MAX);
 
   // The SHA-1 hash of the source, by which EVALSHA names the script.
   const std::string& hash() const { return hash_; }
   // The flags in the first line; nullopt if there is no line "#!lua". Redis then decides by the
   // commands that the script calls, instead of by its flags.
   const std::optional<Flags>& flags() const { return flags_; }
-  std::size_t memory_bytes() const { return image_.bytes.size(); }
+  std::size_t memory_bytes() const;
 
   // Runs the script and writes exactly one reply to `result`. After an error, the writes that the
   // script has made remain, as in Redis.
@@ -70,7 +73,8 @@ class Library {
   // Runs the source, which registers functions. It can only call redis.log() of `commands`. On an
   // error, returns the text of the reply.
   static std::expected<Library, std::string> load(std::string_view source, Commands& commands,
-                                                  Rules rules = kNewestRules);
+                                                  Rules rules = kNewestRules,
+                                                  std::size_t bytes_max = SIZE_MAX);
   // As load(), for a source that was accepted before, perhaps by older rules.
   static std::expected<Library, std::string> load_again(std::string_view source, Rules rules);
 
@@ -78,6 +82,8 @@ class Library {
   const std::vector<Function>& functions() const { return functions_; }
   std::size_t memory_bytes() const { return image_.bytes.size(); }
   std::int64_t load_steps() const { return load_steps_; }
+  // Limits the memory that the calls of functions leave behind to make the next ones faster.
+  void limit_excerpts(std::size_t bytes) const;
 
   // As Script::run(). REQUIRES: `function` is one of functions().
   Outcome run(const Function& function, const Call& call, const Limits& limits, Commands& commands,
@@ -86,18 +92,19 @@ class Library {
  private:
   Library() = default;
   static std::expected<Library, std::string> load(std::string_view source, Commands& commands,
-                                                  Rules rules, const Limits& limits);
-  const Arena::Excerpt* excerpt_for(const Function& function) const;
+                                                  Rules rules, Limits limits,
+                                                  std::size_t bytes_max);
+  std::shared_ptr<const Arena::Excerpt> excerpt_for(const Function& function) const;
 
-  struct LazyExcerpt {
-    std::once_flag is_made;
-    Arena::Excerpt excerpt;
+  struct Excerpts {
+    std::mutex mutex;
+    CodeCache<Arena::Excerpt> by_function;
   };
 
   std::string name_;
   std::vector<Function> functions_;
   // For each function, the part of the image that it can reach. Null if each run copies all of it.
-  std::shared_ptr<std::vector<LazyExcerpt>> excerpts_;
+  std::shared_ptr<Excerpts> excerpts_;
   std::int64_t load_steps_ = 0;
   Rules rules_ = kNewestRules;
   Arena::Image image_;

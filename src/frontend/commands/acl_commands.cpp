@@ -9,6 +9,7 @@
 
 #include "base/check.hpp"
 #include "base/integer.hpp"
+#include "config/memory_limit.hpp"
 #include "frontend/commands/acl_rules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/login.hpp"
@@ -72,6 +73,11 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
     return Reply::error("ERR Usernames can't contain spaces or null characters");
   }
   if (auto refusal = refuse_without_rules(call)) return refusal;
+  const std::uint64_t bytes_max = config::memory_limits(call.settings).request_bytes_max;
+  if (bytes_max != 0 && kv::memory_of_rules(call.args.subspan(3)) > bytes_max) {
+    return Reply::error("ERR these rules need more than " + std::to_string(bytes_max) +
+                        " bytes of memory. A higher --memory-limit raises the limit");
+  }
   const auto rules = rules_for_log(
       call.args.subspan(3), find_user(name, call.settings, call.services).value_or(kv::User()),
       call.services.replica.status().rules_for_writes);

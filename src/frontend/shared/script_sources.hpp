@@ -16,7 +16,7 @@ class ScriptSources {
  public:
   // Forgets all scripts if this number of SCRIPT FLUSH is new.
   void note_flushes(std::uint64_t flushes);
-  void remember(std::string_view source, ShardId shard);
+  void remember(std::string_view source, ShardId shard, std::uint64_t maxmemory);
   // Returns null if the script is unknown, or was sent to this shard before. The pointer is valid
   // until the next call.
   const std::string* take_for(std::string_view hash, ShardId shard);

@@ -1,18 +1,49 @@
 #include "kv/acl/users.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "kv/core/text.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+// A user has some room for further rules, so that a full store can usually take a right away.
+std::size_t memory_of_user(std::string_view name, const User& user) {
+  constexpr std::size_t kUserBytes = 384, kStepBytes = 1024;
+  const std::vector<std::string> rules = user.rules();
+  const std::vector<std::string_view> words(rules.begin(), rules.end());
+  return ((kUserBytes + name.size() + memory_of_rules(words)) / kStepBytes + 1) * kStepBytes;
+}
+
+}  // namespace
+
+// Flags such as "off" count nothing, and neither do "~*" and "&*", which are flags as well.
+std::size_t memory_of_rules(Args rules) {
+  constexpr std::size_t kSelectorBytes = 128, kRuleBytes = 64;
+  std::size_t bytes = 0;
+  for (std::string_view rule : rules) {
+    if (rule.starts_with('(')) {
+      bytes += kSelectorBytes;
+      rule.remove_prefix(1);
+    }
+    for (const auto part : std::views::split(rule, ' ')) {
+      const std::string_view word(part.begin(), part.end());
+      if (word == "~*" || word == "&*") continue;
+      if (word.find_first_of("~%&") == 0) bytes += Glob::memory_for(word.size());
+      if (word.find_first_of("~%&+-#>") == 0) bytes += kRuleBytes + word.size();
+    }
+  }
+  return bytes;
+}
 
 const User* Users::find(std::string_view name) const {
   const auto found = users_.find(name);
   return found == users_.end() ? nullptr : &found->second;
 }
 
-Reply Users::set(Index index, std::string_view name, std::string_view default_password,
-                 Args rules) {
+Reply Users::set(Index index, std::string_view name, std::string_view default_password, Args rules,
+                 std::size_t bytes_max) {
   const User* const known = find(name);
   User user = known != nullptr ? *known : User();
   if (known == nullptr && name == kDefaultUser) {
@@ -25,6 +56,10 @@ Reply Users::set(Index index, std::string_view name, std::string_view default_pa
   for (const std::string_view rule : rules) {
     if (const auto error = user.apply(rule)) return refused_rule(rule, *error);
   }
+  const std::size_t memory =
+      memory_ + memory_of_user(name, user) - (known == nullptr ? 0 : memory_of_user(name, *known));
+  if (memory > bytes_max) return Reply::null();
+  memory_ = memory;
   users_.insert_or_assign(std::string(name), std::move(user));
   changed_at_ = index;
   return Reply::ok();
@@ -33,6 +68,7 @@ Reply Users::set(Index index, std::string_view name, std::string_view default_pa
 bool Users::erase(Index index, std::string_view name) {
   const auto found = users_.find(name);
   if (found == users_.end()) return false;
+  memory_ -= memory_of_user(name, found->second);
   users_.erase(found);
   changed_at_ = index;
   return true;
@@ -57,6 +93,7 @@ bool Users::restore(std::string_view encoded) {
   Reader in(encoded);
   changed_at_ = in.id<Index>();
   users_.clear();
+  memory_ = 0;
   while (in.ok() && !in.at_end()) {
     const std::string_view name = in.bytes();
     if (!users_.empty() && users_.rbegin()->first >= name) return false;
@@ -66,6 +103,7 @@ bool Users::restore(std::string_view encoded) {
     for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
       if (user.apply(in.bytes())) return false;
     }
+    memory_ += memory_of_user(name, user);
   }
   return in.ok();
 }

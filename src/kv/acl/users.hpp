@@ -22,11 +22,13 @@ class Users {
   const std::map<std::string, User, std::less<>>& all() const { return users_; }
   // The log entry that changed a user last; zero if none has.
   Index changed_at() const { return changed_at_; }
+  std::size_t memory() const { return memory_; }  // an estimate that is equal on all replicas
 
   // Applies rules of ACL SETUSER to a user, all of them or none, and creates it if it is missing.
   // If `default` is missing, it first gets `default_password`, which is "nopass" or "#hash".
-  // Returns the reply.
-  Reply set(Index index, std::string_view name, std::string_view default_password, Args rules);
+  // Returns the reply, which is null if memory() would exceed `bytes_max`.
+  Reply set(Index index, std::string_view name, std::string_view default_password, Args rules,
+            std::size_t bytes_max = SIZE_MAX);
   // Returns whether there was such a user.
   bool erase(Index index, std::string_view name);
 
@@ -37,7 +39,11 @@ class Users {
  private:
   std::map<std::string, User, std::less<>> users_;
   Index changed_at_;
+  std::size_t memory_ = 0;
 };
+
+// Estimates the memory that these rules of ACL SETUSER add to a user.
+std::size_t memory_of_rules(Args rules);
 
 // The reply to ACL SETUSER if this rule is refused.
 Reply refused_rule(std::string_view rule, RuleError error);

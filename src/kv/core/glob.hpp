@@ -23,6 +23,11 @@ class Glob {
   // Returns nullopt if the pattern is longer than kBytesMax.
   static std::optional<Glob> parse(std::string_view pattern, Case letters);
 
+  // About the memory that a pattern of this length takes. It is part of the rules for log entries.
+  static constexpr std::size_t memory_for(std::size_t length) {
+    return 512 + 2048 * (length / 64 + 1);
+  }
+
   bool matches(std::string_view text) const;
   bool ends_with_star() const { return (stars_[size_ / kWordBits] >> size_ % kWordBits & 1) != 0; }
 

@@ -4,12 +4,29 @@
 #include <utility>
 
 namespace holdfast::kv {
+namespace {
+
+constexpr std::uint64_t kTakingDivisor = 8;  // see is_too_much()
+
+}  // namespace
+
+std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
+  const std::uint64_t reserves = budget.maxmemory / kTakingDivisor + budget.request_bytes_max;
+  return budget.footprint_max + std::min(reserves, UINT64_MAX - budget.footprint_max);
+}
+
+// A deletion is never refused, even if its entries in feeds are larger than what it frees.
+bool MemoryGrowth::may_add_data(const Command& spec) {
+  return spec.is_write() && spec.reach == Reach::kKeys && !spec.is_internal() &&
+         !spec.has(flag::kFreesSpace | flag::kAdmin);
+}
 
 void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   now_ = write.footprint;
   if (budget_.request_bytes_max != 0) held_ = write.held_bytes;
   has_added_lasting_key_ |= write.has_added_lasting_key;
   has_growing_command_ |= spec.has(flag::kDenyOom);
+  if (exhausted_at_ != UINT64_MAX) may_have_added_ |= may_add_data(spec);
   if (write.has_changed_keys && !std::exchange(has_changed_keys_, true)) {
     has_taken_first_ = spec.takes_out();
   }
@@ -34,7 +51,8 @@ bool MemoryGrowth::has_grown_beyond_limit() const {
 // use it up.
 bool MemoryGrowth::is_too_much() const {
   constexpr std::uint64_t kBookkeepingBytes = 1024;
-  constexpr std::uint64_t kBookkeepingDivisor = 32, kTakingDivisor = 8;
+  constexpr std::uint64_t kBookkeepingDivisor = 32;
+  if (has_grown_beyond_reserves()) return true;
   if (!has_grown_beyond_limit()) return false;
   const std::uint64_t excess = now_ - budget_.footprint_max;
   if (has_taken_first_ && budget_.maxmemory < kRealMaxmemoryMin) return false;

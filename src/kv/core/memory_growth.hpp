@@ -10,15 +10,32 @@ namespace holdfast::kv {
 // Decides whether one request has made the data larger than its MemoryBudget allows.
 //
 // A request that leaves the footprint as it was, or smaller, is always allowed. So is one that
-// consists of commands without flag::kDenyOom, as in Redis.
+// consists of commands without flag::kDenyOom, as in Redis. But some of these can add data without
+// end, as XREADGROUP does. So under a memory-limit, they too have a reserve that can be exhausted.
 class MemoryGrowth {
  public:
-  MemoryGrowth(const MemoryBudget& budget, std::uint64_t footprint)
-      : budget_(budget), first_(footprint), now_(footprint) {}
+  MemoryGrowth(const MemoryBudget& budget, std::uint64_t footprint,
+               std::uint32_t rules = kFirstRules)
+      : budget_(budget),
+        first_(footprint),
+        now_(footprint),
+        exhausted_at_(has_last_reserve(budget, rules) ? end_of_reserves(budget) : UINT64_MAX) {}
+
+  // Whether the command can be refused for its growth.
+  static bool concerns(const Command& spec, const MemoryBudget& budget, std::uint32_t rules) {
+    return budget.is_set() &&
+           (spec.has(flag::kDenyOom) || (has_last_reserve(budget, rules) && may_add_data(spec)));
+  }
 
   const MemoryBudget& budget() const { return budget_; }
   bool is_limited() const { return budget_.is_set(); }
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
+  // Whether a single command may have to be undone. Some can copy a key of any size.
+  bool may_refuse(const Command& spec) const {
+    if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
+    return was_full() || (exhausted_at_ != UINT64_MAX &&
+                          (spec.has(flag::kMovesValue) || spec.work.may_be_long()));
+  }
 
   struct Write {
     std::uint64_t footprint = 0;   // after it
@@ -32,21 +49,36 @@ class MemoryGrowth {
   void allow_excess() { may_exceed_ = true; }
 
   // Whether the request must be stopped before its end, although it may still delete something.
-  bool is_running_away() const { return has_growing_command_ && now_ + held_ > ceiling(); }
+  bool is_running_away() const {
+    return has_growing_command_ ? now_ + held_ > ceiling()
+                                : has_grown_beyond_reserves() && now_ > ceiling();
+  }
   std::uint64_t ceiling() const;  // the footprint above which it is
   std::uint64_t room() const { return ceiling() - first_; }
   bool has_grown_beyond_limit() const;
+  bool has_grown_beyond_reserves() const {
+    return may_have_added_ && now_ > std::max(first_, exhausted_at_);
+  }
   // Whether its first change has removed something from a key, such as a job from a queue.
   bool has_taken_first() const { return has_taken_first_; }
   // Whether a transaction or script must be undone at its end.
   bool is_too_much() const;
 
  private:
+  static bool has_last_reserve(const MemoryBudget& budget, std::uint32_t rules) {
+    return budget.request_bytes_max != 0 && budget.maxmemory >= kRealMaxmemoryMin &&
+           has(rules, feature::kStateMemory);
+  }
+  static std::uint64_t end_of_reserves(const MemoryBudget& budget);
+  static bool may_add_data(const Command& spec);
+
   MemoryBudget budget_;
   std::uint64_t first_;
   std::uint64_t now_;
+  std::uint64_t exhausted_at_;
   std::uint64_t held_ = 0;  // counts only with MemoryBudget::request_bytes_max
   bool has_growing_command_ = false;
+  bool may_have_added_ = false;
   bool has_changed_keys_ = false;
   bool has_taken_first_ = false;
   bool has_added_lasting_key_ = false;

@@ -66,8 +66,7 @@ std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSetti
     return Reply::error("ERR there are " + std::to_string(Feeds::kCountMax) +
                         " feeds already; see FEED LIST");
   }
-  const MemoryGrowth growth(execution.memory,
-                            footprint_of(execution.databases, execution.libraries));
+  const MemoryGrowth growth(execution.memory, footprint_of(execution));
   return growth.was_full() ? std::optional(out_of_memory()) : std::nullopt;
 }
 

@@ -6,6 +6,8 @@
 #include "kv/core/text.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/request/script_calls.hpp"
+#include "kv/request/state_limits.hpp"
+#include "kv/state/script_guard.hpp"
 #include "resp/errors.hpp"
 
 // FUNCTION; see docs/scripts.md.
@@ -23,14 +25,29 @@ bool is_loaded_already(const Execution& execution, std::string_view source) {
 // While a library is loaded, its source can only write to the log.
 std::expected<Libraries::Loaded, std::string> load_library(Execution& execution,
                                                            std::string_view source) {
+  if (!execution.guard.may_load(execution, source))
+    return std::unexpected(
+        "ERR Error registering functions: this library is throttled, because it was stopped again "
+        "and again; see " +
+        std::string(kGuardSetting));
   ScriptCalls calls(reading_of(execution, {}), &execution, {.may_write = false});
-  auto library = execution.libraries.load(source, calls);
+  auto library = execution.libraries.load(source, calls, compiler_bytes_max(&execution));
   if (!has(execution.rules, feature::kRealScriptCost)) return library;
+  if (!library && library.error().contains("The script was stopped"))
+    execution.guard.note_stopped_load(execution, source);
   // A load that has failed does not tell its steps, so it counts as a long one.
   const std::uint64_t work =
       library ? static_cast<std::uint64_t>((*library)->code.load_steps()) : kWorkMax / 4;
   execution.note_work(work);
   return library;
+}
+
+std::optional<Reply> refuse_libraries(Execution& execution,
+                                      const std::vector<Libraries::Loaded>& added, Policy policy) {
+  const Libraries& libraries = execution.libraries;
+  if (libraries.memory_with(added, policy) <= definition_bytes_max(execution, libraries.memory()))
+    return std::nullopt;
+  return refuse_definition(execution, "functions", "FUNCTION DELETE");
 }
 
 Reply too_many_args(Args args) {
@@ -74,10 +91,11 @@ Reply do_function_load(Execution& execution, Args args) {
   }
   const auto library = load_library(execution, args.back());
   if (!library) return Reply::error(library.error());
-  execution.journal.before_change_of_code();
   const bool replaces = !options.empty() || is_loaded_already(execution, args.back());
-  const auto added =
-      execution.libraries.add({*library}, replaces ? Policy::kReplace : Policy::kAppend);
+  const Policy policy = replaces ? Policy::kReplace : Policy::kAppend;
+  if (auto refusal = refuse_libraries(execution, {*library}, policy)) return std::move(*refusal);
+  execution.journal.before_change_of_code();
+  const auto added = execution.libraries.add({*library}, policy);
   return added ? Reply::bulk((*library)->code.name()) : Reply::error(added.error());
 }
 
@@ -118,6 +136,7 @@ Reply do_function_restore(Execution& execution, Args args) {
     return Reply::error("ERR DUMP payload version or checksum are wrong");
   }
   if (!sources) return Reply::error("ERR failed loading the given functions payload");
+  const Policy how = flushes ? Policy::kFlush : replaces ? Policy::kReplace : Policy::kAppend;
   std::vector<Libraries::Loaded> libraries;
   for (const std::string& source : *sources) {
     if (!flushes && is_loaded_already(execution, source)) continue;
@@ -131,11 +150,10 @@ Reply do_function_restore(Execution& execution, Args args) {
       return Reply::error("ERR the payload has too many libraries");
     execution.note_work(work);
     libraries.push_back(*library);
+    if (auto refusal = refuse_libraries(execution, libraries, how)) return std::move(*refusal);
   }
   execution.journal.before_change_of_code();
-  const auto added = execution.libraries.add(libraries, flushes    ? Policy::kFlush
-                                                        : replaces ? Policy::kReplace
-                                                                   : Policy::kAppend);
+  const auto added = execution.libraries.add(libraries, how);
   return added ? Reply::ok() : Reply::error(added.error());
 }
 

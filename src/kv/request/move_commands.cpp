@@ -5,6 +5,7 @@
 #include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/number_floor.hpp"
+#include "kv/request/state_limits.hpp"
 #include "kv/state/sessions.hpp"
 #include "kv/state/slot_copier.hpp"
 #include "kv/store/snapshot_chunk.hpp"
@@ -161,7 +162,7 @@ bool stage_record(Execution& execution, SlotSpan span, Reader& in) {
   if (kind == kScriptRecord) {
     const std::string_view source = in.bytes();
     if (const auto script = execution.scripts.compile(source))
-      execution.scripts.keep(*script, source, execution.index);
+      execution.scripts.keep(*script, source, execution.index, evaluated_bytes_max(execution));
     return in.ok();
   }
   if (kind >= kTypeCount && kind != kRemovalRecord) return false;
@@ -276,6 +277,17 @@ constexpr Command kAcceptLossRight{
     .name = "shard|accept", .flags = flag::kAdmin, .group = &group::kCluster};
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
+// A shard whose restore has kept its numbers short keeps them so, unless the gift had long ones.
+std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Gift gift) {
+  const std::uint64_t own = execution.databases.revision_floor();
+  const std::uint64_t now_ms = execution.databases[0].now_ms();
+  const bool is_short =
+      has(execution.rules, feature::kShortNumbers) && own != 0 && own < kShortFloorEnd;
+  return std::max(
+      {own, gift.revision,
+       is_short ? floor_after({gift.revision, gift.time_ms}, now_ms) : floor_at(now_ms)});
+}
+
 }  // namespace
 
 // This entry must not have an earlier time than the one that has given the slots. Otherwise expired
@@ -304,8 +316,7 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
     moves.lost.add(span);
     execution.feeds.forget(span);
     execution.sessions.adopt(span, {}, execution.session_time_ms);
-    databases.set_revision_floor(std::max({databases.revision_floor(), merged.last_gift().revision,
-                                           floor_at(databases[0].now_ms())}));
+    databases.set_revision_floor(floor_for_lost_slots(execution, merged.last_gift()));
   }
   SlotSet foreign{SlotSpan()};
   foreign.remove(merged.slots_of(shards.own));

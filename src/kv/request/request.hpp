@@ -14,9 +14,12 @@ inline constexpr std::string_view kWorkRemedy =
     "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
 
 // An estimate of the memory of the data that is equal on all replicas; see
-// kv/core/memory_budget.hpp.
-inline std::uint64_t footprint_of(const Databases& databases, const Libraries& libraries) {
-  return libraries.bytes() + databases.footprint();
+// kv/core/memory_budget.hpp. `state` is a State or an Execution.
+template <class Parts>
+std::uint64_t footprint_of(const Parts& state) {
+  const std::uint64_t keys = state.databases.footprint();
+  if (!has(state.rules, feature::kStateMemory)) return keys + state.libraries.bytes();
+  return keys + state.libraries.memory() + state.scripts.memory_of_loaded() + state.users.memory();
 }
 
 // Executes a command that is part of a log entry.

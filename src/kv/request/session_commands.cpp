@@ -8,6 +8,7 @@
 #include "kv/core/text.hpp"
 #include "kv/request/request.hpp"
 #include "kv/request/slot_guard.hpp"
+#include "kv/request/state_limits.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/sessions.hpp"
 #include "resp/errors.hpp"
@@ -106,6 +107,8 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   if (!is_open) return reply;
   execution.sessions.record(*session, once.request, command_fingerprint, reply,
                             slots == nullptr ? std::nullopt : slots->slot_of_reply());
+  if (!Sessions::is_small(*session))
+    execution.sessions.displace(*session, recorded_bytes_max(execution));
   return reply;
 }
 

@@ -27,9 +27,13 @@ class Libraries {
   // so that they are the same as on a replica that gets them from a snapshot.
   void set_rules(std::uint32_t version);
 
-  // Runs the source of a library. On an error, returns the text of the reply.
-  std::expected<Loaded, std::string> load(std::string_view source,
-                                          script::Commands& commands) const;
+  // Shares out this node's limit for script::Library::limit_excerpts().
+  void limit_excerpts(std::size_t bytes);
+
+  // Runs the source of a library in at most `bytes_max` of memory. On an error, returns the text of
+  // the reply.
+  std::expected<Loaded, std::string> load(std::string_view source, script::Commands& commands,
+                                          std::size_t bytes_max = SIZE_MAX) const;
 
   // How add() treats the libraries that exist already.
   enum class Policy : std::uint8_t {
@@ -54,6 +58,9 @@ class Libraries {
   std::size_t function_count() const { return functions_.size(); }
 
   std::size_t bytes() const { return bytes_; }  // about the size of all in a snapshot
+  // These estimates are equal on all replicas. The second one is the result of an add().
+  std::size_t memory() const { return memory_; }
+  std::size_t memory_with(const std::vector<Loaded>& added, Policy policy) const;
   std::uint64_t digest() const;
   // Adds a library from a snapshot. Returns false if it is there already or is not a valid one.
   bool restore(std::string_view source);
@@ -63,9 +70,13 @@ class Libraries {
   Loaded find_source(std::string_view source) const;
 
  private:
+  void count_bytes();
+
   script::Rules rules_ = script::Rules::kInstructions;
   ByName libraries_;
   std::size_t bytes_ = 0;
+  std::size_t memory_ = 0;
+  std::size_t excerpt_bytes_max_ = SIZE_MAX;
   std::map<std::string, Function, std::less<>> functions_;  // by name in lower case
 };
 

@@ -1,9 +1,11 @@
 #include "kv/state/scripts.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
+#include "base/work_meter.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "script/sha1.hpp"
@@ -11,36 +13,39 @@
 namespace holdfast::kv {
 namespace {
 
-// The compiled form of a script takes tens of kilobytes, so not all are kept.
-constexpr std::size_t kCompiledMax = 1000;
 constexpr std::size_t kHashDigits = 40;
 
 }  // namespace
 
 void Scripts::set_rules(std::uint32_t version) {
   const script::Rules rules = script_rules(version);
-  if (std::exchange(rules_, rules) != rules) forget_compiled();
+  if (std::exchange(rules_, rules) != rules) compiled_.clear();
 }
 
-void Scripts::forget_compiled() const {
-  for (const auto& [hash, kept] : scripts_) kept.compiled = nullptr;
-  compiled_ = 0;
+std::size_t Scripts::evaluated_bytes_max(std::uint64_t maxmemory) {
+  constexpr std::size_t kLeastBytes = 2 << 20;
+  if (maxmemory == 0) return kEvaluatedBytesMax;
+  return std::clamp<std::size_t>(maxmemory / 16, kLeastBytes, kEvaluatedBytesMax);
 }
 
-const Scripts::Script& Scripts::compiled(const Kept& kept) const {
-  if (kept.compiled != nullptr) return kept.compiled;
-  if (compiled_ == kCompiledMax) forget_compiled();
-  auto script = script::Script::compile(kept.source, rules_);
-  CHECK_MSG(script.has_value(), "a script that is kept can't be compiled");
-  ++compiled_;
-  return kept.compiled = std::make_shared<const script::Script>(std::move(*script));
+void Scripts::cache(const Script& script) const {
+  compiled_.add(script->hash(), script, script->memory_bytes());
+}
+
+Scripts::Script Scripts::compiled(const ByHash::value_type& kept) const {
+  if (Script known = compiled_.find(kept.first)) return known;
+  auto code = script::Script::compile(kept.second.source, rules_);
+  CHECK_MSG(code.has_value(), "a script that is kept can't be compiled");
+  Script script = std::make_shared<const script::Script>(std::move(*code));
+  cache(script);
+  return script;
 }
 
 Scripts::Script Scripts::find(std::string_view hash) const {
   if (hash.size() != kHashDigits) return nullptr;
-  auto found = scripts_.find(hash);
-  if (found == scripts_.end()) found = scripts_.find(lower_case(hash));
-  return found == scripts_.end() ? nullptr : compiled(found->second);
+  if (Script known = compiled_.find(hash)) return known;
+  const auto found = scripts_.find(lower_case(hash));
+  return found == scripts_.end() ? nullptr : compiled(*found);
 }
 
 const std::string* Scripts::find_source(std::string_view hash) const {
@@ -49,28 +54,38 @@ const std::string* Scripts::find_source(std::string_view hash) const {
   return found == scripts_.end() ? nullptr : &found->second.source;
 }
 
-std::expected<Scripts::Script, std::string> Scripts::compile(std::string_view source) const {
+std::expected<Scripts::Script, std::string> Scripts::compile(std::string_view source,
+                                                             std::size_t bytes_max) const {
   std::string& hash = recent_hashes_[source.size() % recent_hashes_.size()];
   auto found = scripts_.find(hash);
   if (found == scripts_.end() || found->second.source != source) {
     hash = script::Sha1Hex(source).view();
     found = scripts_.find(hash);
   }
-  if (found != scripts_.end()) return compiled(found->second);
-  auto script = script::Script::compile(source, rules_);
+  if (found != scripts_.end()) return compiled(*found);
+  count_work(Effort::kCompilation, source.size());
+  auto script = script::Script::compile(source, rules_, bytes_max);
   if (!script) return std::unexpected(std::move(script.error()));
   return std::make_shared<const script::Script>(std::move(*script));
 }
 
-void Scripts::load(const Script& script, std::string_view source) {
-  if (const auto found = scripts_.find(script->hash()); found != scripts_.end()) erase(found);
-  insert({.source = std::string(source), .used = {}, .compiled = script});
+bool Scripts::load(const Script& script, std::string_view source, std::size_t bytes_max) {
+  const auto found = scripts_.find(script->hash());
+  if (found != scripts_.end() && !found->second.used) return true;
+  if (loaded_memory_ + kOverheadBytes + source.size() > bytes_max) return false;
+  if (found != scripts_.end()) erase(found);
+  insert(script->hash(), {.source = std::string(source), .used = {}});
+  cache(script);
+  return true;
 }
 
-void Scripts::keep(const Script& script, std::string_view source, Index index) {
+void Scripts::keep(const Script& script, std::string_view source, Index index,
+                   std::size_t bytes_max) {
   if (scripts_.contains(script->hash())) return note_use(*script, index);
-  insert({.source = std::string(source), .used = index, .compiled = script});
-  while (evaluated_ > kEvaluatedMax || (evaluated_bytes_ > kEvaluatedBytesMax && evaluated_ > 1)) {
+  insert(script->hash(), {.source = std::string(source), .used = index});
+  cache(script);
+  while (evaluated_ > kEvaluatedMax || (evaluated_bytes_ > bytes_max && evaluated_ > 1)) {
+    count_work(Effort::kVisit, scripts_.size());
     auto oldest = scripts_.end();
     for (auto at = scripts_.begin(); at != scripts_.end(); ++at) {
       if (!at->second.used || at->first == script->hash()) continue;
@@ -85,18 +100,17 @@ void Scripts::note_use(const script::Script& script, Index index) {
   if (found != scripts_.end() && found->second.used) found->second.used = index;
 }
 
-void Scripts::insert(Kept kept) {
+void Scripts::insert(const std::string& hash, Kept kept) {
   const std::size_t size = kept.source.size();
   bytes_ += kScriptBytes + size;
   if (kept.used) {
     ++evaluated_;
     evaluated_bytes_ += size;
+  } else {
+    loaded_digest_ += checksum(hash);
+    loaded_memory_ += kOverheadBytes + size;
   }
-  if (compiled_ == kCompiledMax) kept.compiled = nullptr;
-  if (kept.compiled != nullptr) ++compiled_;
-  const script::Sha1Hex hash(kept.source);
-  if (!kept.used) loaded_digest_ += checksum(hash.view());
-  scripts_.emplace(hash.view(), std::move(kept));
+  scripts_.emplace(hash, std::move(kept));
 }
 
 void Scripts::erase(ByHash::iterator at) {
@@ -105,9 +119,11 @@ void Scripts::erase(ByHash::iterator at) {
   if (kept.used) {
     --evaluated_;
     evaluated_bytes_ -= kept.source.size();
+  } else {
+    loaded_digest_ -= checksum(at->first);
+    loaded_memory_ -= kOverheadBytes + kept.source.size();
   }
-  if (kept.compiled != nullptr) --compiled_;
-  if (!kept.used) loaded_digest_ -= checksum(at->first);
+  compiled_.erase(at->first);
   scripts_.erase(at);
 }
 
@@ -125,7 +141,7 @@ std::uint64_t Scripts::digest() const {
 bool Scripts::restore(std::string_view source, Index used) {
   const auto script = compile(source);
   if (!script || scripts_.contains((*script)->hash())) return false;
-  insert({.source = std::string(source), .used = used, .compiled = *script});
+  insert((*script)->hash(), {.source = std::string(source), .used = used});
   return true;
 }
 

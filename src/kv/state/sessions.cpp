@@ -84,6 +84,7 @@ void Sessions::acknowledge(Session& session, std::uint64_t lowest_awaited) {
     session.replies_digest -= digest_of(*reply);
   }
   session.replies.erase(session.replies.begin(), end);
+  if (session.replies.capacity() > 2 * session.replies.size() + 4) session.replies.shrink_to_fit();
 }
 
 bool Sessions::is_full(const Session& session) const {
@@ -96,6 +97,7 @@ void Sessions::record(Session& session, std::uint64_t request, std::uint64_t com
   std::string encoded;
   Writer out(encoded);
   encode(reply, out);
+  encoded.shrink_to_fit();
   insert(session, {request, command, Value(std::move(encoded)), slot});
 }
 
@@ -110,6 +112,14 @@ void Sessions::insert(Session& session, RecordedReply recorded) {
   session.replies.insert(at, std::move(recorded));
   // This session was used last, so it is at the end of the list and is never dropped here.
   while (reply_bytes_ > limits_.reply_bytes_max && by_use_.size() > 1) drop(by_use_.begin());
+}
+
+void Sessions::displace(const Session& spared, std::size_t bytes_max) {
+  auto next = by_use_.begin();
+  while (next != by_use_.end() && reply_bytes_ - spared.reply_bytes > bytes_max) {
+    const auto session = next++;
+    if (session->id != spared.id && !is_small(*session)) drop(session);
+  }
 }
 
 std::vector<Session> Sessions::part_for(SlotSpan span) const {

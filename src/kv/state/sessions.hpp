@@ -45,6 +45,10 @@ class Sessions {
   void record(Session& session, std::uint64_t request, std::uint64_t command, const Reply& reply,
               std::optional<std::uint16_t> slot = {});
   static const RecordedReply* find_reply(const Session& session, std::uint64_t request);
+  // Drops the sessions that have been idle longest, until the replies of all but `spared` take at
+  // most `bytes_max`. Small sessions stay, because their number bounds their memory.
+  void displace(const Session& spared, std::size_t bytes_max);
+  static bool is_small(const Session& session) { return session.reply_bytes <= 512; }
 
   // For slots that move to another shard: the first function returns what that needs to know of the
   // sessions, and it passes this to the second one.

@@ -46,6 +46,18 @@ inline std::optional<Reply> refuse_consumer_name(std::string_view name) {
   return Reply::error(resp::ErrorCode::kConsumerNameTooLong, {"1024"});
 }
 
+// Refuses a command in which those names alone would exceed the memory for a request.
+inline std::optional<Reply> refuse_pending(Execution& execution, std::string_view consumer,
+                                           std::uint64_t entries) {
+  const std::uint64_t bytes = 2 * consumer.size() * entries;
+  if (bytes == execution.memory.limited(bytes) || !has(execution.rules, feature::kStateMemory))
+    return std::nullopt;
+  if (execution.budget != nullptr) execution.budget->stop(Limit::kMemory);
+  return Reply::error(
+      "ERR so many pending entries need more memory than a request may take. Ask for fewer, or "
+      "raise --memory-limit");
+}
+
 // Moves the group on to an entry that is delivered, if it is a new one.
 void advance_group(const collection::Stream& stream, collection::ConsumerGroup& group,
                    collection::StreamId id, std::uint32_t rules);

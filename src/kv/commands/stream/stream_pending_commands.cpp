@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
@@ -111,8 +112,11 @@ class Claimed {
   const std::vector<StreamId>& deleted() const { return deleted_; }
 
   // Changes the group and returns the reply, or an error.
-  Reply apply(Keyspace& keyspace, std::string_view key, std::string_view group_name) {
+  Reply apply(Execution& execution, std::string_view key, std::string_view group_name) {
     if (entries_.is_too_long()) return entries_.error();
+    if (auto error = refuse_pending(execution, claim_.consumer, ids_.size()))
+      return std::move(*error);
+    Keyspace& keyspace = execution.keyspace();
     edit_typed<Stream>(keyspace, key, [&](Stream& stream) {
       ConsumerGroup& group = stream.groups[group_name];
       group.last_delivered = std::max(group.last_delivered, claim_.last_id);
@@ -240,6 +244,7 @@ Reply do_xclaim(Execution& execution, Args args) {
   Claimed claimed(execution, **stream, *claim);
   // If an id is given twice, the entry is claimed again only if it is idle after the first claim.
   const bool may_repeat = is_idle(claim->delivered_ms, claim->now_ms, claim->idle_min_ms);
+  if (!may_repeat) count_sorting(4 * ids.size());
   std::set<StreamId> seen;
   for (const StreamId id : ids) {
     if (!may_repeat && !seen.insert(id).second) continue;
@@ -247,7 +252,7 @@ Reply do_xclaim(Execution& execution, Args args) {
     claimed.add(id, pending ? &*pending : nullptr);
     if (claimed.is_too_long()) break;
   }
-  return claimed.apply(keyspace, args[1], args[2]);
+  return claimed.apply(execution, args[1], args[2]);
 }
 
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]. Replies with the id at
@@ -286,7 +291,7 @@ Reply do_xautoclaim(Execution& execution, Args args) {
                        });
   Reply next_id =
       next < group->pending() ? pending_id_at(*group, next) : stream_id_reply(StreamId());
-  Reply entries = claimed.apply(execution.keyspace(), args[1], args[2]);
+  Reply entries = claimed.apply(execution, args[1], args[2]);
   if (entries.is_error()) return entries;
   Reply::Array deleted;
   for (const StreamId id : claimed.deleted()) deleted.push_back(stream_id_reply(id));

@@ -156,6 +156,10 @@ Reply do_xreadgroup(Execution& execution, Args args) {
     streams.add(key);
     if (!streams.add(std::move(entries))) return streams.error();
   }
+  std::uint64_t pending = 0;
+  for (const Delivery& delivery : deliveries)
+    pending += reading->no_ack ? 0 : delivery.new_entries.count;
+  if (auto error = refuse_pending(execution, reading->consumer, pending)) return std::move(*error);
   for (const Delivery& delivery : deliveries) {
     edit_typed<Stream>(keyspace, delivery.key, [&](Stream& stream) {
       deliver(delivery, *reading, keyspace, execution.rules, stream);

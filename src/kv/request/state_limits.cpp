@@ -1,0 +1,66 @@
+#include "kv/request/state_limits.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "kv/request/request.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+bool limits_state(const Execution& execution) {
+  return has(execution.rules, feature::kStateMemory) &&
+         execution.memory.maxmemory >= kRealMaxmemoryMin;
+}
+
+// Returns how far the footprint may grow until it is `reserve` bytes above its limit.
+std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) {
+  const std::uint64_t limit = std::min(execution.memory.footprint_max, UINT64_MAX / 2) + reserve;
+  return limit - std::min(limit, footprint_of(execution));
+}
+
+}  // namespace
+
+// An application that starts at a full store needs its scripts to delete anything, so some always
+// fit. A snapshot or an undo copies all definitions at once, so a memory-limit allows only a share.
+std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes) {
+  constexpr std::uint64_t kAlwaysBytes = 2 << 20;
+  if (!limits_state(execution)) return UINT64_MAX;
+  const MemoryBudget& memory = execution.memory;
+  std::uint64_t fitting = bytes + free_footprint(execution, memory.maxmemory / 64);
+  if (memory.request_bytes_max != 0) {
+    fitting = std::min(fitting, std::max(memory.request_bytes_max, memory.maxmemory / 4));
+  }
+  return std::max({bytes, fitting, kAlwaysBytes});
+}
+
+Reply refuse_definition(Execution& execution, std::string_view kind, std::string_view remedy) {
+  execution.is_refused_for_memory = true;
+  if (execution.budget != nullptr) execution.budget->stop(Limit::kMemory);
+  const char* setting = execution.memory.request_bytes_max == 0 ? "maxmemory" : "memory-limit";
+  return Reply::error(resp::ErrorCode::kOutOfMemory,
+                      {std::string(kOutOfMemoryCause) + " No more " + std::string(kind) +
+                       " fit. Make room with " + std::string(remedy) + ", or raise " + setting});
+}
+
+std::size_t compiler_bytes_max(const Execution* execution) {
+  if (execution == nullptr || !has(execution->rules, feature::kStateMemory)) return SIZE_MAX;
+  return execution->memory.limited(SIZE_MAX);
+}
+
+std::size_t evaluated_bytes_max(const Execution& execution) {
+  return Scripts::evaluated_bytes_max(limits_state(execution) ? execution.memory.maxmemory : 0);
+}
+
+// The heap of one node must not end the sessions of others, so footprint_max does not count here.
+// The replies get half of what the data leaves free, if that takes twice its footprint.
+std::size_t recorded_bytes_max(const Execution& execution) {
+  constexpr std::uint64_t kAlwaysBytes = 8 << 20;
+  if (!limits_state(execution)) return SIZE_MAX;
+  const std::uint64_t maxmemory = execution.memory.maxmemory;
+  const std::uint64_t half = maxmemory / 2;
+  return std::max({kAlwaysBytes, maxmemory / 8, half - std::min(half, footprint_of(execution))});
+}
+
+}  // namespace holdfast::kv
