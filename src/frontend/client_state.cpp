@@ -12,6 +12,11 @@ std::string seconds(Instant from, Instant to) {
 
 }  // namespace
 
+std::size_t ClientState::memory() const {
+  constexpr std::size_t kWatchBytes = 64;  // for its place in the map
+  return transaction.bytes() + kWatchBytes * transaction.watches().size() + tracking.prefix_bytes;
+}
+
 bool is_of_this_machine(std::string_view address) {
   return address.starts_with('/') || Address::parse(address).value_or(Address{}).is_loopback();
 }

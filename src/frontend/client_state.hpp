@@ -80,6 +80,8 @@ struct ClientState {
 
   // The client knows that a shard has only some of the keys. Other clients get a Relay.
   bool takes_one_shard() const { return cluster_aware || wants_one_shard; }
+  // The memory of all that the client can make grow here.
+  std::size_t memory() const;
   // Empty if it is not known.
   std::string local_host() const { return Address::parse(local_address).value_or(Address()).host; }
 };

@@ -115,6 +115,9 @@ Reply do_client_tracking(LocalCall& call) {
     if (auto error = refuse_overlap(old.prefixes, prefixes)) return std::move(*error);
     mode.prefixes = old.prefixes;
     mode.prefixes.insert(prefixes.begin(), prefixes.end());
+    constexpr std::size_t kPrefixBytes = 224;
+    for (const std::string& prefix : mode.prefixes)
+      mode.prefix_bytes += kPrefixBytes + 2 * prefix.size();
   }
   old = std::move(mode);
   call.services.shared.tracking.start(call.client.id, old);

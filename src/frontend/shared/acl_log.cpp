@@ -7,8 +7,10 @@ namespace holdfast::frontend {
 
 void AclLog::add(Entry entry, std::size_t length_max) {
   constexpr Duration kSameWithin = std::chrono::minutes(1);
-  constexpr std::size_t kObjectMax = 1024;  // bytes; a key may be much longer
-  entry.object.resize(std::min(entry.object.size(), kObjectMax));
+  constexpr std::size_t kTextMax = 1024;  // bytes; a key or a name may be much longer
+  entry.object = entry.object.substr(0, kTextMax);
+  entry.user = entry.user.substr(0, kTextMax);
+  entry.client = entry.client.substr(0, 4 * kTextMax);
   const auto known = std::ranges::find_if(entries_, [&](const Entry& earlier) {
     return earlier.reason == entry.reason && earlier.context == entry.context &&
            earlier.object == entry.object && earlier.user == entry.user &&

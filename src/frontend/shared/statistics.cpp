@@ -75,7 +75,8 @@ void Statistics::count_keys(const kv::Reply& reply) {
 void Statistics::count_error(const kv::Reply& reply) {
   const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
   if (error == nullptr) return;
-  std::string prefix = error->text.substr(0, error->text.find(' '));
+  constexpr std::size_t kPrefixBytesMax = 1024;  // a script can reply with any error
+  std::string prefix = error->text.substr(0, std::min(error->text.find(' '), kPrefixBytesMax));
   if (errors_.size() < kErrorsMax || errors_.contains(prefix)) ++errors_[std::move(prefix)];
 }
 

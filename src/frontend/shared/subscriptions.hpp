@@ -38,8 +38,12 @@ class Subscriptions {
   bool has_client(std::uint64_t client) const { return clients_.contains(client); }
   Counts counts_of(std::uint64_t client) const;
   Names names_of(std::uint64_t client, Kind kind) const;
-  // The memory that the client's subscriptions take.
+  // The memory that the client's subscriptions take. What the clients of a name share counts for
+  // the one with the lowest id.
   std::size_t bytes_of(std::uint64_t client) const;
+  // A request can take a thousand times its size before a client is closed for its memory. Returns
+  // false if these names alone, or the subscriptions so far, exceed `bytes_max`. Zero is no limit.
+  bool has_room_for(Kind kind, kv::Args names, std::size_t bytes_max) const;
 
   // For node::SubscriberLog: the names whose number of clients has changed since the last
   // take_changes(), and the digest that kv::Subscribers has for this node when it is up to date.
@@ -76,12 +80,14 @@ class Subscriptions {
     std::array<Names, 3> names;  // by kind
     std::size_t bytes = 0;
   };
+  void count_topic(Kind kind, const Topics::value_type& topic, int sign);
   void note_change(Kind kind, std::string_view name, std::size_t before, std::size_t after);
 
   std::array<Topics, 3> topics_;                       // by kind
   std::unordered_map<std::uint64_t, Client> clients_;  // those with a subscription
   std::set<std::uint64_t> pending_;                    // see set_pending()
   kv::PatternIndex patterns_;
+  std::size_t bytes_ = 0;  // of all clients
   Changes changes_;
   std::uint64_t digest_ = 0;
 };

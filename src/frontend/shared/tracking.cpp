@@ -24,13 +24,16 @@ void Tracking::stop(std::uint64_t client, const TrackingMode& mode) {
 
 void Tracking::remember(std::uint64_t client, std::string_view key) {
   auto at = readers_.find(key);
-  if (at == readers_.end()) at = readers_.try_emplace(std::string(key)).first;
+  if (at == readers_.end()) {
+    at = readers_.try_emplace(std::string(key)).first;
+    key_bytes_ += key.size();
+  }
   if (at->second.insert(client).second) ++items_;
 }
 
 void Tracking::forget_keys() {
   if (!readers_.empty()) forgotten_.push_back(std::exchange(readers_, {}));
-  items_ = 0;
+  items_ = key_bytes_ = 0;
 }
 
 void Tracking::free_forgotten() {
@@ -46,8 +49,15 @@ Tracking::Clients Tracking::take_readers(std::string_view key) {
   if (at == readers_.end()) return {};
   Clients readers = std::move(at->second);
   items_ -= readers.size();
+  key_bytes_ -= key.size();
   readers_.erase(at);
   return readers;
+}
+
+bool Tracking::is_too_large(std::uint64_t keys_max, std::uint64_t memory_limit) const {
+  constexpr std::size_t kKeyBytes = 128, kReaderBytes = 48;
+  const std::size_t bytes = key_bytes_ + kKeyBytes * keys() + kReaderBytes * items_;
+  return (keys_max != 0 && keys() > keys_max) || (memory_limit != 0 && bytes > memory_limit / 32);
 }
 
 std::string Tracking::next_victim() {

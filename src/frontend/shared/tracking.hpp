@@ -19,6 +19,7 @@ struct TrackingMode {
   bool opts_out = false;    // OPTOUT: remembers all keys but those after CLIENT CACHING NO
   bool no_loop = false;     // NOLOOP: is not told about its own changes
   std::set<std::string> prefixes;    // of BCAST; "" for all keys
+  std::size_t prefix_bytes = 0;      // their memory, here and in Tracking
   std::uint64_t redirect = 0;        // the client that is told instead; zero: the client itself
   bool has_broken_redirect = false;  // that client has disconnected
 
@@ -55,6 +56,8 @@ class Tracking {
   const Clients& clients() const { return clients_; }  // with tracking on
   std::size_t keys() const { return readers_.size(); }
   std::size_t items() const { return items_; }  // pairs of a key and a client that has read it
+  // Whether the keys and their readers exceed what the node's settings allow. Zero is no limit.
+  bool is_too_large(std::uint64_t keys_max, std::uint64_t memory_limit) const;
   // The clients with BCAST, by prefix.
   const std::map<std::string, Clients, std::less<>>& prefixes() const { return prefixes_; }
 
@@ -66,6 +69,7 @@ class Tracking {
   std::vector<Readers> forgotten_;  // none is empty
   std::map<std::string, Clients, std::less<>> prefixes_;
   std::size_t items_ = 0;
+  std::size_t key_bytes_ = 0;
   std::string last_victim_;
 };
 
