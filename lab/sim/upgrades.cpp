@@ -1,13 +1,18 @@
 #include "sim/upgrades.hpp"
 
+#include <array>
+
 #include <fmt/format.h>
 
 namespace holdfast::sim {
 
+constexpr std::array kReleasedRules{kv::feature::kUndo, kv::feature::kShards,
+                                    kv::feature::kCollections};
+
 Upgrades::Upgrades(Cluster& cluster, const Plan& plan)
     : cluster_(cluster),
       plan_(plan),
-      old_rules_(plan.seed % 3 == 0 ? kv::feature::kUndo.since : kv::feature::kCollections.since) {
+      old_rules_(kReleasedRules[plan.seed % kReleasedRules.size()].since) {
   if (!plan.begins_old) return;
   for (const NodeId node : cluster.nodes()) {
     cluster.process(node).set_known_rules(old_rules_);

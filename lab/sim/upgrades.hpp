@@ -24,7 +24,7 @@ class Upgrades {
  private:
   Cluster& cluster_;
   const Plan& plan_;
-  std::uint32_t old_rules_;  // those of one of the last two releases
+  std::uint32_t old_rules_;  // those of one of the last three releases
   std::set<NodeId> never_upgraded_;
 };
 
