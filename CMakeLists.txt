@@ -67,11 +67,15 @@ holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
                               PkgConfig::tomlplusplus Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2)
-# See traversal.cpp, string_table.cpp and inner_costs.cpp in src/script.
+# See traversal.cpp, string_table.cpp, table_costs.cpp and inner_costs.cpp in src/script.
 foreach(function luaH_next luaS_newlstr luaH_getnum luaH_setnum luaH_set luaH_getn luaT_gettm
-                 luaC_step luaC_fullgc luaD_call lua_pcall lua_lessthan luaL_addlstring luaX_next)
+                 luaC_step luaC_fullgc luaD_call lua_pcall lua_lessthan luaL_addlstring luaX_next
+                 luaH_get luaK_concat luaK_infix luaF_findupval luaO_chunkid lua_getstack)
   target_link_options(holdfast_script INTERFACE LINKER:--wrap=${function})
 endforeach()
+# LLD would also wrap the calls within one of Lua's files. Scripts would then be charged differently,
+# and those calls don't follow the calling convention.
+target_link_options(holdfast_script INTERFACE -fuse-ld=bfd)
 # With -O2, GCC uses vector instructions only in loops whose length it knows.
 target_compile_options(holdfast_collection PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fvect-cost-model=dynamic>)
 # Each command passes through these folders. GCC's budget for inlining is too small for their many

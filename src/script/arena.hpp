@@ -79,6 +79,9 @@ class Arena {
   void charge_real(std::int64_t steps) {
     if (has_real_cost(rules)) charge(steps);
   }
+  void charge_search(std::int64_t steps) {
+    if (counts_searches(rules)) charge(steps);
+  }
   std::int64_t steps_used() const { return steps_max_ - steps_left_; }
   std::int64_t steps_left() const { return steps_left_; }
 

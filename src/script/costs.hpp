@@ -6,7 +6,7 @@
 // What the work of the interpreter costs under Rules::kRealCost, in nanoseconds of an ordinary
 // processor. The numbers decide at which instruction a script is stopped, so changing one needs new
 // rules for log entries. The same holds for the tables in instructions.cpp and function_costs.cpp.
-// bench/script_bench.cpp compares them all with the time that the work takes.
+// bench/work compares them all with the time that the work takes.
 
 namespace holdfast::script::cost {
 
@@ -99,6 +99,11 @@ inline constexpr std::int64_t kSinh = 1250;
 inline constexpr std::int64_t kTan = 1300;
 inline constexpr std::int64_t kTanh = 1400;
 inline constexpr std::int64_t kPow = 3000;
+
+// These count from Rules::kSearches on.
+inline constexpr std::size_t kFreeLinks = 8;  // of a chain of colliding keys
+inline constexpr Rate kChain = {0, 96};       // further links, also of other lists
+inline constexpr Rate kStackSlots = {0, 24};
 
 // Formats
 inline constexpr Rate kSource = {200, 64 * 5};

@@ -85,7 +85,12 @@ void add_function_cost(lua_State* lua) {
     } else if constexpr (kCost.unit == Unit::kBytesOfFirstArgument) {
       arena.charge(kCost.rate(bytes_at(caller, 1)));
     }
+    // After an error there is no result, so the first argument is a deposit for it.
+    const auto deposit =
+        static_cast<std::int64_t>(kCost.unit == Unit::kBytesOfResult ? bytes_at(caller, 1) : 0);
+    if (deposit > 0) arena.charge_search(deposit);
     const int results = original(caller);
+    if (deposit > 0) arena.charge_search(-deposit);
     if constexpr (kCost.unit == Unit::kResults) {
       arena.charge(kCost.rate(static_cast<std::size_t>(results)));
     } else if constexpr (kCost.unit == Unit::kBytesOfResult) {

@@ -2,7 +2,8 @@
 // times. The linker puts these wrappers around the functions that do the work; see CMakeLists.txt
 // and cjson_symbols.txt.
 
-#include <bit>
+#include <algorithm>
+#include <cstring>
 #include <iterator>
 #include <string_view>
 
@@ -20,21 +21,19 @@ void charge_real(std::int64_t steps) {
   Arena::get().charge_real(steps);
 }
 
-// A new key may make Lua count all elements of the table, and move them.
-template <class Insert>
-LuaValue* insert_key(const LuaTable& table, const Insert& insert) {
-  const LuaNode* const nodes = table.nodes;
-  const unsigned array_size = table.array_size;
-  LuaValue* const slot = insert();
-  if (table.nodes == nodes && table.array_size == array_size) [[likely]] {
-    return slot;
+void charge_search(std::int64_t steps) {
+  Arena::get().charge_search(steps);
+}
+
+// The compiler walks a list of jumps to add one at its end.
+void charge_jumps(const LuaPrototype& function, int first) {
+  constexpr int kNoJump = -1, kOffsetBias = (1 << 17) - 1;
+  std::size_t jumps = 0;
+  for (int at = first; at != kNoJump; ++jumps) {
+    const int offset = static_cast<int>(function.code[at] >> 14) - kOffsetBias;
+    at = offset == kNoJump ? kNoJump : at + 1 + offset;
   }
-  const std::int64_t node =
-      cost::kRehashedNode + cost::cache_miss(table.node_count() * sizeof(LuaNode)) / 2;
-  const cost::Rate array =
-      table.array_size == array_size ? cost::kCountedArray : cost::kRehashedArray;
-  charge_real(array(table.array_size) + node * static_cast<std::int64_t>(table.node_count()));
-  return slot;
+  charge_search(cost::kChain(2 * jumps));
 }
 
 // The collector visits strings in the order of their hashes, so each may miss the cache.
@@ -55,38 +54,6 @@ void charge_collection(const LuaGlobals& globals) {
 }  // namespace
 
 extern "C" {
-
-const LuaValue* __real_luaH_getnum(LuaTable* table, int key);
-const LuaValue* __wrap_luaH_getnum(LuaTable* table, int key) {
-  const bool is_in_array = static_cast<unsigned>(key) - 1 < table->array_size;
-  charge_real(is_in_array ? cost::kElementRead : 3 * cost::kElementRead);
-  return __real_luaH_getnum(table, key);
-}
-
-LuaValue* __real_luaH_setnum(lua_State* lua, LuaTable* table, int key);
-LuaValue* __wrap_luaH_setnum(lua_State* lua, LuaTable* table, int key) {
-  const bool is_in_array = static_cast<unsigned>(key) - 1 < table->array_size;
-  charge_real(is_in_array ? cost::kElementWrite : 3 * cost::kElementWrite);
-  return insert_key(*table, [&] { return __real_luaH_setnum(lua, table, key); });
-}
-
-LuaValue* __real_luaH_set(lua_State* lua, LuaTable* table, const LuaValue* key);
-LuaValue* __wrap_luaH_set(lua_State* lua, LuaTable* table, const LuaValue* key) {
-  charge_real(cost::kElementWrite);
-  return insert_key(*table, [&] { return __real_luaH_set(lua, table, key); });
-}
-
-int __real_luaH_getn(LuaTable* table);
-int __wrap_luaH_getn(LuaTable* table) {
-  const int length = __real_luaH_getn(table);
-  const auto size = static_cast<unsigned>(length);
-  // The end of a full array is found at once. A search among the nodes hashes each index.
-  const std::size_t steps = size == table->array_size  ? 0
-                            : size < table->array_size ? std::bit_width(table->array_size)
-                                                       : 12 * std::bit_width(size);
-  charge_real(cost::kLength(steps));
-  return length;
-}
 
 const LuaValue* __real_luaT_gettm(LuaTable* metatable, int event, LuaString* name);
 const LuaValue* __wrap_luaT_gettm(LuaTable* metatable, int event, LuaString* name) {
@@ -146,6 +113,47 @@ void __real_luaX_next(void* lexer);
 void __wrap_luaX_next(void* lexer) {
   charge_real(cost::kToken);
   __real_luaX_next(lexer);
+}
+
+// This is for `elseif` and `break`.
+void __real_luaK_concat(LuaPrototype** compiled, int* list, int added);
+void __wrap_luaK_concat(LuaPrototype** compiled, int* list, int added) {
+  charge_jumps(**compiled, *list);
+  __real_luaK_concat(compiled, list, added);
+}
+
+void __real_luaK_infix(LuaPrototype** compiled, int operation, LuaExpression* left);
+void __wrap_luaK_infix(LuaPrototype** compiled, int operation, LuaExpression* left) {
+  charge_jumps(**compiled, left->jumps_if_true);
+  charge_jumps(**compiled, left->jumps_if_false);
+  __real_luaK_infix(compiled, operation, left);
+}
+
+// An error quotes the name of its chunk, which after loadstring() is the whole source.
+void __real_luaO_chunkid(char* out, const char* name, std::size_t room);
+void __wrap_luaO_chunkid(char* out, const char* name, std::size_t room) {
+  if (*name != '=')
+    charge_search(
+        cost::kCopy(*name == '@' ? std::strlen(name) / 2 : 4 * std::strcspn(name, "\n\r")));
+  __real_luaO_chunkid(out, name, room);
+}
+
+// error() walks up the calls to the level that it is given.
+int __real_lua_getstack(lua_State* lua, int level, lua_Debug* found);
+int __wrap_lua_getstack(lua_State* lua, int level, lua_Debug* found) {
+  const std::ptrdiff_t calls = thread_of(lua).call - thread_of(lua).calls;
+  charge_search(std::clamp<std::ptrdiff_t>(level, 0, calls));
+  return __real_lua_getstack(lua, level, found);
+}
+
+// A new closure looks for each of its variables among those that other closures use.
+LuaUpvalue* __real_luaF_findupval(lua_State* lua, LuaValue* variable);
+LuaUpvalue* __wrap_luaF_findupval(lua_State* lua, LuaValue* variable) {
+  LuaUpvalue* const found = __real_luaF_findupval(lua, variable);
+  std::size_t links = 0;
+  for (const LuaUpvalue* at = thread_of(lua).open_upvalues; at != found; at = at->next) ++links;
+  charge_search(cost::kChain(links));
+  return found;
 }
 
 // cjson.decode() gets its text in this way.

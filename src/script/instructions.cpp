@@ -103,9 +103,35 @@ std::int64_t tenths_of_instruction(const LuaThread& thread) {
   return tenths;
 }
 
+// Returns how many slots of the stack the instruction reads or writes, if they can be many. A
+// return stands for its call, which has cleared the whole frame.
+std::int64_t slots_of_instruction(const LuaThread& thread) {
+  constexpr std::uint32_t kLoadNil = 3, kConcat = 21, kTailCall = 29, kReturn = 30, kVararg = 37;
+  const std::uint32_t instruction = thread.next_instruction[-1];
+  const std::int64_t a = instruction >> 6 & 0xFF, b = instruction >> 23,
+                     c = instruction >> 14 & 0x1FF;
+  switch (instruction & 0x3F) {
+    case kLoadNil:
+      return b - a;
+    case kConcat:
+      return 2 * (c - b);
+    case kTailCall:
+    case kReturn:
+      return thread.call->top - thread.base;
+    case kVararg:
+      return 2 * b;
+    default:
+      return 0;
+  }
+}
+
 void charge_sample(lua_State* lua, lua_Debug* /*where*/) {
   Arena& arena = Arena::get();
   arena.charge(tenths_of_instruction(thread_of(lua)) * lua_gethookcount(lua) / 10);
+  constexpr std::int64_t kFreeSlots = 32;
+  const std::int64_t slots = slots_of_instruction(thread_of(lua)) - kFreeSlots;
+  if (slots > 0)
+    arena.charge_search(cost::kStackSlots(static_cast<std::size_t>(slots * lua_gethookcount(lua))));
   std::uint64_t mixed = static_cast<std::uint64_t>(arena.steps_used()) * kMixing;
   mixed =
       (mixed ^ mixed >> 32) * kMixing;  // after one round, the samples still fall into a pattern

@@ -5,17 +5,20 @@
 #include <lua5.1/lua.hpp>
 
 // The layout of those structures of Lua 5.1 that its public functions don't show. Debian's packages
-// have no headers for them. LuaGlobals and LuaThread describe only the first fields.
+// have no headers for them. Some describe only the first fields.
 
 namespace holdfast::script {
 
 static_assert(LUA_VERSION_NUM == 501);
 
+struct LuaString;
 struct LuaTable;
 struct LuaValue {
   union {
     double number;
-    LuaTable* table;
+    int boolean;
+    LuaString* string;
+    LuaTable* table;  // or any other pointer
   };
   int type;
 };
@@ -58,14 +61,51 @@ struct LuaGlobals {
 };
 inline constexpr std::uint8_t kBothWhites = 3;
 
+// The frame of a running function.
+struct LuaCall {
+  LuaValue* base;
+  LuaValue* function;
+  LuaValue* top;
+  const std::uint32_t* next_instruction;
+  int results, tail_calls;
+};
+
+// A local variable that a closure uses.
+struct LuaUpvalue {
+  LuaUpvalue* next;
+};
+
+struct LuaPrototype {
+  void* next;
+  std::uint8_t type, marked;
+  LuaValue* constants;
+  const std::uint32_t* code;
+};
+
+// An expression that is being compiled.
+struct LuaExpression {
+  int kind;
+  double value;
+  int jumps_if_true, jumps_if_false;
+};
+
 struct LuaThread {
   void* next;
   std::uint8_t type, marked, status;
   LuaValue* top;
   LuaValue* base;  // of the running function's values
   LuaGlobals* globals;
-  void* call;
+  LuaCall* call;
   const std::uint32_t* next_instruction;
+  LuaValue *stack_end, *stack;
+  LuaCall *calls_end, *calls;
+  int stack_size, calls_size;
+  std::uint16_t c_calls, base_c_calls;
+  std::uint8_t hook_mask, allows_hook;
+  int hook_distance, until_hook;
+  lua_Hook hook;
+  LuaValue table_of_globals, environment;
+  LuaUpvalue* open_upvalues;
 };
 
 inline LuaThread& thread_of(lua_State* lua) {

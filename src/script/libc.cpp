@@ -156,6 +156,12 @@ double holdfast_script_strtod(const char* text, char** end) {
   Arena::get().charge_inner_work(bytes / 8);
   Arena::get().charge_real(cost::kReadNumber(std::min(bytes, kDigitsMax)) +
                            cost::kSkipDigits(bytes));
+  // Many digits and large exponents need arithmetic with long numbers.
+  constexpr std::size_t kExactDigitsMax = 800;
+  if (bytes > kDigitsMax)
+    Arena::get().charge_search(static_cast<std::int64_t>(2 * std::min(bytes, kExactDigitsMax)));
+  if (number != 0 && (std::abs(number) < 1e-100 || std::abs(number) > 1e100))
+    Arena::get().charge_search(std::abs(exponent_of(number)) / 8);
   return number;
 }
 unsigned long holdfast_script_strtoul(const char* text, char** end, int base) {

@@ -17,11 +17,21 @@ enum class Rules : std::uint8_t {
   // redis.REDIS_VERSION is 7.4.0 instead of 7.2.4. A function of a large library runs without the
   // memory that only other functions can reach.
   kRedis74,
+  // Searches count: among colliding keys, in the lists of the compiler, and the like.
+  kSearches,
 };
-inline constexpr Rules kNewestRules = Rules::kRedis74;
+inline constexpr Rules kNewestRules = Rules::kSearches;
+
+constexpr bool counts_searches(Rules rules) {
+  return rules == Rules::kSearches;
+}
+
+constexpr bool is_like_redis_74(Rules rules) {
+  return rules == Rules::kRedis74 || counts_searches(rules);
+}
 
 constexpr bool has_real_cost(Rules rules) {
-  return rules == Rules::kRealCost || rules == Rules::kRedis74;
+  return rules == Rules::kRealCost || is_like_redis_74(rules);
 }
 
 // The limits for one run of a script. Steps and memory are counted and not measured, so a script

@@ -61,7 +61,9 @@ Pattern::Pattern(lua_State* lua, std::string_view subject, std::string_view patt
       subject_(subject.data()),
       subject_end_(subject.data() + subject.size()),
       pattern_(pattern.data()),
-      pattern_end_(pattern.data() + std::min(pattern.find('\0'), pattern.size())) {}
+      pattern_end_(pattern.data() + std::min(pattern.find('\0'), pattern.size())) {
+  Arena::get().charge_search((pattern_end_ - pattern_) / 128);
+}
 
 const char* Pattern::match(const char* start) {
   captures_ = 0;

@@ -201,7 +201,7 @@ int debug(lua_State* /*lua*/) {
 void set_constants(lua_State* lua) {
   static_assert(kRedisVersionNumber == 0x070400,
                 "scripts see the version, so a new one needs rules");
-  const bool is_74 = Arena::get().rules == Rules::kRedis74;
+  const bool is_74 = is_like_redis_74(Arena::get().rules);
   const std::pair<const char*, int> constants[] = {
       {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
       {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
@@ -307,6 +307,9 @@ int register_function(lua_State* lua) {
   Arena::get().charge_inner_work(function.name.size() + description_bytes + functions.size());
   Arena::get().charge_real(
       cost::kPatternAny(function.name.size() + description_bytes + functions.size()));
+  std::size_t& bytes_left = Arena::get().run->registered_bytes_left;
+  if (description_bytes > bytes_left) throw LimitReached::kMemory;
+  bytes_left -= description_bytes;
   if (!is_library_name(function.name)) return raise_error(lua, kBadLibraryName);
   if (std::ranges::count(functions, function.name, &Function::name) > 1) {
     return raise_error(lua, "ERR Function already exists in the library");

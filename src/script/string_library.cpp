@@ -21,6 +21,17 @@ std::string_view check_string(lua_State* lua, int arg) {
   return {text, size};
 }
 
+// memmem() advances slowly where the subject has the last two bytes of the text. A sample tells how
+// often that is.
+void charge_near_matches(std::string_view searched, std::string_view text) {
+  constexpr std::int64_t kStride = 257;
+  if (text.size() <= 2) return;
+  for (std::size_t at = kStride; at < searched.size(); at += kStride) {
+    if (searched[at] == text.back() && searched[at - 1] == text[text.size() - 2])
+      Arena::get().charge_search(2 * kStride);
+  }
+}
+
 const char* find_plain(std::string_view subject, std::size_t from, std::string_view text) {
   // Unlike find(), memmem() takes linear time.
   const auto* found = static_cast<const char*>(
@@ -31,6 +42,7 @@ const char* find_plain(std::string_view subject, std::size_t from, std::string_v
   Arena::get().charge_older(static_cast<std::int64_t>((end - from) / 16 * (1 + text.size() / 16)));
   Arena::get().charge_real(text.size() == 1 ? cost::kCopy(end - from)
                                             : cost::kSearch(end - from + text.size()));
+  charge_near_matches(subject.substr(from, end - from), text);
   return at == subject.npos ? nullptr : subject.data() + at;
 }
 

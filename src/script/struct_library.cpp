@@ -58,6 +58,7 @@ class Format {
     if (std::isdigit(static_cast<unsigned char>(*at_)) == 0) return otherwise;
     std::size_t value = 0;
     while (std::isdigit(static_cast<unsigned char>(*at_)) != 0) {
+      Arena::get().charge_search(1);
       value = value * 10 + static_cast<std::size_t>(*at_++ - '0');
       if (value > INT_MAX) luaL_error(lua_, "integral size overflow");
     }
@@ -176,6 +177,7 @@ int struct_pack(lua_State* lua) {
 std::size_t string_size(lua_State* lua, const Format::Option& option, std::string_view left) {
   if (option.letter == 's') {
     const std::size_t end = left.find('\0');
+    if (end == left.npos) Arena::get().charge_search(static_cast<std::int64_t>(left.size() / 128));
     if (end == left.npos) luaL_error(lua, "unfinished string in data");
     return end;
   }

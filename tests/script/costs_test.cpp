@@ -9,7 +9,7 @@
 #include "database.hpp"
 
 // What scripts are charged, and how a run tells that a limit has ended it. No test here measures
-// time; bench/script_bench.cpp compares steps with it.
+// time; bench/work compares steps with it.
 
 namespace holdfast::script {
 namespace {
@@ -24,6 +24,52 @@ std::int64_t steps_of_round(const std::string& setup, const std::string& body) {
   Database database;
   const Outcome loop = outcome_of(setup + " for i = 1, 1000 do " + body + " end", database);
   return (loop.steps - outcome_of(setup, database).steps) / 1000;
+}
+
+TEST(Costs, LongSearchesInsideLua_AreChargedOnlyUnderTheNewRules) {
+  const auto steps = [](const std::string& body, Rules rules) {
+    const std::string source =
+        "local t, missing = {}, 2^52 + 1000 "
+        "for i = 1, 500 do t[missing + i * 2^32 - i] = i end "
+        "local code = 'local a return a' .. (' or a'):rep(300) "
+        "local before = os.clock() for i = 1, 100 do " +
+        body + " end return (os.clock() - before) * 1e9";
+    Database database;
+    ReplyText result;
+    Script::compile(source, rules).value().run({}, {}, database, result);
+    return std::stoll(result.text.substr(1));
+  };
+  for (const char* body :
+       {"local x = t[missing]", "rawget(t, missing)", "t[missing + (500 + i) * (2^32 - 1)] = i",
+        "for k in pairs(t) do end", "loadstring(code)"})
+    EXPECT_GT(steps(body, Rules::kSearches), 3 * steps(body, Rules::kRedis74)) << body;
+}
+
+TEST(Costs, CountedSearch_FindsKeysOfEveryTypeAsLuaDoes) {
+  const char* const source = R"(
+    local keys, t, order = {true, false, 0, 1 / 0, -1 / 0, cjson.null, type, 2^31, 2^32 + 1}, {}, {}
+    for i = 1, 200 do
+      for _, key in ipairs({i, -i, i + 0.5, 'k' .. i, {}, i * 2^40}) do keys[#keys + 1] = key end
+    end
+    for round = 1, 2 do for i, key in ipairs(keys) do t[key] = i * round end end
+    for i, key in ipairs(keys) do assert(t[key] == 2 * i) end
+    assert(t[tonumber('-0')] == 6 and t[0 / 0] == nil and t[nil] == nil and #t == 200)
+    assert(not pcall(rawset, t, nil, 1) and not pcall(rawset, t, 0 / 0, 1))
+    local child = setmetatable({}, t)
+    t.__index = nil
+    assert(child.k1 == nil)
+    t.__index = t
+    assert(child.k1 == t.k1)
+    for _, i in pairs(t) do order[#order + 1] = tostring(i) end
+    return table.concat(order, ' '))";
+  const auto result_under = [&](Rules rules) {
+    Database database;
+    ReplyText result;
+    Script::compile(source, rules).value().run({}, {}, database, result);
+    return result.text;
+  };
+  EXPECT_THAT(result_under(Rules::kSearches), testing::StartsWith("$"));
+  EXPECT_EQ(result_under(Rules::kSearches), result_under(Rules::kRedis74));
 }
 
 // A loop that is charged less than `least` runs far longer than the limit promises. If it is
