@@ -23,12 +23,12 @@ void PipelineClient::make_transaction(Request& request, const lincheck::Operatio
   request.command = {"EXEC"};
 }
 
-// Lets a script execute the command. The script also writes a random number, so that the states of
-// the replicas differ if they draw different ones.
+// Lets a script execute the command. The script also writes a random number and its work, so that
+// the states of the replicas differ if they draw or count differently.
 void PipelineClient::make_script(Request& request, const lincheck::Operation& operation) {
   Words words{"EVAL",
-              "redis.call('set', 'random', math.random(1000000)) "
-              "return redis.call(unpack(ARGV))",
+              "local reply = redis.call(unpack(ARGV)) "
+              "redis.call('set', 'random', math.random(1000000) .. ' ' .. os.clock()) return reply",
               std::to_string(operation.keys.size())};
   words.insert(words.end(), operation.keys.begin(), operation.keys.end());
   words.insert(words.end(), request.command.begin(), request.command.end());

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::collection {
 namespace {
@@ -36,11 +37,15 @@ std::strong_ordering compare_names(std::string_view a, std::string_view b) {
 
 // The first cell with the name, or the place at which it would be.
 Cursor find_name(const SortedCells& cells, std::string_view name) {
+  count_work(Effort::kIdSearch, depth_of(cells.count()));
+  count_work(Effort::kCopy, 4 * name.size());
   return cells.find(name.size(),
                     [&](const Cell& cell) { return compare_names(name_in(cell), name); });
 }
 
 Cursor find_owned(const SortedCells& owned, std::string_view name, StreamId id) {
+  count_work(Effort::kIdSearch, depth_of(owned.count()));
+  count_work(Effort::kCopy, 16 * name.size());
   return owned.find(name.size(), [&](const Cell& cell) {
     const auto order = compare_names(name_in(cell), name);
     return order != 0 ? order : read_id(cell.text().substr(kNumberBytes + name.size())) <=> id;
@@ -77,6 +82,7 @@ void ConsumerGroup::discard(Garbage& garbage) {
 }
 
 ConsumerGroup::Consumer ConsumerGroup::consumer_of(const Cell& cell) {
+  count_work(Effort::kVisit, 1);
   const std::string_view name = name_in(cell);
   const std::string_view times = cell.text().substr(kNumberBytes + name.size());
   return {name, OrderedNumber::read(times), OrderedNumber::read(times.substr(kNumberBytes))};
@@ -89,6 +95,7 @@ std::optional<ConsumerGroup::Consumer> ConsumerGroup::find_consumer(std::string_
 }
 
 bool ConsumerGroup::set_consumer(const Consumer& consumer) {
+  count_work(Effort::kIdChange, depth_of(consumers()));
   const auto& [name, seen_ms, active_ms] = consumer;
   const Cursor at = find_name(consumers_, name);
   const bool exists = !at.at_end() && name_in(*at) == name;
@@ -126,6 +133,7 @@ void ConsumerGroup::erase_from_pending(std::uint64_t first, std::uint64_t count,
   const std::uint64_t begin = index_of(*owned_.at(first));
   const std::uint64_t end = index_of(*owned_.at(first + count - 1)) + 1;
   if (end - begin == count) {
+    count_work(Effort::kCut, depth_of(pending()));
     for (Cells& removed : pending_.cut(begin, end)) removed.discard(garbage);
   } else if (count > kFew) {
     erase_from_pending(first, count / 2, garbage);
@@ -134,15 +142,20 @@ void ConsumerGroup::erase_from_pending(std::uint64_t first, std::uint64_t count,
     std::vector<std::uint64_t> indexes;
     owned_.visit(first, count, Direction::kForward,
                  [&](const Cell& cell) { indexes.push_back(index_of(cell)); });
+    // Each leaf with one of the entries gets a new digest.
+    constexpr std::uint64_t kInLeaf = 50;
+    count_work(Effort::kVisit, std::min(end - begin, kInLeaf * count));
     pending_.erase(indexes);
   }
 }
 
 Cursor ConsumerGroup::find(StreamId id) const {
+  count_work(Effort::kIdSearch, depth_of(pending()));
   return pending_.find(id.ms, [&](const Cell& cell) { return read_id(cell.bytes) <=> id; });
 }
 
 ConsumerGroup::Pending ConsumerGroup::pending_of(const Cell& cell) {
+  count_work(Effort::kVisit, 1);
   const std::string_view numbers = cell.bytes.substr(kIdBytes);
   return {read_id(cell.bytes), cell.text(kPendingBytes), OrderedNumber::read(numbers),
           OrderedNumber::read(numbers.substr(kNumberBytes))};
@@ -155,6 +168,7 @@ std::optional<ConsumerGroup::Pending> ConsumerGroup::find_pending(StreamId id) c
 }
 
 void ConsumerGroup::set_pending(const Pending& pending) {
+  count_work(Effort::kIdChange, 2 * depth_of(pending_.count()));
   const std::string name(pending.consumer);  // it may be a view of the group
   CHECK(find_consumer(name));
   erase_pending(pending.id);
@@ -169,6 +183,7 @@ void ConsumerGroup::set_pending(const Pending& pending) {
 bool ConsumerGroup::erase_pending(StreamId id) {
   const Cursor at = find(id);
   if (at.at_end() || read_id((*at).bytes) != id) return false;
+  count_work(Effort::kIdChange, 2 * depth_of(pending()));
   owned_.erase(find_owned(owned_, pending_of(*at).consumer, id));
   pending_.erase(at);
   return true;
@@ -179,6 +194,7 @@ std::uint64_t ConsumerGroup::first_owned(std::string_view consumer) const {
 }
 
 std::uint64_t ConsumerGroup::pending_of(std::string_view consumer) const {
+  count_work(Effort::kIdSearch, depth_of(pending()));
   const Cursor end = owned_.find(consumer.size(), [&](const Cell& cell) {
     return compare_names(name_in(cell), consumer) > 0 ? std::strong_ordering::greater
                                                       : std::strong_ordering::less;

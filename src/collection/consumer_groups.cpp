@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/work_meter.hpp"
+
 namespace holdfast::collection {
 namespace {
 
@@ -27,6 +29,7 @@ auto iterator_at(List& list, std::size_t index) {
 }  // namespace
 
 ConsumerGroups::Iterator& ConsumerGroups::Iterator::operator++() {
+  count_work(Effort::kVisit, 1);
   if (++index_ == (*runs_)[run_]->value.size()) {
     ++run_;
     index_ = 0;
@@ -49,6 +52,7 @@ ConsumerGroups::Sums ConsumerGroups::sums() const {
 }
 
 std::pair<std::size_t, std::size_t> ConsumerGroups::place_of(std::string_view name) const {
+  count_work(Effort::kGroupSearch, depth_of(size()));
   const auto is_before = [&](const Ref<Box<Named>>& named) { return named->value.first < name; };
   const Runs& runs = runs_->value;
   const auto run = std::partition_point(
@@ -83,6 +87,7 @@ ConsumerGroup& ConsumerGroups::operator[](std::string_view name) {
   }
   Named& edited = run[index]->value;
   edited_ = &edited;
+  count_work(Effort::kGroupChange, depth_of(edited.second.pending()));
   if (run.size() > kGroupsInRunMax) {
     const auto middle = iterator_at(run, run.size() / 2);
     Run upper(std::make_move_iterator(middle), std::make_move_iterator(run.end()));
@@ -105,6 +110,7 @@ void ConsumerGroups::erase(std::string_view name) {
 
 // The clones give their share of the trees to the garbage, which is then their last owner.
 void ConsumerGroups::discard(Garbage& garbage) {
+  const WorkMeter uncounted;  // the memory of a stream decides whether it is discarded
   for (const Named& named : *this) named.second.clone().discard(garbage);
   *this = {};
 }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/work_meter.hpp"
 #include "collection/hash_position.hpp"
 
 namespace holdfast::collection {
@@ -99,10 +100,12 @@ NewCell cell_of(bool is_sorted, std::string_view key, std::string_view value,
 }  // namespace
 
 [[gnu::flatten]] std::string_view Dictionary::key_in(const Cell& cell) const {
+  count_work(Effort::kVisit, 1);
   return key_of(cell, is_sorted());
 }
 
 Dictionary::Entry Dictionary::entry_of(const Cell& cell) const {
+  count_work(Effort::kVisit, 2);
   std::string_view bytes = cell.bytes;
   if (is_sorted()) bytes.remove_prefix(HashPosition::kBytes);
   const Header header = header_of(bytes);
@@ -126,6 +129,7 @@ Dictionary::Place Dictionary::find_among_few(std::string_view key) const {
   if (size < Wanted::kEndBytes || size >= kLongKey) {
     const Cursor at = cells_.find_if(
         [wanted = Wanted(key)](const Cell& cell) { return wanted == key_of(cell, false); });
+    count_work(Effort::kComparison, 2 * at.index());
     return {at, !at.at_end()};
   }
   // Such a key follows the first byte of its cell, unless it expires. So most cells are ruled out
@@ -138,11 +142,14 @@ Dictionary::Place Dictionary::find_among_few(std::string_view key) const {
       return false;
     return key_of(cell, false) == key;
   });
+  count_work(Effort::kComparison, at.index());
   return {at, !at.at_end()};
 }
 
 Dictionary::Place Dictionary::find(std::string_view key) const {
   if (!is_sorted()) return find_among_few(key);
+  count_work(Effort::kHashSearch, depth_of(count()));
+  count_work(Effort::kCopy, 2 * key.size());
   const std::uint64_t position = HashPosition(key).number();
   const Cursor at = cells_.find(position, [&](const Cell& cell) {
     const std::uint64_t other = Cells::key_of(cell);
@@ -154,6 +161,11 @@ Dictionary::Place Dictionary::find(std::string_view key) const {
 
 void Dictionary::put(const Place& place, std::string_view key, std::string_view value,
                      std::uint64_t expires_ms) {
+  count_work(Effort::kHashChange, depth_of(count()));
+  count_work(Effort::kCopy, 4 * (key.size() + value.size()));
+  // The weight of a single leaf is added up from its blobs.
+  if (!is_sorted() && count() > 16 && (*cells_.at(0)).blob != nullptr)
+    count_work(Effort::kVisit, 2 * count());
   const NewCell cell = cell_of(is_sorted(), key, value, expires_ms);
   if (must_sort_for(cell, place.exists)) {
     const std::string same_key(key), same_value(value);  // they may be views of this dictionary
@@ -171,6 +183,7 @@ void Dictionary::set_expiry(const Place& place, std::uint64_t expires_ms) {
   const Cell cell = *place.at;
   const Entry entry = at(place);
   if (cell.blob == nullptr) return put(place, entry.key, entry.value.view(), expires_ms);
+  count_work(Effort::kHashChange, depth_of(count()));
   // The blob stays as it is. It may be large.
   std::string_view bytes = cell.bytes;
   if (is_sorted()) bytes.remove_prefix(HashPosition::kBytes);
@@ -194,6 +207,7 @@ bool Dictionary::must_sort_for(const NewCell& cell, bool replaces_another) const
 }
 
 void Dictionary::sort() {
+  count_sorting(count() * 3 / 2);
   struct Sorted {
     HashPosition position;
     std::string_view key;

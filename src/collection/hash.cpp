@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/codec.hpp"
+#include "base/work_meter.hpp"
 #include "collection/ordered_number.hpp"
 
 namespace holdfast::collection {
@@ -56,6 +57,7 @@ bool Hash::set_expiry(std::string_view name, std::uint64_t expires_ms) {
 bool Hash::erase(std::string_view name) {
   const Dictionary::Place place = fields_.find(name);
   if (!place.exists) return false;
+  count_work(Effort::kHashChange, depth_of(count()));
   erase_expiry(name, fields_.at(place).expires_ms);
   fields_.erase(place);
   return true;
@@ -63,12 +65,15 @@ bool Hash::erase(std::string_view name) {
 
 void Hash::add_expiry(std::string_view name, std::uint64_t expires_ms) {
   if (expires_ms == 0) return;
+  count_work(Effort::kScoreChange, depth_of(expiring()));
   const OrderedNumber expiry(expires_ms);
   expiries_.insert(find_expiry(expiries_, expires_ms, name), NewCell({expiry.view()}, name));
 }
 
 void Hash::erase_expiry(std::string_view name, std::uint64_t expires_ms) {
-  if (expires_ms != 0) expiries_.erase(find_expiry(expiries_, expires_ms, name));
+  if (expires_ms == 0) return;
+  count_work(Effort::kScoreChange, depth_of(expiring()));
+  expiries_.erase(find_expiry(expiries_, expires_ms, name));
 }
 
 std::optional<std::uint64_t> Hash::next_expiry_ms() const {

@@ -4,6 +4,7 @@
 #include <new>
 
 #include "base/checksum.hpp"
+#include "base/work_meter.hpp"
 #include "collection/block_size.hpp"
 #include "collection/compaction.hpp"
 #include "collection/tree.hpp"
@@ -25,6 +26,15 @@ void Blob::destroy(Blob* blob) {
 
 std::uint64_t Cell::digest() const {
   return checksum(bytes, (blob != nullptr ? blob->digest() : 0) + (mark ? 1 : 0));
+}
+
+// Only the bytes up to the first difference count as work.
+bool Wanted::equals_long(std::string_view other) const {
+  for (std::size_t at = 0; at < other.size(); at += kPieceBytes) {
+    if (other.substr(at, kPieceBytes) != text_.substr(at, kPieceBytes)) return false;
+    count_work(Effort::kCopy, kPieceBytes);
+  }
+  return true;
 }
 
 void Node::destroy(Node* node) {

@@ -61,12 +61,16 @@ class Wanted {
 
   explicit Wanted(std::string_view text) : text_(text), end_(end_of(text)) {}
   bool operator==(std::string_view other) const {
-    return other.size() == text_.size() && end_of(other) == end_ && other == text_;
+    return other.size() == text_.size() && end_of(other) == end_ &&
+           (other.size() <= kPieceBytes ? other == text_ : equals_long(other));
   }
   // Compares only the last kEndBytes. REQUIRES: both strings have so many.
   bool may_end_at(const char* end) const { return end_of({end - kEndBytes, kEndBytes}) == end_; }
 
  private:
+  static constexpr std::size_t kPieceBytes = 1024;
+
+  bool equals_long(std::string_view other) const;
   static std::uint32_t end_of(std::string_view text) {
     std::uint32_t end = 0;
     if (text.size() < sizeof(end))
@@ -165,6 +169,7 @@ class Leaf : public Node {
   // The memory that the first `count` cells need, without their blobs.
   std::size_t bytes_of(std::size_t count) const { return begin_of(count) + 2 * count; }
   std::size_t memory_bytes() const { return kHeaderBytes + capacity_; }
+  bool has_blobs() const { return blobs_ > 0; }
   // The sums over the blobs of the cells from `begin` to `end`.
   struct BlobBytes {
     std::size_t weight = 0;

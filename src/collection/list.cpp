@@ -4,8 +4,30 @@
 #include <vector>
 
 #include "base/codec.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::collection {
+
+namespace {
+
+// Only the elements before a changed one need digests.
+constexpr std::uint64_t kNearFront = 256;
+
+}  // namespace
+
+// A change in the middle of a leaf computes the digests of its elements, unless it is the only one.
+void List::count_digests(std::uint64_t leaves) const {
+  constexpr std::uint64_t kLeafWeight = 12 << 10, kBlobsInLeaf = 1200;
+  if (weight() <= kLeafWeight) return;
+  const std::uint64_t mean = weight() / count();
+  const std::uint64_t in_leaf = mean > NewCell::kShortMax ? kBlobsInLeaf : kLeafWeight / mean;
+  count_work(Effort::kLeafDigest, std::min(leaves * in_leaf, count()));
+}
+
+void List::count_change(bool is_at_end) const {
+  count_work(Effort::kListChange, depth_of(count()));
+  if (!is_at_end) count_digests(1);
+}
 
 void List::set(std::uint64_t index, std::string_view value) {
   const PackedText packed(value);
@@ -13,12 +35,23 @@ void List::set(std::uint64_t index, std::string_view value) {
 }
 
 void List::insert(std::uint64_t index, std::string_view value) {
+  count_change(index < kNearFront || index == count());
+  if (index == 0) count_work(Effort::kCopy, 2 * std::min<std::uint64_t>(count(), 2048));
+  count_work(Effort::kCopy, 4 * value.size());
   const PackedText packed(value);
   elements_.insert(elements_.at(index), NewCell({}, packed.bytes(), packed.is_number()));
 }
 
+void List::erase(std::uint64_t index) {
+  count_change(index < kNearFront || index + 1 == count());
+  elements_.erase(elements_.at(index));
+}
+
 void List::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
   if (end - begin == 1) return erase(begin);
+  if (begin == end) return;
+  count_work(Effort::kCut, depth_of(count() / 16));
+  count_digests(1);
   for (Elements& removed : elements_.cut(begin, end)) removed.discard(garbage);
 }
 
@@ -29,9 +62,11 @@ std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Dir
   for (std::uint64_t left = size; left > 0 && found.size() < count;) {
     const auto index = find(value, is_forward ? size - left : left - 1, left, direction);
     if (!index) break;
+    count_work(Effort::kListChange, depth_of(size));
     found.push_back(*index);
     left = is_forward ? size - *index - 1 : *index;
   }
+  count_digests(found.size());
   if (!is_forward) std::ranges::reverse(found);
   elements_.erase(found);
   return found.size();
@@ -39,6 +74,7 @@ std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Dir
 
 std::optional<std::uint64_t> List::find(std::string_view value, std::uint64_t index,
                                         std::uint64_t count, Direction direction) const {
+  count_work(Effort::kPick, depth_of(this->count()));
   const PackedText packed(value);
   const auto is_equal = [wanted = Wanted(packed.bytes()),
                          mark = packed.is_number()](const Cell& cell) {
@@ -46,7 +82,9 @@ std::optional<std::uint64_t> List::find(std::string_view value, std::uint64_t in
   };
   if (direction == Direction::kForward && index + count == this->count()) {
     const Cursor at = elements_.find_if(is_equal, index);
-    return at.at_end() ? std::nullopt : std::optional(at.index());
+    const std::uint64_t end = at.index();
+    count_work(Effort::kComparison, end - index);
+    return at.at_end() ? std::nullopt : std::optional(end);
   }
   std::uint64_t searched = 0;
   bool found = false;
@@ -55,6 +93,7 @@ std::optional<std::uint64_t> List::find(std::string_view value, std::uint64_t in
     if (!found) ++searched;
     return !found;
   });
+  count_work(Effort::kComparison, 3 * searched);
   if (!found) return std::nullopt;
   return direction == Direction::kForward ? index + searched : index - searched;
 }

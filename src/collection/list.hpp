@@ -34,7 +34,7 @@ class List {
   // REQUIRES: begin <= end <= count().
   void erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage);
   // REQUIRES: index < count().
-  void erase(std::uint64_t index) { elements_.erase(elements_.at(index)); }
+  void erase(std::uint64_t index);
 
   // Erases the first `count` elements that are equal to the value, or the last ones if the
   // direction is backward. Returns their number.
@@ -46,8 +46,12 @@ class List {
   template <class Visit>
   void visit(std::uint64_t index, std::uint64_t count, Direction direction,
              const Visit& visit) const {
-    elements_.visit(index, count, direction,
-                    [&](const Cell& cell) { return continues(visit, text_of(cell).view()); });
+    std::uint64_t visited = 0;
+    elements_.visit(index, count, direction, [&](const Cell& cell) {
+      ++visited;
+      return continues(visit, text_of(cell).view());
+    });
+    count_visits(visited);
   }
   // Searches `count` elements for the value, beginning with `index`, and returns the index of the
   // first one that is equal. REQUIRES: as for visit().
@@ -65,6 +69,8 @@ class List {
   using Elements = Tree<Order::kSequence>;
 
   explicit List(Elements elements) : elements_(std::move(elements)) {}
+  void count_change(bool is_at_end) const;
+  void count_digests(std::uint64_t leaves) const;
   static Text text_of(const Cell& cell) { return PackedText::unpack(cell.text(), cell.mark); }
 
   Elements elements_;  // the mark of a cell says that it is a number, see PackedText

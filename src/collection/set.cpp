@@ -5,6 +5,7 @@
 
 #include "base/codec.hpp"
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::collection {
 namespace {
@@ -25,6 +26,7 @@ class IntegerArray {
   }
   // The index of the first integer that is not less.
   std::size_t find(std::int64_t number) const {
+    count_work(Effort::kIntegerSearch, depth_of(size()));
     std::size_t begin = 0;
     for (std::size_t end = size(); begin < end;) {
       const std::size_t middle = (begin + end) / 2;
@@ -135,6 +137,7 @@ bool Set::add_integer(std::int64_t number) {
   const Cursor at = integers_.at(0);
   const IntegerArray old((*at).bytes);
   if (old.contains(number)) return false;
+  count_work(Effort::kIntegerChange, old.size());
   const std::size_t index = old.find(number);
   const std::size_t width = std::max(old.width(), new_width);
   const char width_byte = static_cast<char>(width);
@@ -157,8 +160,10 @@ bool Set::add_integer(std::int64_t number) {
 bool Set::erase(std::string_view member) {
   if (!has_integers()) {
     const Dictionary::Place place = members_.find(member);
-    if (place.exists) members_.erase(place);
-    return place.exists;
+    if (!place.exists) return false;
+    count_work(Effort::kHashChange, depth_of(count()));
+    members_.erase(place);
+    return true;
   }
   if (!contains(member)) return false;
   const Cursor at = integers_.at(0);
@@ -168,6 +173,7 @@ bool Set::erase(std::string_view member) {
     integers_.erase(at);
     return true;
   }
+  count_work(Effort::kIntegerChange, old.size());
   const std::size_t index = old.find(*parse_integer(member));
   integers_.replace(
       at, NewCell({bytes.substr(0, 1), old.part(0, index), old.part(index + 1, old.size())}),
@@ -183,6 +189,7 @@ void Set::convert() {
 }
 
 Text Set::at(std::uint64_t index) const {
+  count_work(Effort::kPick, depth_of(members_.count()));
   if (has_integers()) return Text(IntegerArray((*integers_.at(0)).bytes)[index]);
   return Text(members_.at(index).key);
 }

@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::collection {
 namespace {
@@ -123,10 +124,12 @@ void Stream::discard(Garbage& garbage) {
 }
 
 Cursor Stream::find(StreamId id) const {
+  count_work(Effort::kIdSearch, depth_of(count()));
   return entries_.find(id.ms, [&](const Cell& cell) { return EntryCell::parts(cell).id <=> id; });
 }
 
 Stream::Entry Stream::entry_of(const Cell& cell) const {
+  count_work(Effort::kVisit, 1);
   const EntryCell::Parts parts = EntryCell::parts(cell);
   const std::size_t list = parts.name_list;
   const std::string_view names = list == 0 ? std::string_view() : name_lists_[list - 1];
@@ -143,6 +146,7 @@ std::size_t Stream::name_list(std::string_view names) {
 }
 
 void Stream::append(StreamId id, std::span<const std::string_view> fields) {
+  count_work(Effort::kIdChange, depth_of(count()));
   CHECK(id > last_id && !fields.empty() && fields.size() % 2 == 0);
   std::string names, packed;
   for (std::size_t i = 0; i < fields.size(); i += 2) put_string(fields[i], names);
@@ -180,16 +184,19 @@ void Stream::append_packed(StreamId id, std::string_view names, std::string& val
 bool Stream::erase(StreamId id) {
   const Cursor at = find(id);
   if (at.at_end() || EntryCell::parts(*at).id != id) return false;
+  count_work(Effort::kIdChange, depth_of(count()));
   entries_.erase(at);
   max_deleted_id = std::max(max_deleted_id, id);
   return true;
 }
 
 void Stream::trim(std::uint64_t index, std::uint64_t count, Garbage& garbage) {
+  if (count > 0) count_work(Effort::kCut, depth_of(this->count()));
   for (Entries& removed : entries_.cut(index, index + count)) removed.discard(garbage);
 }
 
 std::uint64_t Stream::bytes_of(std::uint64_t index, std::uint64_t count) const {
+  count_work(Effort::kVisit, count);
   constexpr std::uint64_t kPackedIdBytes = 8;  // Redis stores the difference to an earlier id
   std::uint64_t bytes = 0;
   entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {

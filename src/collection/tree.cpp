@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/work_meter.hpp"
 #include "collection/block_size.hpp"
 
 namespace holdfast::collection {
@@ -51,6 +52,15 @@ void destroy_nodes(Ref<Node>& node, std::size_t& count) {
   --count;
 }
 
+// Each command asks for the weight of its list, which a single leaf adds up from its blobs. So a
+// long leaf with blobs gets a parent, which keeps the sum.
+template <Order kOrder>
+bool needs_parent(const Node& node) {
+  constexpr std::size_t kCellsMax = 64;
+  return kOrder == Order::kSequence && node.level == 0 && node.size > kCellsMax &&
+         as_leaf(node).has_blobs();
+}
+
 // The number of cells in the first half of a leaf, by their bytes. REQUIRES: leaf.size > 1.
 std::size_t middle_of(const Leaf& leaf) {
   std::size_t middle = 1;
@@ -59,6 +69,10 @@ std::size_t middle_of(const Leaf& leaf) {
 }
 
 }  // namespace
+
+void count_visits(std::uint64_t elements) {
+  count_work(Effort::kVisit, elements);
+}
 
 void Garbage::destroy_part(std::size_t count) {
   while (count > 0 && !nodes_.empty()) {
@@ -302,7 +316,11 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
   if (!root_) root_ = Leaf::make(0);
   Path path;
   Ref<Node>& node = own_path(at, path);
-  if (at.height_ == 0) return replace_cells(node, slot, removed, added);
+  if (at.height_ == 0) {
+    replace_cells(node, slot, removed, added);
+    if (needs_parent<kOrder>(*root_)) add_root();
+    return;
+  }
 
   const auto leaf = [&]() -> const Leaf& { return as_leaf(*node); };
   Change change{.old = sum_of(leaf(), slot, slot + removed), .now = {}, .before = {.count = slot}};
@@ -395,14 +413,17 @@ void Tree<kOrder>::erase(std::span<const std::uint64_t> indexes) {
 }
 
 template <Order kOrder>
+void Tree<kOrder>::add_root() {
+  CHECK(root_->level < Cursor::kHeightMax);
+  auto* inner = new Inner(static_cast<std::uint8_t>(root_->level + 1), root_->tag);
+  inner->size = 1;
+  inner->children[0].node = std::exchange(root_, Ref<Node>(inner));
+  refresh(*inner, 0);
+}
+
+template <Order kOrder>
 void Tree<kOrder>::split(std::uint64_t index) {
-  if (root_->level == 0 || root_->size == Inner::kSizeMax) {
-    CHECK(root_->level < Cursor::kHeightMax);
-    auto* inner = new Inner(static_cast<std::uint8_t>(root_->level + 1), root_->tag);
-    inner->size = 1;
-    inner->children[0].node = std::exchange(root_, Ref<Node>(inner));
-    refresh(*inner, 0);
-  }
+  if (root_->level == 0 || root_->size == Inner::kSizeMax) add_root();
   split_below(own(root_), index, index == 0);
 }
 
@@ -463,6 +484,7 @@ template <Order kOrder>
 void Tree<kOrder>::merge(std::uint64_t index) {
   if (root_ && root_->level > 0) merge_below(own(root_), index);
   while (root_ && root_->level > 0 && root_->size == 1) {
+    if (needs_parent<kOrder>(*as_inner(*root_).children[0].node)) break;
     root_ = Ref<Node>(as_inner(*root_).children[0].node);
   }
 }

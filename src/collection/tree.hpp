@@ -144,6 +144,9 @@ class Garbage {
   std::vector<Ref<Node>> nodes_;
 };
 
+// Counts the work of visiting so many elements; see WorkMeter.
+void count_visits(std::uint64_t elements);
+
 enum class Direction : bool { kForward, kBackward };
 
 // Calls visit(value). A visitor can return false to stop. One that returns nothing never stops.
@@ -289,6 +292,7 @@ class Tree {
   };
   static void update(Inner& inner, std::size_t child, Change& change);
   void edit(const Cursor& at, std::size_t removed, const NewCell* added, std::size_t leaf_bytes);
+  void add_root();  // with the old root as its only child
   // Splits the leaf with this position.
   void split(std::uint64_t index);
   static void split_below(Inner& inner, std::uint64_t index, bool at_front);

@@ -115,6 +115,22 @@ TEST(List, Clone_StaysAsItWasWhileTheListChanges) {
   EXPECT_EQ(contents(list), model);
 }
 
+// The only leaf of such a list gets a parent, and loses it again.
+TEST(List, QueueOfLongElements_KeepsItsSumsWhileItIsEmptied) {
+  for (const std::uint64_t step : {1, 5}) {
+    Strings model;
+    for (int i = 0; i < 100; ++i) model.push_back(std::to_string(i) + std::string(600, 'x'));
+    List list = list_of(model);
+    for (Garbage garbage; !model.empty();) {
+      list.erase(list.count() - step, list.count(), garbage);
+      model.resize(model.size() - step);
+      ASSERT_EQ(contents(list), model);
+      ASSERT_EQ(list.weight(), list_of(model).weight());
+      ASSERT_EQ(list.digest(), list_of(model).digest());
+    }
+  }
+}
+
 TEST(List, Visit_WorksInBothDirections) {
   Strings model;
   for (int i = 0; i < 5000; ++i) model.push_back(std::to_string(i) + std::string(200, 'x'));

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/work_meter.hpp"
 #include "kv/core/key_positions.hpp"
 #include "kv/core/text.hpp"
 
@@ -160,6 +161,7 @@ bool Selector::concerns(const CommandRule& rule, const Command& spec, Args args)
 }
 
 bool Selector::may_run(const Command& spec, Args args) const {
+  count_work(Effort::kAccessRules, commands_.size());
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
     if (concerns(*rule, spec, args)) return rule->allows;
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/bits.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/range.hpp"
@@ -161,6 +162,7 @@ std::expected<BitOperation, Reply> parse_bit_operation(std::string_view word, st
 // Replaces each byte of `result` by change(that byte, the byte of `other`), as far as `other`
 // reaches. REQUIRES: `result` is at least as long.
 void merge_bytes(std::string& result, std::string_view other, auto change) {
+  count_work(Effort::kBitOperation, other.size());
   std::ranges::transform(std::string_view(result), other, result.begin(), change);
 }
 
@@ -207,6 +209,7 @@ std::string combine(BitOperation operation, Args sources) {
     case BitOperation::kOne: {
       std::string once(size, '\0'), seen(size, '\0');
       for (const std::string_view source : sources) {
+        count_work(Effort::kBitOperation, 4 * source.size());
         for (std::size_t i = 0; i < source.size(); ++i) {
           once[i] = static_cast<char>(kAndNot(once[i], source[i]) | kAndNot(source[i], seen[i]));
           seen[i] = static_cast<char>(seen[i] | source[i]);

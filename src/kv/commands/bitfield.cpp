@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/bits.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
@@ -39,6 +40,7 @@ struct FieldOperation {
 using FieldOperations = std::vector<FieldOperation>;
 
 Wide read_field(std::string_view value, const BitField& field) {
+  count_work(Effort::kBitField, field.bits);
   std::uint64_t number = 0;
   for (std::uint64_t at = field.offset; at < field.end(); ++at) {
     number = number << 1 | (at / 8 < value.size() && get_bit(value, at) ? 1 : 0);
@@ -48,6 +50,7 @@ Wide read_field(std::string_view value, const BitField& field) {
 }
 
 void write_field(std::span<char> value, const BitField& field, Wide number) {
+  count_work(Effort::kBitField, 2 * field.bits);
   for (unsigned i = 0; i < field.bits; ++i) {
     set_bit(value, field.offset + i, (number >> (field.bits - 1 - i) & 1) != 0);
   }

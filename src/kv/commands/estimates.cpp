@@ -139,16 +139,19 @@ std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, 
                   per_element * command.work.replied({command, keyspace, words, kRules}, size));
 }
 
-PartWork work_of_part(const Command& command, const Keyspace& keyspace, Args words) {
+PartWork work_of_part(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+                      Args words) {
   constexpr std::uint64_t kReadWork = 170, kWriteWork = 250, kWrittenWordWork = 60;
   const bool writes = command.is_write() && !command.has(flag::kRunsScript);
   std::uint64_t work = writes ? kWriteWork + kWrittenWordWork * words.size() : kReadWork;
   for (const std::string_view word : words) work += word.size() / kCopiedBytesInUnit;
-  std::uint64_t on_data = work_of(command, keyspace, feature::kUndo.since, words);
+  if (!has(rules, feature::kVisitedWork)) rules = feature::kUndo.since;
+  std::uint64_t on_data = work_of(command, keyspace, rules, words);
   if (command.work.as_part != nullptr) {
-    on_data = command.work.as_part({command, keyspace, words, feature::kUndo.since}, on_data);
+    on_data = command.work.as_part({command, keyspace, words, rules}, on_data);
   }
-  return {work + work_to_descend(command, keyspace, words), on_data};
+  const bool is_flat = has(rules, feature::kVisitedWork) && command.group == &group::kString;
+  return {work + (is_flat ? 0 : work_to_descend(command, keyspace, words)), on_data};
 }
 
 }  // namespace holdfast::kv

@@ -23,12 +23,14 @@ inline constexpr std::uint64_t kCopiedBytesInUnit = 4;
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words);
 // The work of a command in a transaction or script, without its reply and without the growth of the
-// data. It is never zero, so an endless loop reaches the limit.
+// data. It is never zero, so an endless loop reaches the limit. The command is charged more if a
+// WorkMeter counts more while it runs.
 struct PartWork {
   std::uint64_t fixed = 0;
   std::uint64_t on_data = 0;  // at most; see Keyspace::note_work()
 };
-PartWork work_of_part(const Command& command, const Keyspace& keyspace, Args words);
+PartWork work_of_part(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
+                      Args words);
 // Like work_of(), but includes the work for a reply with many elements. No rule depends on this
 // estimate.
 std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words);

@@ -7,6 +7,8 @@
 #include <limits>
 #include <optional>
 
+#include "base/work_meter.hpp"
+
 namespace holdfast::kv {
 namespace {
 
@@ -139,12 +141,14 @@ bool is_dense(std::string_view value) {
 }
 
 bool merge_registers(std::string_view value, Registers& registers) {
+  count_work(Effort::kRegisters, kRegisterCount);
   if (is_dense(value)) {
     for (std::size_t i = 0; i < kRegisterCount; ++i) {
       registers[i] = std::max(registers[i], dense_register(value, i));
     }
     return true;
   }
+  count_work(Effort::kRegisters, 4 * value.size());
   std::size_t index = 0;
   for (std::size_t at = kHeaderBytes; at < value.size();) {
     const SparseRun run = SparseRun::read(value, at);
@@ -158,6 +162,7 @@ bool merge_registers(std::string_view value, Registers& registers) {
 }
 
 std::uint64_t estimate(const Registers& registers) {
+  count_work(Effort::kRegisters, kRegisterCount);
   constexpr double kCount = kRegisterCount;
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
   std::array<int, 64> with_value{};
@@ -223,6 +228,7 @@ bool HyperLogLogEditor::raise_sparse(std::size_t index, std::uint8_t value) {
     if (index < first + count) break;
     first += count;
   }
+  count_work(Effort::kRegisters, 2 * at);
   if (at >= bytes_.size()) return false;
   const SparseRun run = SparseRun::read(bytes_, at);
   if (run.value >= value) return true;

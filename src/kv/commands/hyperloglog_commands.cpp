@@ -1,6 +1,7 @@
 #include <array>
 #include <optional>
 
+#include "base/work_meter.hpp"
 #include "kv/commands/hyperloglog.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/store/typed.hpp"
@@ -83,6 +84,7 @@ Reply do_pfmerge(Execution& execution, Args args) {
   const Entry* old = execution.keyspace().find(args[1]);
   HyperLogLogEditor editor = edit_entry(old);
   if (any_is_dense && !editor.make_dense()) return corrupted();
+  count_work(Effort::kRegisters, kRegisterCount);
   for (std::size_t i = 0; i < kRegisterCount; ++i) {
     if (registers[i] > 0 && !editor.raise(i, registers[i])) return corrupted();
   }

@@ -1,6 +1,7 @@
 #include <expected>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/feeds.hpp"
@@ -14,6 +15,8 @@ bool is_slot(std::int64_t number) {
 
 // Copies the value and the expiry.
 void copy(const Entry& from, Keyspace& keyspace, std::string_view to) {
+  const auto* stream = find_in<collection::Stream>(from.content());
+  count_work(Effort::kKeyCopy, stream == nullptr ? 0 : stream->groups.size());
   keyspace.put(EntryHandle(to, from));
 }
 
@@ -103,6 +106,8 @@ Reply do_copy(Execution& execution, Args args) {
   if (from == nullptr) return Reply::integer(0);
   Keyspace& target = execution.databases[options->database];
   if (!options->replace && target.find(args[2]) != nullptr) return Reply::integer(0);
+  // The next change copies a shared string. Replicas differ in what they share, so it is paid here.
+  if (from->type() == Type::kString) count_work(Effort::kCopy, from->view().size());
   copy(*from, target, args[2]);
   target.report(EventClass::kGeneric, "copy_to", args[2]);
   return Reply::integer(1);

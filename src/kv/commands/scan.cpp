@@ -5,6 +5,7 @@
 
 #include "base/checksum.hpp"
 #include "base/prng.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_page.hpp"
 #include "kv/core/glob.hpp"
@@ -45,6 +46,7 @@ class Page {
     for (std::size_t visited = 0; slot() < kSlotCount && visited < count;) {
       const auto number = static_cast<std::uint16_t>(slot());
       if (keyspace.size_of_slot(number) == 0 || keyspace.is_hidden(number)) {
+        count_work(Effort::kSlotVisit, 1);
         next_ = (slot() + 1) * kHashPositions;
       } else {
         visited += add_from_slot(keyspace, count - visited);
@@ -119,6 +121,7 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
     keyspace.for_each_in_slot(slot, [&](const Entry& entry) {
       if (pattern->matches(entry.key())) found.push_back(entry.key());
     });
+    count_sorting(found.size());
     std::ranges::sort(found);
     for (const std::string_view key : found) {
       bytes += key.size();
@@ -142,6 +145,7 @@ Reply do_randomkey(const Keyspace& keyspace, const ReadContext& context, Args) {
   }
   const std::uint64_t position = prng.below(kHashPositions);
   for (std::size_t tried = 0; tried < kSlotCount; ++tried) {
+    count_work(Effort::kSlotVisit, 1);
     const auto slot = static_cast<std::uint16_t>((first + tried) % kSlotCount);
     if (const auto drawn = draw_from(keyspace, slot, position, context.seed))
       return Reply::bulk_of(*drawn);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/work_meter.hpp"
 #include "collection/hash_position.hpp"
 #include "kv/commands/execution.hpp"
 #include "kv/core/reply_items.hpp"
@@ -34,10 +35,12 @@ std::uint64_t end_among_few(const ScannedCollection& collection, std::uint64_t c
                             const ScanOptions& options) {
   std::vector<std::pair<std::uint64_t, std::size_t>> rest;  // hash positions and bytes
   collection.scan(0, 0, [&](std::string_view name, ScannedValue value) {
+    count_work(Effort::kCopy, 4 * name.size());
     const std::uint64_t position = collection::HashPosition(name).number();
     if (position >= cursor) rest.emplace_back(position, replied_bytes(name, value, options));
     return true;
   });
+  count_sorting(rest.size());
   std::ranges::sort(rest);
   std::size_t bytes = 0;
   for (std::size_t count = 1; count < rest.size(); ++count) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -44,13 +45,23 @@ class Lookup {
     constexpr std::uint64_t kMany = 16;
     if (set.encoding() != Set::Encoding::kFew || std::min(lookups, set.count()) < kMany) return;
     table_.reserve(set.count());
-    visit_all(set, [&](std::string_view member) { table_.insert(member); });
+    visit_all(set, [&](std::string_view member) {
+      count_hashing(member);
+      table_.insert(member);
+    });
   }
   bool contains(std::string_view member) const {
-    return table_.empty() ? set_.contains(member) : table_.contains(member);
+    if (table_.empty()) return set_.contains(member);
+    count_hashing(member);
+    return table_.contains(member);
   }
 
  private:
+  static void count_hashing(std::string_view member) {
+    count_work(Effort::kVisit, 1);
+    count_work(Effort::kCopy, member.size());
+  }
+
   const Set& set_;
   boost::unordered_flat_set<std::string_view, KeyHash> table_;
 };

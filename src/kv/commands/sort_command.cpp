@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
@@ -54,6 +55,7 @@ class Pattern {
     }
     const auto hash = LiveHash::find(keyspace, key);
     const auto field = hash ? hash->find(field_) : std::nullopt;
+    if (field) count_work(Effort::kCopy, 12 * field->value.view().size());
     return field ? std::optional(Value(std::string(field->value.view()))) : std::nullopt;
   }
 
@@ -109,7 +111,10 @@ std::vector<Element> read_elements(const Content& content, std::uint64_t index, 
                                    Direction direction) {
   std::vector<Element> elements;
   elements.reserve(count);
-  const auto add = [&](std::string_view text) { elements.push_back({.text = std::string(text)}); };
+  const auto add = [&](std::string_view text) {
+    count_work(Effort::kCopy, 4 * text.size());
+    elements.push_back({.text = std::string(text)});
+  };
   if (const auto* list = find_in<List>(content)) {
     list->visit(index, count, direction, add);
   } else if (const auto* set = find_in<Set>(content)) {
@@ -136,6 +141,7 @@ bool add_weights(const Keyspace& keyspace, const SortOptions& options,
   for (Element& element : elements) {
     std::optional<Value> weight;
     if (options.by) weight = options.by->find(keyspace, element.text);
+    if (weight) count_work(Effort::kCopy, weight->view().size());
     if (options.is_alphabetical) {
       element.weight = std::move(weight);
     } else if (weight || !options.by) {
@@ -150,6 +156,8 @@ bool add_weights(const Keyspace& keyspace, const SortOptions& options,
 // Elements with the same number are sorted by their text. Those with the same weight keep their
 // order, and those without one come first.
 void sort_elements(const SortOptions& options, std::vector<Element>& elements) {
+  // An element takes long to move.
+  count_sorting(2 * elements.size());
   const auto is_before = [&](const Element& one, const Element& other) {
     if (!options.is_alphabetical && one.number != other.number) return one.number < other.number;
     if (!options.is_alphabetical || !options.by) return one.text < other.text;

@@ -9,6 +9,7 @@
 #include <cstdlib>
 
 #include "base/extended.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -34,6 +35,7 @@ std::optional<Number> parse_with(Number (*convert)(const char*, char**), std::st
 }  // namespace
 
 std::optional<double> parse_double(std::string_view text) {
+  count_work(Effort::kParsing, text.size());
   // This is much faster, and reads most numbers.
   double value = 0;
   const char* const end = text.data() + text.size();
@@ -44,12 +46,21 @@ std::optional<double> parse_double(std::string_view text) {
 
 std::optional<long double> parse_long_double(std::string_view text) {
   if (text.size() >= kLongDoubleBytesMax) return std::nullopt;
-  return parse_with(extended::read, text);
+  const auto value = parse_with(extended::read, text);
+  // A large exponent takes as long as many digits. Without a value, it may have been out of range.
+  const int exponent = !value                                 ? 4096
+                       : std::isfinite(*value) && *value != 0 ? std::ilogb(*value)
+                                                              : 0;
+  count_work(Effort::kLongFloat,
+             text.size() / 4 + static_cast<std::size_t>(std::abs(exponent)) / 32);
+  return value;
 }
 
 std::string long_double_text(long double value) {
   std::array<char, kLongDoubleBytesMax> digits;
   const int size = std::snprintf(digits.data(), digits.size(), "%.17Lf", value);
+  // The time grows with the square of the length.
+  count_work(Effort::kLongFloat, static_cast<std::uint64_t>(size + size * size / 400));
   std::string text(digits.data(), static_cast<std::size_t>(size));
   text.resize(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();

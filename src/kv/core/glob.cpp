@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/work_meter.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::kv {
@@ -30,6 +31,7 @@ std::optional<Glob> Glob::parse(std::string_view pattern, Case letters) {
 
 Glob::Glob(std::string_view pattern)
     : words_(pattern.size() / kWordBits + 1), listed_(256 * words_) {
+  count_work(Effort::kGlobParsing, 2 * pattern.size());
   while (!pattern.empty()) {
     if (pattern.front() == '*') {
       mark(stars_.data());
@@ -60,6 +62,7 @@ void Glob::add_class(std::string_view& rest) {
       list(take(rest));
     } else if (rest.size() >= 3 && rest[1] == '-') {
       const int last = std::max(rest[0], rest[2]);
+      count_work(Effort::kGlobMatch, static_cast<std::uint64_t>(last - std::min(rest[0], rest[2])));
       for (int c = std::min(rest[0], rest[2]); c <= last; ++c) list(static_cast<char>(c));
       rest.remove_prefix(3);
     } else {
@@ -73,7 +76,9 @@ bool Glob::matches(std::string_view text) const {
   const std::size_t last = size_ / kWordBits;
   const Word all = Word{1} << size_ % kWordBits;  // in the last word: all elements match
   Bits matched{1};                                // zero elements match the empty text
+  std::size_t read = 0;
   for (const char c : text) {
+    ++read;
     const Word* const listed = &listed_[row_of(c)];
     Word any = 0;
     Word carry = 0;
@@ -83,10 +88,11 @@ bool Glob::matches(std::string_view text) const {
       carry = advancing >> (kWordBits - 1);
       any |= matched[i];
     }
-    if (any == 0) return false;
+    if (any == 0) break;
     // A '*' at the end matches the rest.
-    if ((matched[last] & stars_[last] & all) != 0) return true;
+    if ((matched[last] & stars_[last] & all) != 0) break;
   }
+  count_work(Effort::kGlobMatch, read * (last + 2));
   return (matched[last] & all) != 0;
 }
 

@@ -8,6 +8,9 @@
 // The limits decide which commands are executed, so work can't be measured in time, but only in
 // quantities that are equal on all replicas. Its unit is about a nanosecond of an ordinary
 // processor, or the processing of one byte of a string.
+//
+// Work is estimated before a command begins. In a transaction or script, it is also counted while
+// the command runs; see base/work_meter.hpp.
 
 namespace holdfast::kv {
 

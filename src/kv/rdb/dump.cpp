@@ -1,6 +1,7 @@
 #include "kv/rdb/dump.hpp"
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/rdb/rdb_value.hpp"
 
 namespace holdfast::kv {
@@ -13,6 +14,7 @@ constexpr std::size_t kIntegerBytesMax = 11;
 }  // namespace
 
 std::optional<Payload> open_payload(std::string_view payload) {
+  count_work(Effort::kChecksum, payload.size());
   if (payload.size() < kFooterBytes) return std::nullopt;
   const std::size_t body = payload.size() - kFooterBytes;
   RdbReader footer(payload.substr(body), 0);
@@ -51,6 +53,7 @@ void put_rdb_string(std::string_view value, std::string& out) {
 }
 
 std::string with_footer(std::string body, unsigned version) {
+  count_work(Effort::kChecksum, body.size());
   put_little(version, 2, body);
   put_little(rdb_checksum(body), 8, body);
   return body;
@@ -60,6 +63,7 @@ std::string dump(const Entry& entry, std::uint32_t rules) {
   if (entry.type() == Type::kString) return dump_string(entry.view());
   std::string body;
   const auto* stream = find_in<collection::Stream>(entry.content());
+  if (stream != nullptr) count_work(Effort::kVisit, 20 * stream->count());  // for the listpacks
   if (stream != nullptr && has(rules, feature::kLongListpackEntries) &&
       has_disputed_string(*stream)) {
     // Redis 7.0 would misread the short form, and refuses this version. Valkey takes no higher one.

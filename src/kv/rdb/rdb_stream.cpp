@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/rdb/listpack.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "kv/store/stream_count.hpp"
@@ -162,6 +163,7 @@ void read_group(unsigned type, Stream* stream, RdbReader& in) {
 }
 
 void put_group(const std::string& name, const ConsumerGroup& group, std::string& out) {
+  count_work(Effort::kGroupChange);
   put_rdb_string(name, out);
   put_id(group.last_delivered, out);
   put_rdb_length(group.entries_read.value_or(UINT64_MAX), out);

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/version.hpp"
+#include "base/work_meter.hpp"
 #include "kv/core/info_text.hpp"
 #include "kv/request/command_table.hpp"
 #include "kv/request/rights.hpp"
@@ -84,6 +85,7 @@ struct LoggedSubscribers final : SubscriberView {
 const Command* find_allowed(Args args, std::uint32_t rules) {
   if (const Command* row = parse_call(args).outer())
     return has(rules, row->feature) ? row : nullptr;
+  count_work(Effort::kOwnReply);
   const auto* own = std::ranges::find_if(kOwnCommands, [&](const Command& row) {
     return has(rules, row.feature) && is_called_by(args, row);
   });
@@ -100,6 +102,7 @@ std::uint64_t work_of_check(Args args) {
 
 Reply refusal_of(const Denial& denial, const User& user, const Reading& reading) {
   if (has(reading.rules, feature::kCommonReplies)) {
+    count_work(Effort::kAccessRules, reading.users.all().size());
     const auto named =
         std::ranges::find(reading.users.all(), &user, [](const auto& one) { return &one.second; });
     return Reply::error("ERR ACL failure in script: " + refusal_text(denial, named->first));
@@ -148,6 +151,16 @@ Reply replicated_info(const Reading& reading, std::uint64_t now_ms, Args args) {
   return text.take();
 }
 
+// Charges the script for what `action` counts. execute_part() has a meter of its own.
+template <class Action>
+auto metered(std::uint32_t rules, const Action& action) {
+  const WorkMeter meter;
+  auto result = action();
+  if (meter.work() > 0 && has(rules, feature::kVisitedWork))
+    script::charge_steps(static_cast<std::int64_t>(meter.work()));
+  return result;
+}
+
 Reply clock_reply(std::uint64_t ms) {
   return Reply::array(
       {Reply::bulk(std::to_string(ms / 1000)), Reply::bulk(std::to_string(ms % 1000 * 1000))});
@@ -176,22 +189,29 @@ ScriptCalls::~ScriptCalls() {
 
 // The reply is complete before any of it is written, because writing may end the script.
 void ScriptCalls::call(Args args, script::Protocol protocol, script::ReplySink& reply) {
-  write_to(reply, protocol, reading_.rules, run(args));
+  write_to(reply, protocol, reading_.rules, metered(reading_.rules, [&] { return run(args); }));
 }
 
 Reply ScriptCalls::run(Args args) {
   const Command* command = find_allowed(args, reading_.rules);
   if (command == nullptr) return Reply::error("ERR Unknown Redis command called from script");
-  const Command& spec = *command;
+  return run_known(*command, args);
+}
+
+// With only one return statement, the reply is not moved.
+Reply ScriptCalls::run_known(const Command& spec, Args args) {
   const bool is_own = std::holds_alternative<std::monostate>(spec.run);
   std::optional<Reply> refusal = refuse(spec, args);
   const Notifier* notifier = execution_ == nullptr ? nullptr : &execution_->notifier;
-  if (notifier != nullptr && !refusal) notifier->called(reading_.database, spec.name, args);
-  Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(*command, args);
+  if (notifier != nullptr && !refusal) {
+    const WorkMeter uncounted;  // each node has other monitors
+    notifier->called(reading_.database, spec.name, args);
+  }
+  Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(spec, args);
   if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
   const auto* receivers = std::get_if<Reply::Receivers>(&reply.value);
   if (receivers != nullptr && has(reading_.rules, feature::kSubscriberCounts))
-    return count(*receivers);
+    reply = count(*receivers);
   return reply;
 }
 
@@ -251,7 +271,10 @@ std::optional<Reply> ScriptCalls::refuse(const Command& spec, Args args) {
 Reply ScriptCalls::answer(std::string_view own_command, Args args) {
   if (own_command == "select") return select(args[1]);
   if (own_command.starts_with("pubsub|")) return pubsub(args);
-  if (own_command == "cluster|keyslot") return Reply::integer(key_slot(args[2]));
+  if (own_command == "cluster|keyslot") {
+    count_work(Effort::kKeySearch, args[2].size());
+    return Reply::integer(key_slot(args[2]));
+  }
   const std::uint64_t now_ms =
       std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms());
   if (own_command == "time") return clock_reply(now_ms);
@@ -268,7 +291,9 @@ Reply ScriptCalls::answer(std::string_view own_command, Args args) {
 
 Reply ScriptCalls::pubsub(Args args) {
   const LoggedSubscribers view(reading_.subscribers);
+  const WorkMeter meter;
   Reply reply = answer_pubsub(args, view);
+  if (has(reading_.rules, feature::kVisitedWork)) view.work = std::max(view.work, meter.work());
   return take_work(view.work).value_or(std::move(reply));
 }
 
@@ -279,6 +304,7 @@ Reply ScriptCalls::count(const Reply::Receivers& receivers) {
   if (auto refusal = take_work(pattern_work * all.size(Subscribers::Kind::kPattern))) {
     return std::move(*refusal);
   }
+  const WorkMeter uncounted;  // the index's history decides which patterns are tried
   return Reply::integer(
       static_cast<std::int64_t>(all.receivers(receivers.channel, receivers.is_sharded)));
 }
@@ -298,10 +324,11 @@ Reply ScriptCalls::select(std::string_view number) {
 }
 
 std::optional<bool> ScriptCalls::may_call(Args args) {
-  const Command* spec = find_allowed(args, reading_.rules);
+  const Command* spec = metered(reading_.rules, [&] { return find_allowed(args, reading_.rules); });
   if (spec == nullptr) return std::nullopt;
   if (rights_.user == nullptr) return true;
-  return !take_work(work_of_check(args)) && !rights_.user->check(*spec, args);
+  return !take_work(work_of_check(args)) &&
+         metered(reading_.rules, [&] { return !rights_.user->check(*spec, args); });
 }
 
 void ScriptCalls::log(script::LogLevel level, std::string_view text) {

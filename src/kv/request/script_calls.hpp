@@ -43,6 +43,7 @@ class ScriptCalls : public script::Commands {
 
  private:
   Reply run(Args args);
+  Reply run_known(const Command& spec, Args args);
   Reply run(const Command& command, Args args);
   std::optional<Reply> refuse(const Command& spec, Args args);
   Reply answer(std::string_view own_command, Args args);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/planted.hpp"
+#include "base/work_meter.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/databases.hpp"
 #include "kv/store/typed.hpp"
@@ -71,6 +72,7 @@ FeedWriter::Text FeedWriter::keep(std::string_view text) {
 }
 
 FeedWriter::Note* FeedWriter::add_note(std::uint32_t database, std::string_view key) {
+  count_work(Effort::kFeedSearch, std::bit_width(feeds_.size()));
   if (const auto index = feeds_.index_of(database, key)) {
     changed_streams_.insert(*index);
     return nullptr;

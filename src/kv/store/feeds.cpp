@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/codec.hpp"
+#include "base/work_meter.hpp"
 #include "kv/core/call.hpp"
 #include "kv/store/databases.hpp"
 #include "kv/store/typed.hpp"
@@ -114,11 +115,13 @@ void Feeds::drop_expired(std::uint64_t session_time_ms, Databases& databases) {
 
 void Feeds::keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const {
   if (first == second) return;
+  count_work(Effort::kDatabaseSwap, size());
   std::set<std::string_view> keys;
   for (const Feed& feed : feeds_) {
     if (feed.database == first || feed.database == second) keys.insert(feed.stream);
   }
   for (const std::string_view key : keys) {
+    count_work(Effort::kKeyCopy);
     auto in_first = take_key(databases[first], key);
     auto in_second = take_key(databases[second], key);
     if (in_first) databases[second].put(std::move(*in_first));

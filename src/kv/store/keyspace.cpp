@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/planted.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -44,6 +45,28 @@ void add_first(const SlotTable& entries, std::uint64_t position, std::size_t cou
     });
     keep_first(keys, old, count - (old - begin));
   }
+}
+
+// Counts the work of add_first() between two hash positions; without `end`, up to the last one. It
+// reads whole parts, whose borders differ between replicas, so half of a full part stands for them.
+void count_search_in_slot(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t begin,
+                          std::optional<std::uint64_t> end) {
+  constexpr std::uint64_t kInPart = 400, kPositions = std::uint64_t{1} << kHashPositionBits;
+  const std::uint64_t size = keyspace.size_of_slot(slot);
+  if (size == 0) return;
+  const std::uint64_t keys =
+      size <= kInPart ? size
+                      : kInPart + (end.value_or(kPositions) - begin) / (kPositions / size) / 2;
+  count_work(Effort::kKeyVisit, keys);
+  count_work(Effort::kCopy, 2 * keys * (keyspace.key_bytes() / keyspace.size()));
+}
+
+// The journal saves the key, which in a large keyspace is rarely in the processor's caches.
+void count_first_change(const Keyspace& keyspace, const Entry& entry) {
+  const std::uint64_t blocks = entry.type() == Type::kString ? 1 : 3;
+  const std::uint64_t in_deadlines =
+      entry.expires_ms() == 0 ? 0 : 4 * depth_of(keyspace.expiring());
+  count_work(Effort::kFirstChange, blocks * depth_of(keyspace.size()) + in_deadlines);
 }
 
 }  // namespace
@@ -100,6 +123,7 @@ std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t cou
 }
 
 KeyTables::Location Keyspace::locate_unexpired(std::string_view key) {
+  count_work(Effort::kKeySearch, key.size());
   Location location = keys_.locate(key);
   if (location.entry && has_expired(***location.entry, expired_until_ms())) {
     erase_at(location);
@@ -110,6 +134,8 @@ KeyTables::Location Keyspace::locate_unexpired(std::string_view key) {
 
 template <class Change>
 void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
+  count_work(Effort::kKeyChange, depth_of(size()));
+  if (!journal_.has_changed(*entry)) count_first_change(*this, *entry);
   keys_.mark_changed(slot);
   report_change(entry->key(),
                 journal_.has_changed(*entry) ? KeyChange::kWrittenAgain : KeyChange::kWritten);
@@ -124,6 +150,7 @@ void Keyspace::change(std::uint16_t slot, const EntryHandle& entry, const Change
 }
 
 const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry) {
+  count_work(Effort::kKeyChange, depth_of(size()));
   report_change(entry->key());
   report(EventClass::kNew, "new", entry->key());
   journal_.before_insert(entry->key());
@@ -185,7 +212,8 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   const EntryHandle& entry = **location.entry;
   CHECK(entry->type() == type);
   if (snapshot_ != nullptr) snapshot_->before_change(entry);
-  if (inverse) {
+  const bool has_inverse = static_cast<bool>(inverse);
+  if (has_inverse) {
     journal_.before_change(entry, std::move(inverse));
   } else {
     journal_.before_change(entry);
@@ -198,6 +226,11 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   keys_.remember(*entry);
   cached_.add(*entry, usage);
   if (!has_changed) return;
+  if (!was_reported && journal_.is_open()) {
+    count_first_change(*this, *entry);
+    const std::uint64_t leaf_bytes = type == Type::kList ? 12 << 10 : 2 << 10;
+    if (!has_inverse) count_work(Effort::kUndoCopy, std::min(weight_of(*entry), leaf_bytes));
+  }
   if (is_empty(entry->content())) {
     erase_at(location);
     report(EventClass::kGeneric, "del", key);
@@ -241,8 +274,10 @@ bool Keyspace::erase(std::string_view key) {
 }
 
 void Keyspace::erase_at(const Location& location) {
+  count_work(Effort::kKeyChange, depth_of(size()));
   journal_.before_erase(**location.entry);
   const Entry& entry = ***location.entry;
+  if (!journal_.has_changed(entry)) count_first_change(*this, entry);
   // An expired key counts as deleted from its expiry on, whether or not it has been removed. So its
   // removal is not a change and gets no new revision.
   const bool is_due = has_expired(entry, expired_until_ms());
@@ -266,12 +301,13 @@ void Keyspace::erase_at(const Location& location) {
 void Keyspace::detach(const Location& location) {
   cached_.remove(***location.entry);
   if (snapshot_ != nullptr) snapshot_->before_erase(location.slot, *location.entry);
-  const bool ends_part = keys_.erase(location, garbage());
-  if (ends_part && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
+  const bool has_moved = keys_.erase(location, garbage());
+  if (has_moved && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
 }
 
 // Many keys are not named one by one, so that the time does not depend on their number.
 void Keyspace::note_removal_of_all() {
+  count_work(Effort::kSlotVisit, 2 * kSlotCount);
   const bool names_keys = size() <= RemovedKeys::kKept;
   if (!names_keys) revisions_.removed_keys().add_unnamed(revision());
   std::vector<RemovedKeys::Key> named;
@@ -439,6 +475,7 @@ void Keyspace::end_snapshot() {
 }
 
 const Entry* Keyspace::find(std::string_view key) const {
+  count_work(Effort::kKeySearch, key.size());
   const Entry* entry = keys_.find(key_slot(key), key);
   return entry == nullptr || has_expired(*entry, expired_until_ms()) ? nullptr : entry;
 }
@@ -458,6 +495,8 @@ Keyspace::ScanStep Keyspace::add_keys(std::uint16_t slot, std::uint64_t position
   add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kInclude, keys);
   ScanStep step{.count = keys.size() - begin, .next = std::nullopt};
   if (step.count >= count) step.next = keys.back().position + 1;
+  count_search_in_slot(*this, slot, position, step.next);
+  count_work(Effort::kKeyVisit, 3 * step.count);
   if (with_expired) return step;
   const auto added =
       std::ranges::subrange(keys.begin() + static_cast<std::ptrdiff_t>(begin), keys.end());
@@ -471,6 +510,9 @@ std::vector<PositionedKey> Keyspace::keys_from(std::uint16_t slot, std::uint64_t
   std::vector<PositionedKey> keys;
   if (is_hidden(slot)) return keys;
   add_first(keys_.slot(slot), position, count, expired_until_ms(), ExpiredKeys::kSkip, keys);
+  if (count == 0) return keys;
+  count_search_in_slot(*this, slot, position,
+                       keys.size() < count ? std::nullopt : std::optional(keys.back().position));
   return keys;
 }
 

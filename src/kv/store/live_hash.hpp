@@ -58,9 +58,11 @@ class LiveHash {
     explicit Numbered(const LiveHash& hash) : hash_(*hash.hash_) {
       if (hash.expired_ == 0) return;
       // This takes time for each field, but only as long as some fields wait for their removal.
-      for (std::uint64_t index = 0; index < hash_.count(); ++index) {
-        if (hash.is_live(hash_.at(index))) live_.push_back(index);
-      }
+      std::uint64_t index = 0;
+      hash_.visit(0, hash_.count(), [&](const Field& field) {
+        if (hash.is_live(field)) live_.push_back(index);
+        ++index;
+      });
     }
     Field at(std::uint64_t number) const {
       return hash_.at(live_.empty() ? number : live_[number]);

@@ -1,5 +1,6 @@
 #include "kv/store/notifier.hpp"
 
+#include "base/work_meter.hpp"
 #include "kv/store/apply_events.hpp"
 #include "kv/store/feed_writer.hpp"
 
@@ -85,6 +86,7 @@ void Notifier::feed_event(std::uint32_t database, std::string_view key,
 void Notifier::publish_event(EventClass kind, std::string_view name, std::uint32_t database,
                              std::string_view key) const {
   if (events == nullptr || !setting.has(kind)) return;
+  count_work(Effort::kEvent);
   if (held != nullptr) held->count_message(2 * (name.size() + key.size()));
   if (!events->interest.messages) return;
   const auto channel = [&](const char* prefix, std::string_view end) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/rounded.hpp"
+#include "base/work_meter.hpp"
 
 // The formulas and their constants are those of Redis, operation by operation, because a result
 // that is rounded differently would be another one.
@@ -166,6 +167,7 @@ double score_of(const Place& place) {
 }
 
 Place place_of(double score) {
+  count_work(Effort::kPlace);
   // Any number can be a score, but only some are places.
   const bool fits = std::abs(score) < 0x1p63;
   const auto bits = static_cast<std::uint64_t>(fits ? static_cast<std::int64_t>(score) : 0);
@@ -188,15 +190,20 @@ std::string geohash_text(const Place& place) {
 }
 
 double distance(const Place& a, const Place& b) {
+  if (a.longitude != b.longitude) count_work(Effort::kDistance);
   return distance_with<RoundedMath>(a, b);
 }
 
 std::optional<double> SearchArea::distance_of(const Place& place) const {
   if (radius) {
+    count_work(Effort::kRoughDistance);
     // Most places are clearly outside. To see that, the result need not be exact.
     if (distance_with<FastMath>(center, place) > *radius * 1.000001) return std::nullopt;
-    const double exact = distance(center, place);
-    return exact > *radius ? std::nullopt : std::optional(exact);
+    // C libraries differ in the places that get here, so only those in the area count.
+    const double exact = distance_with<RoundedMath>(center, place);
+    if (exact > *radius) return std::nullopt;
+    if (center.longitude != place.longitude) count_work(Effort::kDistance);
+    return exact;
   }
   if (latitude_distance(place, center) > height / 2) return std::nullopt;
   const Place on_meridian{center.longitude, place.latitude};
@@ -205,6 +212,7 @@ std::optional<double> SearchArea::distance_of(const Place& place) const {
 }
 
 std::vector<SearchArea::Scores> SearchArea::scores() const {
+  count_work(Effort::kDistance);
   const Rectangle bounds = bounds_of(*this);
   Cell cell = cell_of(center, estimate_step(*this));
   if (cell.step > 1 && !neighbors_cover(cell, bounds)) cell = cell_of(center, cell.step - 1);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/geo/geo_query.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
@@ -20,6 +21,7 @@ using collection::Direction;
 using collection::SortedSet;
 
 Reply distance_reply(double distance) {
+  count_work(Effort::kLongFloat);
   std::array<char, 400> text;  // a distance may have 309 digits before the point
   const int size = std::snprintf(text.data(), text.size(), "%.4f", distance);
   return Reply::bulk(std::string(text.data(), static_cast<std::size_t>(size)));
@@ -56,6 +58,7 @@ std::vector<Found> search(const Keyspace& keyspace, const SortedSet& set, const 
   }
   constexpr std::uint64_t kAreaWork = 3000;
   keyspace.note_work(kAreaWork + kFindWork * tried);
+  if (query.sort != GeoQuery::Sort::kUnsorted) count_sorting(found.size());
   if (query.sort == GeoQuery::Sort::kAscending) {
     std::ranges::stable_sort(found, std::ranges::less{}, &Found::distance);
   } else if (query.sort == GeoQuery::Sort::kDescending) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
@@ -182,6 +183,7 @@ std::vector<Scored> unite(const Combination& combination) {
   if (!combination.sources.empty()) scores.reserve(combination.sources.back().count());
   for (const Source& source : combination.sources) {
     source.visit([&](std::string_view member, double score) {
+      count_work(Effort::kCopy, 8 * member.size());
       const auto [at, is_new] = scores.try_emplace(std::string(member), score);
       if (!is_new) at->second = combination.join(at->second, score);
       return true;
@@ -220,6 +222,7 @@ std::vector<Scored> combine(Combination combination, Combine how) {
       });
       break;
   }
+  count_sorting(members.size());
   std::ranges::sort(members, std::less{});
   return members;
 }

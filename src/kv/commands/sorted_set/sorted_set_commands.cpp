@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/commands/pop_options.hpp"
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
@@ -112,6 +113,7 @@ Reply do_zscan(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (!options) return options.error();
   const auto scan = [&](std::uint64_t at, std::uint64_t count, ScannedCollection::Visit visit) {
     return (*set)->scan(at, count, [&](const SortedSet::Member& member) {
+      count_work(Effort::kVisit, 8);  // for the text of the score
       return visit(member.name.view(), score_text(member.score, rules).view());
     });
   };

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 #include "kv/core/common_replies.hpp"
 
 namespace holdfast::kv {
@@ -24,6 +25,7 @@ bool has_different_scores(const SortedSet& set) {
 std::uint64_t find_name(const SortedSet& set, std::string_view name, bool after_equal) {
   std::uint64_t first = 0;
   for (std::uint64_t count = set.count(); count > 0;) {
+    count_work(Effort::kPick, depth_of(set.count()));
     const std::uint64_t half = count / 2;
     const collection::Text text = set.at(first + half).name;
     const std::string_view other = text.view();
@@ -49,6 +51,7 @@ std::expected<SortedSetRange::End, Reply> SortedSetRange::parse_end(RangeBy by,
     }
     case RangeBy::kScore: {
       // Unlike other commands, Redis accepts everything here that strtod() does.
+      count_work(Effort::kParsing, 2 * text.size());
       const std::string copy(text);
       const bool is_exclusive = copy.starts_with('(');
       char* end = nullptr;

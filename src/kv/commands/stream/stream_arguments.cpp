@@ -1,6 +1,7 @@
 #include "kv/commands/stream/stream_arguments.hpp"
 
 #include "base/integer.hpp"
+#include "base/work_meter.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -27,6 +28,7 @@ Reply invalid_stream_id() {
 }
 
 std::optional<StreamId> parse_stream_id(std::string_view text, std::uint64_t missing_seq) {
+  count_work(Effort::kParsing, 3 * text.size());
   const std::size_t dash = text.find('-');
   const auto ms = parse_unsigned<std::uint64_t>(text.substr(0, dash));
   const auto seq = dash == std::string_view::npos

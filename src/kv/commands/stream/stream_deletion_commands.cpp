@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/estimates.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/commands/stream/stream_groups.hpp"
@@ -159,18 +160,35 @@ Reply do_xackdel(Execution& execution, Args args) {
   });
 }
 
+// DELREF changes each group for each id, so a single command can take minutes.
+template <std::size_t kOptionsAt>
+std::uint64_t work_in_groups(const EstimatedCall& call) {
+  if (!has(call.rules, feature::kVisitedWork)) return 0;
+  const Stream* stream = find_typed<Stream>(call.keyspace, call.args[1]).value_or(nullptr);
+  if (stream == nullptr || stream->groups.size() <= 1) return 0;
+  const auto deletion = parse_deletion(call.args.subspan(kOptionsAt), call.rules);
+  if (!deletion || deletion->pending != Pending::kDelete) return 0;
+  std::uint64_t ids = deletion->ids.size();
+  if (kOptionsAt == 3) {  // XACKDEL skips the ids that are not pending in its group
+    const ConsumerGroup* group = find_group(stream, call.args[2]);
+    ids = group == nullptr ? 0 : std::min(ids, group->pending());
+  }
+  return kVisitWork * ids * stream->groups.size();
+}
+
 }  // namespace
 
 // clang-format off
 constexpr Command kStreamDeletionCommands[] = {
     {.name = "xackdel", .arity = -6, .flags = kFast, .keys = one_key(Use::kTake), .run = do_xackdel,
+     .work = {work_in_groups<3>},
      .since = "8.2.0", .syntax = "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .summary = "Like XACK and XDELEX in one step."},
     {.name = "xdel", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
      .run = do_xdel, .since = "5.0.0", .syntax = "key id [id ...]",
      .summary = "Removes entries by their ids."},
     {.name = "xdelex", .arity = -5, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
-     .run = do_xdelex, .since = "8.2.0",
+     .run = do_xdelex, .work = {work_in_groups<2>}, .since = "8.2.0",
      .syntax = "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .summary = "Like XDEL, with a choice for entries that are pending."},
 };

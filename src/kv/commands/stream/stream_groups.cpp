@@ -1,5 +1,7 @@
 #include "kv/commands/stream/stream_groups.hpp"
 
+#include "base/work_meter.hpp"
+
 // Redis counts the entries that a group has read, and estimates this number if it has lost count.
 // Clients see the result in XINFO GROUPS, so these functions do the same as Redis, although a
 // Stream could count its entries exactly.
@@ -27,6 +29,7 @@ std::vector<ConsumerGroup::Consumer> sorted_consumers(const ConsumerGroup& group
   group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
     consumers.push_back(consumer);
   });
+  count_sorting(consumers.size());
   std::ranges::sort(consumers, {}, &ConsumerGroup::Consumer::name);
   return consumers;
 }
