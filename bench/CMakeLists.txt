@@ -1,7 +1,10 @@
-# Compares the steps that scripts are charged with their time.
-add_executable(bench_script script_bench.cpp)
-target_link_libraries(bench_script PRIVATE holdfast::script holdfast_flags)
-set_target_properties(bench_script PROPERTIES EXCLUDE_FROM_ALL ON)
+# Compares the work that requests are charged with their time. bench_script is another name for it.
+add_executable(bench_work EXCLUDE_FROM_ALL work/main.cpp)
+target_include_directories(bench_work PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(bench_work PRIVATE holdfast::kv holdfast_flags)
+holdfast_use_jemalloc(bench_work)
+add_custom_target(bench_script ${CMAKE_COMMAND} -E create_symlink bench_work bench_script)
+add_dependencies(bench_script bench_work)
 
 # The load generator of scripts/bench and bench/train. Its test is tests/bench/load_test.py.
 add_executable(bench_load load/main.cpp load/load.cpp load/client.cpp load/resp_dialogue.cpp

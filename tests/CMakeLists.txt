@@ -67,6 +67,7 @@ holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server
 holdfast_tests(programs  FOLDERS scenarios commands cli e2e bench
                          MODULES ${simulated} scenarios cli commands)
 holdfast_use_jemalloc(node_tests)
+target_include_directories(kv_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 
 # The tests in Python. scripts/test leaves these entries out, and runs all their tests side by side.

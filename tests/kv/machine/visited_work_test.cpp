@@ -1,0 +1,134 @@
+#include <gmock/gmock.h>
+
+#include <set>
+#include <string>
+
+#include "base/work_meter.hpp"
+#include "kv/snapshots.hpp"
+#include "kv/steps.hpp"
+#include "paths.hpp"
+#include "work/subject.hpp"
+
+// No test here measures time; bench/work compares the charges with it.
+
+namespace holdfast::kv {
+namespace {
+
+// The second replica has other trees and tables, shares no memory between keys, and has not indexed
+// its caches. It is writing a snapshot, and its clients listen to everything.
+TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
+  const std::string folder = tests_folder() + "/../bench/work";
+  std::set<std::string_view> looped;
+  std::uint64_t sum = 0;
+  for (const auto& section : work_bench::read_sections(folder + "/commands.txt")) {
+    SCOPED_TRACE(section.name);
+    work_bench::Subject first(folder, section, 1000, kRules), second(folder, section, 1000, kRules);
+    first.looped = &looped;
+    second.state() = state_from(snapshot_of(first.state())).value();
+    KeyNames keys_read;
+    first.interest = {};
+    second.interest = {.messages = true, .changes = true, .calls = true, .expiries = true};
+    second.keys_read = &keys_read;
+    second.state().digest();
+    for (const auto& one : section.cases) {
+      second.state().begin_snapshot();
+      SCOPED_TRACE(one.name);
+      std::uint64_t work = 0;
+      ASSERT_NO_THROW(work = first.run(one, 2, UINT64_MAX).work);
+      EXPECT_EQ(second.run(one, 2, UINT64_MAX).work, work);
+      sum += work;
+    }
+  }
+  EXPECT_EQ(sum, 57'391'552U)
+      << "Only a change of the cases may change this sum. If the code charges "
+         "differently, even by one look-up, it needs new rules for log entries.";
+  for (const Command& row : all_commands()) {
+    if (row.has(flag::kAlone) && row.has(flag::kNoScript)) continue;  // no request can repeat it
+    EXPECT_TRUE(looped.contains(row.name))
+        << row.name << " needs a case in bench/work/commands.txt";
+  }
+}
+
+class VisitedWork : public testing::Test {
+ protected:
+  VisitedWork() {
+    machine.raise_rules(feature::kShards.since);
+    EXPECT_EQ(machine.run({"EVAL", R"(
+      for i = 1, 1000 do
+        redis.call('xadd', 'x', i, 'to', 'do') redis.call('xgroup', 'create', 'x', i, 0)
+        redis.call('geoadd', 'g', i / 1000, 50, i) redis.call('set', '{a}' .. i, i)
+      end
+      redis.call('xreadgroup', 'group', 1, 'c', 'streams', 'x', '>')
+      redis.call('pfadd', 'p', 1) redis.call('sadd', 's', ('x'):rep(20000)))",
+                           "0"}),
+              kNull);
+  }
+
+  static Words script_for(const char* eval, const Words& words) {
+    Words script{
+        eval, "local t = os.clock() redis.call(unpack(ARGV)) return (os.clock() - t) * 1e9 + 0.5",
+        "0"};
+    script.insert(script.end(), words.begin(), words.end());
+    return script;
+  }
+  std::int64_t charge_of(const Words& words) {
+    return std::get<std::int64_t>(machine.run(script_for("EVAL", words)).value);
+  }
+
+  Machine machine;
+};
+
+TEST_F(VisitedWork, CommandThatVisitsMuchAndRepliesLittle_PaysOnlyUnderTheNewRules) {
+  // The numbers are the charges of Holdfast 0.4.0.
+  const std::vector<std::pair<Words, std::int64_t>> cases{
+      {{"XAUTOCLAIM", "x", "1", "c", "3600000", "0"}, 1387},
+      {{"XPENDING", "x", "1", "IDLE", "3600000", "-", "+", "1", "c"}, 8674},
+      {{"XDELEX", "x", "DELREF", "IDS", "1", "5000"}, 1167},
+      {{"GEOSEARCH", "g", "FROMLONLAT", "0", "50", "BYBOX", "500", "500", "km", "COUNT", "1"},
+       129069},
+      {{"CLUSTER", "GETKEYSINSLOT", "15495", "1"}, 680},
+      {{"CLUSTER", "KEYSLOT", std::string(20'000, 'k')}, 225},
+      {{"PFCOUNT", "p"}, 496},
+      {{"SSCAN", "s", "0", "MATCH", "*y"}, 1307}};
+  for (const auto& [words, before] : cases) EXPECT_EQ(charge_of(words), before) << words[0];
+  machine.raise_rules();
+  for (const auto& [words, before] : cases) EXPECT_GT(charge_of(words), 2 * before) << words[0];
+}
+
+TEST_F(VisitedWork, TransactionAndReadOnlyScript_ReachTheLimit) {
+  limit(machine, kWorkSetting, 1);
+  const Words count{"PFCOUNT", "p"};
+  EXPECT_FALSE(machine.run(transaction_of(std::vector(10, count))).is_error());
+  EXPECT_THAT(error_of(machine.run(transaction_of(std::vector(500, count)))),
+              testing::HasSubstr(kWorkSetting));
+  EXPECT_EQ(machine.read(script_for("EVAL_RO", count)), n(charge_of(count)));
+}
+
+TEST_F(VisitedWork, OneDeletionOfManyIdsInManyGroups_IsRefusedBeforeItBegins) {
+  limit(machine, kWorkSetting, 1);
+  Words words{"XDELEX", "x", "DELREF", "IDS", "100"};
+  words.resize(words.size() + 100, "1");
+  EXPECT_THAT(error_of(machine.run(words)), testing::HasSubstr("too much work"));
+  EXPECT_EQ(machine.read({"XLEN", "x"}), n(1000));
+}
+
+// A snapshot has neither the index of a set that has become small, nor its erased members.
+TEST_F(VisitedWork, TrimmedSortedSet_CostsTheSameAfterASnapshot) {
+  machine.raise_rules();
+  for (const char* kept : {"100", "500"}) {
+    machine.run({"COPY", "g", "z", "REPLACE"});
+    machine.run({"ZREMRANGEBYRANK", "z", kept, "-1"});
+    const StateMachine loaded = state_from(snapshot_of(machine.state())).value();
+    for (const Words& words : {Words{"ZSCAN", "z", "0"}, Words{"ZDIFF", "2", "g", "z"}}) {
+      const auto counted_by = [&](const StateMachine& state) {
+        const WorkMeter meter;
+        EXPECT_FALSE(state.read(views(words)).is_error());
+        return meter.work();
+      };
+      EXPECT_EQ(counted_by(loaded), counted_by(machine.state())) << words[0];
+    }
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::kv
