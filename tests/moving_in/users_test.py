@@ -18,6 +18,8 @@ class FileOfUsers:
         target.load(b"user default on nopass sanitize-payload ~* &* +@all\n")
         text = b"user default off\n" + USERS.encode()
         assert "not changed: 'default'" in target.load(text, code=1)
+        # A login makes a follower catch up, while ACL USERS shows what it has applied.
+        assert target.shape.ask("AUTH", "shop", 'tulip"7') == "OK"
         assert target.shape.ask("ACL", "USERS") == ["default", "idle", "shop"]
         target.load(text, "--only-missing")
 
