@@ -19,6 +19,7 @@ constexpr std::size_t kOpenRequestsMax = 512;
 // Config::resend_interval. That is longer than any round trip on earth, and short enough to repeat
 // a lost request in time.
 constexpr int kRepeatGrowthMax = 4;
+constexpr std::uint64_t kTurnReplyBytesMax = 4 << 20;
 
 // A long read takes this much memory until it is done, even if its client is gone.
 std::size_t long_read_bytes(const Completion& completion) {
@@ -88,7 +89,7 @@ void ReadQueue::refused(std::uint64_t read_id) {
 // never sees an older state than the first.
 void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
   work_by_client_.clear();
-  work_in_turn_ = 0;
+  replied_bytes_ = 0;
   is_postponed_ = false;
   notes_keys_ = notes_keys;
   for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
@@ -137,7 +138,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   if (client != work_by_client_.end() && client->second > kv::kShortReadWorkMax) {
     return ready_.push_back(std::move(read));
   }
-  if (work_in_turn_ > kv::kWorkAtOnce) return passed_over_.push_back(std::move(read));
+  if (replied_bytes_ > kTurnReplyBytesMax) return passed_over_.push_back(std::move(read));
   Reader reader(read.command);
   kv::get_command(reader, args_);
   CHECK(reader.finished());
@@ -167,7 +168,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
                   .memory = memory_},
                  read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
   if (is_measured) done.timings.execution = config_.stopwatch() - began;
-  work_in_turn_ += work;
+  replied_bytes_ += work > kNegligibleWork ? kv::full_bytes(done.reply) : work;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
   done.timings.asked = read.deadline - config_.request_timeout;
   done.timings.sent = asked;

@@ -54,7 +54,7 @@ class ReadQueue {
   // Answers the reads whose index is applied. `notes_keys`: see Completion::keys_read.
   // When the reads of a client have taken long, its further ones are postponed to the next call, so
   // that a pipeline of reads does not delay the other clients by their sum. The same happens to
-  // all reads when they have taken long together, which bounds the memory of their replies.
+  // all reads when the replies of one call have some megabytes.
   void answer(const kv::StateMachine& state, bool notes_keys);
   void postpone() { is_postponed_ = true; }                            // instead of answer()
   bool has_ready() const { return !ready_.empty() || is_postponed_; }  // answer() must be called
@@ -131,7 +131,7 @@ class ReadQueue {
   std::uint64_t last_read_id_;
   std::uint64_t cluster_time_ms_ = 0;                      // of the last group that was answered
   std::map<std::uint64_t, std::uint64_t> work_by_client_;  // in this turn
-  std::uint64_t work_in_turn_ = 0;                         // of all clients
+  std::uint64_t replied_bytes_ = 0;                        // in this turn, roughly
   std::vector<Read> passed_over_;  // of the clients that have not had their share in this turn
   bool is_postponed_ = false;
   bool notes_keys_ = false;        // see answer()
