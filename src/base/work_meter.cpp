@@ -14,7 +14,7 @@ constexpr std::array<EffortPrice, kEffortCount> kEffortPrices = [] {
   set(Effort::kKeyCopy, 200, 9000);
   set(Effort::kKeyVisit, 0, 32000);
   set(Effort::kSlotVisit, 0, 2000);
-  set(Effort::kFirstChange, 0, 37000);
+  set(Effort::kFirstChange, 0, 27000);
   set(Effort::kUndoCopy, 400, 800);
   set(Effort::kFeedSearch, 20, 28000);
   set(Effort::kEvent, 60, 0);
@@ -30,8 +30,8 @@ constexpr std::array<EffortPrice, kEffortCount> kEffortPrices = [] {
   set(Effort::kScoreSearch, 15, 6000);
   set(Effort::kScoreChange, 150, 28000);
   set(Effort::kIndexChange, 0, 190000);
-  set(Effort::kIdSearch, 3, 6800);
-  set(Effort::kIdChange, 130, 17000);
+  set(Effort::kIdSearch, 3, 5800);
+  set(Effort::kIdChange, 130, 12500);
   set(Effort::kGroupSearch, 10, 6000);
   set(Effort::kGroupChange, 100, 45000);
   set(Effort::kListChange, 30, 3000);
