@@ -127,6 +127,16 @@ def test_MessageFollowsAWrite_InvalidationComesFirst(shape, cleanup):
     assert [wire.parse(cache.read())[0] for _ in range(2)] == [b"invalidate", b"message"]
 
 
+@started_with("--notify-keyspace-events=KEA")
+def test_KeyspaceEventsBetweenChanges_BroadcastStillHasAllKeys(shape, cleanup):
+    with shape.at_rest():
+        listener = subscribe(shape.entry, "PSUBSCRIBE", "__keyevent@*:set")
+        cache = start_caching(shape, cleanup, "BCAST", "PREFIX", "{p}")
+        shape.connect().must("MSET", "{p}1", 1, "{p}2", 2)
+        assert wire.parse(cache.read()) == [b"invalidate", [b"{p}1", b"{p}2"]]
+        assert [listener.read()[3] for _ in range(3)] == ["price", "{p}1", "{p}2"]
+
+
 @needs_other_nodes
 def test_CachedKeyChangesUnderANewLeader_ClientIsTold(shape, cleanup):
     with shape.at_rest():

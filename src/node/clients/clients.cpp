@@ -294,18 +294,17 @@ bool Clients::changes_subscriptions(std::uint64_t id) const {
 }
 
 void Clients::invalidate(Instant now, Changes changes) {
-  frontend::Tracking& tracking = services_.shared.tracking;
-  for (const auto& [key, changed_by] : changes) {
-    if (key) {
-      tell_readers(now, *key, changed_by);
-      continue;
-    }
-    for (const std::uint64_t id : tracking.clients()) {
-      if (Client* client = find_open(id)) invalidate(now, *client, {});
-    }
-    tracking.forget_keys();
-  }
+  for (const replica::Notice::Changed& change : changes) tell_readers(now, change);
   broadcast(now, changes);
+}
+
+void Clients::tell_readers(Instant now, const replica::Notice::Changed& change) {
+  if (change.key) return tell_readers(now, *change.key, change.client);
+  frontend::Tracking& tracking = services_.shared.tracking;
+  for (const std::uint64_t id : tracking.clients()) {
+    if (Client* client = find_open(id)) invalidate(now, *client, {});
+  }
+  tracking.forget_keys();
 }
 
 void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by) {

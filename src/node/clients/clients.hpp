@@ -74,6 +74,9 @@ class Clients final : public frontend::ConnectedClients {
   // Tells the clients that may have these keys in their caches that they have changed.
   using Changes = std::span<const replica::Notice::Changed>;
   void invalidate(Instant now, Changes changes);
+  // These are its two halves: for the clients that have read a key, and for those with BCAST.
+  void tell_readers(Instant now, const replica::Notice::Changed& change);
+  void broadcast(Instant now, Changes changes);
   void invalidate(Instant now, std::uint64_t id, kv::Args keys);  // no keys: all of them
   // See frontend::Connection. These do nothing if the client is gone.
   void tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event);
@@ -121,10 +124,8 @@ class Clients final : public frontend::ConnectedClients {
   void limit_memory(Instant now);
   frontend::Push::Bytes maybe_share(const std::string& message);
   void limit_tracked_keys(Instant now);
-  // Tell the clients that have read the key, and those with BCAST. `changed_by` is the client that
-  // has changed it, or zero.
+  // `changed_by` is the client that has changed the key, or zero.
   void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by);
-  void broadcast(Instant now, Changes changes);
   // Tells the client, or the one that it has chosen by CLIENT TRACKING REDIRECT, to drop these keys
   // from its cache. No keys: all of them.
   void invalidate(Instant now, Client& client, kv::Args keys);

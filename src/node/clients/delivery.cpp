@@ -53,18 +53,20 @@ bool Delivery::notify_clients(Instant now, Results& results) {
   std::vector<replica::Notice::Changed> changes;
   const auto note = [&](replica::Notice::Changed change) {
     shared_.waiters.key_changed(change.key);
+    clients_.tell_readers(now, change);
     changes.push_back(std::move(change));
   };
   for (; results.noticed < results.notices.size(); ++results.noticed) {
     replica::Notice& notice = results.notices[results.noticed];
     if (notice.completions_before > results.completed) break;
     const auto* message = std::get_if<replica::Notice::Published>(&notice.what);
-    if (message != nullptr || changes.size() == kChangesAtOnceMax) {
-      clients_.invalidate(now, std::exchange(changes, {}));
-      // A client's next command must not come between its transaction and that one's messages.
-      const std::uint64_t publisher = message != nullptr ? message->client : 0;
-      if (clients_.is_congested() && !clients_.changes_subscriptions(publisher)) return false;
-    }
+    const bool is_full = changes.size() == kChangesAtOnceMax;
+    // A client's next command must not come between its transaction and that one's messages.
+    const bool stops =
+        clients_.is_congested() &&
+        (message != nullptr ? !clients_.changes_subscriptions(message->client) : is_full);
+    if (is_full || stops) clients_.broadcast(now, std::exchange(changes, {}));
+    if (stops) return false;
     std::visit(Overload{
                    [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
                    [&](replica::Notice::Changed& change) { note(std::move(change)); },
@@ -75,7 +77,7 @@ bool Delivery::notify_clients(Instant now, Results& results) {
                },
                notice.what);
   }
-  clients_.invalidate(now, changes);
+  clients_.broadcast(now, changes);
   return true;
 }
 
