@@ -15,7 +15,7 @@ namespace holdfast::replica {
 
 inline constexpr std::uint64_t kRestoredIdFactor = std::uint64_t{1} << 24;
 
-// Where the numbers of a new cluster begin; see kv/core/number_floor.hpp.
+// The numbers of a new cluster begin above this floor; see kv/core/number_floor.hpp.
 enum class Floor : std::uint8_t { kNone, kLong, kShort };
 
 constexpr std::uint64_t new_cluster_id(std::uint64_t random, Floor floor) {

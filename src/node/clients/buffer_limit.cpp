@@ -76,7 +76,7 @@ void BufferLimit::note_congestion(Instant now) {
   }
 }
 
-// Of the clients with much output, the one that has not read for the longest time goes first.
+// The victim is the client that has not read for the longest time, among those with much output.
 std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
   const auto accounts = accounts_ | std::views::values;
   std::size_t most = 0;
