@@ -54,6 +54,12 @@ constexpr std::array<EffortPrice, kEffortCount> kEffortPrices = [] {
   set(Effort::kOwnReply, 45, 0);
   set(Effort::kCompilation, 16000, 16000);
   set(Effort::kCodeIndex, 0, 50000);
+  set(Effort::kJsonStep, 20, 350);
+  set(Effort::kJsonNames, 0, 4000);
+  set(Effort::kJsonParsing, 16, 1200);
+  set(Effort::kJsonDouble, 25, 1200);
+  set(Effort::kJsonPath, 30, 18000);
+  set(Effort::kJsonChange, 50, 700);
   return prices;
 }();
 

@@ -65,8 +65,15 @@ enum class Effort : std::uint8_t {
   kOwnReply,
   kCompilation,  // bytes of the source
   kCodeIndex,    // functions
+  // JSON
+  kJsonStep,     // bytes that a search reads
+  kJsonNames,    // members that it passes
+  kJsonParsing,  // of one value; bytes with escapes
+  kJsonDouble,   // digits
+  kJsonPath,     // bytes
+  kJsonChange,   // bytes of new blocks
 };
-inline constexpr std::size_t kEffortCount = std::to_underlying(Effort::kCodeIndex) + 1;
+inline constexpr std::size_t kEffortCount = std::to_underlying(Effort::kJsonChange) + 1;
 
 // Both parts are in picoseconds of an ordinary processor.
 struct EffortPrice {
@@ -88,10 +95,26 @@ class WorkMeter {
   std::uint64_t work() const { return counted_ps_ / 1000; }
 
  private:
+  friend class WorkLimit;
   friend void count_work(Effort effort, std::uint64_t units);
 
   static inline thread_local constinit std::uint64_t counted_ps_ = 0;
   std::uint64_t outer_ps_;
+};
+
+// Watches the work that its thread counts from now on, for a command whose work can't be estimated.
+// All amounts are nanoseconds. REQUIRES: no younger WorkMeter exists when it is asked.
+class WorkLimit {
+ public:
+  explicit WorkLimit(std::uint64_t most = UINT64_MAX) : most_(most) {}
+
+  void set(std::uint64_t most) { most_ = most; }
+  std::uint64_t work() const { return (WorkMeter::counted_ps_ - begin_ps_) / 1000; }
+  bool is_reached() const { return work() > most_; }
+
+ private:
+  std::uint64_t begin_ps_ = WorkMeter::counted_ps_;
+  std::uint64_t most_;
 };
 
 inline void count_work(Effort effort, std::uint64_t units = 0) {

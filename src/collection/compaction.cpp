@@ -7,14 +7,18 @@
 
 namespace holdfast::collection {
 
-void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin) {
-  if (!root || has_stopped_) return;
-  if (root->is_shared() || passed_ + cells <= first_) {
+bool Compaction::enters(const Shared& node, std::uint64_t cells) {
+  if (has_stopped_) return false;
+  if (node.is_shared() || passed_ + cells <= first_) {
     passed_ += cells;
-    return;
+    return false;
   }
   has_stopped_ = is_spent() && passed_ > first_;
-  if (has_stopped_) return;
+  return !has_stopped_;
+}
+
+void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin) {
+  if (!root || !enters(*root, cells)) return;
   if (root->level == 0) {
     Leaf::compact(root, *this, relink_twin);
     passed_ += cells;

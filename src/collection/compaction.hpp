@@ -38,6 +38,9 @@ class Compaction {
     has_stopped_ = false;
   }
   void compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin);
+  // Other kinds of trees ask whether to go into a node, and pass the cells of each entered leaf.
+  bool enters(const Shared& node, std::uint64_t cells);
+  void pass(std::uint64_t cells) { passed_ += cells; }
   // The position at which the next step must go on, or zero if the collection is done.
   std::uint64_t end_collection() const { return has_stopped_ ? passed_ : 0; }
 

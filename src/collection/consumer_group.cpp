@@ -12,8 +12,7 @@ namespace holdfast::collection {
 namespace {
 
 constexpr std::size_t kNumberBytes = 8;
-constexpr std::size_t kPairBytes = 2 * kNumberBytes;          // an id, or two times
-constexpr std::size_t kPendingBytes = kIdBytes + kPairBytes;  // before the name
+constexpr std::size_t kPairBytes = 2 * kNumberBytes;  // two times
 
 using SortedCells = Tree<Order::kSorted>;
 
@@ -43,16 +42,55 @@ Cursor find_name(const SortedCells& cells, std::string_view name) {
                     [&](const Cell& cell) { return compare_names(name_in(cell), name); });
 }
 
-Cursor find_owned(const SortedCells& owned, std::string_view name, StreamId id) {
+Cursor search_owned(const Tree<Order::kOwners>& owned, std::string_view name, StreamId id) {
   count_work(Effort::kIdSearch, depth_of(owned.count()));
-  count_work(Effort::kCopy, 16 * name.size());
   return owned.find(name.size(), [&](const Cell& cell) {
-    const auto order = compare_names(name_in(cell), name);
-    return order != 0 ? order : read_id(cell.text().substr(kNumberBytes + name.size())) <=> id;
+    const OwnerCell other = OwnerCell::read(cell);
+    const auto order = compare_names(other.consumer, name);
+    return order != 0 ? order : other.id <=> id;
   });
 }
 
+Cursor find_owned(const Tree<Order::kOwners>& owned, std::string_view name, StreamId id) {
+  count_work(Effort::kCopy, 16 * name.size());
+  return search_owned(owned, name, id);
+}
+
+// Returns the blob with the name for a new OwnerCell at this place, or null if the name is short.
+Ref<Blob> common_name(Cursor place, std::string_view name) {
+  if (name.size() <= OwnerCell::kShortNameMax) return {};
+  const auto has_name = [&] { return !place.at_end() && OwnerCell::read(*place).consumer == name; };
+  return has_name() || (place.previous() && has_name()) ? (*place).share_blob()
+                                                        : Blob::make_common(name);
+}
+
 }  // namespace
+
+void ConsumerGroup::Consumer::encode(Writer& out) const {
+  out.put_bytes(name);
+  out.put(seen_ms);
+  out.put(active_ms);
+}
+
+void ConsumerGroup::Pending::encode(Writer& out) const {
+  id.encode(out);
+  out.put_bytes(consumer);
+  out.put(delivered_ms);
+  out.put(deliveries);
+}
+
+void ConsumerGroup::put_head(Writer& out) const {
+  last_delivered.encode(out);
+  out.put(static_cast<std::uint8_t>(entries_read.has_value()));
+  out.put(entries_read.value_or(0));
+}
+
+void ConsumerGroup::set_head(Reader& in) {
+  last_delivered = StreamId::decode(in);
+  const bool is_known = in.u8() == 1;
+  entries_read = in.u64();
+  if (!is_known) entries_read.reset();
+}
 
 std::uint64_t ConsumerGroup::bytes() const {
   return sizeof(*this) + consumers_.bytes() + pending_.bytes() + owned_.bytes();
@@ -117,7 +155,7 @@ std::optional<std::uint64_t> ConsumerGroup::erase_consumer(std::string_view name
   const std::uint64_t first = first_owned(same_name);
   const std::uint64_t count = pending_of(same_name);
   erase_from_pending(first, count, garbage);
-  for (Cells& removed : owned_.cut(first, first + count)) removed.discard(garbage);
+  for (auto& removed : owned_.cut(first, first + count)) removed.discard(garbage);
   return count;
 }
 
@@ -127,14 +165,12 @@ std::optional<std::uint64_t> ConsumerGroup::erase_consumer(std::string_view name
 void ConsumerGroup::erase_from_pending(std::uint64_t first, std::uint64_t count, Garbage& garbage) {
   constexpr std::uint64_t kFew = 32;
   if (count == 0) return;
-  const auto index_of = [&](const Cell& cell) {
-    return find(read_id(cell.text().substr(cell.text().size() - kIdBytes))).index();
-  };
+  const auto index_of = [&](const Cell& cell) { return find(OwnerCell::read(cell).id).index(); };
   const std::uint64_t begin = index_of(*owned_.at(first));
   const std::uint64_t end = index_of(*owned_.at(first + count - 1)) + 1;
   if (end - begin == count) {
     count_work(Effort::kCut, depth_of(pending()));
-    for (Cells& removed : pending_.cut(begin, end)) removed.discard(garbage);
+    for (auto& removed : pending_.cut(begin, end)) removed.discard(garbage);
   } else if (count > kFew) {
     erase_from_pending(first, count / 2, garbage);
     erase_from_pending(first + count / 2, count - count / 2, garbage);
@@ -151,19 +187,18 @@ void ConsumerGroup::erase_from_pending(std::uint64_t first, std::uint64_t count,
 
 Cursor ConsumerGroup::find(StreamId id) const {
   count_work(Effort::kIdSearch, depth_of(pending()));
-  return pending_.find(id.ms, [&](const Cell& cell) { return read_id(cell.bytes) <=> id; });
+  return pending_.find(id.ms, [&](const Cell& cell) { return PendingCell::id_of(cell) <=> id; });
 }
 
 ConsumerGroup::Pending ConsumerGroup::pending_of(const Cell& cell) {
   count_work(Effort::kVisit, 1);
-  const std::string_view numbers = cell.bytes.substr(kIdBytes);
-  return {read_id(cell.bytes), cell.text(kPendingBytes), OrderedNumber::read(numbers),
-          OrderedNumber::read(numbers.substr(kNumberBytes))};
+  const auto [id, consumer, delivered_ms, deliveries] = PendingCell::read(cell);
+  return {id, consumer, delivered_ms, deliveries};
 }
 
 std::optional<ConsumerGroup::Pending> ConsumerGroup::find_pending(StreamId id) const {
   const Cursor at = find(id);
-  if (at.at_end() || read_id((*at).bytes) != id) return std::nullopt;
+  if (at.at_end() || PendingCell::id_of(*at) != id) return std::nullopt;
   return pending_of(*at);
 }
 
@@ -172,17 +207,17 @@ void ConsumerGroup::set_pending(const Pending& pending) {
   const std::string name(pending.consumer);  // it may be a view of the group
   CHECK(find_consumer(name));
   erase_pending(pending.id);
-  const OrderedNumber ms(pending.id.ms), seq(pending.id.seq);
-  const OrderedNumber delivered(pending.delivered_ms), deliveries(pending.deliveries);
-  pending_.insert(find(pending.id),
-                  NewCell({ms.view(), seq.view(), delivered.view(), deliveries.view()}, name));
-  owned_.insert(find_owned(owned_, name, pending.id),
-                NewCell({}, name_and(name, pending.id.ms, pending.id.seq)));
+  const Cursor place = find_owned(owned_, name, pending.id);
+  const Ref<Blob> blob = common_name(place, name);
+  owned_.insert(place, OwnerCell{pending.id, name}.make(blob));
+  pending_.insert(
+      find(pending.id),
+      PendingCell{pending.id, name, pending.delivered_ms, pending.deliveries}.make(blob));
 }
 
 bool ConsumerGroup::erase_pending(StreamId id) {
   const Cursor at = find(id);
-  if (at.at_end() || read_id((*at).bytes) != id) return false;
+  if (at.at_end() || PendingCell::id_of(*at) != id) return false;
   count_work(Effort::kIdChange, 2 * depth_of(pending()));
   owned_.erase(find_owned(owned_, pending_of(*at).consumer, id));
   pending_.erase(at);
@@ -190,14 +225,16 @@ bool ConsumerGroup::erase_pending(StreamId id) {
 }
 
 std::uint64_t ConsumerGroup::first_owned(std::string_view consumer) const {
-  return find_name(owned_, consumer).index();
+  count_work(Effort::kCopy, 4 * consumer.size());
+  return search_owned(owned_, consumer, StreamId()).index();
 }
 
 std::uint64_t ConsumerGroup::pending_of(std::string_view consumer) const {
   count_work(Effort::kIdSearch, depth_of(pending()));
   const Cursor end = owned_.find(consumer.size(), [&](const Cell& cell) {
-    return compare_names(name_in(cell), consumer) > 0 ? std::strong_ordering::greater
-                                                      : std::strong_ordering::less;
+    return compare_names(OwnerCell::read(cell).consumer, consumer) > 0
+               ? std::strong_ordering::greater
+               : std::strong_ordering::less;
   });
   return end.index() - first_owned(consumer);
 }

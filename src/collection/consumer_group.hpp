@@ -20,12 +20,20 @@ class ConsumerGroup {
     std::string_view name;
     std::uint64_t seen_ms = 0;    // last attempt to read or claim entries
     std::uint64_t active_ms = 0;  // last time that it got entries; zero: never
+
+    void encode(Writer& out) const;
+    static Consumer decode(Reader& in) { return {in.bytes(), in.u64(), in.u64()}; }
   };
   struct Pending {
     StreamId id;
     std::string_view consumer;
     std::uint64_t delivered_ms = 0;
     std::uint64_t deliveries = 0;
+
+    void encode(Writer& out) const;
+    static Pending decode(Reader& in) {
+      return {StreamId::decode(in), in.bytes(), in.u64(), in.u64()};
+    }
   };
 
   StreamId last_delivered;
@@ -38,6 +46,11 @@ class ConsumerGroup {
   std::uint64_t digest() const;
   ConsumerGroup clone() const;
   void discard(Garbage& garbage);
+  // The head has the two public members.
+  void put_head(Writer& out) const;
+  void set_head(Reader& in);
+  const Node* consumers_root() const { return consumers_.root(); }  // see Tree::root()
+  const Node* pending_root() const { return pending_.root(); }
 
   std::uint64_t consumers() const { return consumers_.count(); }
   std::optional<Consumer> find_consumer(std::string_view name) const;
@@ -76,24 +89,21 @@ class ConsumerGroup {
   template <class Visit>
   void visit_pending_of(std::string_view consumer, std::uint64_t index, std::uint64_t count,
                         const Visit& visit) const {
-    owned_.visit(first_owned(consumer) + index, count, Direction::kForward, [&](const Cell& cell) {
-      return continues(visit, read_id(cell.text().substr(cell.text().size() - kIdBytes)));
-    });
+    owned_.visit(first_owned(consumer) + index, count, Direction::kForward,
+                 [&](const Cell& cell) { return continues(visit, OwnerCell::read(cell).id); });
   }
 
  private:
-  using Cells = Tree<Order::kSorted>;
-
   static Consumer consumer_of(const Cell& cell);
   static Pending pending_of(const Cell& cell);
   Cursor find(StreamId id) const;
   std::uint64_t first_owned(std::string_view consumer) const;
   void erase_from_pending(std::uint64_t first, std::uint64_t count, Garbage& garbage);
 
-  // All numbers have 8 bytes, the highest first.
-  Cells consumers_;  // length of the name, name, and the two times
-  Cells pending_;    // id, time, number of deliveries, and name of the consumer
-  Cells owned_;      // the pending entries by consumer: length of the name, name, and id
+  // The length of the name, the name and the two times. Numbers have 8 bytes, the highest first.
+  Tree<Order::kSorted> consumers_;
+  Tree<Order::kPending> pending_;
+  Tree<Order::kOwners> owned_;  // the pending entries by consumer
 };
 
 }  // namespace holdfast::collection

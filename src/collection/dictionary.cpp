@@ -15,7 +15,7 @@ namespace {
 
 // The bytes of an entry in a leaf:
 //
-//   4 bytes  hash position of the key, highest byte first; only if the entries are sorted
+//   4 bytes  hash position of the key, highest byte first; only in a plain FieldCell
 //   1 byte   flags in the two lowest bits, length of the key in the others, or kLongKey
 //   4 bytes  length of the key; only with kLongKey
 //   8 bytes  expiry; only with kExpires
@@ -30,6 +30,9 @@ constexpr std::size_t kKeyMax = 255;  // a longer key may be in the blob
 
 // Entries are sorted when their cells would need more memory than this.
 constexpr std::size_t kFewBytesMax = 15'000;
+// Up to this many entries, memory matters more than the time of a search.
+constexpr std::uint64_t kPackedFieldsMax = 512;
+constexpr std::size_t kPackedLeafBytes = (16 << 10) - Leaf::fixed_bytes(Leaf::kKeepsDigest);
 
 struct Header {
   std::size_t bytes = 1;
@@ -57,8 +60,8 @@ Header header_of(std::string_view cell) {
 // Builds the bytes before the key.
 class HeaderBytes {
  public:
-  HeaderBytes(bool is_sorted, std::string_view key, bool is_number, std::uint64_t expires_ms) {
-    if (is_sorted) size_ = HashPosition(key).bytes().copy(bytes_.data(), HashPosition::kBytes);
+  HeaderBytes(bool has_position, std::string_view key, bool is_number, std::uint64_t expires_ms) {
+    if (has_position) size_ = HashPosition(key).bytes().copy(bytes_.data(), HashPosition::kBytes);
     const std::size_t length = std::min<std::size_t>(key.size(), kLongKey);
     put(static_cast<std::uint8_t>(length << 2 | (expires_ms != 0 ? kExpires : 0) |
                                   (is_number ? kIsNumber : 0)));
@@ -77,19 +80,34 @@ class HeaderBytes {
   std::size_t size_ = 0;
 };
 
-std::string_view key_of(const Cell& cell, bool is_sorted) {
-  const std::string_view bytes = is_sorted ? cell.bytes.substr(HashPosition::kBytes) : cell.bytes;
-  const Header header = header_of(bytes);
-  return cell.mark ? cell.blob->view().substr(0, header.key_bytes)
-                   : bytes.substr(header.bytes, header.key_bytes);
+std::string_view after_position(const Cell& cell, bool is_sorted) {
+  return cell.bytes.substr(is_sorted && !FieldCell::is_packed(cell) ? HashPosition::kBytes : 0);
 }
 
-NewCell cell_of(bool is_sorted, std::string_view key, std::string_view value,
+bool has_key_in_blob(const Cell& cell) {
+  return cell.blob != nullptr && cell.mark;
+}
+
+// The members of a set have no values. They keep their positions, because an intersection searches
+// for each of them.
+bool is_worth_packing(std::size_t key_bytes, std::size_t value_bytes, std::uint64_t expires_ms) {
+  return key_bytes < kLongKey && value_bytes > 0 && key_bytes + value_bytes <= NewCell::kShortMax &&
+         expires_ms == 0;
+}
+
+std::string_view key_of(const Cell& cell, bool is_sorted) {
+  const std::string_view bytes = after_position(cell, is_sorted);
+  const Header header = header_of(bytes);
+  return has_key_in_blob(cell) ? cell.blob->view().substr(0, header.key_bytes)
+                               : bytes.substr(header.bytes, header.key_bytes);
+}
+
+NewCell cell_of(bool is_sorted, bool is_packed, std::string_view key, std::string_view value,
                 std::uint64_t expires_ms) {
   const PackedText packed(value);
-  const HeaderBytes header(is_sorted, key, packed.is_number(), expires_ms);
+  const HeaderBytes header(is_sorted && !is_packed, key, packed.is_number(), expires_ms);
   if (key.size() + value.size() <= NewCell::kShortMax) {
-    return NewCell({header.view(), key, packed.bytes()});
+    return NewCell({header.view(), key, packed.bytes()}, Ref<Blob>(), is_packed);
   }
   if (key.size() <= kKeyMax) return NewCell({header.view(), key}, Blob::make(value));
   std::string both(key);
@@ -106,10 +124,9 @@ NewCell cell_of(bool is_sorted, std::string_view key, std::string_view value,
 
 Dictionary::Entry Dictionary::entry_of(const Cell& cell) const {
   count_work(Effort::kVisit, 2);
-  std::string_view bytes = cell.bytes;
-  if (is_sorted()) bytes.remove_prefix(HashPosition::kBytes);
+  const std::string_view bytes = after_position(cell, is_sorted());
   const Header header = header_of(bytes);
-  std::string_view rest = cell.mark ? cell.blob->view() : bytes.substr(header.bytes);
+  std::string_view rest = has_key_in_blob(cell) ? cell.blob->view() : bytes.substr(header.bytes);
   const std::string_view key = rest.substr(0, header.key_bytes);
   rest = cell.blob != nullptr && !cell.mark ? cell.blob->view() : rest.substr(header.key_bytes);
   return {key, PackedText::unpack(rest, header.is_number), header.expires_ms};
@@ -166,7 +183,9 @@ void Dictionary::put(const Place& place, std::string_view key, std::string_view 
   // The weight of a single leaf is added up from its blobs.
   if (!is_sorted() && count() > 16 && (*cells_.at(0)).blob != nullptr)
     count_work(Effort::kVisit, 2 * count());
-  const NewCell cell = cell_of(is_sorted(), key, value, expires_ms);
+  const bool is_packed = is_sorted() && count() <= kPackedFieldsMax &&
+                         is_worth_packing(key.size(), value.size(), expires_ms);
+  const NewCell cell = cell_of(is_sorted(), is_packed, key, value, expires_ms);
   if (must_sort_for(cell, place.exists)) {
     const std::string same_key(key), same_value(value);  // they may be views of this dictionary
     sort();
@@ -185,8 +204,7 @@ void Dictionary::set_expiry(const Place& place, std::uint64_t expires_ms) {
   if (cell.blob == nullptr) return put(place, entry.key, entry.value.view(), expires_ms);
   count_work(Effort::kHashChange, depth_of(count()));
   // The blob stays as it is. It may be large.
-  std::string_view bytes = cell.bytes;
-  if (is_sorted()) bytes.remove_prefix(HashPosition::kBytes);
+  const std::string_view bytes = after_position(cell, is_sorted());
   const Header old = header_of(bytes);
   const HeaderBytes header(is_sorted(), entry.key, old.is_number, expires_ms);
   const NewCell changed({header.view(), bytes.substr(old.bytes)}, cell.share_blob(), cell.mark);
@@ -206,6 +224,11 @@ bool Dictionary::must_sort_for(const NewCell& cell, bool replaces_another) const
   return is_too_many || cells_.leaf_bytes() + cell.leaf_bytes() > kFewBytesMax;
 }
 
+std::size_t Dictionary::leaf_bytes_max() const {
+  if (!is_sorted()) return Leaf::kBytesMax;
+  return count() <= kPackedFieldsMax ? kPackedLeafBytes : Cells::kLeafBytes;
+}
+
 void Dictionary::sort() {
   count_sorting(count() * 3 / 2);
   struct Sorted {
@@ -222,9 +245,24 @@ void Dictionary::sort() {
                     [](const Sorted& one) { return std::pair(one.position.number(), one.key); });
   Cells cells(kSorted);
   for (const auto& [position, key, cell] : sorted) {
-    cells.append(NewCell({position.bytes(), cell.bytes}, cell.share_blob(), cell.mark));
+    const Header header = header_of(cell.bytes);
+    const bool is_packed =
+        cell.blob == nullptr &&
+        is_worth_packing(key.size(), cell.bytes.size() - header.bytes - key.size(),
+                         header.expires_ms);
+    const NewCell copy({is_packed ? std::string_view() : position.bytes(), cell.bytes},
+                       cell.share_blob(), cell.mark || is_packed);
+    cells.insert(cells.at(cells.count()), copy, kPackedLeafBytes);
   }
   cells_ = std::move(cells);
+}
+
+bool Dictionary::insert(std::uint64_t index, const Entry& entry) {
+  Place place = find(entry.key);
+  if (place.exists) return false;
+  if (!is_sorted()) place.at = cells_.at(index);
+  put(place, entry.key, entry.value.view(), entry.expires_ms);
+  return true;
 }
 
 bool Dictionary::append(bool is_sorted, std::string_view key, std::string_view value,

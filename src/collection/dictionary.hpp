@@ -15,10 +15,12 @@ namespace holdfast::collection {
 // single leaf. When there are too many for that, they are sorted by hash position, the first 32
 // bits of the key's hash, and then by key. They stay sorted even if most of them are erased later.
 // So the order never depends on the shape of the tree.
+//
+// Up to 512 sorted entries stay in one leaf if they fit, and most fields omit their hash positions.
 class Dictionary {
  private:
   using Cells = Tree<Order::kHashed>;
-  static constexpr std::uint8_t kSorted = 1;  // a tag, see Tree::tag()
+  static constexpr std::uint8_t kSorted = Leaf::kKeepsDigest;  // a tag, see Tree::tag()
 
  public:
   static constexpr std::uint64_t kFewMax = 128;  // entries in the order of their insertion
@@ -35,6 +37,7 @@ class Dictionary {
   };
 
   Dictionary() = default;
+  const Node* root() const { return cells_.root(); }  // see Tree::root()
   Dictionary clone() const { return Dictionary(cells_.clone()); }
   void discard(Garbage& garbage) { cells_.discard(garbage); }
   void compact(Compaction& compaction) { cells_.compact(compaction); }
@@ -77,6 +80,10 @@ class Dictionary {
   template <class Visit>
   std::uint64_t scan(std::uint64_t position, std::uint64_t count, const Visit& visit) const;
 
+  // Adds an entry, at `index` unless the entries are sorted. Returns false if the key is there.
+  // REQUIRES: index <= count().
+  bool insert(std::uint64_t index, const Entry& entry);
+
   // Rebuilds a dictionary, entry by entry in its order. Returns false if the entry can't follow
   // those before it in a dictionary that is or is not sorted.
   [[nodiscard]] bool append(bool is_sorted, std::string_view key, std::string_view value,
@@ -90,8 +97,7 @@ class Dictionary {
   Entry entry_of(const Cell& cell) const;
   bool must_sort_for(const NewCell& cell, bool replaces_another) const;
   void sort();
-  // Entries that are not sorted stay in one leaf.
-  std::size_t leaf_bytes_max() const { return is_sorted() ? Cells::kLeafBytes : Leaf::kBytesMax; }
+  std::size_t leaf_bytes_max() const;
 
   Cells cells_;
 };

@@ -63,6 +63,12 @@ bool Hash::erase(std::string_view name) {
   return true;
 }
 
+bool Hash::insert(std::uint64_t index, const Field& field) {
+  if (!fields_.insert(index, {field.name, field.value, field.expires_ms})) return false;
+  add_expiry(field.name, field.expires_ms);
+  return true;
+}
+
 void Hash::add_expiry(std::string_view name, std::uint64_t expires_ms) {
   if (expires_ms == 0) return;
   count_work(Effort::kScoreChange, depth_of(expiring()));

@@ -31,6 +31,7 @@ class Hash {
     return sizeof(Hash) + fields_.bytes() + expiries_.bytes();
   }
   std::uint64_t digest() const { return fields_.digest(); }
+  const Node* root() const { return fields_.root(); }  // see Tree::root()
   Hash clone() const { return Hash(fields_.clone(), expiries_.clone()); }
   // Empties the hash. The garbage may be destroyed later.
   void discard(Garbage& garbage);
@@ -49,6 +50,7 @@ class Hash {
   // Returns false if there is no such field. Zero means that the field never expires.
   bool set_expiry(std::string_view name, std::uint64_t expires_ms);
   bool erase(std::string_view name);
+  bool insert(std::uint64_t index, const Field& field);  // see Dictionary::insert()
 
   std::uint64_t expiring() const { return expiries_.count(); }  // fields that have an expiry
   // The earliest expiry of any field.

@@ -19,6 +19,12 @@ Ref<Blob> Blob::make(std::string_view bytes) {
   return Ref<Blob>(blob);
 }
 
+Ref<Blob> Blob::make_common(std::string_view bytes) {
+  Ref<Blob> blob = make(bytes);
+  blob->is_common_ = true;
+  return blob;
+}
+
 void Blob::destroy(Blob* blob) {
   blob->~Blob();
   ::operator delete(blob);
@@ -46,8 +52,10 @@ void Node::destroy(Node* node) {
 }
 
 Leaf* Leaf::allocate(std::uint8_t tag, std::size_t bytes) {
-  const std::size_t total = allocated_for(kHeaderBytes + bytes);
-  return new (::operator new(total)) Leaf(tag, total - kHeaderBytes);
+  const std::size_t total = allocated_for(fixed_bytes(tag) + bytes);
+  auto* leaf = new (::operator new(total)) Leaf(tag, total - fixed_bytes(tag));
+  leaf->set_notes({});
+  return leaf;
 }
 
 Ref<Node> Leaf::make(std::uint8_t tag) {
@@ -94,7 +102,7 @@ Leaf::BlobBytes Leaf::sum_blobs(std::size_t begin, std::size_t end) const {
   for (std::size_t i = begin; i < end; ++i) {
     if (const Blob* blob = (*this)[i].blob) {
       sum.weight += blob->memory_bytes();
-      sum.memory += allocated_for(blob->memory_bytes());
+      if (!blob->is_common()) sum.memory += allocated_for(blob->memory_bytes());
     }
   }
   return sum;
@@ -150,9 +158,9 @@ void Leaf::replace(Ref<Node>& leaf, std::size_t index, std::size_t removed, cons
 
 void Leaf::shrink(Ref<Node>& leaf) {
   const Leaf& old = as_leaf(*leaf);
-  if (allocated_for(kHeaderBytes + old.bytes_of(old.size)) == old.memory_bytes()) return;
+  if (allocated_for(fixed_bytes(old.tag) + old.bytes_of(old.size)) == old.memory_bytes()) return;
   Ref<Node> smaller = copy(old.tag, {{&old, 0, old.size}});
-  static_cast<Leaf&>(*smaller).saved_ = old.saved_;
+  static_cast<Leaf&>(*smaller).set_notes(old.notes());
   leaf = std::move(smaller);
 }
 
@@ -164,13 +172,13 @@ void Leaf::compact(Ref<Node>& leaf, Compaction& compaction, const RelinkTwin& re
     std::memcpy(moved->data(), self->data(), self->capacity_);
     moved->size = std::exchange(self->size, 0);
     moved->blobs_ = self->blobs_;
-    moved->saved_ = self->saved_;
+    moved->set_notes(self->notes());
     self = moved;
     leaf = Ref<Node>(moved);
   }
   for (std::size_t i = 0; self->blobs_ > 0 && i < self->size; ++i) {
     const Cell cell = (*self)[i];
-    if (cell.blob == nullptr) continue;
+    if (cell.blob == nullptr || cell.blob->is_common()) continue;
     const bool is_shared = cell.blob->is_shared();
     if ((is_shared && !relink_twin) || !compaction.should_move(cell.blob)) continue;
     const Ref<Blob> copy = Blob::make(cell.blob->view());

@@ -17,18 +17,23 @@ class Compaction;
 class Blob : public Shared {
  public:
   static Ref<Blob> make(std::string_view bytes);
+  // Makes a blob to which many cells refer. It does not count as memory of any of them.
+  static Ref<Blob> make_common(std::string_view bytes);
   static void destroy(Blob* blob);
 
   std::string_view view() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
   std::uint64_t digest() const { return digest_; }
   std::size_t memory_bytes() const { return sizeof(Blob) + size_; }
+  bool is_common() const { return is_common_; }
 
  private:
   Blob() = default;
 
+  bool is_common_ = false;
   std::size_t size_ = 0;
   std::uint64_t digest_ = 0;
 };
+static_assert(sizeof(Blob) == 24, "the size is part of the replicated weight of a cell");
 
 // A byte string in a leaf, together with a mark whose meaning is up to the collection. The cell of
 // a long string ends with a blob. Valid until the leaf changes.
@@ -42,6 +47,10 @@ struct Cell {
     return blob != nullptr ? blob->view() : bytes.substr(skipped);
   }
   std::uint64_t digest() const;
+  // The bytes in the leaf and in the blob.
+  std::size_t weight() const {
+    return bytes.size() + (blob != nullptr ? sizeof(Blob*) + blob->memory_bytes() : 0);
+  }
   // Another owner of the blob, or null.
   Ref<Blob> share_blob() const {
     if (blob != nullptr) blob->add_owner();
@@ -138,6 +147,11 @@ class Leaf : public Node {
   static constexpr std::size_t kBytesMax = (1 << 14) - 1;
   // The cells begin right after the last member, in the padding of this class.
   static constexpr std::size_t kHeaderBytes = sizeof(Node) + 3 * sizeof(std::uint16_t);
+  // The block of a leaf with this tag ends with the digest of its cells.
+  static constexpr std::uint8_t kKeepsDigest = 1;
+  static constexpr std::size_t fixed_bytes(std::uint8_t leaf_tag) {
+    return kHeaderBytes + (leaf_tag == kKeepsDigest ? sizeof(std::uint64_t) : 0);
+  }
 
   static Ref<Node> make(std::uint8_t tag);
   static void destroy(Leaf* leaf);
@@ -168,7 +182,7 @@ class Leaf : public Node {
   }
   // The memory that the first `count` cells need, without their blobs.
   std::size_t bytes_of(std::size_t count) const { return begin_of(count) + 2 * count; }
-  std::size_t memory_bytes() const { return kHeaderBytes + capacity_; }
+  std::size_t memory_bytes() const { return fixed_bytes(tag) + capacity_; }
   bool has_blobs() const { return blobs_ > 0; }
   // The sums over the blobs of the cells from `begin` to `end`.
   struct BlobBytes {
@@ -178,9 +192,21 @@ class Leaf : public Node {
   BlobBytes blob_bytes(std::size_t begin, std::size_t end) const {
     return blobs_ == 0 ? BlobBytes() : sum_blobs(begin, end);
   }
-  // The tree notes here by how many bytes the cells are shorter than their plain forms.
-  std::size_t saved_bytes() const { return saved_; }
-  void set_saved_bytes(std::size_t bytes) { saved_ = static_cast<std::uint16_t>(bytes); }
+  // The tree notes these sums over all cells here.
+  struct Notes {
+    // The cells weigh this much less than their plain forms. It wraps around if they weigh more.
+    std::size_t saved_bytes = 0;
+    std::uint64_t digest = 0;  // zero without kKeepsDigest
+  };
+  Notes notes() const {
+    Notes kept{.saved_bytes = static_cast<std::size_t>(saved_)};
+    if (tag == kKeepsDigest) std::memcpy(&kept.digest, data() + capacity_, sizeof(kept.digest));
+    return kept;
+  }
+  void set_notes(const Notes& sums) {
+    saved_ = static_cast<std::int16_t>(sums.saved_bytes);
+    if (tag == kKeepsDigest) std::memcpy(data() + capacity_, &sums.digest, sizeof(sums.digest));
+  }
 
   // Replaces `removed` cells, from `index` on, by `added`, which may be null. `leaf` is replaced by
   // a copy if it has other owners or not enough memory.
@@ -241,9 +267,9 @@ class Leaf : public Node {
   void own_blobs(std::size_t begin, std::size_t end);
   void disown_blobs(std::size_t begin, std::size_t end);
 
-  std::uint16_t capacity_;   // bytes after the header
+  std::uint16_t capacity_;   // bytes for the cells and their numbers
   std::uint16_t blobs_ = 0;  // cells that have one
-  std::uint16_t saved_ = 0;
+  std::int16_t saved_ = 0;
 };
 
 inline const Leaf& as_leaf(const Node& node) {

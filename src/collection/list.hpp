@@ -19,6 +19,7 @@ class List {
   std::uint64_t weight() const { return elements_.weight(); }               // see Tree::weight()
   std::uint64_t bytes() const { return sizeof(List) + elements_.bytes(); }  // of memory
   std::uint64_t digest() const { return elements_.sum().digest; }
+  const Node* root() const { return elements_.root(); }  // see Tree::root()
   List clone() const { return List(elements_.clone()); }
   // Empties the list. The garbage may be destroyed later.
   void discard(Garbage& garbage) { elements_.discard(garbage); }

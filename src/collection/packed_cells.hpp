@@ -4,17 +4,19 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
+#include "collection/hash_position.hpp"
 #include "collection/leaf.hpp"
 #include "collection/ordered_number.hpp"
 #include "collection/stream_id.hpp"
 #include "collection/text.hpp"
 
-// The cells of sorted sets and streams have two forms. The plain form defines a cell's digest and
-// weight, which are part of the replicated state. The packed form has shorter numbers, and is
-// private to a node. A cell with a mark is packed. It is shorter than the plain form, and has no
-// blob.
+// Many cells have two forms. The plain form defines a cell's digest and weight, which are part of
+// the replicated state. The packed form takes less memory, and is private to a node, so replicas
+// may choose differently. A packed cell has a mark. plain_digest() and saved_bytes() require a cell
+// with a mark; see Leaf::Notes.
 
 namespace holdfast::collection {
 
@@ -29,6 +31,32 @@ inline double score_of_ordered(std::uint64_t ordered) {
   return std::bit_cast<double>((ordered & kSign) != 0 ? ordered & ~kSign : ~ordered);
 }
 
+// An entry of a sorted Dictionary; see dictionary.cpp.
+//
+//   plain   the HashPosition of the key; the entry. With a blob, the mark has another meaning
+//   packed  only the entry: one byte with four times the length of the key and two flags, the key,
+//           and the value
+class FieldCell {
+ public:
+  static bool is_packed(const Cell& cell) { return cell.mark && cell.blob == nullptr; }
+  static std::uint64_t plain_digest(const Cell& cell);
+  static std::size_t saved_bytes(const Cell& cell) {
+    return is_packed(cell) ? HashPosition::kBytes : 0;
+  }
+  // Returns the hash position.
+  static std::uint64_t key(const Cell& cell) {
+    if (is_packed(cell)) return position_of_packed(cell).number();
+    std::uint32_t position = 0;
+    std::memcpy(&position, cell.bytes.data(), sizeof(position));
+    return std::byteswap(position);
+  }
+
+ private:
+  static HashPosition position_of_packed(const Cell& cell) {
+    return HashPosition(cell.bytes.substr(1, static_cast<unsigned char>(cell.bytes[0]) / 4));
+  }
+};
+
 // A member of a sorted set.
 //
 //   plain   8 bytes of ordered_score(), highest first; the name
@@ -41,7 +69,6 @@ class MemberCell {
 
   // `blob` is null, or has the name.
   static NewCell make(double score, std::string_view name, const Ref<Blob>& blob);
-  // These two require a packed cell.
   static std::uint64_t plain_digest(const Cell& cell);
   static std::size_t saved_bytes(const Cell& cell) {
     return kScoreBytes + saved_in_name(cell) - name_begin(cell);
@@ -79,49 +106,75 @@ class MemberCell {
 //   packed  only numbers with 7 bits in each byte, and the bytes of strings: four times the length
 //           of the plain fields, plus the name list, or plus 3 if that follows; the two parts of
 //           the id; for each string twice its length and its bytes, or twice its value plus one
+//
+// Without a name list, the strings are names and values in turns. Such an entry can be packed with
+// its values alone, and a common blob: a time in 8 bytes, from which the id counts, and the names.
 class EntryCell {
  public:
   static constexpr unsigned char kLong = 255;
+  static constexpr std::size_t kNamesBytesMax = 1000;
 
   struct Parts {
     StreamId id;
     std::size_t name_list = 0;
     std::size_t fields_bytes = 0;  // in the plain form
     std::string_view strings;
+    std::string_view names = {};  // of the common blob
   };
 
-  // REQUIRES: `fields` has the plain form.
-  static NewCell make(StreamId id, std::string_view fields);
-  // These two require a packed cell.
-  static std::uint64_t plain_digest(const Cell& cell);
-  static std::size_t saved_bytes(const Cell& cell) {
-    return kIdBytes + fields_bytes(cell) - cell.bytes.size();
+  // REQUIRES: `fields` has the plain form. With `names`, it lacks these, and is not longer than
+  // NewCell::kShortMax.
+  static NewCell make(StreamId id, std::string_view fields, Ref<Blob> names = {});
+  // REQUIRES: `names` are plain strings with at most kNamesBytesMax bytes.
+  static Ref<Blob> make_names(StreamId first, std::string_view names);
+  static std::string_view names_in(const Blob& names) {
+    return names.view().substr(sizeof(std::uint64_t));
   }
+  static std::uint64_t plain_digest(const Cell& cell);
+  static std::size_t saved_bytes(const Cell& cell);
 
   static std::uint64_t key(const Cell& cell) { return parts(cell).id.ms; }
-  static std::size_t fields_bytes(const Cell& cell) {
-    std::string_view bytes = cell.bytes;
-    return cell.mark ? take_number(bytes) / 4 : cell.text(kIdBytes).size();
-  }
+  static std::size_t fields_bytes(const Cell& cell);
   static Parts parts(const Cell& cell);
   // The fields in the plain form. The result may be a view of `buffer`.
-  using Buffer = std::array<char, kIdBytes + NewCell::kShortMax>;
+  using Buffer = std::array<char, kIdBytes + NewCell::kShortMax + kNamesBytesMax>;
   static std::string_view plain_fields(const Cell& cell, Buffer& buffer);
 
   // These two remove the first string, which has the plain or the packed form, and return it.
   static std::string_view take_plain(std::string_view& strings);
   static Text take_packed(std::string_view& strings);
+};
 
- private:
-  static std::uint64_t take_number(std::string_view& bytes) {
-    std::uint64_t number = 0;
-    for (int shift = 0;; shift += 7) {
-      const auto byte = static_cast<unsigned char>(bytes.front());
-      bytes.remove_prefix(1);
-      number |= std::uint64_t{byte & 127U} << shift;
-      if (byte < 128) return number;
-    }
-  }
+// A pending entry in the index by consumers: the two parts of the id with 7 bits in each byte, and
+// the consumer's name. All entries of a consumer with a long name have that in a common blob.
+struct OwnerCell {
+  static constexpr std::size_t kShortNameMax = sizeof(Blob*);
+
+  StreamId id;
+  std::string_view consumer;
+
+  NewCell make(const Ref<Blob>& name) const;  // REQUIRES: `name` is null only for a short name
+  static OwnerCell read(const Cell& cell);
+  static std::uint64_t key(const Cell& cell) { return read(cell).consumer.size(); }
+};
+
+// A pending entry of a consumer group. It is always packed.
+//
+//   plain   the two parts of the id, the time and the deliveries in 8 bytes each; the name
+//   packed  as OwnerCell, with two more numbers after the id: the bits in which the time differs
+//           from that of the id, and the deliveries
+struct PendingCell {
+  StreamId id;
+  std::string_view consumer;
+  std::uint64_t delivered_ms = 0;
+  std::uint64_t deliveries = 0;
+
+  NewCell make(const Ref<Blob>& name) const;  // as for OwnerCell
+  static PendingCell read(const Cell& cell);
+  static StreamId id_of(const Cell& cell);
+  static std::uint64_t key(const Cell& cell) { return id_of(cell).ms; }
+  static std::uint64_t plain_digest(const Cell& cell);
+  static std::size_t saved_bytes(const Cell& cell);
 };
 
 }  // namespace holdfast::collection

@@ -25,6 +25,7 @@ class Set {
   }                             // see Tree::weight()
   std::uint64_t bytes() const;  // of memory
   std::uint64_t digest() const;
+  const Node* root() const { return members_.root(); }  // has no cells with Encoding::kIntegers
   Set clone() const { return Set(members_.clone(), integers_.clone()); }
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);
@@ -40,6 +41,10 @@ class Set {
   bool add(std::string_view member);      // returns false if the member was there
   void add_new(std::string_view member);  // faster; REQUIRES: the member is not there
   bool erase(std::string_view member);    // returns false if there was no such member
+  // See Dictionary::insert().
+  bool insert(std::uint64_t index, std::string_view member) {
+    return has_integers() ? add(member) : members_.insert(index, {member, Text(""), 0});
+  }
 
   // REQUIRES: index < count().
   Text at(std::uint64_t index) const;

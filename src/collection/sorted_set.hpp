@@ -38,6 +38,7 @@ class SortedSet {
            (index_ ? sizeof(Index) + index_->cells.bytes() : 0);
   }
   std::uint64_t digest() const { return members_.sum().digest; }
+  const Node* root() const { return members_.root(); }  // see Tree::root()
   SortedSet clone() const;
   // Empties the set. The garbage may be destroyed later.
   void discard(Garbage& garbage);

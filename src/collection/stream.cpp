@@ -55,29 +55,23 @@ enum class Part : std::uint8_t {
 void put_kind(Part kind, Writer& out) {
   out.put(static_cast<std::uint8_t>(kind));
 }
-void put_id(StreamId id, Writer& out) {
-  out.put(id.ms);
-  out.put(id.seq);
-}
-StreamId get_id(Reader& in) {
-  const std::uint64_t ms = in.u64();
-  return {ms, in.u64()};
+
+void put_entry(const Cell& cell, Writer& out) {
+  EntryCell::parts(cell).id.encode(out);
+  EntryCell::Buffer buffer;
+  out.put_bytes(EntryCell::plain_fields(cell, buffer));
 }
 
 bool add_consumer(Reader& in, ConsumerGroup& group) {
-  const std::string_view name = in.bytes();
-  const std::uint64_t seen_ms = in.u64();
-  const std::uint64_t active_ms = in.u64();
-  return in.ok() && group.set_consumer({name, seen_ms, active_ms});
+  const auto consumer = ConsumerGroup::Consumer::decode(in);
+  return in.ok() && group.set_consumer(consumer);
 }
 
 bool add_pending(Reader& in, ConsumerGroup& group) {
-  const StreamId id = get_id(in);
-  const std::string_view consumer = in.bytes();
-  const std::uint64_t delivered_ms = in.u64();
-  const std::uint64_t deliveries = in.u64();
-  if (!in.ok() || !group.find_consumer(consumer) || group.find_pending(id)) return false;
-  group.set_pending({id, consumer, delivered_ms, deliveries});
+  const auto pending = ConsumerGroup::Pending::decode(in);
+  if (!in.ok() || !group.find_consumer(pending.consumer) || group.find_pending(pending.id))
+    return false;
+  group.set_pending(pending);
   return true;
 }
 
@@ -113,6 +107,7 @@ Stream Stream::clone() const {
   stream.entries_added = entries_added;
   stream.groups = groups;
   stream.name_lists_ = name_lists_;
+  stream.recent_names_ = recent_names_;
   stream.entries_ = entries_.clone();
   return stream;
 }
@@ -128,11 +123,25 @@ Cursor Stream::find(StreamId id) const {
   return entries_.find(id.ms, [&](const Cell& cell) { return EntryCell::parts(cell).id <=> id; });
 }
 
+NewCell Stream::make_cell(StreamId id, std::string_view fields) {
+  const bool may_share = fields[0] == 0 && fields.size() <= sizeof(EntryCell::Buffer);
+  if (!may_share) return EntryCell::make(id, fields);
+  std::string names;
+  std::string values(1, '\0');
+  Fields({}, fields.substr(1)).visit([&](std::string_view name, std::string_view value) {
+    put_string(name, names);
+    put_string(value, values);
+  });
+  const Ref<Blob> common =
+      values.size() <= NewCell::kShortMax ? recent_names_.use(id, names) : Ref<Blob>();
+  return EntryCell::make(id, common ? values : fields, common);
+}
+
 Stream::Entry Stream::entry_of(const Cell& cell) const {
   count_work(Effort::kVisit, 1);
   const EntryCell::Parts parts = EntryCell::parts(cell);
   const std::size_t list = parts.name_list;
-  const std::string_view names = list == 0 ? std::string_view() : name_lists_[list - 1];
+  const std::string_view names = list == 0 ? parts.names : name_lists_[list - 1];
   return {parts.id, Fields(names, parts.strings, cell.mark)};
 }
 
@@ -155,7 +164,7 @@ void Stream::append(StreamId id, std::span<const std::string_view> fields) {
   for (std::size_t i = 0; i < fields.size(); ++i) {
     if (list == 0 || i % 2 == 1) put_string(fields[i], packed);
   }
-  entries_.append(EntryCell::make(id, packed));
+  entries_.append(make_cell(id, packed));
   last_id = id;
   ++entries_added;
 }
@@ -231,19 +240,13 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
 
   put_section(1, [&](std::uint64_t, std::uint64_t) {
     put_kind(Part::kStream, out);
-    put_id(last_id, out);
-    put_id(max_deleted_id, out);
-    out.put(entries_added);
-    out.put(static_cast<std::uint8_t>(name_lists_.size()));
-    for (const std::string& names : name_lists_) out.put_bytes(names);
+    put_head(out);
     has_room();
   });
   put_section(count(), [&](std::uint64_t index, std::uint64_t count) {
     entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {
       put_kind(Part::kEntry, out);
-      put_id(EntryCell::parts(cell).id, out);
-      EntryCell::Buffer buffer;
-      out.put_bytes(EntryCell::plain_fields(cell, buffer));
+      put_entry(cell, out);
       return has_room();
     });
   });
@@ -251,32 +254,73 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
     put_section(1, [&](std::uint64_t, std::uint64_t) {
       put_kind(Part::kGroup, out);
       out.put_bytes(name);
-      put_id(group.last_delivered, out);
-      out.put(static_cast<std::uint8_t>(group.entries_read.has_value()));
-      out.put(group.entries_read.value_or(0));
+      group.put_head(out);
       has_room();
     });
     put_section(group.consumers(), [&](std::uint64_t index, std::uint64_t count) {
       group.visit_consumers(index, count, [&](const ConsumerGroup::Consumer& consumer) {
         put_kind(Part::kConsumer, out);
-        out.put_bytes(consumer.name);
-        out.put(consumer.seen_ms);
-        out.put(consumer.active_ms);
+        consumer.encode(out);
         return has_room();
       });
     });
     put_section(group.pending(), [&](std::uint64_t index, std::uint64_t count) {
       group.visit_pending(index, count, [&](const ConsumerGroup::Pending& pending) {
         put_kind(Part::kPending, out);
-        put_id(pending.id, out);
-        out.put_bytes(pending.consumer);
-        out.put(pending.delivered_ms);
-        out.put(pending.deliveries);
+        pending.encode(out);
         return has_room();
       });
     });
   }
   return next == first ? 0 : next;
+}
+
+bool Stream::has_name_lists_of(const Stream& older) const {
+  return std::ranges::mismatch(older.name_lists_, name_lists_).in1 == older.name_lists_.end();
+}
+
+void Stream::put_head(Writer& out) const {
+  last_id.encode(out);
+  max_deleted_id.encode(out);
+  out.put(entries_added);
+  out.put(static_cast<std::uint8_t>(name_lists_.size()));
+  for (const std::string& names : name_lists_) out.put_bytes(names);
+}
+
+bool Stream::set_head(Reader& in) {
+  const StreamId last = StreamId::decode(in);
+  if (count() > 0 && last < at(count() - 1).id) return false;
+  last_id = last;
+  max_deleted_id = StreamId::decode(in);
+  entries_added = in.u64();
+  const std::size_t lists = in.u8();
+  for (std::size_t number = 1; number <= lists; ++number) {
+    const std::string_view names = in.bytes();
+    if (count_strings(names) == 0 || name_list(names) != number) return false;
+  }
+  return in.ok();
+}
+
+std::uint64_t Stream::put_entries(std::uint64_t index, std::uint64_t count, std::size_t bytes,
+                                  Writer& out) const {
+  std::uint64_t written = 0;
+  entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {
+    put_entry(cell, out);
+    ++written;
+    return out.size() < bytes;
+  });
+  return written;
+}
+
+bool Stream::insert_entry(Reader& in) {
+  const StreamId id = StreamId::decode(in);
+  const std::string_view fields = in.bytes();
+  if (!in.ok() || id > last_id || !is_valid(fields)) return false;
+  const bool is_last = count() == 0 || id > at(count() - 1).id;
+  const Cursor place = is_last ? entries_.at(count()) : find(id);
+  if (!is_last && EntryCell::parts(*place).id == id) return false;
+  entries_.insert(place, make_cell(id, fields));
+  return true;
 }
 
 bool Stream::is_valid(std::string_view fields) const {
@@ -299,34 +343,22 @@ bool Stream::add_part(Reader& in) {
   switch (static_cast<Part>(in.u8())) {
     case Part::kStream:
       if (count() > 0 || !groups.empty()) return false;
-      last_id = get_id(in);
-      max_deleted_id = get_id(in);
-      entries_added = in.u64();
       name_lists_.clear();
-      for (std::size_t lists = in.u8(); lists > 0 && in.ok(); --lists) {
-        const std::string names(in.bytes());
-        const std::size_t number = name_lists_.size() + 1;
-        if (count_strings(names) == 0 || name_list(names) != number) return false;
-      }
-      return true;
+      return set_head(in);
     case Part::kEntry: {
-      const StreamId id = get_id(in);
+      const StreamId id = StreamId::decode(in);
       const std::string_view fields = in.bytes();
       const bool is_next = count() == 0 || id > at(count() - 1).id;
       if (!in.ok() || !is_next || id > last_id || !groups.empty() || !is_valid(fields)) {
         return false;
       }
-      entries_.append(EntryCell::make(id, fields));
+      entries_.append(make_cell(id, fields));
       return true;
     }
     case Part::kGroup: {
       const std::string_view name = in.bytes();
       if (!groups.empty() && name <= groups.last().first) return false;
-      ConsumerGroup& group = groups[name];
-      group.last_delivered = get_id(in);
-      const bool is_known = in.u8() == 1;
-      const std::uint64_t entries_read = in.u64();
-      if (is_known) group.entries_read = entries_read;
+      groups[name].set_head(in);
       return true;
     }
     case Part::kConsumer:

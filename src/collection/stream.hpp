@@ -10,6 +10,7 @@
 
 #include "base/codec.hpp"
 #include "collection/consumer_groups.hpp"
+#include "collection/recent_names.hpp"
 #include "collection/stream_id.hpp"
 #include "collection/tree.hpp"
 
@@ -63,6 +64,7 @@ class Stream {
   std::uint64_t weight_of_entries() const { return entries_.weight(); }
   std::uint64_t bytes() const;  // of memory
   std::uint64_t digest() const;
+  const Node* root() const { return entries_.root(); }  // see Tree::root()
   Stream clone() const;
   // Empties the stream. The garbage may be destroyed later.
   void discard(Garbage& garbage);
@@ -102,9 +104,20 @@ class Stream {
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
   [[nodiscard]] bool add_piece(std::string_view piece);
 
+  // These functions bring a copy of a stream up to date. The head has all but the entries and the
+  // groups. set_head() and insert_entry() return false if the bytes don't fit this stream.
+  bool has_name_lists_of(const Stream& older) const;
+  void put_head(Writer& out) const;
+  [[nodiscard]] bool set_head(Reader& in);
+  // Writes up to `count` entries, until `out` has `bytes`. Returns their number.
+  std::uint64_t put_entries(std::uint64_t index, std::uint64_t count, std::size_t bytes,
+                            Writer& out) const;
+  [[nodiscard]] bool insert_entry(Reader& in);
+
  private:
   using Entries = Tree<Order::kEntries>;
 
+  NewCell make_cell(StreamId id, std::string_view fields);  // see EntryCell::make()
   Entry entry_of(const Cell& cell) const;
   Cursor find(StreamId id) const;
   // The number of the name list with these names, or zero if the entry must contain its names.
@@ -115,6 +128,7 @@ class Stream {
   // Most entries of a stream have the same fields. So their names are stored once, as packed
   // strings. Name lists stay until the stream is emptied.
   std::vector<std::string> name_lists_;
+  RecentNames recent_names_;
   Entries entries_;  // see EntryCell
 };
 

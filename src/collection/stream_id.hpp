@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/codec.hpp"
 #include "collection/ordered_number.hpp"
 
 namespace holdfast::collection {
@@ -11,6 +12,12 @@ namespace holdfast::collection {
 struct StreamId {
   std::uint64_t ms = 0;
   std::uint64_t seq = 0;
+
+  void encode(Writer& out) const {
+    out.put(ms);
+    out.put(seq);
+  }
+  static StreamId decode(Reader& in) { return {in.u64(), in.u64()}; }
   auto operator<=>(const StreamId&) const = default;
 };
 

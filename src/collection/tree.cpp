@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/work_meter.hpp"
 #include "collection/block_size.hpp"
 
 namespace holdfast::collection {
@@ -37,28 +36,13 @@ std::uint64_t power(std::uint64_t exponent) {
   return result;
 }
 
-// Destroys up to `count` nodes below `node` and itself.
-void destroy_nodes(Ref<Node>& node, std::size_t& count) {
-  if (node->level > 0 && !node->is_shared()) {
-    auto& inner = static_cast<Inner&>(*node);
-    for (; inner.size > 0; --inner.size) {
-      Ref<Node>& last = inner.children[inner.size - 1u].node;
-      if (last) destroy_nodes(last, count);
-      if (last) return;
-    }
-  }
-  if (count == 0) return;
-  node = {};
-  --count;
-}
-
-// Each command asks for the weight of its list, which a single leaf adds up from its blobs. So a
-// long leaf with blobs gets a parent, which keeps the sum.
+// Each command asks for the weight of its collection, which a single leaf adds up from its blobs.
+// So a long leaf with blobs gets a parent, which keeps the sum.
 template <Order kOrder>
 bool needs_parent(const Node& node) {
   constexpr std::size_t kCellsMax = 64;
-  return kOrder == Order::kSequence && node.level == 0 && node.size > kCellsMax &&
-         as_leaf(node).has_blobs();
+  return (kOrder == Order::kSequence || node.tag == Leaf::kKeepsDigest) && node.level == 0 &&
+         node.size > kCellsMax && as_leaf(node).has_blobs();
 }
 
 // The number of cells in the first half of a leaf, by their bytes. REQUIRES: leaf.size > 1.
@@ -70,93 +54,6 @@ std::size_t middle_of(const Leaf& leaf) {
 
 }  // namespace
 
-void count_visits(std::uint64_t elements) {
-  count_work(Effort::kVisit, elements);
-}
-
-void Garbage::destroy_part(std::size_t count) {
-  while (count > 0 && !nodes_.empty()) {
-    destroy_nodes(nodes_.back(), count);
-    if (!nodes_.back()) nodes_.pop_back();
-  }
-}
-
-void Inner::insert(std::size_t index, std::uint64_t key, Child child) {
-  const auto at = static_cast<std::ptrdiff_t>(index);
-  std::move_backward(keys.begin() + at, keys.begin() + size, keys.begin() + size + 1);
-  std::move_backward(children.begin() + at, children.begin() + size, children.begin() + size + 1);
-  keys[index] = key;
-  children[index] = {std::move(child.node), {}};
-  set_sum(index, child.sum);
-  ++size;
-}
-
-void Inner::erase(std::size_t begin, std::size_t end) {
-  for (std::size_t i = begin; i < end; ++i) set_sum(i, {});
-  const auto from = static_cast<std::ptrdiff_t>(end);
-  const auto to = static_cast<std::ptrdiff_t>(begin);
-  std::move(keys.begin() + from, keys.begin() + size, keys.begin() + to);
-  std::move(children.begin() + from, children.begin() + size, children.begin() + to);
-  for (const std::size_t old_size = size; end > begin; --end) {
-    children[old_size - (end - begin)].node = {};
-    --size;
-  }
-}
-
-std::size_t Inner::child_at(std::uint64_t& index) const {
-  if (const std::uint64_t before_last = total.count - children[size - 1u].sum.count;
-      index >= before_last) {
-    index -= before_last;
-    return size - 1u;
-  }
-  std::size_t child = 0;
-  for (; index >= children[child].sum.count; ++child) {
-    index -= children[child].sum.count;
-  }
-  return child;
-}
-
-std::uint64_t Cursor::index() const {
-  std::uint64_t index = slot_;
-  for (std::size_t i = 0; i < height_; ++i) {
-    for (std::size_t child = 0; child < path_[i].child; ++child) {
-      index += path_[i].node->children[child].sum.count;
-    }
-  }
-  return index;
-}
-
-void Cursor::leave_leaf() {
-  std::size_t level = height_;
-  while (level > 0 && path_[level - 1].child + 1 == path_[level - 1].node->size) --level;
-  if (level == 0) return;
-  ++path_[level - 1].child;
-  for (; level < height_; ++level) {
-    const Step& above = path_[level - 1];
-    path_[level] = {&as_inner(*above.node->children[above.child].node), 0};
-  }
-  const Step& last = path_[height_ - 1];
-  leaf_ = &as_leaf(*last.node->children[last.child].node);
-  slot_ = 0;
-}
-
-bool Cursor::previous() {
-  if (slot_ > 0) return --slot_, true;
-  std::size_t level = height_;
-  while (level > 0 && path_[level - 1].child == 0) --level;
-  if (level == 0) return false;
-  --path_[level - 1].child;
-  for (; level < height_; ++level) {
-    const Step& above = path_[level - 1];
-    const Inner& inner = as_inner(*above.node->children[above.child].node);
-    path_[level] = {&inner, inner.size - 1u};
-  }
-  const Step& last = path_[height_ - 1];
-  leaf_ = &as_leaf(*last.node->children[last.child].node);
-  slot_ = leaf_->size - 1u;
-  return true;
-}
-
 template <Order kOrder>
 Summary Tree<kOrder>::join(const Summary& left, const Summary& right) {
   const std::uint64_t factor = kOrder == Order::kSequence ? power(left.count) : 1;
@@ -167,42 +64,62 @@ Summary Tree<kOrder>::join(const Summary& left, const Summary& right) {
 template <Order kOrder>
 std::size_t Tree<kOrder>::saved_in(const Leaf& leaf, std::size_t begin, std::size_t end) {
   std::size_t saved = 0;
-  for (std::size_t i = begin; kPacks && i < end; ++i) {
-    if (const Cell cell = leaf[i]; cell.mark) saved += Packed::saved_bytes(cell);
+  if constexpr (kPacks) {
+    for (std::size_t i = begin; i < end; ++i) {
+      if (const Cell cell = leaf[i]; cell.mark) saved += Packed::saved_bytes(cell);
+    }
   }
   return saved;
 }
 
 template <Order kOrder>
+std::uint64_t Tree<kOrder>::plain_digest(const Cell& cell) {
+  if constexpr (kPacks) {
+    if (cell.mark) return Packed::plain_digest(cell);
+  }
+  return cell.digest();
+}
+
+template <Order kOrder>
+Leaf::Notes Tree<kOrder>::notes_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
+  Leaf::Notes notes{.saved_bytes = saved_in(leaf, begin, end)};
+  if (leaf.tag != Leaf::kKeepsDigest) return notes;
+  for (std::size_t i = begin; i < end; ++i) notes.digest += plain_digest(leaf[i]);
+  return notes;
+}
+
+template <Order kOrder>
 void Tree<kOrder>::replace_cells(Ref<Node>& leaf, std::size_t index, std::size_t removed,
                                  const NewCell* added) {
-  const std::size_t kept =
-      as_leaf(*leaf).saved_bytes() - saved_in(as_leaf(*leaf), index, index + removed);
+  if (!kPacks) return Leaf::replace(leaf, index, removed, added);
+  const Leaf::Notes all = as_leaf(*leaf).notes();
+  const Leaf::Notes old = notes_of(as_leaf(*leaf), index, index + removed);
   Leaf::replace(leaf, index, removed, added);
   auto& changed = static_cast<Leaf&>(*leaf);
-  changed.set_saved_bytes(kept + saved_in(changed, index, index + (added != nullptr ? 1 : 0)));
+  const Leaf::Notes now = notes_of(changed, index, index + (added != nullptr ? 1 : 0));
+  changed.set_notes(
+      {all.saved_bytes - old.saved_bytes + now.saved_bytes, all.digest - old.digest + now.digest});
 }
 
 template <Order kOrder>
 Ref<Node> Tree<kOrder>::copy_cells(std::initializer_list<Leaf::Run> runs) {
   Ref<Node> copy = Leaf::copy(runs.begin()->leaf->tag, runs);
-  static_cast<Leaf&>(*copy).set_saved_bytes(saved_in(as_leaf(*copy), 0, copy->size));
+  static_cast<Leaf&>(*copy).set_notes(notes_of(as_leaf(*copy), 0, copy->size));
   return copy;
 }
 
-// Does not include the memory of the leaf itself.
+// Includes neither the memory of the leaf itself nor a digest that the leaf keeps.
 template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
-  const auto blobs = kOrder == Order::kIndex ? Leaf::BlobBytes() : leaf.blob_bytes(begin, end);
+  const auto blobs = kIsIndex ? Leaf::BlobBytes() : leaf.blob_bytes(begin, end);
   Summary sum{.count = end - begin,
               .bytes = blobs.memory,
               .weight = leaf.bytes_of(end) - leaf.bytes_of(begin) + saved_in(leaf, begin, end) +
                         blobs.weight};
-  // The digest of an index is never used.
+  if (kIsIndex || leaf.tag == Leaf::kKeepsDigest) return sum;
   std::uint64_t factor = 1;
-  for (std::size_t i = begin; kOrder != Order::kIndex && i < end; ++i) {
-    const Cell cell = leaf[i];
-    sum.digest += factor * (kPacks && cell.mark ? Packed::plain_digest(cell) : cell.digest());
+  for (std::size_t i = begin; i < end; ++i) {
+    sum.digest += factor * plain_digest(leaf[i]);
     if (kOrder == Order::kSequence) factor *= kOrderFactor;
   }
   return sum;
@@ -221,6 +138,7 @@ Summary Tree<kOrder>::sum_of(const Node& node) {
   if (node.level > 0) return sum_of(as_inner(node));
   Summary sum = sum_of(as_leaf(node), 0, node.size);
   sum.bytes += as_leaf(node).memory_bytes();
+  sum.digest += as_leaf(node).notes().digest;
   return sum;
 }
 
@@ -266,7 +184,7 @@ std::uint64_t Tree<kOrder>::bytes() const {
   if (!root_) return 0;
   if (root_->level > 0) return kInnerBytes + as_inner(*root_).total.bytes;
   const Leaf& leaf = as_leaf(*root_);
-  return leaf.memory_bytes() + (kOrder == Order::kIndex ? 0 : leaf.blob_bytes(0, leaf.size).memory);
+  return leaf.memory_bytes() + (kIsIndex ? 0 : leaf.blob_bytes(0, leaf.size).memory);
 }
 
 template <Order kOrder>
@@ -274,8 +192,8 @@ std::uint64_t Tree<kOrder>::weight() const {
   if (!root_) return 0;
   if (root_->level > 0) return as_inner(*root_).total.weight;
   const Leaf& leaf = as_leaf(*root_);
-  return leaf_bytes() + leaf.saved_bytes() +
-         (kOrder == Order::kIndex ? 0 : leaf.blob_bytes(0, leaf.size).weight);
+  return leaf_bytes() + leaf.notes().saved_bytes +
+         (kIsIndex ? 0 : leaf.blob_bytes(0, leaf.size).weight);
 }
 
 template <Order kOrder>
@@ -328,9 +246,11 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
   change.moves_none = is_replaced || slot + removed == leaf().size;
   if (kOrder == Order::kSequence && !change.moves_none) change.before = sum_of(leaf(), 0, slot);
   const std::size_t old_memory = leaf().memory_bytes();
+  change.old.digest += leaf().notes().digest;
   replace_cells(node, slot, removed, added);
   change.now = sum_of(leaf(), slot, slot + (added != nullptr ? 1 : 0));
   change.now.bytes += leaf().memory_bytes() - old_memory;
+  change.now.digest += leaf().notes().digest;
 
   bool is_first = slot == 0;
   for (std::size_t i = at.height_; i-- > 0;) {
@@ -581,5 +501,7 @@ template class Tree<Order::kHashed>;
 template class Tree<Order::kIndex>;
 template class Tree<Order::kMembers>;
 template class Tree<Order::kEntries>;
+template class Tree<Order::kPending>;
+template class Tree<Order::kOwners>;
 
 }  // namespace holdfast::collection

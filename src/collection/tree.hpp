@@ -6,7 +6,10 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <span>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -34,11 +37,19 @@ namespace holdfast::collection {
 enum class Order : std::uint8_t {
   kSequence,  // decided by the user of the tree; the digest depends on it
   kSorted,    // by the bytes of the cells; cells with the same first 8 bytes may have another order
-  kHashed,    // the same for the first 4 bytes
-  kIndex,     // as kHashed; the blobs belong to another tree, so they are not counted as memory
+  kHashed,    // by FieldCell::key(), and then by key, if the tag is Leaf::kKeepsDigest
+  kIndex,     // as kSorted with 4 bytes; the blobs belong to another tree, and count as its memory
   kMembers,   // by MemberCell::key(), and then by name
   kEntries,   // by the ids of EntryCell
+  kPending,   // by the ids of PendingCell
+  kOwners,    // by OwnerCell::key(), and then by name and id
 };
+
+// The class that reads the packed cells of a tree, or void.
+template <Order kOrder>
+using PackedCell = std::tuple_element_t<
+    std::to_underlying(kOrder),
+    std::tuple<void, void, FieldCell, void, MemberCell, EntryCell, PendingCell, OwnerCell>>;
 
 // Multiplies digests where the order of the elements matters.
 inline constexpr std::uint64_t kOrderFactor = 0x9e3779b97f4a7c15;
@@ -135,13 +146,19 @@ class Garbage {
   }
   void add(Garbage other) {
     for (Ref<Node>& node : other.nodes_) nodes_.push_back(std::move(node));
+    for (auto& step : other.steps_) add_steps(std::move(step));
   }
-  bool empty() const { return nodes_.empty(); }
+  // These two take other structures. Each call of step() frees one block, and returns whether more
+  // are left.
+  void add_steps(std::function<bool()> step) { steps_.push_back(std::move(step)); }
+  void add_whole(std::shared_ptr<const void> whole);
+  bool empty() const { return nodes_.empty() && steps_.empty(); }
   // Destroys up to `count` nodes, which have at most 16 KiB each, and their blobs.
   void destroy_part(std::size_t count);
 
  private:
   std::vector<Ref<Node>> nodes_;
+  std::vector<std::function<bool()>> steps_;
 };
 
 // Counts the work of visiting so many elements; see WorkMeter.
@@ -167,9 +184,10 @@ class Tree {
   // block of 12 KiB in a list. Other leaves are smaller, because cells are inserted in their
   // middle.
   static constexpr std::size_t kLeafBytes =
-      (kOrder == Order::kSequence ? 12 << 10 : 2 << 10) - Leaf::kHeaderBytes;
+      (kOrder == Order::kSequence ? 12 << 10 : 2 << 10) -
+      Leaf::fixed_bytes(kOrder == Order::kHashed ? Leaf::kKeepsDigest : 0);
 
-  // The tag is a number that the collection can use for itself.
+  // All nodes get the tag, which is zero or Leaf::kKeepsDigest.
   explicit Tree(std::uint8_t tag = 0) : root_(tag == 0 ? Ref<Node>() : Leaf::make(tag)) {}
   Tree(Tree&&) noexcept = default;
   Tree& operator=(Tree&&) noexcept = default;
@@ -190,6 +208,7 @@ class Tree {
     return true;
   }
 
+  const Node* root() const { return root_.get(); }  // for a TreeDifference; may be null
   std::uint8_t tag() const { return root_ ? root_->tag : 0; }
   bool empty() const { return !root_ || root_->size == 0; }
   std::uint64_t count() const {
@@ -199,7 +218,7 @@ class Tree {
   // The bytes of the cells in their plain forms, and of their blobs. Unlike bytes(), it does not
   // depend on the tree's shape.
   std::uint64_t weight() const;
-  Summary sum() const;  // takes longer: the digest of a single leaf is not stored
+  Summary sum() const;  // takes longer: a single leaf may not keep its digest
   // The memory for the cells, without blobs. REQUIRES: the tree is a single leaf or empty.
   std::size_t leaf_bytes() const { return root_ ? as_leaf(*root_).bytes_of(root_->size) : 0; }
 
@@ -246,7 +265,7 @@ class Tree {
   // The first bytes of a cell as a number: 8 bytes, or 4 if they are hashed. They are those of
   // the plain form.
   static std::uint64_t key_of(const Cell& cell) {
-    if constexpr (kPacks) return Packed::key(cell);
+    if constexpr (!std::is_void_v<Packed>) return Packed::key(cell);
     std::uint64_t first = 0;
     auto* const bytes = reinterpret_cast<char*>(&first);
     if (cell.bytes.size() >= sizeof(first)) [[likely]] {
@@ -255,19 +274,23 @@ class Tree {
       const std::size_t size = cell.bytes.copy(bytes, sizeof(first));
       if (cell.blob != nullptr) cell.blob->view().copy(bytes + size, sizeof(first) - size);
     }
-    return std::byteswap(first) >> (kOrder == Order::kHashed || kOrder == Order::kIndex ? 32 : 0);
+    return std::byteswap(first) >> (kOrder == Order::kIndex ? 32 : 0);
   }
 
  private:
-  static constexpr bool kPacks = kOrder == Order::kMembers || kOrder == Order::kEntries;
-  using Packed = std::conditional_t<kOrder == Order::kMembers, MemberCell, EntryCell>;
+  using Packed = PackedCell<kOrder>;
+  // The digest and the weight of an index are never used.
+  static constexpr bool kIsIndex = kOrder == Order::kIndex || kOrder == Order::kOwners;
+  static constexpr bool kPacks = !std::is_void_v<Packed> && !kIsIndex;
 
   explicit Tree(Ref<Node> root) : root_(std::move(root)) {}
 
-  // These two call the functions of Leaf, and keep Leaf::saved_bytes() up to date.
+  // These two call the functions of Leaf, and keep Leaf::notes() up to date.
   static void replace_cells(Ref<Node>& leaf, std::size_t index, std::size_t removed,
                             const NewCell* added);
   static Ref<Node> copy_cells(std::initializer_list<Leaf::Run> runs);
+  static std::uint64_t plain_digest(const Cell& cell);
+  static Leaf::Notes notes_of(const Leaf& leaf, std::size_t begin, std::size_t end);
   static std::size_t saved_in(const Leaf& leaf, std::size_t begin, std::size_t end);
 
   static Summary join(const Summary& left, const Summary& right);
@@ -376,5 +399,7 @@ extern template class Tree<Order::kHashed>;
 extern template class Tree<Order::kIndex>;
 extern template class Tree<Order::kMembers>;
 extern template class Tree<Order::kEntries>;
+extern template class Tree<Order::kPending>;
+extern template class Tree<Order::kOwners>;
 
 }  // namespace holdfast::collection

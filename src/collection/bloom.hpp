@@ -1,0 +1,107 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "collection/bit_pages.hpp"
+
+namespace holdfast::collection {
+
+class Garbage;
+
+// A scalable Bloom filter: items go into the last of its layers, and a full layer is followed by
+// a larger one with half the error rate. Sizes and hashes are those of RedisBloom, because a filter
+// that comes from there can't be built again.
+class Bloom {
+ public:
+  static constexpr std::uint64_t kLayerBytesMax = 512 << 20;
+
+  struct LayerSize {
+    std::uint64_t capacity = 0;  // items
+    double error_rate = 0;
+    double bits_per_item = 0;
+    std::uint64_t hashes = 0;
+    std::uint64_t bits = 0;  // a multiple of 64
+
+    // The result may be invalid.
+    static LayerSize of(std::uint64_t capacity, double error_rate);
+    static LayerSize get(Reader& in);
+    void put(Writer& out) const;
+
+    std::uint64_t bytes() const { return bits / 8; }
+    bool is_valid() const;
+    bool operator==(const LayerSize&) const = default;
+  };
+  struct Layer {
+    LayerSize size;
+    std::uint64_t items;
+    BitPages bits;
+  };
+  struct Item {
+    explicit Item(std::string_view bytes);
+    std::uint64_t first;
+    std::uint64_t step;
+  };
+
+  Bloom() = default;
+  // The filter has no layer yet. Each layer has `expansion` times the capacity of the one before.
+  Bloom(std::uint32_t expansion, bool scales) : expansion_(expansion), scales_(scales) {}
+
+  std::uint32_t expansion() const { return expansion_; }
+  bool scales() const { return scales_; }
+  std::span<const Layer> layers() const { return layers_; }
+  // These are sums over all layers.
+  std::uint64_t items() const;
+  std::uint64_t capacity() const;
+  std::uint64_t hashes() const { return hashes_; }
+  std::uint64_t bit_bytes() const { return bit_bytes_; }
+
+  // Adds the number of bits that it has tested to `probes`.
+  bool contains(const Item& item, std::uint64_t& probes) const;
+  // These three REQUIRE a layer, and concern the last one.
+  std::uint64_t room() const;
+  LayerSize next_layer() const;
+  void add(const Item& item);
+
+  // Returns false if the layer is invalid, or one too many. It takes its memory as it is written,
+  // or at BitPages::allocate().
+  [[nodiscard]] bool add_layer(const LayerSize& size, std::uint64_t items = 0);
+  [[nodiscard]] bool set_items(std::size_t layer, std::uint64_t items);
+  BitPages& bits(std::size_t layer) { return layers_[layer].bits; }
+
+  // An offset counts the bytes of all layers. read() appends up to `size` bytes, but ends with
+  // their layer, and returns their number. write() returns false unless one layer has the range.
+  std::size_t read(std::uint64_t offset, std::size_t size, std::string& out) const;
+  [[nodiscard]] bool write(std::uint64_t offset, std::string_view bytes);
+
+  // These are as in List. The weight is the size that RedisBloom reports. The first piece has all
+  // but the bits, so these are zero until their pieces follow.
+  std::uint64_t count() const { return layers_.size(); }
+  std::uint64_t weight() const { return 32 + 64 * count() + bit_bytes_; }
+  std::uint64_t bytes() const;
+  std::uint64_t digest() const;
+  Bloom clone() const { return *this; }
+  void discard(Garbage& garbage);
+  void compact(Compaction& compaction);
+  std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  [[nodiscard]] bool add_piece(std::string_view piece);
+
+ private:
+  // Returns the layer with this byte, and makes the offset relative to it.
+  std::optional<std::size_t> layer_at(std::uint64_t& offset) const;
+  void put_head(Writer& out) const;
+
+  std::vector<Layer> layers_;
+  std::uint64_t bit_bytes_ = 0;
+  std::uint64_t hashes_ = 0;
+  std::uint32_t expansion_ = 0;
+  bool scales_ = false;
+};
+
+}  // namespace holdfast::collection

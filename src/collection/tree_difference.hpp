@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "collection/leaf.hpp"
+
+namespace holdfast::collection {
+
+// The cells of a tree with the indexes from `begin` up to `end`, which is excluded.
+struct CellRange {
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+
+  std::uint64_t size() const { return end - begin; }
+  bool empty() const { return begin == end; }
+};
+
+// About the bytes of these cells and their blobs. Takes O(log n).
+std::uint64_t bytes_of_cells(const Node* root, CellRange range);
+
+// Finds the cells in which two versions of a tree differ. It skips the nodes that they share, level
+// by level, so its time depends on the number of changed leaves and not on the size of the trees.
+//
+// The result is always right, but not always the smallest: a long stretch in which nothing is
+// shared counts as replaced, and so does a blob that was stored again.
+class TreeDifference {
+ public:
+  // Some cells of the older version were replaced by some of the newer one. One range may be empty.
+  struct Splice {
+    CellRange removed;
+    CellRange added;
+  };
+
+  // The roots may be null. REQUIRES: both trees stay as they are while this object is used.
+  TreeDifference(const Node* before, const Node* after);
+
+  bool is_complete() const { return gaps_.empty(); }
+  // Goes on for at most some milliseconds. Returns its effort, of which a comparison of two cells
+  // is the unit. REQUIRES: !is_complete().
+  std::uint64_t step();
+  const std::vector<Splice>& splices() const { return splices_; }  // by ascending index
+
+ private:
+  // A stretch whose nodes of this level are still to be compared. Cells have the level -1.
+  struct Gap {
+    Splice cells;
+    int level = 0;
+  };
+
+  std::uint64_t trim_equal_cells(Splice& cells) const;
+
+  const Node* before_;
+  const Node* after_;
+  std::vector<Gap> gaps_;  // the first one is at the end
+  std::vector<Splice> splices_;
+};
+
+}  // namespace holdfast::collection
