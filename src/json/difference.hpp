@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "json/document.hpp"
+
+namespace holdfast::json {
+
+// Finds the splices that turn one version of a document into another. It skips the blocks that they
+// share, so its time depends on the number of changed blocks.
+class Difference {
+ public:
+  // The arguments of Document::splice().
+  struct Splice {
+    std::uint64_t offset = 0;
+    std::uint64_t removed = 0;
+    std::string added;
+  };
+
+  // `before` may be a document without text.
+  Difference(const Document& before, Document after);
+
+  std::uint64_t effort() const { return effort_; }  // of the search; see TreeDifference::step()
+  bool is_done() const { return gaps_.empty(); }
+  // These two tell about how much next() has still to return.
+  std::uint64_t splices_left() const { return gaps_.size(); }
+  std::uint64_t bytes_left() const;
+  // Returns a splice that adds about `bytes` at most. REQUIRES: !is_done().
+  Splice next(std::size_t bytes);
+
+ private:
+  struct Gap {
+    Range removed;  // in the older text
+    Range added;    // in the newer text
+  };
+
+  void search(const Block* before, Gap gap, int level);
+  void add_trimmed(const Block* before, Gap gap);
+
+  Document after_;
+  std::vector<Gap> gaps_;  // the next one is the last
+  std::uint64_t effort_ = 0;
+};
+
+}  // namespace holdfast::json

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "json/document.hpp"
+#include "json/value.hpp"
+
+namespace holdfast::json {
+
+// Collects changes of one document, and then makes a new version with all of them in one pass. A
+// change inside a removed or replaced value has no effect, nor has a second one at the same place.
+class Edits {
+ public:
+  enum class Error : std::uint8_t { kTooDeep, kTooLong };
+  struct Result {
+    Document document;
+    std::size_t changes = 0;           // that had an effect
+    std::uint64_t unshared_bytes = 0;  // an estimate of the old text that is not shared
+  };
+
+  // The document may not grow beyond `bytes_max`.
+  explicit Edits(std::uint32_t bytes_max) : bytes_max_(bytes_max) {}
+
+  // New text must be compact, and `depth` is as in Compact. Several items have commas between them.
+  void replace(const Value& value, std::string_view text, std::uint32_t depth = 0);
+  void insert_before(const Value& child, std::string_view items, std::uint32_t depth);
+  void append(const Value& container, std::string_view items, std::uint32_t depth);
+  void extend_string(const Value& string, std::string_view escaped);
+  // Removes children of one container, from `first` up to and including `last`.
+  void erase(const Value& first, const Value& last);
+  // Applies a merge patch (RFC 7396), or a part of it if the limit is reached.
+  void merge(const Value& target, const Value& patch, std::uint32_t depth, const WorkLimit& limit);
+
+  bool empty() const { return splices_.empty() && !error_; }
+  // REQUIRES: all values were from this document.
+  std::expected<Result, Error> apply_to(const Document& document);
+
+ private:
+  struct Splice {
+    Range removed;
+    Range added;  // in `added_`
+    bool has_items = false;
+  };
+
+  void add(Range removed, std::string_view text, bool has_items, std::uint32_t depth);
+
+  std::uint32_t bytes_max_;
+  std::vector<Splice> splices_;
+  std::string added_;
+  std::optional<Error> error_;
+};
+
+}  // namespace holdfast::json

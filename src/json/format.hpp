@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace holdfast::json {
+
+struct Format {
+  std::string_view indent;   // once for each level, at the beginning of a line
+  std::string_view newline;  // before each item, and before the end of a container with items
+  std::string_view space;    // after each label
+
+  bool is_compact() const { return indent.empty() && newline.empty() && space.empty(); }
+};
+
+// Returns nullopt if the result would have more than `bytes_max` bytes.
+std::optional<std::string> formatted(std::string_view compact, const Format& format,
+                                     std::size_t bytes_max);
+
+}  // namespace holdfast::json

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "json/document.hpp"
+
+// The parts of a parsed Path.
+namespace holdfast::json {
+
+struct Step;
+using Steps = std::vector<Step>;
+
+// One side of a comparison.
+struct Operand {
+  enum class Origin : std::uint8_t { kLiteral, kCurrent, kRoot };
+
+  Origin origin = Origin::kLiteral;
+  Steps steps;
+  Document literal;
+};
+
+// A filter, or a part of one.
+struct Condition {
+  enum class Test : std::uint8_t {
+    kAny,
+    kAll,
+    kExists,
+    kEqual,
+    kUnequal,
+    kLess,
+    kLessOrEqual,
+    kGreater,
+    kGreaterOrEqual,
+  };
+
+  Test test = Test::kExists;
+  std::vector<Condition> parts;  // for the first two tests
+  std::vector<Operand> operands;
+};
+
+// Negative numbers count from the end of the array.
+struct Slice {
+  std::int64_t begin = 0;
+  std::int64_t end = INT64_MAX;
+  std::int64_t stride = 1;
+};
+struct Wildcard {};
+
+// A string is a label, and a number an index.
+using Selector = std::variant<std::string, std::int64_t, Slice, Wildcard, Condition>;
+
+struct Step {
+  bool descends = false;  // the selectors also apply to all descendants
+  std::vector<Selector> selectors;
+};
+
+}  // namespace holdfast::json

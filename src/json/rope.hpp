@@ -1,0 +1,143 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "collection/shared.hpp"
+
+namespace holdfast::json {
+
+// The bytes of a text from `begin` up to `end`, which is excluded.
+struct Range {
+  std::uint32_t begin = 0;
+  std::uint32_t end = 0;
+
+  std::uint32_t size() const { return end - begin; }
+  bool empty() const { return begin == end; }
+  bool operator==(const Range&) const = default;
+};
+
+// The state between two bytes of a text.
+struct Lexing {
+  bool is_in_string : 1 = false;
+  bool is_escaped : 1 = false;
+
+  bool operator==(const Lexing&) const = default;
+};
+
+// How the brackets of a text change the depth, counted from the depth at its beginning.
+struct Nesting {
+  std::int32_t change = 0;
+  std::int32_t lowest = 0;
+  std::uint32_t commas = 0;  // at the lowest depth
+};
+
+constexpr bool opens(char byte) {
+  return byte == '[' || byte == '{';
+}
+constexpr bool closes(char byte) {
+  return byte == ']' || byte == '}';
+}
+
+// Each half of a label's checksum chooses a word of a Bloom filter, and four bits in it.
+struct FilterProbe {
+  std::size_t word_among(std::size_t words) const { return place * words >> 8; }
+
+  std::size_t place = 0;  // below 256
+  std::uint64_t bits = 0;
+};
+using FilterProbes = std::array<FilterProbe, 2>;
+FilterProbes probes_for(std::uint64_t label_checksum);
+
+struct Block;
+using BlockRef = collection::Ref<Block>;
+
+// A node of a rope: a B+ tree whose leaves have the parts of a text. Blocks never change, so
+// versions of a document share them. Each knows the Nesting of its text, which lets a search for
+// the n-th element or the end of a container skip it, as in a range min-max tree.
+//
+// This header is followed by the children, or in a leaf by a Bloom filter and the text. The filter
+// has the labels after the commas at the lowest depth, for searches in wide objects.
+struct Block : collection::Shared {
+  static constexpr std::size_t kLeafBytesMax = 2000;
+  static constexpr std::size_t kChildrenMax = 32;
+
+  // REQUIRES: the text or the children are within these limits, and not empty.
+  static BlockRef make_leaf(std::string_view part, Lexing lexing);
+  static BlockRef make_parent(std::span<BlockRef> taken);
+  static void destroy(Block* block);
+
+  bool is_leaf() const { return level == 0; }
+  std::span<const BlockRef> children() const {
+    return {reinterpret_cast<const BlockRef*>(this + 1), is_leaf() ? 0U : words};
+  }
+  std::span<BlockRef> children() {
+    return {reinterpret_cast<BlockRef*>(this + 1), is_leaf() ? 0U : words};
+  }
+  // These three are for leaves.
+  std::string_view text() const {
+    return {reinterpret_cast<const char*>(this + 1) + sizeof(std::uint64_t) * words, bytes};
+  }
+  const std::uint64_t* word_for(const FilterProbe& probe) const {
+    return reinterpret_cast<const std::uint64_t*>(this + 1) + probe.word_among(words);
+  }
+  bool may_have(const FilterProbes& label) const {
+    const auto is_set = [&](const FilterProbe& one) { return (~*word_for(one) & one.bits) == 0; };
+    return may_end_in_label || (words > 0 && is_set(label[0]) && is_set(label[1]));
+  }
+
+  std::uint8_t level : 7 = 0;
+  bool may_end_in_label : 1 = false;  // which the filter lacks then
+  std::uint8_t words = 0;             // of the filter, or the number of children
+  Lexing before;
+  Lexing after;
+  std::uint32_t bytes = 0;  // of all text below this block
+  Nesting nesting;
+  std::uint32_t escape_bytes = 0;  // by so many bytes the strings are longer than their values
+  std::uint32_t memory = 0;
+  std::uint64_t digest = 0;  // a polynomial of the bytes, so it is independent of the blocks
+  std::uint64_t factor = 1;  // the base of the polynomial to the power of `bytes`
+};
+
+// An offset in a rope, with its leaf. At the end of the text, byte() is zero.
+class Place {
+ public:
+  explicit Place(const Block* root, std::uint32_t offset = 0);
+  Place(const Block* root, std::uint32_t offset, std::string_view rest)
+      : root_(root),
+        bytes_(rest.begin()),
+        left_(static_cast<std::uint32_t>(rest.size())),
+        offset_(offset) {}
+
+  const Block* root() const { return root_; }
+  std::uint32_t offset() const { return offset_; }
+  char byte() const { return left_ == 0 ? '\0' : *bytes_; }
+  std::string_view rest() const { return {bytes_, left_}; }  // of the leaf
+  Place after(std::size_t bytes) const {
+    const auto later = static_cast<std::uint32_t>(offset_ + bytes);
+    return bytes < left_ ? Place(root_, later, {bytes_ + bytes, left_ - bytes})
+                         : Place(root_, later);
+  }
+
+ private:
+  const Block* root_;
+  const char* bytes_ = nullptr;
+  std::uint32_t left_ = 0;
+  std::uint32_t offset_ = 0;
+};
+
+// REQUIRES: the range is in the text.
+void append_range(const Block* root, Range range, std::string& out);
+
+// The result of reading a text up to an offset.
+struct Prefix {
+  Lexing lexing;
+  std::uint32_t escape_bytes = 0;
+};
+Prefix read_prefix(const Block& block, std::uint32_t bytes);
+
+}  // namespace holdfast::json

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "json/rope.hpp"
+
+namespace holdfast::json {
+
+// Builds a rope from left to right, of new text and of parts of an older rope, whose blocks it
+// shares where it can. Only the last block of each level may be nearly empty, so a rope stays
+// compact after any changes.
+class RopeBuilder {
+ public:
+  RopeBuilder() { text_.reserve(Block::kLeafBytesMax); }
+
+  void append(std::string_view text);
+  // REQUIRES: the range is in the text.
+  void append(const BlockRef& rope, Range range);
+  // Ends with the text of `rope` from this offset on. Returns null for an empty text.
+  BlockRef finish(const BlockRef& rope = {}, std::uint32_t offset = 0);
+
+ private:
+  void add_leaf(std::string_view text);
+  bool try_share(const BlockRef& block);
+  Lexing lexing() const { return blocks_.empty() ? Lexing() : blocks_.back()->after; }
+  std::size_t count_lowest() const;
+  void give_parents(std::size_t count);
+
+  std::vector<BlockRef> blocks_;  // that have no parent yet; their levels descend
+  std::string text_;              // follows the blocks
+};
+
+}  // namespace holdfast::json

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+// Numbers and strings in compact text. Each has exactly one form there, on which digests depend.
+namespace holdfast::json {
+
+// An integer is unsigned only if it is above INT64_MAX.
+using Number = std::variant<std::int64_t, std::uint64_t, double>;
+
+// Returns nullopt if the text is no number, or is too large for a double.
+std::optional<Number> read_number(std::string_view text);
+double to_double(const Number& number);
+// Two integers are compared exactly, and other numbers as doubles.
+std::partial_ordering compare(const Number& left, const Number& right);
+
+// A double gets the fewest digits that keep its value, and always a point or an exponent.
+// REQUIRES: the number is finite.
+void append_number(std::string& out, const Number& number);
+void append_escaped(std::string& out, std::string_view bytes);
+void append_string(std::string& out, std::string_view bytes);  // escaped and in quotes
+// The inverse of append_escaped().
+std::string unescape(std::string escaped);
+
+}  // namespace holdfast::json
