@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "search/loader.hpp"
+#include "search/pipeline.hpp"
+
+namespace holdfast::search {
+
+// FT.AGGREGATE. Each shard runs the first APPLY and FILTER steps, and its share of the step after
+// them: subtotals of groups, or its first rows. With KNN, all steps wait for the merge.
+class Aggregation {
+ public:
+  Aggregation(Words words, Budget& budget);
+
+  // These are as in Ranking.
+  Part run(const Corpus& corpus, const Scope& scope, bool is_alone) const;
+  void merge(Part& parts) const;
+  static void write(const Part& result, resp::ReplyWriter& out) { write_rows(result, {}, out); }
+
+ private:
+  Loader make_loader(const Corpus& corpus, const Query& query) const;
+  // Runs an APPLY or a FILTER, and returns whether the row stays.
+  bool transform(const Step& step, Row& row) const;
+  void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;
+  // Returns the step that the shards share, if it has this type.
+  template <class T>
+  const T* shared_step(const Part& part) const {
+    return part.nearest || row_steps_ == pipeline_.steps.size()
+               ? nullptr
+               : std::get_if<T>(&pipeline_.steps[row_steps_]);
+  }
+
+  Budget& budget_;
+  Pipeline pipeline_;
+  std::size_t row_steps_ = 0;  // the APPLY and FILTER steps at the beginning
+};
+
+}  // namespace holdfast::search

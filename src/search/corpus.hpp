@@ -1,0 +1,122 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "search/budget.hpp"
+#include "search/field_index.hpp"
+#include "search/index.hpp"
+
+namespace holdfast::search {
+
+// The documents of an index, and their postings. A copy takes constant time for each field.
+//
+// The index keeps no list of a document's terms. It keeps the document itself, and reads the old
+// values again when that is replaced.
+class Corpus {
+ public:
+  explicit Corpus(Definition definition);
+
+  // Both return their work in nanoseconds, roughly.
+  std::uint64_t put(std::string_view key, Source source, std::uint64_t expires_ms);
+  std::uint64_t erase(std::string_view key);
+  // Returns a copy without the fields of hashes that have expired, or null if there are none.
+  std::unique_ptr<Corpus> without_expired_fields(std::uint64_t now_ms, Budget& budget) const;
+  bool destroy_part();
+
+  const Definition& definition() const { return schema_->definition; }
+  const Tokenizer& tokenizer() const { return schema_->tokenizer; }
+  const Selector& selector(std::size_t field) const { return schema_->selectors[field]; }
+  const FieldIndex& field(std::size_t field) const { return fields_[field]; }
+
+  DocumentId end() const { return end_; }  // all ids are lower
+  bool is_visible(DocumentId id, const Scope& scope) const {
+    return records_[id].state == State::kIndexed && records_[id].is_in(scope);
+  }
+  // Whether every indexed document is visible.
+  bool hides_none(const Scope& scope) const {
+    return totals_.expiring == 0 && (scope.hidden == nullptr || scope.hidden->empty());
+  }
+  // These four require an indexed document.
+  std::string_view key(DocumentId id) const { return records_[id].content->key; }
+  const Source& source(DocumentId id) const { return records_[id].content->source; }
+  std::uint32_t words(DocumentId id) const { return records_[id].words; }
+  FieldValues values(DocumentId id, std::size_t field, Budget& budget) const;
+
+  struct Census {
+    std::uint64_t indexed = 0;
+    std::vector<std::uint64_t> failed;  // for each field
+  };
+  Census census(const Scope& scope, Budget& budget) const;
+  std::vector<std::string> some_keys(std::size_t count, const Scope& scope) const;
+
+  std::uint64_t size() const { return keys_.size() - failures_.count; }
+  std::uint64_t total_words() const { return totals_.words; }
+  std::uint64_t table_bytes() const;  // of memory, without the fields
+  const Failures& failures() const { return failures_; }
+
+ private:
+  struct Schema {
+    explicit Schema(Definition own);
+
+    Definition definition;
+    Tokenizer tokenizer;
+    std::vector<Selector> selectors;
+  };
+  struct Content {
+    std::string key;
+    Source source;
+    std::size_t failed_field = 0;
+  };
+  enum class State : std::uint8_t { kVacant, kIndexed, kFailed };
+  struct Record {
+    CopyOnWrite<Content> content;
+    std::uint64_t expires_ms = 0;
+    std::uint32_t words = 0;
+    std::uint16_t slot = 0;
+    State state = State::kVacant;
+
+    bool is_in(const Scope& scope) const {
+      return (expires_ms == 0 || expires_ms > scope.now_ms) &&
+             (scope.hidden == nullptr || !scope.hidden->contains(slot));
+    }
+  };
+  struct Totals {
+    std::uint64_t words = 0;
+    std::uint64_t expiring = 0;
+    std::uint64_t key_bytes = 0;
+  };
+  // These buffers save allocations. A copy begins with empty ones.
+  struct Scratch {
+    Scratch() = default;
+    Scratch(const Scratch&) {}
+
+    std::vector<FieldValues> now;
+    FieldValues old;
+    collection::Garbage garbage;
+  };
+
+  std::optional<DocumentId> find(std::string_view key) const;
+  DocumentId add_record(std::string_view key);
+  // Reads all fields into the scratch buffers. Returns the first field with a wrong value.
+  std::optional<std::size_t> read_fields(std::string_view key, const Source& source);
+  std::uint64_t replace(DocumentId id, State state, Source source, std::uint64_t expires_ms);
+
+  std::shared_ptr<const Schema> schema_;
+  std::vector<FieldIndex> fields_;
+  Column<Record> records_;
+  DocumentId end_ = 0;
+  Column<DocumentId> vacant_;  // a stack with end_ - keys_.size() ids
+  Postings keys_;              // the terms are hashes of the keys
+  Postings field_expiries_;    // the terms are each hash's earliest expiry
+  Totals totals_;
+  Failures failures_;
+  Scratch scratch_;
+};
+
+}  // namespace holdfast::search

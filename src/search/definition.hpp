@@ -1,0 +1,83 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// The definition of an index. Replicas parse definitions when they apply the log, so a change in
+// what these functions accept needs new rules for log entries.
+
+namespace holdfast::search {
+
+// The arguments of a command after its name. The first one names the index.
+using Words = std::span<const std::string_view>;
+
+enum class KeyType : std::uint8_t { kHash, kJson };
+enum class FieldType : std::uint8_t { kTag, kNumeric, kGeo, kText, kVector };
+enum class Metric : std::uint8_t { kCosine, kInnerProduct, kL2 };
+
+std::string_view name_of(KeyType type);
+std::string_view name_of(FieldType type);
+std::string_view name_of(Metric metric);
+
+struct VectorFormat {
+  std::uint32_t dimensions = 0;
+  bool is_double = false;
+  Metric metric = Metric::kCosine;
+  // These three are only reported, because every search is exact.
+  bool is_hnsw = false;
+  std::uint32_t edges = 16;
+  std::uint32_t ef_construction = 200;
+
+  std::size_t bytes() const { return std::size_t{dimensions} * (is_double ? 8 : 4); }
+  bool operator==(const VectorFormat&) const = default;
+};
+
+struct Field {
+  std::string identifier;  // a field of a hash, or a JSON path
+  std::string name;        // in queries
+  FieldType type = FieldType::kTag;
+  std::string separator;  // one character; empty if tags are not split
+  double weight = 1;
+  VectorFormat vector;
+  bool is_case_sensitive = false;
+  bool is_sortable = false;
+  bool is_unnormalized = false;  // UNF: sorting respects case
+  bool is_unstemmed = false;
+  bool indexes_empty = false;
+  bool indexes_missing = false;
+
+  // Returns the options that have no value, such as SORTABLE.
+  std::vector<std::string_view> flags() const;
+  bool operator==(const Field&) const = default;
+};
+
+struct Definition {
+  std::string name;
+  KeyType on = KeyType::kHash;
+  std::vector<std::string> prefixes;  // never empty; "" covers all keys
+  double score = 1;
+  std::optional<std::vector<std::string>> stop_words;  // nullopt: the English ones
+  std::vector<Field> fields;
+
+  bool covers(std::string_view key) const;
+  // Returns the position in `fields`.
+  std::optional<std::size_t> find(std::string_view field_name) const;
+  bool operator==(const Definition&) const = default;
+};
+
+// These parse the arguments of FT.CREATE and FT.ALTER. An error is the whole text of the reply.
+std::expected<Definition, std::string> parse_definition(Words words);
+enum class IfFieldExists : bool { kRefuse, kSkip };
+std::expected<Definition, std::string> altered(Definition definition, Words words,
+                                               IfFieldExists if_exists = IfFieldExists::kRefuse);
+
+// Returns the arguments from which parse_definition() makes an equal definition.
+std::vector<std::string> words_of(const Definition& definition);
+
+}  // namespace holdfast::search

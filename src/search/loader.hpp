@@ -1,0 +1,79 @@
+#pragma once
+
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "search/corpus.hpp"
+#include "search/hits.hpp"
+#include "search/request.hpp"
+#include "search/rows.hpp"
+#include "search/vectors.hpp"
+
+namespace holdfast::search {
+
+// Reads one property of documents: a distance, a field of the schema, or any other field or path.
+class PropertyReader {
+ public:
+  PropertyReader(const Corpus& corpus, const Query& query, std::string_view source, Budget& budget);
+
+  // Whether the schema or the query defines the property.
+  bool is_known() const { return field_.has_value(); }
+
+  enum class Form : std::uint8_t {
+    kStored,
+    kPlainNumber,  // a hash's "1.50" becomes "1.5"
+    kTyped,        // a number is no string
+    kNormalized,   // also, the text of a SORTABLE field is in lower case
+  };
+  Value read(DocumentId id, Form form) const;
+  // Returns the value by which SORTBY orders the document. REQUIRES: is_known().
+  Value order(DocumentId id) const;
+  // Returns null unless the property is a numeric field. REQUIRES: is_known().
+  const FieldIndex* numeric_field() const {
+    const bool is_numeric = corpus_.definition().fields[*field_].type == FieldType::kNumeric;
+    return is_numeric ? &corpus_.field(*field_) : nullptr;
+  }
+
+ private:
+  const Corpus& corpus_;
+  Budget& budget_;
+  std::optional<std::size_t> field_;
+  std::optional<Selector> selector_;  // for a source that is not in the schema
+  std::optional<Distances> distances_;
+  double radius_ = HUGE_VAL;
+};
+
+// Makes rows from documents.
+class Loader {
+ public:
+  Loader(const Corpus& corpus, const Query& query, Budget& budget);
+
+  // The properties have the order of these calls. A repeated name is ignored.
+  void add(const Selection& selection, PropertyReader::Form form);
+  // Adds all other fields of a hash, or a whole JSON document as `$`.
+  void add_rest();
+  Row load(const Hit& hit) const;
+
+ private:
+  struct Wanted {
+    std::string_view name;
+    PropertyReader reader;
+    PropertyReader::Form form;
+    bool is_key;
+  };
+
+  bool has(std::string_view name) const;
+
+  const Corpus& corpus_;
+  const Query& query_;
+  Budget& budget_;
+  std::optional<PropertyReader> distance_;  // of KNN
+  std::vector<Wanted> wanted_;
+  bool loads_hash_ = false;
+};
+
+}  // namespace holdfast::search

@@ -1,0 +1,98 @@
+#include "search/postings.hpp"
+
+#include <algorithm>
+
+#include "base/check.hpp"
+#include "collection/ordered_number.hpp"
+
+namespace holdfast::search {
+namespace {
+
+constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
+
+}  // namespace
+
+std::string number_term(double number) {
+  const auto bits = std::bit_cast<std::uint64_t>(number == 0 ? 0.0 : number);
+  return std::string(collection::OrderedNumber(number < 0 ? ~bits : bits | kSignBit).view());
+}
+
+double number_of_term(std::string_view term) {
+  const std::uint64_t bits = collection::OrderedNumber::read(term);
+  return std::bit_cast<double>((bits & kSignBit) != 0 ? bits ^ kSignBit : ~bits);
+}
+
+std::string Postings::encode(const Posting& posting) {
+  std::string bytes(posting.term.size() + 6, '\0');
+  const std::size_t size = posting.term.copy(bytes.data(), posting.term.size());
+  const DocumentId id = std::byteswap(posting.id);
+  std::memcpy(&bytes[size + 1], &id, sizeof(id));
+  bytes.back() = static_cast<char>(posting.frequency);
+  return bytes;
+}
+
+collection::Cursor Postings::seek(std::string_view bytes) const {
+  const std::uint64_t key = Tree::key_of({.bytes = bytes});
+  return tree_.find(key, [&](const collection::Cell& cell) {
+    const std::uint64_t other = Tree::key_of(cell);
+    return other != key ? other <=> key : cell.text() <=> bytes;
+  });
+}
+
+bool Postings::follows(collection::Cursor at, std::string_view term) {
+  return at.previous() && is_at(at, term);
+}
+
+bool Postings::insert(std::string_view term, DocumentId id, std::uint8_t frequency) {
+  const std::string bytes = encode({term, id, frequency});
+  const collection::Cursor at = seek(bytes);
+  const bool is_alone = tree_.empty() || (!is_at(at, term) && !follows(at, term));
+  tree_.insert(at, collection::NewCell({}, std::string_view(bytes)));
+  return is_alone;
+}
+
+bool Postings::erase(std::string_view term, DocumentId id) {
+  const collection::Cursor at = seek(encode({term, id, 0}));
+  CHECK(is_at(at, term) && decode(*at).id == id);
+  collection::Cursor next = at;
+  next.next();
+  const bool is_alone = !is_at(next, term) && !follows(at, term);
+  tree_.erase(at);
+  return is_alone;
+}
+
+std::uint8_t Postings::frequency(std::string_view term, DocumentId id) const {
+  const collection::Cursor at = seek(encode({term, id, 0}));
+  return is_at(at, term) && decode(*at).id == id ? decode(*at).frequency : std::uint8_t{0};
+}
+
+Postings::Range Postings::of(std::string_view term) const {
+  return starting_with(std::string(term) + '\0');
+}
+
+Postings::Range Postings::between(std::string_view first, std::string_view last) const {
+  const std::uint64_t begin = seek(first).index();
+  std::string after(last.substr(0, last.find_last_not_of('\xff') + 1));
+  if (after.empty()) return {begin, size()};
+  after.back() = static_cast<char>(after.back() + 1);
+  return {begin, std::max(begin, seek(after).index())};
+}
+
+void Postings::visit_terms(Range range,
+                           const std::function<void(std::string_view, Range)>& visit) const {
+  // Most terms are rare, so a few steps are tried before a search for the term's end.
+  constexpr std::uint64_t kStepsMax = 32;
+  for (collection::Cursor at = tree_.at(range.begin); range.begin < range.end;) {
+    const std::string_view term = decode(*at).term;
+    Range own{range.begin, range.begin};
+    for (; own.size() < kStepsMax && is_at(at, term); ++own.end) at.next();
+    if (own.size() == kStepsMax) {
+      at = seek(std::string(term) + '\1');
+      own.end = at.index();
+    }
+    visit(term, own);
+    range.begin = own.end;
+  }
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,95 @@
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <cstring>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "collection/tree.hpp"
+#include "search/column.hpp"
+
+namespace holdfast::search {
+
+struct Posting {
+  std::string_view term;
+  DocumentId id;
+  std::uint8_t frequency;  // of the term in the document
+};
+
+// Returns 8 bytes that are sorted as the numbers are.
+std::string number_term(double number);
+double number_of_term(std::string_view term);
+
+// Pairs of a term and a document, sorted in that order. A copy takes constant time, and counting a
+// range takes O(log n). REQUIRES: no term begins with another term and a zero byte.
+class Postings {
+ public:
+  // Positions in the order of the postings.
+  struct Range {
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+
+    std::uint64_t size() const { return end - begin; }
+  };
+
+  Postings() = default;
+  Postings(const Postings& other) : tree_(other.tree_.clone()) {}
+  Postings& operator=(const Postings&) = delete;
+
+  // Returns whether no other document has the term. REQUIRES: the pair is absent.
+  bool insert(std::string_view term, DocumentId id, std::uint8_t frequency = 1);
+  // Returns whether no other document has the term. REQUIRES: the pair is present.
+  bool erase(std::string_view term, DocumentId id);
+  void discard(collection::Garbage& garbage) { tree_.discard(garbage); }
+
+  std::uint64_t size() const { return tree_.count(); }
+  std::uint64_t bytes() const { return tree_.bytes(); }
+  std::uint8_t frequency(std::string_view term, DocumentId id) const;  // zero if absent
+
+  Range of(std::string_view term) const;
+  // The range also has all terms that begin with `last`.
+  Range between(std::string_view first, std::string_view last) const;
+  Range starting_with(std::string_view prefix) const { return between(prefix, prefix); }
+
+  // Calls visit(posting), until that returns false if it returns anything.
+  template <class Visit>
+  void visit(Range range, const Visit& visit) const {
+    tree_.visit(range.begin, range.size(), collection::Direction::kForward,
+                [&](const collection::Cell& cell) { return visit(decode(cell)); });
+  }
+  void visit_terms(Range range, const std::function<void(std::string_view, Range)>& visit) const;
+  // Returns the first document with this term that `accepts`.
+  template <class Accepts>
+  std::optional<DocumentId> find(std::string_view term, const Accepts& accepts) const {
+    for (collection::Cursor at = seek(term); is_at(at, term); at.next()) {
+      if (accepts(decode(*at).id)) return decode(*at).id;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  using Tree = collection::Tree<collection::Order::kSorted>;
+
+  // A cell has the term, a zero byte, the id with its highest byte first, and the frequency.
+  static std::string encode(const Posting& posting);
+  static Posting decode(const collection::Cell& cell) {
+    const std::string_view bytes = cell.text();
+    DocumentId id = 0;
+    std::memcpy(&id, bytes.end() - 5, sizeof(id));
+    return {{bytes.begin(), bytes.end() - 6},
+            std::byteswap(id),
+            static_cast<std::uint8_t>(bytes.back())};
+  }
+  static bool is_at(const collection::Cursor& at, std::string_view term) {
+    return !at.at_end() && decode(*at).term == term;
+  }
+  static bool follows(collection::Cursor at, std::string_view term);
+  collection::Cursor seek(std::string_view bytes) const;
+
+  Tree tree_;
+};
+
+}  // namespace holdfast::search

@@ -1,0 +1,243 @@
+#include "search/query.hpp"
+
+#include <utility>
+
+#include "search/query_values.hpp"
+#include "search/scanner.hpp"
+
+namespace holdfast::search {
+namespace {
+
+// The dialects differ in how tightly the operators bind, from loose to tight:
+//
+//   dialect 1:  space   `|`     `-` and `~`   `@field:`, with its own `|`   a run of plain words
+//   dialect 2:  `|`     space   `-`, `~` and `@field:`
+class QueryParser {
+ public:
+  QueryParser(const QueryText& text, const Definition& definition, const Tokenizer& tokenizer,
+              Budget& budget)
+      : text_(text),
+        definition_(definition),
+        tokenizer_(tokenizer),
+        budget_(budget),
+        in_(text.text),
+        values_(in_, text, definition, budget) {
+    for (std::size_t i = 0; i < definition.fields.size(); ++i) {
+      if (definition.fields[i].type == FieldType::kText) fields_.push_back(i);
+    }
+  }
+
+  Query parse() {
+    skip_punctuation();
+    Parsed filter = in_.at_end() ? std::nullopt : expression();
+    query_.filter = filter ? std::move(*filter) : no_document();
+    if (in_.take("=>")) {
+      in_.expect("[");
+      Condition near{values_.nearest(query_.nearest.emplace())};
+      values_.attributes(near);
+      show_distance(std::get<NearVector>(near.test));
+    }
+    if (!in_.at_end()) in_.fail("expected the end of the query");
+    return std::move(query_);
+  }
+
+ private:
+  using Kind = Combination::Kind;
+  using Parsed = std::optional<Condition>;  // nullopt: there were only stop words
+
+  template <class Operand, class Continues>
+  static Parsed sequence(Kind kind, const Operand& operand, const Continues& continues) {
+    std::vector<Condition> operands;
+    do {
+      if (Parsed next = operand()) operands.push_back(std::move(*next));
+    } while (continues());
+    if (operands.empty()) return std::nullopt;
+    if (operands.size() == 1) return std::move(operands[0]);
+    return Condition{Combination{kind, std::move(operands)}};
+  }
+
+  bool is_old() const { return text_.dialect == 1; }
+  Parsed expression() { return is_old() ? conjunction() : disjunction(); }
+
+  Parsed disjunction() {
+    return sequence(
+        Kind::kAny, [&] { return is_old() ? unary() : conjunction(); },
+        [&] { return in_.take("|"); });
+  }
+
+  Parsed conjunction() {
+    return sequence(
+        Kind::kAll, [&] { return is_old() ? disjunction() : unary(); },
+        [&] { return !in_.at_end() && !in_.sees(")") && !in_.sees("|") && !in_.sees("=>"); });
+  }
+
+  // Punctuation without a meaning separates words, as it does in documents.
+  void skip_punctuation() {
+    while (!in_.at_end() && !in_.sees("=>")) {
+      const char c = in_.rest()[0];
+      const bool follows_word = in_.offset() > 0 && is_word_byte(text_.text[in_.offset() - 1]);
+      const bool is_apostrophe = c == '\'' && (is_old() || follows_word);
+      const bool is_hyphen = follows_word && at_negative_number();  // as in `user-17`
+      if (!is_apostrophe && !is_hyphen && !std::string_view(".,!?/&#+^`=<>").contains(c)) return;
+      in_.skip(1);
+    }
+  }
+
+  Parsed unary() {
+    in_.descend();
+    budget_.spend(price::kValue + fields_.size());
+    budget_.hold(sizeof(Condition));
+    skip_punctuation();
+    Parsed parsed;
+    if (in_.take("~")) {
+      parsed = wrap(Kind::kOptional, unary());
+    } else if (!at_negative_number() && in_.take("-")) {
+      parsed = wrap(Kind::kNot, unary());
+    } else {
+      parsed = primary();
+      take_attributes(parsed);
+    }
+    skip_punctuation();
+    in_.ascend();
+    return parsed;
+  }
+
+  static Parsed wrap(Kind kind, Parsed operand) {
+    if (!operand) return std::nullopt;
+    Combination combination{kind, {}};
+    combination.operands.push_back(std::move(*operand));
+    return Condition{std::move(combination)};
+  }
+
+  void take_attributes(Parsed& parsed) {
+    if (!in_.sees("=>")) return;
+    Condition ignored = no_document();
+    Condition& condition = parsed ? *parsed : ignored;
+    values_.attributes(condition);
+    auto* near = std::get_if<NearVector>(&condition.test);
+    if (near == nullptr || near->name.empty()) return;
+    show_distance(*near);
+    near->name.clear();
+  }
+
+  void show_distance(const NearVector& near) {
+    if (definition_.find(near.name)) refuse("Property `", near.name, "` already exists in schema");
+    budget_.spend(query_.distances.size() * price::kStep);
+    for (const NearVector& other : query_.distances) {
+      if (other.name == near.name) refuse("Property `", near.name, "` specified more than once");
+    }
+    query_.distances.push_back(near);
+  }
+
+  Parsed primary() {
+    if (in_.take("(")) {
+      Parsed inner = expression();
+      in_.expect(")");
+      return inner;
+    }
+    if (in_.take("@")) return field_condition();
+    if (Scanner ahead = in_; ahead.take_keyword("ismissing") && ahead.take("(")) {
+      in_ = ahead;
+      return values_.missing();
+    }
+    for (const char quote : {'"', '\''}) {
+      if (const auto quoted = in_.take_quoted(quote)) return phrase(*quoted);
+    }
+    if (in_.sees("%")) return fuzzy_word();
+    if (!is_old() || !at_plain_word()) return word();
+    return sequence(
+        Kind::kAll, [&] { return word(); }, [&] { return at_plain_word(); });
+  }
+
+  Parsed field_condition() {
+    std::vector<std::optional<std::size_t>> named{values_.field()};
+    while (in_.take_adjacent('|')) named.push_back(values_.field());
+    for (const std::string_view sign : {"==", "!=", "<=", ">=", "<", ">"}) {
+      if (in_.sees(sign))
+        in_.fail(std::string("the operator `").append(sign) +
+                 "` is not supported; use @field:[min max]");
+    }
+    in_.expect(":");
+    if (named.size() == 1 && in_.take("{")) return values_.tags(named[0]);
+    if (named.size() == 1 && in_.take("[")) return values_.range(named[0]);
+    FieldList fields;
+    for (const auto& field : named) {
+      if (field && values_.check_type(*field, FieldType::kText)) fields.push_back(*field);
+    }
+    fields_.swap(fields);
+    Parsed inner = sequence(
+        Kind::kAny, [&] { return unary(); }, [&] { return is_old() && in_.take("|"); });
+    fields_.swap(fields);
+    return inner;
+  }
+
+  bool at_negative_number() {
+    return in_.sees("-") && in_.rest().size() > 1 && is_digit(in_.rest()[1]);
+  }
+
+  bool at_plain_word() {
+    skip_punctuation();
+    std::string_view rest = in_.rest();
+    return !take_word(rest).empty() && !rest.starts_with('*') && !rest.starts_with('(');
+  }
+
+  Parsed word() {
+    if (in_.sees("w'")) in_.fail("wildcard patterns, w'...', are not supported");
+    const bool has_star = in_.take("*");
+    if (has_star && !in_.at_word() && !in_.rest().starts_with('$')) {
+      if (in_.rest().starts_with('*')) in_.fail("expected a word");
+      return Condition{Combination{Kind::kAll, {}}};
+    }
+    const bool has_sign = in_.take("-");
+    const bool is_parameter = in_.sees("$");
+    const std::string text = values_.word_or_parameter();
+    // The words of documents lose their backslashes too.
+    std::string term = term_of(is_parameter ? without_backslashes(text) : text);
+    if (has_sign) term.insert(term.begin(), '-');
+    HasTerm::Match match = match_for(has_star, in_.take_adjacent('*'));
+    if (match == HasTerm::Match::kExact) {
+      // A parameter must not make its condition disappear.
+      if (!is_parameter && tokenizer_.is_stop_word(term)) return std::nullopt;
+      if (!text_.is_verbatim) match = HasTerm::Match::kStem;
+    }
+    return values_.term(fields_, std::move(term), match);
+  }
+
+  Parsed fuzzy_word() {
+    unsigned edits = 0;
+    while (edits < 3 && in_.take("%")) ++edits;
+    std::string term = term_of(values_.word_or_parameter());
+    for (unsigned i = 0; i < edits; ++i) in_.expect("%");
+    return values_.term(fields_, std::move(term), HasTerm::Match::kFuzzy, edits);
+  }
+
+  Parsed phrase(std::string_view quoted) {
+    if (quoted.empty()) return values_.term(fields_, "", HasTerm::Match::kExact);
+    std::vector<std::string> terms = tokenizer_.split(quoted);
+    if (terms.empty() || fields_.empty()) return no_document();
+    if (terms.size() == 1)
+      return values_.term(fields_, std::move(terms[0]), HasTerm::Match::kExact);
+    budget_.hold(fields_.size() * sizeof(std::size_t));
+    return Condition{HasPhrase{fields_, std::move(terms)}};
+  }
+
+  const QueryText& text_;
+  const Definition& definition_;
+  const Tokenizer& tokenizer_;
+  Budget& budget_;
+  Scanner in_;
+  QueryValues values_;
+  FieldList fields_;  // in which words are searched at this place of the query
+  Query query_;
+};
+
+}  // namespace
+
+Query parse_query(const QueryText& query, const Definition& definition, const Tokenizer& tokenizer,
+                  Budget& budget) {
+  if (query.text.size() > 1 << 20) refuse("A query is limited to 1 MiB");
+  budget.spend(query.text.size() * price::kValue);
+  return QueryParser(query, definition, tokenizer, budget).parse();
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,92 @@
+#pragma once
+
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "search/budget.hpp"
+#include "search/definition.hpp"
+#include "search/places.hpp"
+#include "search/text.hpp"
+
+namespace holdfast::search {
+
+// Positions in Definition::fields.
+using FieldList = std::vector<std::size_t>;
+
+struct Condition;
+
+// Without operands, kAll matches every document, and kAny none. The others have one operand.
+struct Combination {
+  enum class Kind : std::uint8_t { kAll, kAny, kNot, kOptional };
+
+  Kind kind;
+  std::vector<Condition> operands;
+};
+
+// A word or a tag.
+struct HasTerm {
+  enum class Match : std::uint8_t { kExact, kStem, kPrefix, kSuffix, kInfix, kFuzzy };
+
+  FieldList fields;
+  std::string term;
+  Match match = Match::kExact;
+  unsigned edits = 0;
+};
+
+struct HasPhrase {
+  FieldList fields;
+  std::vector<std::string> terms;
+};
+
+struct InRange {  // includes both ends
+  std::size_t field;
+  double min;
+  double max;
+};
+
+struct InCircle {
+  std::size_t field;
+  Circle circle;
+};
+
+struct IsMissing {
+  std::size_t field;
+};
+
+struct NearVector {
+  std::size_t field = 0;
+  std::string_view vector;  // a parameter of the command
+  double radius = HUGE_VAL;
+  std::string name;  // of the distance in the results; may be empty
+};
+
+struct Condition {
+  std::variant<Combination, HasTerm, HasPhrase, InRange, InCircle, IsMissing, NearVector> test;
+  double weight = 1;
+};
+
+struct Query {
+  Condition filter;
+  std::optional<std::uint64_t> nearest;  // the k of KNN
+  std::vector<NearVector> distances;     // that the results show; that of KNN is the last
+};
+
+struct QueryText {
+  std::string_view text;
+  std::map<std::string_view, std::string_view> parameters;
+  unsigned dialect = 1;
+  bool is_verbatim = false;
+};
+
+// Throws a Refusal for a bad query.
+Query parse_query(const QueryText& query, const Definition& definition, const Tokenizer& tokenizer,
+                  Budget& budget);
+
+}  // namespace holdfast::search

@@ -1,0 +1,252 @@
+#include "search/query_values.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <utility>
+#include <vector>
+
+#include "base/integer.hpp"
+#include "search/vectors.hpp"
+
+namespace holdfast::search {
+namespace {
+
+// These options tune an approximate search, so an exact one can ignore them.
+constexpr std::array<std::string_view, 4> kTuningOptions{"EF_RUNTIME", "EPSILON", "BATCH_SIZE",
+                                                         "HYBRID_POLICY"};
+constexpr std::array<std::pair<std::string_view, double>, 4> kUnitsM{
+    {{"m", 1}, {"km", 1000}, {"mi", 1609.34}, {"ft", 0.3048}}};
+
+}  // namespace
+
+Condition no_document() {
+  return {Combination{Combination::Kind::kAny, {}}};
+}
+
+HasTerm::Match match_for(bool has_star_before, bool has_star_after) {
+  if (has_star_before) return has_star_after ? HasTerm::Match::kInfix : HasTerm::Match::kSuffix;
+  return has_star_after ? HasTerm::Match::kPrefix : HasTerm::Match::kExact;
+}
+
+std::optional<std::string_view> QueryValues::parameter() {
+  if (!in_.take("$")) return std::nullopt;
+  const std::string name = in_.word("the name of a parameter");
+  const auto found = query_.parameters.find(name);
+  if (found == query_.parameters.end()) refuse("No such parameter `", name, "`");
+  budget_.spend(found->second.size());
+  return found->second;
+}
+
+std::string QueryValues::word_or_parameter() {
+  const auto value = parameter();
+  return value ? std::string(*value) : in_.word("a word");
+}
+
+double QueryValues::number() {
+  const std::size_t at = in_.skip_blanks();
+  const double sign = !in_.take("+") && in_.take("-") ? -1 : 1;
+  const auto text = parameter();
+  const auto value = text ? parse_number(*text) : in_.take_number();
+  if (!value) in_.fail_at(at, "expected a number");
+  return sign * *value;
+}
+
+std::optional<std::size_t> QueryValues::field() {
+  const std::size_t at = in_.offset() - 1;
+  const std::string name = in_.word("the name of a field");
+  budget_.spend(definition_.fields.size() * price::kStep);
+  const auto found = definition_.find(name);
+  if (!found && query_.dialect > 1)
+    refuse("Unknown field at offset " + std::to_string(at) + " near ", name);
+  return found;
+}
+
+std::size_t QueryValues::known_field() {
+  in_.expect("@");
+  const auto found = field();
+  if (!found) in_.fail("the field is unknown");
+  return *found;
+}
+
+bool QueryValues::check_type(std::size_t field, FieldType type) const {
+  const Field& actual = definition_.fields[field];
+  if (actual.type == type) return true;
+  if (query_.dialect == 1 && type != FieldType::kVector) return false;
+  in_.fail(("the field `" + excerpt(actual.name) + "` is ")
+               .append(name_of(actual.type))
+               .append(", not ")
+               .append(name_of(type)));
+}
+
+Condition QueryValues::term(const FieldList& fields, std::string text, HasTerm::Match match,
+                            unsigned edits) {
+  using enum HasTerm::Match;
+  budget_.hold(sizeof(Condition) + text.size() + fields.size() * sizeof(std::size_t));
+  const bool is_part = match == kPrefix || match == kSuffix || match == kInfix;
+  if (fields.empty() || (is_part && text.size() < 2)) return no_document();
+  const auto indexes_empty = [&](std::size_t i) { return definition_.fields[i].indexes_empty; };
+  if (text.empty() && !std::ranges::any_of(fields, indexes_empty))
+    in_.fail("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+  return {HasTerm{fields, std::move(text), match, edits}};
+}
+
+std::string QueryValues::tag_text() {
+  if (const auto value = parameter()) return std::string(*value);
+  if (in_.sees("w'")) in_.fail("wildcard patterns, w'...', are not supported");
+  for (const char quote : {'"', '\''}) {
+    if (const auto quoted = in_.take_quoted(quote)) return without_backslashes(*quoted);
+  }
+  std::string text;
+  while (true) {
+    const std::size_t end = in_.offset();
+    if (in_.at_end() || in_.sees("|") || in_.sees("}") || in_.sees("*")) break;
+    if (in_.offset() > end) text += ' ';
+    if (in_.at_word()) {
+      text += in_.word("a tag");
+      continue;
+    }
+    const std::string_view rest = in_.rest();
+    const bool is_sign = rest[0] == '-' && rest.size() > 1 && is_digit(rest[1]);
+    if (!is_sign && std::string_view("-@:;()[]{~%$\"").contains(rest[0]))
+      in_.fail("punctuation in a tag needs a backslash");
+    text += rest[0];
+    in_.skip(1);
+  }
+  if (text.empty()) in_.fail("expected a tag");
+  return text;
+}
+
+Condition QueryValues::tags(std::optional<std::size_t> field) {
+  FieldList fields;
+  if (field && check_type(*field, FieldType::kTag)) fields.push_back(*field);
+  const bool keeps_case = field && definition_.fields[*field].is_case_sensitive;
+  std::vector<Condition> choices;
+  do {
+    const bool has_star = in_.take("*");
+    std::string text = term_of(tag_text(), keeps_case);
+    choices.push_back(term(fields, std::move(text), match_for(has_star, in_.take("*"))));
+  } while (in_.take("|"));
+  in_.expect("}");
+  if (choices.size() == 1) return std::move(choices[0]);
+  return {Combination{Combination::Kind::kAny, std::move(choices)}};
+}
+
+// Returns NaN if no number is within the bound.
+double QueryValues::bound(double inwards) {
+  const bool is_excluded = in_.take("(");
+  const double value = number();
+  in_.take(",");
+  if (!is_excluded) return value;
+  return value == inwards ? std::nan("") : std::nextafter(value, inwards);
+}
+
+Circle QueryValues::circle(const Place& center) {
+  if (!center.is_valid()) in_.fail("the longitude or the latitude is out of range");
+  const double radius = number();
+  if (radius < 0) in_.fail("the radius is negative");
+  const std::string unit = word_or_parameter();
+  for (const auto& [name, metres] : kUnitsM) {
+    if (is_keyword(unit, name)) return {center, radius * metres};
+  }
+  in_.fail("expected m, km, mi or ft");
+}
+
+Condition QueryValues::range(std::optional<std::size_t> field) {
+  for (const std::string_view shape : {"WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"}) {
+    if (in_.take_keyword(shape)) in_.fail(std::string(shape) + " is not supported");
+  }
+  Condition condition = no_document();
+  if (in_.take_keyword("VECTOR_RANGE")) {
+    if (!field) in_.fail("the field is unknown");
+    const double radius = number();
+    if (radius < 0 && definition_.fields[*field].vector.metric != Metric::kInnerProduct)
+      in_.fail("the radius is negative");
+    condition.test = NearVector{*field, vector(*field), radius, {}};
+  } else {
+    const bool may_be_single = query_.dialect > 1 && !in_.sees("(");
+    const double first = bound(HUGE_VAL);
+    const double second = may_be_single && in_.sees("]") ? first : bound(-HUGE_VAL);
+    if (in_.sees("]") || (field && definition_.fields[*field].type == FieldType::kNumeric)) {
+      if (field && check_type(*field, FieldType::kNumeric) && first <= second)
+        condition.test = InRange{*field, first, second};
+    } else {
+      const Circle area = circle({first, second});
+      if (field && check_type(*field, FieldType::kGeo)) condition.test = InCircle{*field, area};
+    }
+  }
+  in_.expect("]");
+  return condition;
+}
+
+Condition QueryValues::missing() {
+  const std::size_t position = known_field();
+  const Field& wanted = definition_.fields[position];
+  if (!wanted.indexes_missing)
+    in_.fail("'ismissing' requires field '" + excerpt(wanted.name) +
+             "' to be defined with 'INDEXMISSING'");
+  in_.expect(")");
+  return {IsMissing{position}};
+}
+
+std::string_view QueryValues::vector(std::size_t field) {
+  check_type(field, FieldType::kVector);
+  const auto bytes = parameter();
+  if (!bytes) in_.fail("expected a parameter with the vector");
+  const VectorFormat& format = definition_.fields[field].vector;
+  if (bytes->size() != format.bytes()) {
+    refuse("Error parsing vector similarity query: query vector blob size (" +
+           std::to_string(bytes->size()) + ") does not match index's expected size (" +
+           std::to_string(format.bytes()) + ").");
+  }
+  if (!is_finite(format, *bytes)) in_.fail("the vector contains NaN or an infinity");
+  return *bytes;
+}
+
+void QueryValues::vector_option(std::string_view name, NearVector& near) {
+  const auto is = [&](std::string_view keyword) { return is_keyword(name, keyword); };
+  if (is("AS") || is("YIELD_DISTANCE_AS")) {
+    near.name = word_or_parameter();
+    budget_.hold(near.name.size());
+  } else if (!std::ranges::any_of(kTuningOptions, is)) {
+    in_.fail("the option `" + excerpt(name) + "` is not supported");
+  } else if (!in_.take_number()) {
+    word_or_parameter();
+  }
+}
+
+NearVector QueryValues::nearest(std::uint64_t& count) {
+  if (!in_.take_keyword("KNN")) in_.fail("expected KNN");
+  const auto wanted =
+      in_.sees("-") ? std::nullopt : parse_unsigned<std::uint64_t>(word_or_parameter());
+  if (!wanted) in_.fail("expected the number of neighbours");
+  count = *wanted;
+  NearVector near;
+  near.field = known_field();
+  near.vector = vector(near.field);
+  near.name = "__" + definition_.fields[near.field].name + "_score";
+  while (!in_.take("]")) vector_option(in_.word("`]`"), near);
+  return near;
+}
+
+void QueryValues::attributes(Condition& condition) {
+  Scanner ahead = in_;
+  if (!ahead.take("=>") || !ahead.take("{")) return;
+  in_ = ahead;
+  while (!in_.take("}")) {
+    in_.expect("$");
+    const std::string name = in_.word("the name of an attribute");
+    in_.expect(":");
+    if (is_keyword(name, "weight")) {
+      condition.weight = number();
+      if (condition.weight < 0 || condition.weight > 1e9) in_.fail("the weight is out of range");
+    } else if (auto* near = std::get_if<NearVector>(&condition.test)) {
+      vector_option(name, *near);
+    } else {
+      in_.fail("the attribute `$" + excerpt(name) + "` is not supported");
+    }
+    if (!in_.sees("}")) in_.expect(";");
+  }
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "search/query.hpp"
+#include "search/scanner.hpp"
+
+namespace holdfast::search {
+
+// Reads the parts of a query that contain no further conditions. A parameter is only looked up
+// where a value is expected, so its text never becomes syntax.
+class QueryValues {
+ public:
+  QueryValues(Scanner& in, const QueryText& query, const Definition& definition, Budget& budget)
+      : in_(in), query_(query), definition_(definition), budget_(budget) {}
+
+  std::string word_or_parameter();
+  // Reads a name after its `@`. In dialect 1, an unknown field is no error, and matches nothing.
+  std::optional<std::size_t> field();
+  // Reads `@name`, which must exist.
+  std::size_t known_field();
+  bool check_type(std::size_t field, FieldType type) const;
+
+  Condition term(const FieldList& fields, std::string text, HasTerm::Match match,
+                 unsigned edits = 0);
+  // Each begins after the opening bracket, and reads the closing one.
+  Condition tags(std::optional<std::size_t> field);
+  Condition range(std::optional<std::size_t> field);
+  Condition missing();
+  NearVector nearest(std::uint64_t& count);
+  // Reads `=>{…}` if that follows.
+  void attributes(Condition& condition);
+
+ private:
+  std::optional<std::string_view> parameter();
+  double number();
+  double bound(double inwards);
+  std::string tag_text();
+  Circle circle(const Place& center);
+  std::string_view vector(std::size_t field);
+  void vector_option(std::string_view name, NearVector& near);
+
+  Scanner& in_;
+  const QueryText& query_;
+  const Definition& definition_;
+  Budget& budget_;
+};
+
+Condition no_document();
+// Returns how a term with these asterisks matches.
+HasTerm::Match match_for(bool has_star_before, bool has_star_after);
+
+}  // namespace holdfast::search

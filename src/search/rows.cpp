@@ -1,0 +1,191 @@
+#include "search/rows.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+#include "base/codec.hpp"
+#include "search/arguments.hpp"
+
+namespace holdfast::search {
+namespace {
+
+constexpr std::uint8_t kPartFormat = 1;
+const Value kNoValue;
+
+void put_value(const Value& value, Writer& out) {
+  out.put(static_cast<std::uint8_t>(value.index()));
+  if (const auto* number = std::get_if<double>(&value))
+    out.put(std::bit_cast<std::uint64_t>(*number));
+  if (const auto* text = std::get_if<std::string>(&value)) out.put_bytes(*text);
+}
+
+Value get_value(Reader& in) {
+  const std::uint8_t kind = in.u8();
+  if (kind == 1) return std::bit_cast<double>(in.u64());
+  if (kind == 2) return std::string(in.bytes());
+  if (kind != 0) in.fail();
+  return {};
+}
+
+void write_properties(const Row& row, resp::ReplyWriter& out) {
+  out.map(row.properties.size());
+  for (const auto& [name, value] : row.properties) {
+    out.bulk(name);
+    if (const auto* text = std::get_if<std::string>(&value)) {
+      out.bulk(*text);
+    } else if (is_null(value)) {
+      out.null();
+    } else {
+      out.bulk(text_in(value));
+    }
+  }
+}
+
+}  // namespace
+
+std::optional<double> number_in(const Value& value) {
+  if (const auto* number = std::get_if<double>(&value)) return *number;
+  return is_null(value) ? std::nullopt : parse_number(std::get<std::string>(value));
+}
+
+std::string text_in(const Value& value) {
+  const auto* number = std::get_if<double>(&value);
+  if (number == nullptr) return is_null(value) ? std::string() : std::get<std::string>(value);
+  if (std::isnan(*number)) return "nan";
+  if (std::abs(*number) < 0x1p63 && *number == std::trunc(*number))
+    return std::to_string(static_cast<std::int64_t>(*number));
+  std::array<char, 32> text{};
+  return {text.begin(),
+          std::to_chars(text.begin(), text.end(), *number, std::chars_format::general, 12).ptr};
+}
+
+std::size_t bytes_in(const Value& value) {
+  const auto* text = std::get_if<std::string>(&value);
+  return text != nullptr ? text->size() : 0;
+}
+
+std::weak_ordering compare(const Value& a, const Value& b, bool is_descending) {
+  if (is_null(a) || is_null(b)) return is_null(a) <=> is_null(b);
+  const Value& first = is_descending ? b : a;
+  const Value& second = is_descending ? a : b;
+  if (a.index() != b.index()) return first.index() <=> second.index();
+  if (const auto* text = std::get_if<std::string>(&first))
+    return *text <=> std::get<std::string>(second);
+  const double x = std::get<double>(first);
+  const double y = std::get<double>(second);
+  if (x < y) return std::weak_ordering::less;
+  if (x > y) return std::weak_ordering::greater;
+  return std::isnan(x) <=> std::isnan(y);
+}
+
+const Value& Row::get(std::string_view name) const {
+  const auto found = std::ranges::find(properties, name, &Property::name);
+  return found != properties.end() ? found->value : kNoValue;
+}
+
+void Row::set(std::string_view name, Value value) {
+  const auto found = std::ranges::find(properties, name, &Property::name);
+  if (found != properties.end()) {
+    found->value = std::move(value);
+  } else {
+    properties.push_back({std::string(name), std::move(value)});
+  }
+}
+
+std::size_t Row::bytes() const {
+  std::size_t sum = sizeof(Row) + key.size() + bytes_in(order);
+  for (const auto& [name, value] : properties)
+    sum += sizeof(Property) + name.size() + bytes_in(value);
+  return sum;
+}
+
+void Part::keep_nearest() {
+  if (!nearest) return;
+  std::ranges::sort(rows, [](const Row& a, const Row& b) {
+    return a.distance != b.distance ? a.distance < b.distance : a.key < b.key;
+  });
+  if (rows.size() > *nearest) rows.resize(*nearest);
+  total = rows.size();
+}
+
+std::string encode(const Part& part) {
+  std::string bytes;
+  Writer out(bytes);
+  out.put(kPartFormat);
+  out.put(part.total);
+  out.put(static_cast<std::uint8_t>(part.nearest.has_value()));
+  if (part.nearest) out.put(*part.nearest);
+  out.put(std::uint64_t{part.words.size()});
+  for (const std::string& word : part.words) out.put_bytes(word);
+  out.put(std::uint64_t{part.rows.size()});
+  for (const Row& row : part.rows) {
+    out.put_bytes(row.key);
+    out.put(std::bit_cast<std::uint64_t>(row.score));
+    out.put(std::bit_cast<std::uint64_t>(row.distance));
+    put_value(row.order, out);
+    out.put(std::uint64_t{row.properties.size()});
+    for (const auto& [name, value] : row.properties) {
+      out.put_bytes(name);
+      put_value(value, out);
+    }
+  }
+  return bytes;
+}
+
+std::optional<Part> decode_part(std::string_view bytes) {
+  Reader in(bytes);
+  if (in.u8() != kPartFormat) return std::nullopt;
+  Part part;
+  part.total = in.u64();
+  if (in.u8() != 0) part.nearest = in.u64();
+  for (std::uint64_t left = in.u64(); left > 0 && in.ok(); --left)
+    part.words.emplace_back(in.bytes());
+  for (std::uint64_t left = in.u64(); left > 0 && in.ok(); --left) {
+    Row& row = part.rows.emplace_back();
+    row.key = in.bytes();
+    row.score = std::bit_cast<double>(in.u64());
+    row.distance = std::bit_cast<double>(in.u64());
+    if (std::isnan(row.distance)) in.fail();
+    row.order = get_value(in);
+    for (std::uint64_t more = in.u64(); more > 0 && in.ok(); --more)
+      row.properties.push_back({std::string(in.bytes()), get_value(in)});
+  }
+  if (!in.finished()) return std::nullopt;
+  return part;
+}
+
+void write_rows(const Part& result, const RowLayout& layout, resp::ReplyWriter& out) {
+  const std::size_t width = std::size_t{layout.has_key} + layout.has_score + layout.has_properties;
+  const auto total = static_cast<std::int64_t>(result.total);
+  const auto begins = [&](bool is_wanted, std::string_view label) {
+    if (is_wanted && out.resp3()) out.status(label);
+    return is_wanted;
+  };
+  if (out.resp3()) {
+    out.map(5);
+    out.status("attributes");
+    out.array(0);
+    out.status("format");
+    out.status("STRING");
+    out.status("results");
+    out.array(result.rows.size());
+  } else {
+    out.array(1 + result.rows.size() * width);
+    out.integer(total);
+  }
+  for (const Row& row : result.rows) {
+    if (out.resp3()) out.map(width + 1);
+    if (begins(layout.has_key, "id")) out.bulk(row.key);
+    if (begins(layout.has_score, "score")) out.number(row.score);
+    if (begins(layout.has_properties, "extra_attributes")) write_properties(row, out);
+    if (begins(out.resp3(), "values")) out.array(0);
+  }
+  if (begins(out.resp3(), "total_results")) out.integer(total);
+  if (begins(out.resp3(), "warning")) out.array(0);
+}
+
+}  // namespace holdfast::search

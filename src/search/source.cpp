@@ -1,0 +1,143 @@
+#include "search/source.hpp"
+
+#include "search/arguments.hpp"
+#include "search/budget.hpp"
+#include "search/places.hpp"
+#include "search/postings.hpp"
+
+namespace holdfast::search {
+namespace {
+
+// Converts the values of one field. Its functions return false as Selector::read() does.
+class FieldReader {
+ public:
+  FieldReader(const Field& field, FieldValues& values, std::int64_t& bytes_left)
+      : field_(field), values_(values), bytes_left_(bytes_left) {}
+
+  bool add_text(std::string_view text) {
+    if (!has_room(text.size())) return false;
+    switch (field_.type) {
+      case FieldType::kTag:
+      case FieldType::kText:
+        return add(std::string(text));
+      case FieldType::kNumeric: {
+        const auto number = parse_number(text);
+        return number && add(number_term(*number));
+      }
+      case FieldType::kGeo: {
+        const auto place = parse_place(text);
+        return place && add(place_term(*place));
+      }
+      case FieldType::kVector:
+        if (text.size() != field_.vector.bytes()) return false;
+        // A short value may be stored as an integer, whose text is only temporary.
+        if (text.size() <= sizeof(IntegerText)) return add(std::string(text));
+        values_.shared_vector = text;
+        return true;
+    }
+    std::unreachable();
+  }
+
+  bool add_match(const json::Value& value) {
+    values_.is_present = true;
+    if (!value.is_array()) return add_scalar(value);
+    if (field_.type == FieldType::kVector) return add_vector(value);
+    return value.for_each([&](const json::Value& element) { return add_scalar(element); });
+  }
+
+ private:
+  bool has_room(std::size_t bytes) {
+    bytes_left_ -= static_cast<std::int64_t>(bytes) + 8;
+    return bytes_left_ >= 0;
+  }
+
+  bool add(std::string item) {
+    values_.items.push_back(std::move(item));
+    return true;
+  }
+
+  bool add_scalar(const json::Value& value) {
+    if (value.is_number())
+      return field_.type == FieldType::kNumeric && has_room(sizeof(double)) &&
+             add(number_term(json::to_double(value.number())));
+    if (value.is_string())
+      return field_.type != FieldType::kNumeric && field_.type != FieldType::kVector &&
+             add_text(value.string());
+    if (value.kind() == json::Kind::kBoolean)
+      return field_.type == FieldType::kTag && add_text(value.boolean() ? "true" : "false");
+    return value.kind() == json::Kind::kNull && has_room(0);
+  }
+
+  bool add_vector(const json::Value& array) {
+    const VectorFormat& format = field_.vector;
+    if (!has_room(format.bytes())) return false;
+    values_.items.resize(1);
+    std::string& bytes = values_.items[0];
+    const std::size_t end = bytes.size() + format.bytes();
+    const auto append = [&](auto number) {
+      bytes.append(reinterpret_cast<const char*>(&number), sizeof(number));
+    };
+    const bool has_numbers = array.for_each([&](const json::Value& element) {
+      if (bytes.size() == end || !element.is_number()) return false;
+      const double number = json::to_double(element.number());
+      if (format.is_double) {
+        append(number);
+      } else {
+        append(static_cast<float>(number));
+      }
+      return true;
+    });
+    return has_numbers && bytes.size() == end;
+  }
+
+  const Field& field_;
+  FieldValues& values_;
+  std::int64_t& bytes_left_;
+};
+
+}  // namespace
+
+Selector::Selector(KeyType on, std::string_view identifier) : on_(on), identifier_(identifier) {
+  if (on == KeyType::kHash) return;
+  if (auto path = json::Path::parse(identifier)) path_ = std::move(*path);
+}
+
+std::uint64_t Selector::work(const Source& source) const {
+  const std::uint64_t bytes = source.document().size();
+  return price::kLookup + (path_ && !path_->is_definite() ? bytes * price::kStep : bytes / 8);
+}
+
+std::optional<std::string> Selector::text(const Source& source, bool* is_number) const {
+  if (!path_) {
+    const auto found = source.hash().find(identifier_);
+    return found ? std::optional<std::string>(found->value.view()) : std::nullopt;
+  }
+  if (path_->is_root()) return source.document().text();
+  const auto matches = path_->select(source.document().root());
+  if (!matches) refuse("ERR the path `", identifier_, "` needs too much work");
+  if (matches->empty()) return std::nullopt;
+  const json::Value& first = matches->front();
+  if (is_number != nullptr && first.is_number()) *is_number = true;
+  if (first.kind() == json::Kind::kBoolean) return first.boolean() ? "1" : "0";
+  return first.is_string() ? first.string() : first.text();
+}
+
+bool Selector::read(const Source& source, const Field& field, FieldValues& values,
+                    std::int64_t& bytes_left) const {
+  values.clear();
+  FieldReader reader(field, values, bytes_left);
+  if (!path_) {
+    const auto found = source.hash().find(identifier_);
+    values.is_present = found.has_value();
+    return !found || reader.add_text(found->value.view());
+  }
+  bool is_good = true;
+  const WorkLimit limit(json::work_allowed_for(source.document().size()));
+  path_->select(source.document().root(), limit, [&](const json::Value& match) {
+    is_good = reader.add_match(match);
+    return is_good;
+  });
+  return is_good && !limit.is_reached();
+}
+
+}  // namespace holdfast::search

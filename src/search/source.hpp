@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "collection/hash.hpp"
+#include "json/document.hpp"
+#include "json/path.hpp"
+#include "search/definition.hpp"
+
+namespace holdfast::search {
+
+// The value of a key. Copies share their memory with each other and with the keyspace.
+class Source {
+ public:
+  Source() = default;
+  explicit Source(const collection::Hash& hash) : hash_(hash.clone()) {}
+  explicit Source(json::Document document) : document_(std::move(document)) {}
+  Source(const Source& other) : hash_(other.hash_.clone()), document_(other.document_) {}
+  Source(Source&&) = default;
+  Source& operator=(Source&&) = default;
+
+  // One of the two is empty.
+  const collection::Hash& hash() const { return hash_; }
+  const json::Document& document() const { return document_; }
+
+ private:
+  collection::Hash hash_;
+  json::Document document_;
+};
+
+// This holds the values of one document for one field of an index.
+struct FieldValues {
+  bool is_present = false;
+  // Numbers and places are terms, and all vectors of the field are one string.
+  std::vector<std::string> items;
+  std::string_view shared_vector;  // is in the Source, and stands in for `items`
+
+  void clear() {
+    is_present = false;
+    items.clear();
+    shared_vector = {};
+  }
+};
+
+// Indexing one document can't be interrupted, so its indexed values are limited.
+inline constexpr std::int64_t kIndexedBytesMax = 2 << 20;
+
+// Finds a field in hashes, or the values of a path in JSON documents.
+class Selector {
+ public:
+  Selector(KeyType on, std::string_view identifier);
+
+  bool is_valid() const { return on_ == KeyType::kHash || path_.has_value(); }
+  // Estimates the nanoseconds that finding the values takes.
+  std::uint64_t work(const Source& source) const;
+
+  // Returns the first value as a reply shows it.
+  std::optional<std::string> text(const Source& source, bool* is_number = nullptr) const;
+  // Returns false if a value does not suit the field, or if `bytes_left` has become negative.
+  bool read(const Source& source, const Field& field, FieldValues& values,
+            std::int64_t& bytes_left) const;
+
+ private:
+  KeyType on_;
+  std::string identifier_;
+  std::optional<json::Path> path_;
+};
+
+}  // namespace holdfast::search

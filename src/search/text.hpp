@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "search/definition.hpp"
+
+namespace holdfast::search {
+
+constexpr bool is_blank(char c) {
+  return c == ' ' || (c >= '\t' && c <= '\r');
+}
+constexpr bool is_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+constexpr bool is_word_byte(char c) {
+  return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
+         static_cast<unsigned char>(c) >= 0x80;
+}
+
+std::string_view trimmed(std::string_view text);
+// Bytes that are not UTF-8 stay as they are.
+std::string lower_case(std::string_view text);
+std::string upper_case(std::string_view text);
+
+// A term is a word or a tag as the postings store it. It has no zero bytes.
+std::string term_of(std::string_view text, bool keeps_case = false);
+std::string text_of_term(std::string_view term);
+
+// Removes the word at the beginning of `text`, and returns it without its backslashes.
+std::string take_word(std::string_view& text);
+std::string stem_of(std::string_view term);
+// Whether at most `edits` insertions, deletions or replacements of characters make the texts equal.
+bool is_within_edits(std::string_view a, std::string_view b, unsigned edits);
+
+// Splits text into terms, and leaves the stop words of an index out.
+class Tokenizer {
+ public:
+  explicit Tokenizer(const Definition& definition);
+
+  bool is_stop_word(std::string_view term) const;
+  void split(std::string_view text, const std::function<void(std::string)>& visit) const;
+  std::vector<std::string> split(std::string_view text) const;
+
+ private:
+  std::vector<std::string> stop_words_;  // sorted
+  std::size_t longest_ = 0;
+};
+
+}  // namespace holdfast::search
