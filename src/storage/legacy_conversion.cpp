@@ -175,7 +175,7 @@ std::expected<void, StorageError> write_copies(Disk& disk, const std::string& di
     return std::unexpected(is_full ? no_room(written.error(), dir, copier.bytes())
                                    : StorageError(written.error()));
   }
-  if (end->torn_end != 0) report(end->describe());
+  if (end->is_torn) report(end->describe());
   return {};
 }
 

@@ -15,6 +15,18 @@ constexpr bool asks_for_long_numbers(std::uint64_t snapshot_number) {
   return snapshot_number % kLongNumbersFactor == 0;
 }
 
+// The id of a restored shard's folder ends with 12 fixed bits and 20 bits of a checksum, which is
+// the same for all shards of one backup or moment. So `holdfast shard add` can compare them.
+inline constexpr std::uint64_t kBackupTagPrefix = 0xBAC;
+constexpr std::uint64_t with_backup_tag(std::uint64_t random, std::uint64_t backup_checksum) {
+  return (random << 32) | (kBackupTagPrefix << 20) | (backup_checksum & 0xFFFFF);
+}
+// Returns zero for a folder without a tag.
+constexpr std::uint64_t backup_tag_of(std::uint64_t directory) {
+  const std::uint64_t tag = directory & UINT32_MAX;
+  return tag >> 20 == kBackupTagPrefix ? tag : 0;
+}
+
 // Creates the data folder DIR for a node of a new cluster, with the backup at `path` as its first
 // snapshot. The snapshot has the position, the number and the state of the backup, and no members:
 // the cluster begins when its nodes start. Fails if DIR exists and is not empty.

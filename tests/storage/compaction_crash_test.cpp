@@ -183,7 +183,9 @@ TEST(CompactionCrash, AtEachOperationOfDropping_NoHoleIsLeft) {
 // after the newest snapshot.
 class CompactingRuns {
  public:
-  explicit CompactingRuns(std::uint64_t seed) : prng_(seed) { make_folder(disk_); }
+  explicit CompactingRuns(std::uint64_t seed) : prng_(seed), reuses_(seed % 3 == 0) {
+    make_folder(disk_);
+  }
 
   void run(int runs) {
     for (int i = 0; i < runs && !testing::Test::HasFatalFailure(); ++i) {
@@ -202,7 +204,11 @@ class CompactingRuns {
 
  private:
   void run_once() {
-    auto opened = open_wal(disk_);
+    // A reused file keeps its old records only after its first page.
+    auto opened = Wal::open(disk_, kDir,
+                            {.identity = kIdentity,
+                             .segment_bytes = reuses_ ? 8192U : 4096U,
+                             .reuses_segments = reuses_});
     if (!opened) {
       const auto message = opened.error().message;
       ASSERT_NE(message.find("injected by the test"), std::string::npos) << message;
@@ -287,6 +293,7 @@ class CompactingRuns {
 
   sim::VirtualDisk disk_;
   Prng prng_;
+  bool reuses_;
   History history_;
   std::size_t acknowledged_ = 0;
   raft::Position snapshot_;  // the newest one; always durable here
@@ -299,7 +306,7 @@ class CompactingRuns {
 TEST(CompactionCrash, RandomRuns_LoseNothingThatIsNeeded) {
   std::uint64_t drops = 0;
   int resets = 0;
-  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     CompactingRuns runs(seed);
     runs.run(12);

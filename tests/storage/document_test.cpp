@@ -93,19 +93,20 @@ TEST(SnapshotFormatDocument, Example_IsWhatIsWritten) {
 
 TEST(LogFormatDocument, EveryRowOfTheTable_HasItsTest) {
   std::ifstream doc(kLogFormat);
-  std::ifstream tests(tests_folder() + "/storage/log/recovery_table_test.cpp");
   std::stringstream source;
-  source << tests.rdbuf();
+  for (const char* name : {"recovery_table_test.cpp", "reuse_test.cpp"}) {
+    source << std::ifstream(tests_folder() + "/storage/log/" + name).rdbuf();
+  }
   int rows = 0;
   for (std::string line; std::getline(doc, line);) {
     if (!line.starts_with("| ") || std::string_view("TLFS").find(line[2]) == std::string::npos) {
       continue;
     }
     const std::string row = line.substr(2, line.find(' ', 2) - 2);
-    EXPECT_NE(source.str().find("TEST_F(RecoveryTable, " + row + "_"), std::string::npos) << row;
+    EXPECT_NE(source.str().find(", " + row + "_"), std::string::npos) << row;
     ++rows;
   }
-  EXPECT_EQ(rows, 25);
+  EXPECT_EQ(rows, 26);
 }
 
 }  // namespace

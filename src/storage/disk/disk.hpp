@@ -103,6 +103,8 @@ class Disk {
     std::uint64_t free = UINT64_MAX;
   };
   virtual Space space(const std::string&) { return {}; }
+  // Whether writes to the used blocks of this file need no space, and change no other file.
+  virtual bool overwrites_in_place(const std::string& /*path*/) { return true; }
 };
 
 // Returns the directory that contains `path`, or "." if `path` is only a name.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/disk/spare_files.hpp"
+
 namespace holdfast::storage {
 namespace {
 
@@ -82,6 +84,7 @@ std::uint64_t DiskReserve::segment_bytes() const {
 
 bool ReserveLoan::borrow(std::uint64_t bytes) {
   if (disk_ == nullptr) return false;
+  if (remove_a_spare_file(*disk_, dir_ + "/log")) return true;
   if (bytes_before_ == 0) bytes_before_ = reserve_size(*disk_, dir_);
   return shrink_reserve(*disk_, dir_, bytes, bytes_before_ / 8);
 }

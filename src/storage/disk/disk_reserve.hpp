@@ -49,7 +49,7 @@ class DiskReserve {
 };
 
 // Lends the reserve of the data folder `dir` to a snapshot, except for an eighth, which the log
-// needs for further deletes.
+// needs for further deletes. The log's spare files go first.
 class ReserveLoan {
  public:
   ReserveLoan() = default;  // lends nothing

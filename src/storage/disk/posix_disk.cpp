@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -263,6 +264,18 @@ Disk::Space PosixDisk::space(const std::string& dir) {
   struct statvfs status {};
   if (::statvfs(dir.c_str(), &status) != 0) return {};
   return space_of(status);
+}
+
+bool PosixDisk::overwrites_in_place(const std::string& path) {
+  constexpr std::uint32_t kBtrfs = 0x9123683e;
+  constexpr std::uint32_t kZfs = 0x2fc12fc1;
+  constexpr std::uint32_t kBcachefs = 0xca451a4e;
+  struct stat file {};
+  struct statfs mount {};
+  if (::lstat(path.c_str(), &file) != 0 || ::statfs(path.c_str(), &mount) != 0) return false;
+  const auto type = static_cast<std::uint32_t>(mount.f_type);
+  const bool copies_on_write = type == kBtrfs || type == kZfs || type == kBcachefs;
+  return S_ISREG(file.st_mode) && file.st_nlink == 1 && !copies_on_write;
 }
 
 Disk::Space space_of(const struct statvfs& status) {

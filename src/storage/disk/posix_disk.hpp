@@ -19,6 +19,7 @@ class PosixDisk final : public Disk {
   IoResult<void> sync_dir(const std::string& dir) override;
   IoResult<std::unique_ptr<Lock>> lock(const std::string& path) override;
   Space space(const std::string& dir) override;
+  bool overwrites_in_place(const std::string& path) override;
 
  private:
   Reclaimer reclaimer_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/disk/spare_files.hpp"
+
 namespace holdfast::storage {
 namespace {
 
@@ -16,6 +18,7 @@ IoResult<void> remove_leftovers(Disk& disk, const std::string& dir, const LogEnd
   if (end.empty_path) paths.push_back(*end.empty_path);
   for (const auto& path : paths) {
     if (auto done = disk.remove(path); !done) return done;
+    if (path.ends_with(kSpareSuffix)) continue;
     notes.push_back("removed " + path + ", a file that a crash left incomplete");
   }
   // This also makes the name of the last segment durable, if a crash came before that.
@@ -38,12 +41,13 @@ IoResult<void> seal_previous(Disk& disk, const LogEnd& end) {
 
 // Overwrites the torn group with zeros, which must be durable before new records are written.
 // Otherwise a new record could end exactly where an intact record of the torn group begins, and
-// that record would become a part of the log.
+// that record would become a part of the log. In a reused file, parts of that group may be anywhere
+// among the old contents, so all of these are overwritten too.
 IoResult<void> cut_torn_tail(File& file, const LogEnd& end) {
   constexpr std::uint64_t kChunk = 1 << 20;
-  const std::string zeros(std::min(kChunk, end.torn_end - end.offset), '\0');
-  for (auto at = end.offset; at < end.torn_end; at += zeros.size()) {
-    const auto size = std::min<std::uint64_t>(zeros.size(), end.torn_end - at);
+  const std::string zeros(std::min(kChunk, end.rest_end - end.offset), '\0');
+  for (auto at = end.offset; at < end.rest_end; at += zeros.size()) {
+    const auto size = std::min<std::uint64_t>(zeros.size(), end.rest_end - at);
     if (auto done = file.write_at(at, std::string_view(zeros).substr(0, size)); !done) return done;
   }
   return {};
@@ -68,15 +72,17 @@ IoResult<std::unique_ptr<File>> repair(Disk& disk, const std::string& dir, const
   }
   auto file = disk.open(end.path, OpenMode::kWrite);
   if (!file) return file;
-  if (end.torn_end != 0) {
+  if (end.rest_end != 0) {
     if (auto done = cut_torn_tail(**file, end); !done) return std::unexpected(done.error());
-    notes.push_back("removed " + std::to_string(end.torn_end - end.offset) +
+  }
+  if (end.is_torn) {
+    notes.push_back("removed " + std::to_string(end.rest_end - end.offset) +
                     " bytes of a write that a crash interrupted before it was acknowledged: " +
                     end.path + " at offset " + std::to_string(end.offset));
   }
   if (auto done = write_unproven_again(**file, end); !done) return std::unexpected(done.error());
   // If only the last mark may not be durable, it is synced together with the next group.
-  if (end.marked && end.torn_end == 0) return file;
+  if (end.marked && end.rest_end == 0) return file;
   if (auto done = (*file)->sync(); !done) return std::unexpected(done.error());
   return file;
 }

@@ -242,7 +242,8 @@ Outcome Scanner::classify_tail(SegmentReader& segment) {
   const auto tail = segment.tail_from(end_.offset);
   if (!tail) return std::unexpected(tail.error());
   if (tail->proven <= end_.offset || planted(Bug::kRotCutAsTorn)) {
-    end_.torn_end = tail->used_end;
+    end_.rest_end = tail->used_end;
+    end_.is_torn = !tail->begins_with_zeros || tail->proven != 0;
     return {};
   }
   // A running server may have written this record in the meantime, so look again.
@@ -289,8 +290,8 @@ IoResult<SegmentFile> Scanner::open(const std::string& path) {
 
 std::string LogEnd::describe() const {
   std::string text = path + " at offset " + std::to_string(offset) + ": ";
-  if (torn_end == 0) return text + "end of the log";
-  return text + "end of the log; the next " + std::to_string(torn_end - offset) +
+  if (!is_torn) return text + "end of the log";
+  return text + "end of the log; the next " + std::to_string(rest_end - offset) +
          " bytes are a write that a crash interrupted before it was acknowledged";
 }
 

@@ -43,9 +43,11 @@ struct LogEnd {
   std::uint64_t proven = kHeaderBytes;  // the records prove that the file is durable up to here
   bool has_records = false;             // in the last segment
   bool marked = false;                  // the last record is a mark; all before it are durable
-  // The end of the torn group after `offset`: records whose write a crash interrupted, and which
-  // were never acknowledged. Zero if there is none.
-  std::uint64_t torn_end = 0;
+  // The end of the bytes after `offset` that are not zero; zero if there are none. They are the old
+  // contents of a reused file, or a torn group: records whose write a crash interrupted, and which
+  // were never acknowledged.
+  std::uint64_t rest_end = 0;
+  bool is_torn = false;  // only for messages, since the repair is the same
   // The segment before the last one, if any, and the offset of its seal.
   std::string previous_path;
   std::uint64_t previous_end = 0;

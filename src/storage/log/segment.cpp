@@ -160,7 +160,7 @@ std::uint64_t segment_seed(const Identity& identity, std::uint64_t sequence) {
   Writer writer(bytes);
   writer.put(identity.directory);
   writer.put(identity.node);
-  writer.put(sequence);
+  if (!planted(Bug::kOldRecordsAccepted)) writer.put(sequence);
   return checksum(bytes);
 }
 

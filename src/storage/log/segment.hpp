@@ -20,7 +20,8 @@
 //   record:  head (32 bytes), body, zeros up to a multiple of 8
 //
 // The checksums of a record are seeded with its data folder, node, segment and offset, so that a
-// record is invalid at any other place.
+// record is invalid at any other place. A reused file therefore keeps its old records instead of
+// the zeros, from the page after the new ones on.
 namespace holdfast::storage {
 
 inline constexpr std::uint32_t kLogVersion = 4;
@@ -33,6 +34,12 @@ inline constexpr std::uint64_t kFirstSequence = 1;
 inline constexpr std::uint64_t kFirstSegmentBytes = 4096;
 // Every segment keeps this space after its last group free, for a mark and the seal.
 inline constexpr std::uint64_t kTrailerBytes = 2 * kRecordHeadBytes;
+
+// Rounds up to whole pages of the file.
+constexpr std::uint64_t page_end(std::uint64_t offset) {
+  constexpr std::uint64_t kLogPageBytes = 4096;
+  return (offset + kLogPageBytes - 1) / kLogPageBytes * kLogPageBytes;
+}
 
 // The data folder and the node that a log belongs to. The random id of the folder is drawn when it
 // is created, so a node gets another one with each new disk.

@@ -49,6 +49,10 @@ IoResult<SegmentReader::Tail> SegmentReader::tail_from(std::uint64_t offset) {
     }
     const std::uint64_t used = used_end(chunk_);
     if (used == 0) continue;
+    if (at == offset) {
+      const std::uint64_t in_page = page_end(at + kRecordHeadBytes) - at;
+      tail.begins_with_zeros = used_end(std::string_view(chunk_).substr(0, in_page)) == 0;
+    }
     tail.used_end = std::max(tail.used_end, at + used);
     tail.proven = std::max(tail.proven, proven_durable(chunk_, at, seed_));
   }

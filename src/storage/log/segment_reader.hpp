@@ -18,8 +18,9 @@ class SegmentReader {
 
   // The bytes after the last valid record.
   struct Tail {
-    std::uint64_t used_end = 0;  // the offset after the last byte that is not zero; 0 if all are
-    std::uint64_t proven = 0;    // see proven_durable()
+    std::uint64_t used_end = 0;     // the offset after the last byte that is not zero; 0 if all are
+    std::uint64_t proven = 0;       // see proven_durable()
+    bool begins_with_zeros = true;  // up to the end of the page of the next record's head
   };
 
   SegmentReader(std::unique_ptr<File> file, const SegmentHeader& header);

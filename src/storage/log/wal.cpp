@@ -12,13 +12,12 @@
 namespace holdfast::storage {
 namespace {
 
-constexpr std::uint64_t kSegmentAlignment = 4096;
 constexpr std::size_t kBufferBytesKept = 1 << 20;  // a larger buffer is freed after its group
 
-// Now and then, a small group is written together with this many zeros, which the next groups
-// overwrite. In space that is only reserved, every sync must also make durable which part has been
-// written: this takes a second write to the disk. For large groups, writing zeros would cost more
-// than it saves.
+// In a new file, a small group is now and then written together with this many zeros, which the
+// next groups overwrite. In space that is only reserved, every sync must also make durable which
+// part has been written: this takes a second write to the disk. For large groups, writing zeros
+// would cost more than it saves.
 constexpr std::uint64_t kZerosAhead = 512 << 10;
 constexpr std::size_t kSmallGroup = 64 << 10;
 
@@ -120,7 +119,7 @@ std::expected<Wal::Opened, StorageError> Wal::open(Disk& disk, const std::string
   if (!file) return std::unexpected(file.error());
 
   Wal wal(disk, dir, options, std::move(*file), *end);
-  if (end->has_records && (!end->marked || end->torn_end != 0)) wal.mark();
+  if (end->has_records && (!end->marked || end->rest_end != 0)) wal.mark();
   return Opened{std::move(wal), collector.take(end->state), std::move(notes)};
 }
 
@@ -135,12 +134,14 @@ Wal::Wal(Disk& disk, const std::string& dir, WalOptions options, std::unique_ptr
       seed_(segment_seed(end.header.identity, end.header.sequence)),
       end_(end.offset),
       // If the last record is a mark, it may not be durable itself, but all records before it are.
-      synced_(end.marked && end.torn_end == 0 ? end.proven : end.offset),
-      written_to_(end.offset),
+      synced_(end.marked && end.rest_end == 0 ? end.proven : end.offset),
+      written_to_(std::max(end.offset, end.rest_end)),
       segments_(end.segments.begin(), end.segments.end()),
       state_(end.state),
       written_(end.state.summary()),
-      reserve_(disk, dir, options.reserve_bytes) {}
+      reserve_(disk, dir, options.reserve_bytes),
+      spares_(disk, dir_, options.reuses_segments ? page_end(options.segment_bytes) : 0,
+              2 * std::min(options.reserve_bytes, disk.space(dir).size / 16)) {}
 
 IoResult<void> Wal::append(raft::Persist batch) {
   if (failure_) return std::unexpected(*failure_);
@@ -154,6 +155,7 @@ IoResult<void> Wal::append(raft::Persist batch) {
   }
   const auto applied = state_.apply(batch.first, batch.entries);
   CHECK_MSG(applied, applied.error());
+  if (batch.first_needed > first_needed_) spares_.log_is_compacted();
   first_needed_ = std::max(first_needed_, batch.first_needed);
   queued_.push_back(std::move(batch));
   return {};
@@ -161,9 +163,12 @@ IoResult<void> Wal::append(raft::Persist batch) {
 
 IoResult<void> Wal::sync() {
   if (failure_) return std::unexpected(*failure_);
+  if (queued_.empty() && !needs_sync()) spares_.check_idleness();
+  spares_.shrink();
   if (auto done = drop_unneeded(); !done) return done;
-  if (queued_.empty()) reserve_.check();
+  if (queued_.empty()) check_space();
   auto written = write_queued();
+  if (!written && !failure_ && spares_.clear()) written = write_queued();
   while (!written && !failure_ &&
          reserve_.take(std::max<std::uint64_t>(group_.size(), reserve_.segment_bytes()))) {
     written = write_queued();
@@ -177,7 +182,12 @@ IoResult<void> Wal::sync() {
 }
 
 bool Wal::needs_sync() const {
-  return failure_ || room_ != DiskRoom::kEnough || count_unneeded() > 0;
+  return failure_ || room_ != DiskRoom::kEnough || count_unneeded() > 0 || spares_.has_surplus();
+}
+
+void Wal::check_space() {
+  spares_.check_space();
+  reserve_.check();
 }
 
 IoResult<void> Wal::write_queued() {
@@ -190,9 +200,7 @@ IoResult<void> Wal::write_queued() {
   const auto group_end = end_ + group_.size();
   std::string& text = group_.text();
   const std::size_t text_bytes = text.size();
-  if (group_end > written_to_ && group_.size() <= kSmallGroup) {
-    text.append(std::min(kZerosAhead, file_bytes_ - group_end), '\0');
-  }
+  text.append(zeros_after_group(), '\0');
   auto written = write_group(*file_, end_, group_);
   if (!written && written.error().kind == IoError::Kind::kNoSpace &&
       group_end < end_ + group_.size()) {
@@ -204,6 +212,7 @@ IoResult<void> Wal::write_queued() {
   if (!written) return fail_unless_full(written.error());
   if (auto done = sync_group(*file_); !done) return fail(done.error());
   written_to_ = std::max(written_to_, end_ + group_.size());
+  spares_.log_grew(group_end - end_);
   end_ = group_end;
   synced_ = end_;
   written_ = state_.summary();
@@ -211,11 +220,24 @@ IoResult<void> Wal::write_queued() {
   return {};
 }
 
+std::uint64_t Wal::zeros_after_group() const {
+  const std::uint64_t group_end = end_ + group_.size();
+  if (is_reused_) {
+    // The kernel would have to read a page that is written only in part. These zeros also tell a
+    // reader that the old contents after them are no torn group.
+    const std::uint64_t zeros_end = page_end(group_end + kTrailerBytes);
+    return zeros_end > written_to_ ? zeros_end - group_end : 0;
+  }
+  if (group_end <= written_to_ || group_.size() > kSmallGroup) return 0;
+  return std::min(kZerosAhead, file_bytes_ - group_end);
+}
+
 IoResult<void> Wal::close() {
   if (auto done = sync(); !done) return done;
   mark();
   if (failure_) return std::unexpected(*failure_);
   if (auto done = file_->sync(); !done) return fail(done.error());
+  spares_.clear();
   return {};
 }
 
@@ -245,19 +267,8 @@ IoResult<void> Wal::roll(std::uint64_t group_bytes) {
   if (auto done = file_->sync(); !done) return fail(done.error());
   synced_ = end_;
 
-  reserve_.check();
-  // On a nearly full disk, a large segment would take the space that a snapshot needs.
-  const auto bytes_max = std::min(options_.segment_bytes,
-                                  std::max(disk_->space(dir_).free / 8, reserve_.segment_bytes()));
-  const auto wanted = std::max(bytes_max, kHeaderBytes + group_bytes + kTrailerBytes);
-  const SegmentHeader header{
-      .identity = options_.identity,
-      .sequence = sequence_ + 1,
-      .file_bytes = (wanted + kSegmentAlignment - 1) / kSegmentAlignment * kSegmentAlignment,
-      .previous_end = end_,
-      .start = written_};
-  auto next = create_durably(*disk_, dir_ + "/" + segment_name(header.sequence), encode(header),
-                             header.file_bytes);
+  check_space();
+  auto next = make_segment(kHeaderBytes + group_bytes + kTrailerBytes);
   if (!next) return fail_unless_full(next.error());
 
   // The seal says that the new segment exists, so that a start notices if it is missing. The seal
@@ -267,13 +278,37 @@ IoResult<void> Wal::roll(std::uint64_t group_bytes) {
   if (auto done = file_->write_at(end_, seal); !done) return fail_unless_full(done.error());
   if (auto done = file_->sync(); !done) return fail(done.error());
 
-  file_ = std::move(*next);
-  segments_.push_back({header.sequence, written_.next});
-  sequence_ = header.sequence;
-  file_bytes_ = header.file_bytes;
-  seed_ = segment_seed(header.identity, header.sequence);
+  file_ = std::move(next->file);
+  file_bytes_ = next->bytes;
+  is_reused_ = next->is_reused;
+  segments_.push_back({++sequence_, written_.next});
+  seed_ = segment_seed(options_.identity, sequence_);
   end_ = synced_ = written_to_ = kHeaderBytes;
   return {};
+}
+
+// Makes the file of the next segment durable, with its header.
+IoResult<Wal::NextSegment> Wal::make_segment(std::uint64_t bytes_min) {
+  SegmentHeader header{.identity = options_.identity,
+                       .sequence = sequence_ + 1,
+                       .file_bytes = spares_.file_bytes(),
+                       .previous_end = end_,
+                       .start = written_};
+  const std::string path = dir_ + "/" + segment_name(header.sequence);
+  if (bytes_min <= header.file_bytes) {
+    std::string first_page = encode(header);
+    first_page.resize(page_end(kHeaderBytes));
+    auto reused = spares_.reuse_as(path, first_page);
+    if (!reused) return std::unexpected(reused.error());
+    if (*reused) return NextSegment{std::move(*reused), header.file_bytes, true};
+  }
+  // On a nearly full disk, a large segment would take the space that a snapshot needs.
+  const auto bytes_max = std::min(options_.segment_bytes,
+                                  std::max(disk_->space(dir_).free / 8, reserve_.segment_bytes()));
+  header.file_bytes = page_end(std::max(bytes_max, bytes_min));
+  auto created = create_durably(*disk_, path, encode(header), header.file_bytes);
+  if (!created) return std::unexpected(created.error());
+  return NextSegment{std::move(*created), header.file_bytes, false};
 }
 
 // Does not sync the mark: it becomes durable with the next group, with close(), or when the
@@ -309,7 +344,7 @@ std::size_t Wal::count_unneeded() const {
 IoResult<void> Wal::drop_unneeded() {
   for (auto count = std::min(count_unneeded(), kDropsAtOnce); count > 0; --count) {
     const auto path = dir_ + "/" + segment_name(segments_.front().sequence);
-    if (const auto removed = disk_->remove_durably(path); !removed) {
+    if (const auto removed = spares_.retire(path); !removed) {
       // On some file systems, such as btrfs, a removal needs space. The next call tries it again.
       if (removed.error().kind == IoError::Kind::kNoSpace) return {};
       return fail(removed.error());

@@ -12,6 +12,7 @@
 #include "raft/effects.hpp"
 #include "storage/disk/disk.hpp"
 #include "storage/disk/disk_reserve.hpp"
+#include "storage/disk/spare_files.hpp"
 #include "storage/log/scan.hpp"
 
 namespace holdfast::storage {
@@ -21,6 +22,7 @@ struct WalOptions {
   std::uint64_t segment_bytes = 64 << 20;  // a larger group gets a segment of its own
   std::uint64_t reserve_bytes = 0;         // see DiskReserve
   std::size_t memory_bytes = SIZE_MAX;  // open() leaves older entries on disk; see raft::Restored
+  bool reuses_segments = false;         // see SpareFiles
 };
 
 // The write-ahead log of a node. It writes the term, the vote and the entries as one stream of
@@ -29,7 +31,8 @@ struct WalOptions {
 //
 // Invariants
 //   1. The queued batches keep the rules of LogState.
-//   2. After `end_`, the file has only zeros, or the group of an unfinished sync().
+//   2. After `end_`, the file has only zeros, or the group of an unfinished sync(). A reused file
+//      has its old contents from `written_to_` on.
 //   3. The file is durable up to `synced_`. Between `synced_` and `end_` there is at most a mark.
 //   4. After `end_` there is space for a mark and a seal, or for the seal if the mark is written.
 //   5. `segments_` are exactly the segments on disk. The last one is being written.
@@ -79,13 +82,22 @@ class Wal {
   const std::string& shortage() const { return shortage_; }
 
  private:
+  struct NextSegment {
+    std::unique_ptr<File> file;
+    std::uint64_t bytes = 0;
+    bool is_reused = false;
+  };
+
   Wal(Disk& disk, const std::string& dir, WalOptions options, std::unique_ptr<File> file,
       const LogEnd& end);
 
   bool fits(std::uint64_t group_bytes) const;
   IoResult<void> write_queued();
   void encode_queued();
+  std::uint64_t zeros_after_group() const;
   IoResult<void> roll(std::uint64_t group_bytes);
+  IoResult<NextSegment> make_segment(std::uint64_t bytes_min);
+  void check_space();
   std::size_t count_unneeded() const;
   IoResult<void> drop_unneeded();
   std::unexpected<IoError> fail(const IoError& error);
@@ -97,6 +109,7 @@ class Wal {
   std::unique_ptr<File> file_;
   std::uint64_t sequence_;
   std::uint64_t file_bytes_;
+  bool is_reused_ = false;
   std::uint64_t seed_;
   std::uint64_t end_;         // offset of the next record
   std::uint64_t synced_;      // the file is durable up to here
@@ -108,6 +121,7 @@ class Wal {
   std::vector<raft::Persist> queued_;
   SplicedText group_;  // the encoded records of the queued batches
   DiskReserve reserve_;
+  SpareFiles spares_;
   DiskRoom room_ = DiskRoom::kEnough;
   std::string shortage_;
   std::optional<IoError> failure_;

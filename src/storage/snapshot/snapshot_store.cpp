@@ -62,7 +62,7 @@ std::expected<void, StorageError> SnapshotStore::load() {
   if (auto done = disk_->sync_dir(dir_); !done) {
     return std::unexpected(done.error());
   }
-  prune();
+  prune(kSnapshotsKept);
   return {};
 }
 
@@ -92,7 +92,7 @@ std::optional<Snapshot> SnapshotStore::newest() const {
 
 IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_t number) {
   making_.reset();
-  prune();  // the disk may have become full
+  prune(1);
   auto draft =
       SnapshotDraft::create(*disk_, dir_ + std::string(kMaking), {*disk_, parent_dir(dir_)});
   if (!draft) return std::unexpected(draft.error());
@@ -142,7 +142,7 @@ IoResult<std::string> SnapshotStore::read(const SnapshotId& id, std::uint64_t of
 IoResult<std::uint64_t> SnapshotStore::begin_receive(const SnapshotId& id) {
   if (receiving_ && receiving_->id == id) return receiving_->draft.size();
   receiving_.reset();
-  prune();
+  prune(1);
   auto draft =
       SnapshotDraft::create(*disk_, dir_ + std::string(kReceiving), {*disk_, parent_dir(dir_)});
   if (!draft) return std::unexpected(draft.error());
@@ -207,7 +207,7 @@ IoResult<Snapshot> SnapshotStore::publish(SnapshotDraft& draft, Snapshot snapsho
   snapshot.path = dir_ + "/" + snapshot_name(snapshot.id.last, snapshot.id.number);
   if (auto done = draft.publish(snapshot.path); !done) return std::unexpected(done.error());
   insert(snapshot);
-  prune(snapshot.id);
+  prune(kSnapshotsKept, snapshot.id);
   return snapshot;
 }
 
@@ -218,11 +218,11 @@ void SnapshotStore::insert(Snapshot snapshot) {
 
 // Removes the oldest snapshots, but neither the newest nor `spared`. If a removal fails, a later
 // call repeats it.
-void SnapshotStore::prune(const SnapshotId& spared) {
+void SnapshotStore::prune(std::size_t kept_max, const SnapshotId& spared) {
   if (snapshots_.empty()) return;
   // On a nearly full disk, the log and the next snapshot need the space of an older snapshot.
   const bool is_full = disk_->space(dir_).free < snapshots_.front().id.bytes;
-  const std::size_t kept = is_full ? 1 : kSnapshotsKept;
+  const std::size_t kept = is_full ? 1 : kept_max;
   auto excess = snapshots_.size() - std::min(snapshots_.size(), kept);
   const SnapshotId newest = snapshots_.back().id;
   for (auto it = snapshots_.begin(); excess > 0 && it != snapshots_.end();) {
@@ -246,7 +246,7 @@ void SnapshotStore::drop(const SnapshotId& id) {
 
 void SnapshotStore::pin(std::vector<SnapshotId> ids) {
   pinned_ = std::move(ids);
-  prune();
+  prune(making_ || receiving_ ? 1 : kSnapshotsKept);
 }
 
 bool SnapshotStore::is_pinned(const SnapshotId& id) const {

@@ -33,12 +33,12 @@ struct Snapshot {
 };
 
 // Makes, sends, receives and keeps the snapshots in DIR/snapshot. It keeps the last two, or the
-// newest one and all that are pinned. On a nearly full disk, it keeps the last one and all that are
-// pinned. At most one snapshot is made and one is received at a time.
-// docs/internals/snapshot-format.md describes the files.
+// newest one and all that are pinned. On a nearly full disk, and from the begin of a new one on, it
+// keeps the last one and all that are pinned. At most one snapshot is made and one is received at a
+// time. docs/internals/snapshot-format.md describes the files.
 //
 // If making or receiving a snapshot fails, its file is removed. The node still has its log and its
-// older snapshots, and may try again.
+// newest snapshot, and may try again.
 //
 // REQUIRES: one thread at a time uses the object, the Disk outlives it, and the caller holds the
 // lock of the data folder.
@@ -113,7 +113,7 @@ class SnapshotStore {
   IoResult<void> write(std::string_view bytes, bool is_urgent = false);
   IoResult<Snapshot> publish(SnapshotDraft& draft, Snapshot snapshot);
   void insert(Snapshot snapshot);
-  void prune(const SnapshotId& spared = {});
+  void prune(std::size_t kept_max, const SnapshotId& spared = {});
   bool is_pinned(const SnapshotId& id) const;
   std::vector<Snapshot>::iterator remove(std::vector<Snapshot>::iterator at);
 

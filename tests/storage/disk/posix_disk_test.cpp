@@ -41,6 +41,14 @@ TEST_F(PosixDiskTest, MorePartsThanOneCallTakes_AreAllWritten) {
   EXPECT_EQ(*(*file)->read(7, 2 * all.size()), all);
 }
 
+TEST_F(PosixDiskTest, FileWithAnotherName_IsNotOverwritten) {
+  ASSERT_TRUE(disk_.open(dir_ + "/file", OpenMode::kCreate));
+  std::filesystem::create_symlink(dir_ + "/file", dir_ + "/symbolic");
+  EXPECT_FALSE(disk_.overwrites_in_place(dir_ + "/symbolic"));
+  std::filesystem::create_hard_link(dir_ + "/file", dir_ + "/copy");
+  EXPECT_FALSE(disk_.overwrites_in_place(dir_ + "/file"));
+}
+
 TEST_F(PosixDiskTest, File_ReadsWhatWasWritten) {
   const auto path = dir_ + "/file";
   auto file = disk_.open(path, OpenMode::kCreate);

@@ -227,7 +227,9 @@ bool crash_in(const Scenario& scenario, const SnapshotCrashPoint& crash) {
     if (!store) return ADD_FAILURE() << store.error().message, false;
     expect_sound(disk, *store);
     const auto found = indexes(*store);
-    EXPECT_TRUE(found == (Indexes{100, 200}) || found == (Indexes{200, 300})) << start;
+    EXPECT_TRUE(found == (Indexes{100, 200}) || found == Indexes{200} ||
+                found == (Indexes{200, 300}))
+        << start;
     EXPECT_TRUE(!durable || found.back() == 300) << start;
     durable = found.back() == 300;  // a snapshot that a start has found must stay
     apply_crash(disk, {.at = 0, .unsynced = Unsynced::kLost, .seed = 1});
@@ -296,9 +298,8 @@ TEST(SnapshotCrash, AtEachOperationOfAStart_TheNextOneSucceeds) {
     make_two(disk);
     {
       auto store = open_store(disk);
-      disk.fail_next("remove", IoError::Kind::kIo);
+      store->pin({store->snapshots().front().id, store->snapshots().back().id});
       ASSERT_TRUE(make(*store, 300));
-      disk.fail_next("remove", IoError::Kind::kIo);
       ASSERT_TRUE(store->begin(meta_at(400), 1));
       disk.power_off_at(1);
     }

@@ -196,10 +196,20 @@ TEST_F(SnapshotStoreTest, FailedRemoval_IsRepeatedLater) {
   auto store = open(disk_);
   for (const std::uint64_t index : {100, 200}) ASSERT_TRUE(make(store, index));
   disk_.fail_next("remove", IoError::Kind::kIo);
-  ASSERT_TRUE(make(store, 300));
-  EXPECT_EQ(indexes(store), (Indexes{100, 200, 300}));
-  ASSERT_TRUE(make(store, 400));
-  EXPECT_EQ(indexes(store), (Indexes{300, 400}));
+  ASSERT_TRUE(store.begin(meta_at(300), 1));
+  EXPECT_EQ(indexes(store), (Indexes{100, 200}));
+  ASSERT_TRUE(store.finish());
+  EXPECT_EQ(indexes(store), (Indexes{200, 300}));
+}
+
+TEST_F(SnapshotStoreTest, ThirdOneBegins_TheOldestMakesRoom) {
+  auto store = open(disk_);
+  for (const std::uint64_t index : {100, 200}) ASSERT_TRUE(make(store, index));
+  ASSERT_TRUE(store.begin(meta_at(300), 1));
+  EXPECT_EQ(indexes(store), (Indexes{200}));
+  ASSERT_TRUE(store.finish());
+  ASSERT_TRUE(store.begin_receive({meta_at(400).last, 1, 1000}));
+  EXPECT_EQ(indexes(store), (Indexes{300}));
 }
 
 TEST_F(SnapshotStoreTest, Abandoned_LeavesNothing) {

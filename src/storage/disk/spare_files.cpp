@@ -1,0 +1,123 @@
+#include "storage/disk/spare_files.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/planted.hpp"
+
+namespace holdfast::storage {
+namespace {
+
+// The log is idle if it grows by less than these bytes during this many checks.
+constexpr std::uint64_t kBusyLogBytes = 1 << 20;
+constexpr int kChecksUntilIdle = 10;
+// Compactions drop whole files, so a steady load leaves up to this many unused.
+constexpr std::size_t kSparesCarriedOver = 2;
+
+IoResult<void> overwrite_front(Disk& disk, const std::string& path, std::string_view bytes) {
+  const auto file = disk.open(path, OpenMode::kWrite);
+  if (!file) return std::unexpected(file.error());
+  if (auto done = (*file)->write_at(0, bytes); !done) return done;
+  if (planted(Bug::kReusedHeaderNotSynced)) return {};
+  return (*file)->sync();
+}
+
+}  // namespace
+
+SpareFiles::SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes,
+                       std::uint64_t free_bytes_min)
+    : disk_(&disk),
+      dir_(std::move(dir)),
+      file_bytes_(file_bytes),
+      free_bytes_min_(free_bytes_min) {}
+
+IoResult<void> SpareFiles::retire(const std::string& path) {
+  std::string spare = path + std::string(kSpareSuffix);
+  if (!can_keep(path) || !disk_->rename(path, spare)) return disk_->remove_durably(path);
+  // The old name must not come back after the file was overwritten.
+  if (auto done = disk_->sync_dir(dir_); !done) {
+    std::ignore = disk_->remove(spare);
+    return done;
+  }
+  paths_.push_back(std::move(spare));
+  return {};
+}
+
+bool SpareFiles::can_keep(const std::string& path) const {
+  if (file_bytes_ == 0 || idle_checks_ >= kChecksUntilIdle) return false;
+  if (disk_->space(dir_).free < free_bytes_min_ + (paths_.size() + 1) * file_bytes_) return false;
+  if (!disk_->overwrites_in_place(path)) return false;
+  const auto file = disk_->open(path, OpenMode::kRead);
+  return file && (*file)->size().value_or(0) == file_bytes_;
+}
+
+IoResult<std::unique_ptr<File>> SpareFiles::reuse_as(const std::string& path,
+                                                     std::string_view bytes) {
+  while (!paths_.empty()) {
+    const std::string spare = take();
+    auto done = overwrite_front(*disk_, spare, bytes);
+    if (done) done = disk_->rename(spare, path);
+    if (done) done = disk_->sync_dir(dir_);
+    if (done) return disk_->open(path, OpenMode::kWrite);
+    std::ignore = disk_->remove(spare);
+    // A snapshot may have removed the file for its space.
+    if (done.error().kind != IoError::Kind::kNotFound) return std::unexpected(done.error());
+  }
+  return std::unique_ptr<File>();
+}
+
+void SpareFiles::log_grew(std::uint64_t bytes) {
+  growth_bytes_ += bytes;
+  if (growth_bytes_ < std::min(kBusyLogBytes, file_bytes_)) return;
+  growth_bytes_ = 0;
+  idle_checks_ = 0;
+}
+
+void SpareFiles::log_is_compacted() {
+  surplus_ = std::max(surplus_, paths_.size() - std::min(paths_.size(), kSparesCarriedOver));
+}
+
+void SpareFiles::check_idleness() {
+  idle_checks_ = std::min(idle_checks_ + 1, kChecksUntilIdle);
+  if (idle_checks_ == kChecksUntilIdle) surplus_ = paths_.size();
+}
+
+void SpareFiles::check_space() {
+  if (paths_.empty()) return;
+  const std::uint64_t free = disk_->space(dir_).free;
+  if (free < free_bytes_min_) {
+    clear();
+    return;
+  }
+  // Each removal also adds to the free space, so half of the difference is enough.
+  const std::size_t allowed = std::min(paths_.size(), (free - free_bytes_min_) / file_bytes_);
+  surplus_ = std::max(surplus_, (paths_.size() - allowed + 1) / 2);
+}
+
+// If a removal fails, the next start removes the file.
+void SpareFiles::shrink() {
+  if (has_surplus()) std::ignore = disk_->remove_durably(take());
+}
+
+bool SpareFiles::clear() {
+  const bool had_files = !paths_.empty();
+  while (!paths_.empty()) std::ignore = disk_->remove(take());
+  return had_files;
+}
+
+std::string SpareFiles::take() {
+  std::string path = std::move(paths_.back());
+  paths_.pop_back();
+  if (has_surplus()) --surplus_;
+  return path;
+}
+
+bool remove_a_spare_file(Disk& disk, const std::string& dir) {
+  const auto names = disk.list(dir);
+  return names && std::ranges::any_of(*names, [&](const std::string& name) {
+           return name.ends_with(kSpareSuffix) && disk.remove(dir + "/" + name).has_value();
+         });
+}
+
+}  // namespace holdfast::storage

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/disk/disk.hpp"
+
+namespace holdfast::storage {
+
+// A spare file is temporary, so every version of Holdfast removes it at the start.
+inline constexpr std::string_view kSpareSuffix = ".spare.tmp";
+
+// Keeps files that the log has dropped, so that it can overwrite them. A sync of overwritten blocks
+// has no metadata to write, which a new file achieves only if it is first filled with zeros.
+//
+// Spare files become surplus if they take more space than the disk has left, if the log is idle, or
+// if they were not used between two compactions.
+class SpareFiles {
+ public:
+  // Only files of `file_bytes` are kept; zero keeps none. All are removed at once if the disk has
+  // less than `free_bytes_min`.
+  SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes, std::uint64_t free_bytes_min);
+
+  // Durably removes the name `path`, and keeps the file if it can be reused.
+  [[nodiscard]] IoResult<void> retire(const std::string& path);
+  // Like create_durably(), but the file has its old contents after `bytes`. Returns null if there
+  // is no spare file.
+  [[nodiscard]] IoResult<std::unique_ptr<File>> reuse_as(const std::string& path,
+                                                         std::string_view bytes);
+  std::uint64_t file_bytes() const { return file_bytes_; }
+
+  void log_grew(std::uint64_t bytes);
+  void log_is_compacted();
+  // To be called about once a second.
+  void check_idleness();
+  void check_space();
+
+  bool has_surplus() const { return surplus_ > 0; }
+  // Removes one surplus file, if there is any.
+  void shrink();
+  // Frees the space of all files at once. Returns false if there were none.
+  bool clear();
+
+ private:
+  bool can_keep(const std::string& path) const;
+  std::string take();
+
+  Disk* disk_;
+  std::string dir_;
+  std::uint64_t file_bytes_;
+  std::uint64_t free_bytes_min_;
+  std::vector<std::string> paths_;
+  std::size_t surplus_ = 0;  // at most paths_.size()
+  int idle_checks_ = 0;
+  std::uint64_t growth_bytes_ = 0;  // of the log, during these checks
+};
+
+// Removes one spare file in `dir`, and returns false if there is none. Any thread may call this.
+bool remove_a_spare_file(Disk& disk, const std::string& dir);
+
+}  // namespace holdfast::storage
