@@ -80,6 +80,8 @@ constexpr auto kErrorRows = [] {
       {kImportTaken, "IMPORTTAKEN {}"},
       {kImportAt, "IMPORTAT {} is the last write so far"},
       {kImportBehind, "IMPORTBEHIND {}"},
+      {kUnknownIndex, "Unknown index name"},
+      {kPathTooCostly, "ERR JSON path would take too much work: {}", kNo, kUseless, true},
   });
 }();
 static_assert(std::ranges::all_of(kErrorRows, [](const ErrorRow& row) {

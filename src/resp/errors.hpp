@@ -64,6 +64,8 @@ enum class ErrorCode : std::uint8_t {
   kImportTaken,
   kImportAt,
   kImportBehind,
+  kUnknownIndex,
+  kPathTooCostly,
 };
 
 struct ErrorRow {

@@ -23,6 +23,7 @@ class ReplyWriter {
   void status(std::string_view text);
   void error(std::string_view text);
 
+  void raw(std::string_view encoded) { out_ += encoded; }
   void integer(std::int64_t value);
   void bulk(std::string_view bytes);
   void null();

@@ -1,4 +1,3 @@
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -12,27 +11,29 @@
 namespace holdfast::resp {
 namespace {
 
-// Maps each error in the table of docs/clients.md to "no" or "perhaps".
+// Maps each code in the tables of docs/errors.md to "no" or "perhaps".
 std::map<std::string, std::string> documented_outcomes() {
-  const std::regex row(R"(^\| `([A-Z]+)`[^|]*\| \**(no|perhaps)\b)");
+  const std::regex row(R"(^\| `([A-Z]+)` \| \**(no|perhaps)\b)");
   std::map<std::string, std::string> outcomes;
-  std::ifstream page(tests_folder() + "/../docs/clients.md");
+  std::ifstream page(tests_folder() + "/../docs/errors.md");
   for (std::string line; std::getline(page, line);) {
     if (std::smatch found; std::regex_search(line, found, row)) outcomes[found[1]] = found[2];
   }
   return outcomes;
 }
 
-TEST(ClientsDocument, ErrorsThatMayBeRepeated_HaveTheOutcomesOfTheTable) {
-  std::map<std::string, std::string> expected{{"CROSSSLOT", "no"}, {"EXECABORT", "no"}};
-  // The last row with a first word is its general case.
+TEST(ErrorsDocument, EachCode_HasARowWithItsOutcome) {
+  const std::regex code("^([A-Z]+) ");
+  std::map<std::string, std::string> expected;
+  // The last row with a code is its general case.
   for (const ErrorRow& row : error_rows()) {
-    const bool is_of_redis = row.code == ErrorCode::kBusy || row.code == ErrorCode::kNoMasterLink;
-    const std::string word(row.text.substr(0, row.text.find(' ')));
-    if (row.repeat == ErrorRow::Repeat::kUseless || is_of_redis || word == "ERR") continue;
-    expected[word] = row.executed == ErrorRow::Executed::kNo ? "no" : "perhaps";
+    const std::string text(row.text);
+    if (std::smatch found; std::regex_search(text, found, code))
+      expected[found[1]] = row.executed == ErrorRow::Executed::kNo ? "no" : "perhaps";
   }
-  EXPECT_THAT(documented_outcomes(), testing::ContainerEq(expected));
+  auto documented = documented_outcomes();
+  ASSERT_FALSE(expected.empty());
+  for (const auto& [word, outcome] : expected) EXPECT_EQ(documented[word], outcome) << word;
 }
 
 }  // namespace

@@ -15,13 +15,13 @@ bool has_space(std::string_view text) {
   return text.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) != std::string_view::npos;
 }
 
-// The categories of Redis 8 and its modules of which Holdfast has no command. A rule for one of
-// them is kept like one for a missing command, and concerns nothing.
-bool is_missing_category(std::string_view name) {
-  constexpr std::array<std::string_view, 9> kMissing{"@array",   "@bloom",      "@cms",
-                                                     "@cuckoo",  "@json",       "@search",
-                                                     "@tdigest", "@timeseries", "@topk"};
-  return std::ranges::find(kMissing, name) != kMissing.end();
+// The categories that Redis 8 and its modules have added. A rule for one of which Holdfast has no
+// command is kept like one for a missing command, and concerns nothing.
+bool is_category_of_redis8(std::string_view name) {
+  constexpr std::array<std::string_view, 9> kAdded{"@array",   "@bloom",      "@cms",
+                                                   "@cuckoo",  "@json",       "@search",
+                                                   "@tdigest", "@timeseries", "@topk"};
+  return std::ranges::find(kAdded, name) != kAdded.end();
 }
 
 }  // namespace
@@ -130,10 +130,9 @@ std::optional<RuleError> Selector::add_command(bool allows, std::string_view nam
   CommandRule rule{.allows = allows, .name = std::string(name)};
   std::ranges::transform(rule.name, rule.name.begin(), lower);
   if (name.empty() || has_space(name)) return RuleError::kUnknownCommand;
-  if (name.starts_with('@') && !is_missing_category(rule.name)) {
-    const auto category = find_category(name.substr(1));
-    if (!category) return RuleError::kUnknownCommand;
-    rule.category = *category;
+  if (name.starts_with('@')) rule.category = find_category(name.substr(1)).value_or(0);
+  if (name.starts_with('@') && !is_category_of_redis8(rule.name)) {
+    if (rule.category == 0) return RuleError::kUnknownCommand;
   } else if (check_name != nullptr) {
     if (const auto error = check_name(allows, rule.name)) return error;
   }
@@ -184,10 +183,12 @@ bool Selector::may_read_all_keys() const {
 }
 
 // A pattern that ends with '*' and matches the prefix also matches all that begins with it.
-bool Selector::may_read_prefix(std::string_view prefix) const {
-  return may_read_all_keys() || std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
-           return pattern.access.reads && pattern.glob.ends_with_star() &&
-                  pattern.glob.matches(prefix);
+bool Selector::may_use_prefix(std::string_view prefix, Access access) const {
+  return all_keys_ || std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
+           return (pattern.access.reads || !access.reads) &&
+                  (pattern.access.writes || !access.writes) &&
+                  (pattern.text == "*" ||
+                   (pattern.glob.ends_with_star() && pattern.glob.matches(prefix)));
          });
 }
 
@@ -217,7 +218,8 @@ std::optional<Denial> Selector::check(const Command& spec, Args args) const {
       if (is_pattern && args[at].contains('*')) deny(Denial::Reason::kKey, at);
     }
   }
-  if (spec.has(flag::kReadsPrefix) && args.size() > 3 && !may_read_prefix(args[3])) {
+  if (spec.has(flag::kReadsPrefix) && args.size() > 3 &&
+      !may_use_prefix(args[3], {.reads = true})) {
     deny(Denial::Reason::kKey, 3);
   }
   if (!all_channels_ && spec.channels != Channels::kNone) {

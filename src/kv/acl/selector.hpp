@@ -64,11 +64,14 @@ class Selector {
   std::vector<std::string> keys() const;
   std::vector<std::string> channels() const;
 
- private:
   struct Access {
     bool reads = false;
     bool writes = false;
   };
+  // Whether this access is allowed to every key that begins with the prefix.
+  bool may_use_prefix(std::string_view prefix, Access access) const;
+
+ private:
   struct KeyPattern {
     std::string text;
     Access access;
@@ -93,7 +96,6 @@ class Selector {
   bool may_run(const Command& spec, Args args) const;
   bool may_use_key(std::string_view key, Access access) const;
   bool may_read_all_keys() const;
-  bool may_read_prefix(std::string_view prefix) const;
 
   bool all_commands_ = false;
   std::vector<CommandRule> commands_;  // exceptions from all_commands_; the last that fits counts

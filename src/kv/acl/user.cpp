@@ -126,6 +126,15 @@ std::optional<Denial> User::check(const Command& spec, Args args) const {
   return greatest;
 }
 
+bool User::may_use_prefixes(const Command& spec, Args args, std::span<const std::string> prefixes,
+                            Selector::Access access) const {
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    return !selector.check(spec, args) && std::ranges::all_of(prefixes, [&](const auto& prefix) {
+      return selector.may_use_prefix(prefix, access);
+    });
+  });
+}
+
 bool User::may_use_channel(std::string_view channel, bool is_pattern) const {
   return std::ranges::any_of(selectors_, [&](const Selector& selector) {
     return selector.may_use_channel(channel, is_pattern);

@@ -39,6 +39,9 @@ class User {
   std::optional<Denial> check(const Command& spec, Args args) const;
   // The same for a whole request. With ONCE, both commands must be allowed.
   std::optional<Denial> check(const Call& call) const;
+  // Whether one selector allows the command, and this access to all keys with these prefixes.
+  bool may_use_prefixes(const Command& spec, Args args, std::span<const std::string> prefixes,
+                        Selector::Access access) const;
   // Whether the user may be subscribed to the channel, or to the pattern if `is_pattern`.
   bool may_use_channel(std::string_view channel, bool is_pattern) const;
   // True if check() always returns nullopt.

@@ -65,6 +65,16 @@ Reply Users::set(Index index, std::string_view name, std::string_view default_pa
   return Reply::ok();
 }
 
+void Users::merge(Index index, const Users& other) {
+  for (auto [name, user] : other.users_) {
+    const User* const known = find(name);
+    user.created_at = known == nullptr ? index : known->created_at;
+    memory_ += memory_of_user(name, user) - (known == nullptr ? 0 : memory_of_user(name, *known));
+    users_.insert_or_assign(name, std::move(user));
+    changed_at_ = index;
+  }
+}
+
 bool Users::erase(Index index, std::string_view name) {
   const auto found = users_.find(name);
   if (found == users_.end()) return false;

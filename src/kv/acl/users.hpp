@@ -29,6 +29,8 @@ class Users {
   // Returns the reply, which is null if memory() would exceed `bytes_max`.
   Reply set(Index index, std::string_view name, std::string_view default_password, Args rules,
             std::size_t bytes_max = SIZE_MAX);
+  // Adds the users of `other`. Each replaces the rules of a user with the same name.
+  void merge(Index index, const Users& other);
   // Returns whether there was such a user.
   bool erase(Index index, std::string_view name);
 

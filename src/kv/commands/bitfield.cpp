@@ -179,6 +179,19 @@ Reply do_bitfield_ro(const Keyspace& keyspace, Args args) {
   return read_all(view_or_empty(*entry), *operations);
 }
 
+// Returns the bytes of the fields that may change, or nothing if they all lie within a few `bits`.
+std::vector<ByteRange> scattered_fields(std::span<const FieldOperation> operations,
+                                        std::uint64_t bits) {
+  constexpr std::uint64_t kFewBits = 8192;
+  std::vector<ByteRange> parts;
+  if (bits <= kFewBits) return parts;
+  for (const FieldOperation& operation : operations) {
+    const std::size_t first = operation.field.offset / 8;
+    if (is_change(operation)) parts.push_back({first, (operation.field.end() + 7) / 8 - first});
+  }
+  return parts;
+}
+
 Reply do_bitfield(Execution& execution, Args args) {
   const auto operations = parse_operations(args.subspan(2), execution.value_bytes_max);
   if (!operations && parse_operations(args.subspan(2), kBitBytesMax))
@@ -198,7 +211,8 @@ Reply do_bitfield(Execution& execution, Args args) {
   if (size > execution.value_bytes_max) return too_long(execution);
   std::optional<std::span<char>> value;  // set as soon as something changes
   const auto edit = [&] {
-    value = execution.keyspace().edit(args[1], size, first_bit / 8, (bits + 7) / 8 - first_bit / 8);
+    value = execution.keyspace().edit(args[1], size, first_bit / 8, (bits + 7) / 8 - first_bit / 8,
+                                      scattered_fields(*operations, bits - first_bit));
   };
   if (size > old.size() || !has(execution.rules, feature::kUnchangedBits)) edit();
   Reply::Array replies;

@@ -61,6 +61,8 @@ Reply refusal(const Execution& execution, DumpError error) {
 Reply do_dump(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const Entry* entry = keyspace.find(args[1]);
   if (entry == nullptr) return Reply::null();
+  if (is_structure(entry->type()) && weight_of(entry->content()) > ReplyLimit::bytes())
+    return reply_too_long();
   std::string payload = dump(*entry, rules);
   const bool is_too_long = entry->type() != Type::kString && payload.size() > ReplyLimit::bytes();
   return is_too_long ? reply_too_long() : Reply::bulk(std::move(payload));

@@ -40,6 +40,7 @@ std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key) {
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr) return 0;
+  if (is_structure(entry->type())) return weight_of(entry->content());
   return entry->type() == Type::kString ? entry->view().size()
                                         : kVisitWork * count_in(entry->content());
 }

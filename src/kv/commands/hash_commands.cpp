@@ -8,6 +8,7 @@
 #include "kv/commands/scan_page.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/string_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/live_hash.hpp"
 
@@ -68,27 +69,27 @@ Reply do_hstrlen(const Keyspace& keyspace, Args args) {
 Reply do_hgetall(const Keyspace& keyspace, Args args) {
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
-  ReplyItems items;
+  StringItems items;
   hash->visit([&](const LiveHash::Field& field) {
     return items.add(field.name) && items.add(field.value.view());
   });
-  return items.take(Reply::map);
+  return items.take_map();
 }
 
 Reply do_hkeys(const Keyspace& keyspace, Args args) {
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
-  ReplyItems items;
+  StringItems items;
   hash->visit([&](const LiveHash::Field& field) { return items.add(field.name); });
-  return items.take(Reply::array);
+  return items.take_array();
 }
 
 Reply do_hvals(const Keyspace& keyspace, Args args) {
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
-  ReplyItems items;
+  StringItems items;
   hash->visit([&](const LiveHash::Field& field) { return items.add(field.value.view()); });
-  return items.take(Reply::array);
+  return items.take_array();
 }
 
 // HRANDFIELD key [count [WITHVALUES]]

@@ -231,7 +231,7 @@ bool allows(const FieldOptions& options, const LiveHash& hash) {
 
 ReplyItems values_of(const Execution& execution, const LiveHash& hash, Args names,
                      bool are_deleted) {
-  ReplyItems values(execution);
+  ReplyItems values(execution.replied_bytes_max);
   // A field that the command deletes is gone when it is named again.
   const bool is_once =
       are_deleted && names.size() > 1 && has(execution.rules, feature::kRedis8Replies);

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/work_meter.hpp"
+#include "collection/murmur_hash.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -19,32 +20,12 @@ constexpr std::size_t kRegisterBits = 6;
 constexpr std::size_t kDenseBytes = kHeaderBytes + kRegisterCount * kRegisterBits / 8;
 constexpr std::size_t kSparseBytesMax = 3000;  // hll-sparse-max-bytes of Redis
 constexpr std::size_t kHashBits = 50;          // of the hash, without those that select a register
+constexpr std::uint64_t kRegisterHashSeed = 0xadc83b19;
 constexpr char kDense = 0;
 constexpr char kSparse = 1;
 
 std::uint8_t unsigned_at(std::string_view bytes, std::size_t at) {
   return static_cast<std::uint8_t>(bytes[at]);
-}
-
-// MurmurHash64A.
-std::uint64_t murmur_hash(std::string_view text) {
-  constexpr std::uint64_t kFactor = 0xc6a4a7935bd1e995;
-  std::uint64_t hash = 0xadc83b19 ^ text.size() * kFactor;
-  for (; text.size() >= 8; text.remove_prefix(8)) {
-    std::uint64_t word;
-    std::memcpy(&word, text.data(), sizeof(word));
-    word *= kFactor;
-    word ^= word >> 47;
-    hash = (hash ^ word * kFactor) * kFactor;
-  }
-  if (!text.empty()) {
-    std::uint64_t rest = 0;
-    std::memcpy(&rest, text.data(), text.size());
-    hash = (hash ^ rest) * kFactor;
-  }
-  hash ^= hash >> 47;
-  hash *= kFactor;
-  return hash ^ hash >> 47;
 }
 
 // The registers of the dense encoding are packed from the lowest bits on.
@@ -192,7 +173,7 @@ HyperLogLogEditor::HyperLogLogEditor() : bytes_("HYLL"), has_changed_(true) {
 }
 
 bool HyperLogLogEditor::add(std::string_view element) {
-  const std::uint64_t hash = murmur_hash(element);
+  const std::uint64_t hash = collection::murmur_hash(element, kRegisterHashSeed);
   const std::uint64_t rest = hash / kRegisterCount | std::uint64_t{1} << kHashBits;
   return raise(hash % kRegisterCount, static_cast<std::uint8_t>(std::countr_zero(rest) + 1));
 }

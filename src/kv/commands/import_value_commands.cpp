@@ -40,7 +40,7 @@ std::optional<Reply> restore_value(Execution& execution, unsigned version, Args 
     delete_key(keyspace, key);
     return std::nullopt;
   }
-  auto entry = load_rdb_value(key, words[2], version, execution.value_bytes_max);
+  auto entry = load_rdb_value(key, words[2], version, execution.value_bytes_max, execution.rules);
   if (!entry && entry.error() == DumpError::kEmpty) return std::nullopt;
   if (!entry) return unloadable(execution, key, entry.error());
   entry->set_expiry(static_cast<std::uint64_t>(*expires_ms));
@@ -127,13 +127,19 @@ bool add_value_part(const Stream& part, Stream& whole) {
   return true;
 }
 
+// Documents and filters have no parts that are values themselves.
+template <class T>
+requires(is_structure(kTypeOf<T>)) bool add_value_part(const T& /*part*/, T& /*whole*/) {
+  return false;
+}
+
 // IMPORT APPEND version key value. Adds a part of a large value to the key.
 Reply do_import_append(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
   const std::string_view key = args[3];
   const auto version = parse_unsigned<unsigned>(args[2]);
   if (!version) return syntax_error();
-  auto part = load_rdb_value(key, args[4], *version, execution.value_bytes_max);
+  auto part = load_rdb_value(key, args[4], *version, execution.value_bytes_max, execution.rules);
   if (!part && part.error() == DumpError::kEmpty) return Reply::ok();
   if (!part) return unloadable(execution, key, part.error());
   const Entry* whole = keyspace.find(key);

@@ -5,6 +5,8 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/feeds.hpp"
+#include "kv/store/key_scan.hpp"
+#include "kv/store/moving_keys.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -68,7 +70,7 @@ Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
   Reply::Array keys;
   std::size_t bytes = 0;
   for (const auto& [position, key, has_expired] :
-       keyspace.keys_from(static_cast<std::uint16_t>(*slot), 0, wanted)) {
+       keys_from(keyspace, static_cast<std::uint16_t>(*slot), 0, wanted)) {
     if (keys.size() == wanted) break;
     bytes += key.size();
     if (bytes > ReplyLimit::bytes()) return reply_too_long();
@@ -78,7 +80,7 @@ Reply do_get_keys_in_slot(const Keyspace& keyspace, Args args) {
 }
 
 Reply do_dbsize(const Keyspace& keyspace, Args) {
-  return size_reply(keyspace.size() - keyspace.hidden_size());
+  return size_reply(keyspace.size() - hidden_size(keyspace));
 }
 
 Reply do_exists(const Keyspace& keyspace, Args args) {
@@ -119,15 +121,32 @@ Reply do_del(Execution& execution, Args args) {
   return Reply::integer(erased);
 }
 
+StagedKeys flushed_staged_keys(const Execution& execution) {
+  return has(execution.rules, feature::kMovedChanges) ? StagedKeys::kDrop : StagedKeys::kKeep;
+}
+
+bool flushes_indexes(const Execution& execution) {
+  return !execution.copies_catalog && !execution.databases.indexes().empty();
+}
+
 Reply do_flushall(Execution& execution, Args args) {
   if (!are_flush_options(args.subspan(1))) return syntax_error();
-  execution.databases.clear();
+  execution.databases.clear(flushed_staged_keys(execution));
+  if (flushes_indexes(execution)) execution.databases.set_indexes({});
+  execution.has_flushed = true;
   return Reply::ok();
 }
 
 Reply do_flushdb(Execution& execution, Args args) {
   if (!are_flush_options(args.subspan(1))) return syntax_error();
-  execution.keyspace().clear();
+  execution.keyspace().clear(flushed_staged_keys(execution));
+  if (flushes_indexes(execution)) {
+    IndexDefinitions others = execution.databases.indexes();
+    others.drop_database(execution.database);
+    execution.note_work(others.bytes());
+    execution.databases.set_indexes(std::move(others));
+  }
+  execution.has_flushed |= execution.database == 0;
   return Reply::ok();
 }
 
@@ -213,10 +232,12 @@ bool are_flush_options(Args words) {
 
 // clang-format off
 constexpr Command kKeyCommands[] = {
-    {.name = "cluster|countkeysinslot", .arity = 3, .run = do_count_keys_in_slot,
+    {.name = "cluster|countkeysinslot", .arity = 3, .reach = Reach::kNamedSlot,
+     .run = do_count_keys_in_slot,
      .group = &group::kCluster, .categories = 0, .since = "3.0.0", .syntax = "slot",
      .summary = "Counts the keys that hash to a slot."},
-    {.name = "cluster|getkeysinslot", .arity = 4, .run = do_get_keys_in_slot,
+    {.name = "cluster|getkeysinslot", .arity = 4, .reach = Reach::kNamedSlot,
+     .run = do_get_keys_in_slot,
      .work = {work_of_slot}, .group = &group::kCluster, .categories = 0, .since = "3.0.0",
      .syntax = "slot count", .summary = "Names some of the keys that hash to a slot."},
     {.name = "copy", .arity = -3, .flags = kGrows | flag::kMovesValue,
@@ -228,14 +249,15 @@ constexpr Command kKeyCommands[] = {
      .reach = Reach::kAllKeys, .run = do_dbsize, .group = &group::kServer,
      .categories = categories({"keyspace", "read"}), .since = "1.0.0",
      .summary = "Counts the keys of the selected database."},
-    {.name = "del", .arity = -2, .flags = kFrees, .keys = all_keys(Use::kDelete), .run = do_del,
+    {.name = "del", .arity = -2, .flags = kFrees | flag::kSplits,
+     .keys = all_keys(Use::kDelete), .run = do_del,
      .since = "1.0.0", .syntax = "key [key ...]",
      .summary = "Removes keys, and tells how many existed."},
-    {.name = "exists", .arity = -2, .flags = kFast | flag::kNoTouch,
+    {.name = "exists", .arity = -2, .flags = kFast | flag::kSplits | flag::kNoTouch,
      .keys = all_keys(Use::kLook), .run = do_exists,
      .since = "1.0.0", .syntax = "key [key ...]",
      .summary = "Counts how many of the named keys are there."},
-    {.name = "flushall", .arity = -1, .flags = kFrees,
+    {.name = "flushall", .arity = -1, .flags = kFrees | flag::kAllDatabases,
      .reach = Reach::kAllKeys, .run = do_flushall, .work = kOnAllSlots,
      .group = &group::kServer, .categories = kDangerousWrite, .since = "1.0.0",
      .syntax = "[ASYNC | SYNC]", .summary = "Empties every database."},
@@ -259,7 +281,7 @@ constexpr Command kKeyCommands[] = {
      .names_database_from = swaps_beyond, .feature = feature::kDatabases, .group = &group::kServer,
      .categories = kDangerousWrite, .since = "4.0.0", .syntax = "index1 index2",
      .summary = "Exchanges the contents of two databases."},
-    {.name = "touch", .arity = -2, .flags = kFast | flag::kAlwaysTouches,
+    {.name = "touch", .arity = -2, .flags = kFast | flag::kAlwaysTouches | flag::kSplits,
      .keys = all_keys(Use::kLook), .run = do_exists,
      .since = "3.2.1", .syntax = "key [key ...]",
      .summary = "Like EXISTS; counts as a use of keys in a cache."},
@@ -267,7 +289,8 @@ constexpr Command kKeyCommands[] = {
      .keys = one_key(Use::kLook), .run = do_type,
      .since = "1.0.0", .syntax = "key",
      .summary = "Tells whether a key holds a string, a list, a hash and so on."},
-    {.name = "unlink", .arity = -2, .flags = kFrees | kFast, .keys = all_keys(Use::kDelete),
+    {.name = "unlink", .arity = -2, .flags = kFrees | kFast | flag::kSplits,
+     .keys = all_keys(Use::kDelete),
      .run = do_del, .since = "4.0.0", .syntax = "key [key ...]", .summary = "The same as DEL."},
 };
 // clang-format on

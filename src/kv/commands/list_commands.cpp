@@ -9,6 +9,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/string_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -67,12 +68,12 @@ Reply do_lrange(const Keyspace& keyspace, Args args) {
   const auto list = find_typed<List>(keyspace, args[1]);
   if (!list) return list.error();
   if (*list == nullptr) return Reply::array({});
-  ReplyItems elements;
+  StringItems elements;
   if (const auto range = resolve_indexes(*first, *last, (*list)->count())) {
     (*list)->visit(range->first, range->count, Direction::kForward,
                    [&](std::string_view element) { return elements.add(element); });
   }
-  return elements.take(Reply::array);
+  return elements.take_array();
 }
 
 struct PositionOptions {
@@ -234,7 +235,7 @@ Reply pop_many(Execution& execution, std::string_view key, const List& list, End
                std::uint64_t count) {
   count = std::min(count, list.count());
   if (count == 0) return Reply::array({});
-  ReplyItems elements(execution);
+  ReplyItems elements(execution.replied_bytes_max);
   list.visit(index_of(end, list), count,
              end == End::kFirst ? Direction::kForward : Direction::kBackward,
              [&](std::string_view element) { return elements.add(element); });

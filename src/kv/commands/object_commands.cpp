@@ -75,6 +75,9 @@ const char* encoding_of(const Entry& entry) {
       return encoding_of(*find_in<collection::Hash>(content));
     case Type::kStream:
       return "stream";
+    case Type::kJson:
+    case Type::kBloom:
+      return "raw";
   }
   return "";
 }
@@ -141,9 +144,11 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
   while (in.take("samples", 1)) in.integer(kSyntaxError, 0);
   if (auto error = in.finish()) return std::move(*error);
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
-    const bool is_guessed = context.is_replicated && entry.type() != Type::kString;
-    const std::size_t bytes =
-        is_guessed ? kElementBytes * count_in(entry.content()) : entry.value_bytes();
+    std::size_t bytes = entry.value_bytes();
+    if (context.is_replicated && entry.type() != Type::kString) {
+      bytes = is_structure(entry.type()) ? weight_of(entry.content())
+                                         : kElementBytes * count_in(entry.content());
+    }
     return size_reply(kOverheadBytes + entry.key().size() + bytes);
   });
 }

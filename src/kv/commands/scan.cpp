@@ -10,6 +10,7 @@
 #include "kv/commands/scan_page.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/text.hpp"
+#include "kv/store/key_scan.hpp"
 
 // KEYS, RANDOMKEY and SCAN.
 //
@@ -30,7 +31,7 @@ constexpr std::uint64_t kCursorGrain = kHashPositions >> 24;
 
 // `type` is empty if any type is wanted. An unknown type has no keys.
 bool has_type(const Keyspace& keyspace, std::string_view key, std::string_view type) {
-  return type.empty() || same_word(type, name_of(keyspace.find(key)->type()));
+  return type.empty() || same_word(type, lower_case(name_of(keyspace.find(key)->type())));
 }
 
 // The cursor of the page that begins with this key.
@@ -74,7 +75,7 @@ class Page {
     const std::size_t old_size = keys_.size();
     // With short cursors, one more key shows where the next page begins.
     for (std::size_t wanted = grain_ == 1 ? count : count + 1;; wanted *= 2) {
-      const auto step = keyspace.add_keys(number, first, wanted, keys_);
+      const auto step = add_keys(keyspace, number, first, wanted, keys_);
       if (grain_ == 1 || !step.next) {
         next_ = number * kHashPositions + step.next.value_or(kHashPositions);
         return step.count;
@@ -101,9 +102,9 @@ std::optional<std::string_view> draw_from(const Keyspace& keyspace, std::uint16_
   const std::size_t size = keyspace.size_of_slot(slot);
   if (size == 0) return std::nullopt;
   if (size <= kFew) position = 0;
-  std::vector<PositionedKey> keys = keyspace.keys_from(slot, position, kFew);
+  std::vector<PositionedKey> keys = keys_from(keyspace, slot, position, kFew);
   if (keys.size() < kFew && position > 0) {
-    std::ranges::move(keyspace.keys_from(slot, 0, kFew - keys.size()), std::back_inserter(keys));
+    std::ranges::move(keys_from(keyspace, slot, 0, kFew - keys.size()), std::back_inserter(keys));
   }
   if (keys.empty()) return std::nullopt;
   const auto number_of = [&](const PositionedKey& key) { return checksum(key.key, seed); };
@@ -118,7 +119,7 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
   std::size_t bytes = 0;
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
     found.clear();
-    keyspace.for_each_in_slot(slot, [&](const Entry& entry) {
+    for_each_in_slot(keyspace, slot, [&](const Entry& entry) {
       if (pattern->matches(entry.key())) found.push_back(entry.key());
     });
     count_sorting(found.size());
@@ -138,9 +139,9 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
 Reply do_randomkey(const Keyspace& keyspace, const ReadContext& context, Args) {
   if (keyspace.size() == 0) return Reply::null();
   Prng prng(context.seed);
-  const auto [first, nth] = keyspace.slot_of(prng.below(keyspace.size()));
+  const auto [first, nth] = keyspace.tables().slot_of(prng.below(keyspace.size()));
   if (!context.is_replicated) {
-    const Entry* entry = keyspace.nth_of_slot(first, nth);
+    const Entry* entry = nth_of_slot(keyspace, first, nth);
     if (entry != nullptr) return Reply::bulk_of(entry->key());
   }
   const std::uint64_t position = prng.below(kHashPositions);

@@ -126,7 +126,7 @@ Reply pop_one(Execution& execution, std::string_view key, const Set& set) {
 
 Reply pop_many(Execution& execution, std::string_view key, const Set& set, std::int64_t count) {
   if (count == 0) return Reply::set({});
-  ReplyItems members(execution);
+  ReplyItems members(execution.replied_bytes_max);
   pick_random(execution.next_seed(), set.count(), count,
               [&](std::uint64_t index) { return members.add(set.at(index).view()); });
   Reply reply = members.take(Reply::set);

@@ -7,7 +7,7 @@
 #include "base/integer.hpp"
 #include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
-#include "kv/core/reply_items.hpp"
+#include "kv/core/string_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -138,9 +138,9 @@ using Operation = Set (*)(const std::vector<const Set*>& sets);
 Reply reply_with(Operation operation, const Keyspace& keyspace, Args args) {
   const auto sets = find_sets(keyspace, args.subspan(1));
   if (!sets) return sets.error();
-  ReplyItems members;
+  StringItems members;
   visit_all(operation(*sets), [&](std::string_view member) { return members.add(member); });
-  return members.take(Reply::set);
+  return members.take_set();
 }
 
 Reply store(Operation operation, Execution& execution, Args args, std::string_view event) {
@@ -158,9 +158,9 @@ Reply store(Operation operation, Execution& execution, Args args, std::string_vi
 Reply do_sinter(const Keyspace& keyspace, Args args) {
   const auto sets = find_sets(keyspace, args.subspan(1));
   if (!sets) return sets.error();
-  ReplyItems members;
+  StringItems members;
   visit_intersection(*sets, [&](std::string_view member) { return members.add(member); });
-  return members.take(Reply::set);
+  return members.take_set();
 }
 
 Reply do_sunion(const Keyspace& keyspace, Args args) {

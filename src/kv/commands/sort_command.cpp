@@ -234,7 +234,8 @@ Reply do_sort(Execution& execution, Args args) {
   if (!options) return options.error();
   options->rules = execution.rules;
   Keyspace& keyspace = execution.keyspace();
-  if (!options->store) return sort(keyspace, args[1], *options, ReplyItems(execution));
+  if (!options->store)
+    return sort(keyspace, args[1], *options, ReplyItems(execution.replied_bytes_max));
   const Reply reply = sort(keyspace, args[1], *options, ReplyItems());
   if (reply.is_error()) return reply;
   return store(keyspace, *options->store, std::get<Reply::Array>(reply.value));

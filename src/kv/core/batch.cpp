@@ -77,34 +77,46 @@ std::optional<Batch> get_renumber(Reader& in) {
 
 }  // namespace
 
+constexpr std::uint32_t kDeclaredVictim = 1U << 31;  // a flag in the number of the database
+
 void put_victim(const Victim& victim, Writer& out) {
-  out.put(victim.database);
+  out.put(victim.database | (victim.is_of_declared_cache ? kDeclaredVictim : 0));
   out.put_bytes(victim.key);
   out.put(victim.revision);
 }
 
 Victim get_victim(Reader& in) {
-  return {.database = in.u32(), .key = in.bytes(), .revision = in.u64()};
+  const std::uint32_t flagged = in.u32();
+  return {.database = flagged & ~kDeclaredVictim,
+          .key = in.bytes(),
+          .revision = in.u64(),
+          .is_of_declared_cache = (flagged & kDeclaredVictim) != 0};
 }
 
-void put_command(Args args, Writer& out) {
+std::size_t encoded_command_size(Args args) {
   CHECK(!args.empty() && args.size() <= UINT32_MAX);
   std::size_t size = sizeof(std::uint32_t);
   for (const std::string_view arg : args) {
     CHECK(arg.size() <= UINT32_MAX);
     size += sizeof(std::uint32_t) + arg.size();
   }
-  out.put_filled(size, [&](char* at) {
-    const auto put_size = [&](std::size_t number) {
-      std::memcpy(at, &number, sizeof(std::uint32_t));  // the low bytes come first
-      at += sizeof(std::uint32_t);
-    };
-    put_size(args.size());
-    for (const std::string_view arg : args) {
-      put_size(arg.size());
-      at += arg.copy(at, arg.size());
-    }
-  });
+  return size;
+}
+
+void put_command(Args args, char* at) {
+  const auto put_size = [&](std::size_t number) {
+    std::memcpy(at, &number, sizeof(std::uint32_t));  // the low bytes come first
+    at += sizeof(std::uint32_t);
+  };
+  put_size(args.size());
+  for (const std::string_view arg : args) {
+    put_size(arg.size());
+    at += arg.copy(at, arg.size());
+  }
+}
+
+void put_command(Args args, Writer& out) {
+  out.put_filled(encoded_command_size(args), [&](char* at) { put_command(args, at); });
 }
 
 std::string encoded_command(Args args) {

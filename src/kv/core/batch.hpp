@@ -58,7 +58,8 @@ struct Evict {
 struct Victim {
   std::uint32_t database = 0;
   std::string_view key;
-  std::uint64_t revision = 0;  // the key stays if it has another one by now
+  std::uint64_t revision = 0;         // the key stays if it has another one by now
+  bool is_of_declared_cache = false;  // the key stays if only maxmemory-policy covers it by now
 };
 void put_victim(const Victim& victim, Writer& out);
 Victim get_victim(Reader& in);
@@ -81,6 +82,8 @@ struct SourceProgress {
 };
 
 void put_command(Args args, Writer& out);
+std::size_t encoded_command_size(Args args);
+void put_command(Args args, char* at);  // REQUIRES: there is room for encoded_command_size()
 // Reads one command into `args`, as views into the reader's input. Fails `in` if the bytes are
 // malformed.
 void get_command(Reader& in, std::vector<std::string_view>& args);

@@ -35,6 +35,7 @@ struct CacheRule {
   std::uint64_t budget_bytes = 0;  // zero for the cache of maxmemory-policy, which has none
 
   bool is_whole_store() const { return budget_bytes == 0; }
+  std::uint64_t evicts_above() const { return budget_bytes - budget_bytes / 10; }
   // As in the setting `caches`. It has only printable ASCII characters.
   std::string text(char separator = ' ') const;
   std::string scope_text() const;

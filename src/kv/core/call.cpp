@@ -9,7 +9,11 @@ namespace {
 constexpr std::string_view kDatabase = "|db";
 constexpr std::string_view kFull = "|full";
 constexpr std::string_view kUser = "|user";
+constexpr std::string_view kForShard = "|shard";
 constexpr std::string_view kAs = "|as";
+constexpr std::string_view kRoute = "|route";
+constexpr std::string_view kInResp3 = "|resp3";
+constexpr std::string_view kAsPart = "|part";
 
 }  // namespace
 
@@ -44,6 +48,10 @@ Call read_markers(Args logged) {
   Call call{.words = logged};
   Args& words = call.words;
   if (words.empty() || !words[0].starts_with('|')) return call;
+  if (words.size() > 2 && words[0] == kRoute && !words[1].empty()) {
+    call.routing = words[1];
+    words = words.subspan(2);
+  }
   if (words.size() > 3 && words[0] == kAs) {
     const auto created_at = parse_unsigned<std::uint64_t>(words[2]);
     if (!created_at) return call;
@@ -58,6 +66,18 @@ Call read_markers(Args logged) {
     call.limits.user = words[1];
     words = words.subspan(2);
   }
+  if (words.size() > 1 && words[0] == kForShard) {
+    call.limits.is_for_shard = true;
+    words = words.subspan(1);
+  }
+  if (words.size() > 1 && words[0] == kInResp3) {
+    call.search_form.is_resp3 = true;
+    words = words.subspan(1);
+  }
+  if (words.size() > 1 && words[0] == kAsPart) {
+    call.search_form.is_part = true;
+    words = words.subspan(1);
+  }
   if (words.size() < 3 || words[0] != kDatabase) return call;
   const auto number = parse_integer(words[1]);
   if (!number || *number < 1 || *number >= kDatabasesMax) return call;
@@ -67,12 +87,20 @@ Call read_markers(Args logged) {
 }
 
 LoggedWords::LoggedWords(const Call& call) : words_(call.words) {
+  if (!call.routing.empty()) {
+    marked_.reserve(2 + call.words.size());
+    marked_.push_back(kRoute);
+    marked_.push_back(call.routing);
+  }
   if (call.sender) {
     created_at_ = std::to_string(call.sender->created_at.value());
-    marked_ = {kAs, call.sender->name, created_at_};
+    marked_.insert(marked_.end(), {kAs, call.sender->name, created_at_});
   }
   if (call.limits.memory_is_full) marked_.push_back(kFull);
   if (call.limits.user) marked_.insert(marked_.end(), {kUser, *call.limits.user});
+  if (call.limits.is_for_shard) marked_.push_back(kForShard);
+  if (call.search_form.is_resp3) marked_.push_back(kInResp3);
+  if (call.search_form.is_part) marked_.push_back(kAsPart);
   if (call.database != 0) {
     database_ = std::to_string(call.database);
     marked_.insert(marked_.end(), {kDatabase, database_});

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/core/command.hpp"
+#include "resp/reply_writer.hpp"
 
 namespace holdfast::kv {
 
@@ -24,6 +25,14 @@ struct ScriptLimits {
   bool memory_is_full = false;  // the client's node uses more memory than `maxmemory`
   // The user who sent the script. nullopt: one who had all rights at that moment.
   std::optional<std::string_view> user = {};
+  // The client has chosen one shard of several, by its shard port or by SHARD ONLY.
+  bool is_for_shard = false;
+};
+
+// The form of the reply to a command that reads an index.
+struct SearchForm {
+  bool is_resp3 = false;
+  bool is_part = false;  // the client's node merges the replies of several shards
 };
 
 // The user who sent a write. A user that was deleted and created again is another one.
@@ -56,7 +65,11 @@ struct Call {
   std::uint32_t database = 0;
   std::optional<Sender> sender = {};  // nullopt: the user `default`
   ScriptLimits limits = {};
-  bool is_no_touch = false;  // see ReadContext; the log does not have it
+  bool is_no_touch = false;       // see ReadContext; the log does not have it
+  std::string_view routing = {};  // an encoded Routing, or empty
+  SearchForm search_form = {};
+  // A read may reply with a Reply::Encoded in this protocol. The log does not have it.
+  std::optional<resp::Protocol> reply_protocol = {};
 
   // Whether the command is known and has a valid number of arguments.
   bool is_valid() const { return row != nullptr && row->accepts(args.size()); }
@@ -89,9 +102,12 @@ struct Call {
 // The words of a call in the log. Markers before the client's words carry the rest of the call,
 // each only if it differs from the default, in this order:
 //
+//   |route BYTES       see Routing; from feature::kForwarding on
 //   |as NAME CREATED   the sender; from feature::kRightsAtExecution on
 //   |full              ScriptLimits::memory_is_full
 //   |user NAME         ScriptLimits::user
+//   |shard             ScriptLimits::is_for_shard; from feature::kStoreScope on
+//   |resp3, |part      the SearchForm of a read, which never gets into the log
 //   |db DATABASE
 //
 // They stand before ONCE, so the memory may be full when a client repeats a request. Clients cannot
@@ -113,6 +129,8 @@ class LoggedWords {
 Call read_markers(Args logged);
 // Whether these rules have the markers that the call needs.
 inline bool has_markers_for(const Call& call, std::uint32_t rules) {
+  if (!call.routing.empty() && !has(rules, feature::kForwarding)) return false;
+  if (call.limits.is_for_shard && !has(rules, feature::kStoreScope)) return false;
   if (call.sender && !has(rules, feature::kRightsAtExecution)) return false;
   return has(rules, feature::kDatabases) ||
          (call.database == 0 && !call.limits.memory_is_full && !call.limits.user);

@@ -14,10 +14,10 @@ namespace holdfast::kv {
 using Categories = std::uint32_t;
 
 // In the order of ACL CAT, without the '@'.
-inline constexpr std::array<std::string_view, 21> kCategoryNames{
-    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
-    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
-    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+inline constexpr std::array<std::string_view, 24> kCategoryNames{
+    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash", "string",
+    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast", "slow",
+    "blocking", "dangerous",   "connection", "transaction", "scripting", "bloom", "json", "search"};
 
 // The categories with these names. A wrong name does not compile.
 consteval Categories categories(std::initializer_list<std::string_view> names) {

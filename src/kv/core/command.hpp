@@ -53,6 +53,9 @@ inline constexpr Flags kReadsPrefix = 1 << 26;     // reads all keys that begin 
 // must be answered first.
 inline constexpr Flags kOfThisNode = 1 << 27;
 inline constexpr Flags kAlwaysTouches = 1 << 28;  // counts as a use in spite of CLIENT NO-TOUCH
+// With `cross-slot-commands split`, a node divides its keys among their slots.
+inline constexpr Flags kSplits = 1 << 29;
+inline constexpr Flags kAllDatabases = 1 << 30;  // its Reach::kAllKeys ignores the selected one
 }  // namespace flag
 
 // A part of the documentation, and what its commands have in common.
@@ -63,16 +66,19 @@ struct Group {
 };
 namespace group {
 inline constexpr Group kBitmap{"bitmap", categories({"bitmap"})};
+inline constexpr Group kBloom{"bf", categories({"bloom"})};
 inline constexpr Group kCluster{"cluster"};
 inline constexpr Group kConnection{"connection", categories({"connection"})};
 inline constexpr Group kGeneric{"generic", categories({"keyspace"})};
 inline constexpr Group kGeo{"geo", categories({"geo"})};
 inline constexpr Group kHash{"hash", categories({"hash"})};
 inline constexpr Group kHyperLogLog{"hyperloglog", categories({"hyperloglog"})};
+inline constexpr Group kJson{"json", categories({"json"})};
 inline constexpr Group kList{"list", categories({"list"})};
 inline constexpr Group kPubsub{"pubsub", categories({"pubsub"}), flag::kPubsub};
 inline constexpr Group kRaft{"raft"};
 inline constexpr Group kScripting{"scripting", categories({"scripting"})};
+inline constexpr Group kSearch{"search", categories({"search"})};
 inline constexpr Group kServer{"server"};
 inline constexpr Group kSessions{"sessions"};
 inline constexpr Group kSet{"set", categories({"set"})};
@@ -88,12 +94,14 @@ enum class Channels : std::uint8_t { kNone, kFirst, kAll, kAllArePatterns };
 // The part of a sharded store that a command concerns, besides its keys; see SlotGuard.
 enum class Reach : std::uint8_t {
   kKeys,
-  kAllKeys,   // all keys of a database, or all subscribers, of which a shard has only some
-  kChannels,  // channels that have slots, as keys do
-  kCatalog,   // it changes the catalog; see ShardState
-  kScripts,   // it loads a script, which all shards must get
-  kSessions,  // it opens or closes a session, which all shards must know
-  kOwnSlots,  // the rest of its transaction may use all slots of this shard
+  kAllKeys,    // all keys of a database, or all subscribers, of which a shard has only some
+  kChannels,   // channels that have slots, as keys do
+  kCatalog,    // it changes the catalog; see ShardState
+  kScripts,    // it loads a script, which all shards must get
+  kSessions,   // it opens or closes a session, which all shards must know
+  kOwnSlots,   // the rest of its transaction may use all slots of this shard
+  kNamedSlot,  // its third word is the number of a slot
+  kOneShard,   // a tool must send it to each shard
 };
 
 using KeyNames = std::set<std::string, std::less<>>;
@@ -182,6 +190,13 @@ struct Command {
     return is_write() && (!keys.may_store || std::ranges::any_of(args, is_store_option));
   }
 };
+
+constexpr bool is_of_indexes(const Command& row) {
+  return row.group == &group::kSearch;
+}
+constexpr bool reads_indexes(const Command& row) {
+  return row.has(flag::kOfThisNode) && is_of_indexes(row);
+}
 
 // The categories of a command, which are those of Redis 7 if it has the command, too.
 Categories categories_of(const Command& row);

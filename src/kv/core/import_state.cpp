@@ -7,7 +7,8 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::uint8_t kHasImportMasters = 128;  // it is added to the phase
+constexpr std::uint8_t kHasImportMasters = 128;    // it is added to the phase
+constexpr std::uint8_t kHasSpanningExamples = 64;  // so is this
 
 void put_import_progress(const ImportProgress& progress, bool has_history, Writer& out) {
   out.put(progress.writes);
@@ -49,6 +50,8 @@ std::string_view ImportState::phase_name() const {
       return "following";
     case Phase::kSwitched:
       return "switched";
+    case Phase::kRestoring:
+      return "restoring";
   }
   std::unreachable();
 }
@@ -56,7 +59,12 @@ std::string_view ImportState::phase_name() const {
 void put_import_state(const ImportState& state, std::uint32_t rules, Writer& out) {
   const bool has_history = has(rules, feature::kImportHistory);
   const std::uint8_t mark = state.masters.empty() ? 0 : kHasImportMasters;
-  out.put(static_cast<std::uint8_t>(std::to_underlying(state.phase) | mark));
+  const std::uint8_t spans = state.spanning.empty() ? 0 : kHasSpanningExamples;
+  out.put(static_cast<std::uint8_t>(std::to_underlying(state.phase) | mark | spans));
+  if (spans != 0) {
+    out.put_bytes(state.spanning.splittable);
+    out.put_bytes(state.spanning.atomic);
+  }
   if (!has_history && state.phase == ImportState::Phase::kNone) return;
   out.put_bytes(state.source);
   out.put(state.owner);
@@ -77,9 +85,13 @@ ImportState get_import_state(std::uint32_t rules, Reader& in) {
   std::uint8_t number = in.u8();
   const bool has_masters = has(rules, feature::kShards) && number >= kHasImportMasters;
   if (has_masters) number -= kHasImportMasters;
-  if (number > std::to_underlying(ImportState::Phase::kSwitched)) in.fail();
-  if (!in.ok() || (!has_history && number == 0)) return {};
   ImportState state;
+  if (has(rules, feature::kStoreScope) && number >= kHasSpanningExamples) {
+    number -= kHasSpanningExamples;
+    state.spanning = {std::string(in.bytes()), std::string(in.bytes())};
+  }
+  if (number > std::to_underlying(ImportState::Phase::kRestoring)) in.fail();
+  if (!in.ok() || (!has_history && number == 0)) return {};
   state.phase = static_cast<ImportState::Phase>(number);
   state.source = in.bytes();
   state.owner = in.u64();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/codec.hpp"
+#include "kv/core/spanning_examples.hpp"
 
 namespace holdfast::kv {
 
@@ -36,7 +37,7 @@ struct ImportProgress {
 // expires there. See kv/request/import_commands.cpp.
 struct ImportState : ImportProgress {
   // Snapshots contain these numbers.
-  enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched };
+  enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched, kRestoring };
   struct Master {
     std::string name;  // the tool lists the master's slots here
     ImportProgress progress = {};
@@ -50,10 +51,19 @@ struct ImportState : ImportProgress {
   // Empty unless the source is a Redis Cluster with several masters. Then the inherited fields only
   // sum them up for monitoring: `offset` is their total, and `stepped_ms` their earliest.
   std::vector<Master> masters = {};
+  // The source has executed these. They are set only with feature::kStoreScope.
+  SpanningExamples spanning = {};
 
-  bool is_active() const { return phase == Phase::kCopying || phase == Phase::kFollowing; }
+  // A restore is described in kv/shard_commands/restore_commands.cpp.
+  bool is_restoring() const { return phase == Phase::kRestoring; }
+  bool is_active() const { return phase != Phase::kNone && phase != Phase::kSwitched; }
   std::string_view phase_name() const;
 };
+
+// Returns ImportState::source for the restore of the backup with this number.
+inline std::string restore_source(std::uint64_t backup) {
+  return "backup://" + std::to_string(backup);
+}
 
 void put_import_state(const ImportState& state, std::uint32_t rules, Writer& out);
 // Fails `in` if the bytes are malformed.

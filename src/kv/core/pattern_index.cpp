@@ -50,6 +50,7 @@ void PatternIndex::remove(std::string_view pattern) {
 }
 
 std::vector<std::string_view> PatternIndex::matching(std::string_view text) const {
+  if (patterns_.empty()) return {};
   std::vector<const Anchors::value_type*> occurring;
   const auto note = [&](const Anchors::value_type& anchor) {
     occurring.push_back(&anchor);

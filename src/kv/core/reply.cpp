@@ -28,6 +28,8 @@ enum class Tag : std::uint8_t {
   kPairs = 15,  // this and the next ones only with feature::kCollections
   kStreams = 16,
   kDecimal = 17,
+  kShapes = 18,   // only with feature::kDocuments
+  kEncoded = 19,  // only with feature::kIndexes
 };
 
 void put_tag(Tag tag, Writer& out) {
@@ -80,6 +82,8 @@ void encode_nested(const Reply& reply, int depth, Writer& out) {
             put_tag(Tag::kDouble, out);
             out.put(std::bit_cast<std::uint64_t>(d.value));
           },
+          [&](const Reply::Shapes& shapes) { put_items(Tag::kShapes, shapes.items, depth, out); },
+          [&](const Reply::Encoded& e) { put_text(Tag::kEncoded, e.bytes, out); },
           [&](const Reply::Decimal& d) { put_text(Tag::kDecimal, d.text, out); },
           [&](const Reply::BigNumber& n) { put_text(Tag::kBigNumber, n.digits, out); },
       },
@@ -129,6 +133,13 @@ Reply decode_nested(Reader& in, int depth_left) {
       return {Reply::Decimal{std::string(in.bytes())}};
     case Tag::kStreams:
       return Reply::streams(get_pairs(in, depth_left));
+    case Tag::kShapes: {
+      Reply::Shapes shapes{get_items(in, depth_left)};
+      if (shapes.items.size() != 2) break;
+      return {std::move(shapes)};
+    }
+    case Tag::kEncoded:
+      return {Reply::Encoded{std::string(in.bytes())}};
     case Tag::kSet:
       return Reply::set(get_items(in, depth_left));
     case Tag::kVerbatim:
@@ -154,6 +165,20 @@ Reply decode_nested(Reader& in, int depth_left) {
 }
 
 }  // namespace
+
+Reply Reply::by_protocol(Reply resp2, Reply resp3) {
+  return {Shapes{std::get<Array>(array_of(std::move(resp2), std::move(resp3)).value)}};
+}
+
+Reply Reply::refused(Refusal refusal) {
+  const std::string slot = std::to_string(refusal.slot);
+  Reply reply = error(resp::ErrorCode::kTryAgain, {"the shard has not executed the command"});
+  if (refusal.kind == Refusal::Kind::kMoved)
+    reply = error(resp::ErrorCode::kMoved, {slot, std::to_string(refusal.owner)});
+  if (refusal.kind == Refusal::Kind::kMoving) reply = error(resp::ErrorCode::kSlotMoving, {slot});
+  std::get<Error>(reply.value).refusal = refusal;
+  return reply;
+}
 
 Reply Reply::error(resp::ErrorCode code, std::initializer_list<std::string_view> details) {
   return {Error{resp::error_text(code, details), code}};
@@ -192,6 +217,8 @@ std::size_t full_bytes(const Reply& reply) {
                      [&](const Reply::Set& set) { return of_items(set.items); },
                      [&](const Reply::Pairs& pairs) { return of_items(pairs.items); },
                      [&](const Reply::Streams& streams) { return of_items(streams.items); },
+                     [&](const Reply::Shapes& shapes) { return of_items(shapes.items); },
+                     [](const Reply::Encoded& encoded) { return encoded.bytes.size(); },
                      [](const auto&) { return std::size_t{0}; },
                  },
                  reply.value);

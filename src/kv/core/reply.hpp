@@ -18,6 +18,24 @@ enum class ErrorCode : std::uint8_t;  // see resp/errors.hpp
 
 namespace holdfast::kv {
 
+// The reason why a shard has not executed a request that can succeed later or elsewhere. A script
+// can imitate the text of such an error, but not this.
+struct Refusal {
+  enum class Kind : std::uint8_t {
+    kNone,
+    kMoved,          // `slot` belongs to the shard `owner`
+    kMoving,         // `slot` is changing its shard
+    kOutOfOrder,     // it might overtake a refused request, or was routed by an old map
+    kEpochClosed,    // see Forwarders
+    kScriptMissing,  // see Routing::checks_scripts
+  };
+  Kind kind = Kind::kNone;
+  std::uint8_t owner = 0;
+  std::uint16_t slot = 0;
+
+  explicit operator bool() const { return kind != Kind::kNone; }
+};
+
 // The reply of a command, independent of the protocol's version. resp::ReplyWriter sends it as
 // RESP2 or RESP3, and sessions record it.
 struct Reply {
@@ -34,6 +52,7 @@ struct Reply {
   struct Error {  // "-ERR …": an upper-case prefix, a space, a text
     std::string text;
     resp::ErrorCode code = {};  // encode() leaves it out, and decode_reply() finds it by the text
+    Refusal refusal = {};       // encode() leaves it out
     bool operator==(const Error& other) const { return text == other.text; }
   };
   struct Bulk {
@@ -82,6 +101,15 @@ struct Reply {
     bool operator==(const BigNumber&) const = default;
   };
 
+  struct Shapes {  // two items: the reply in RESP2, and that in RESP3
+    std::vector<Reply> items;
+    bool operator==(const Shapes&) const = default;
+  };
+  struct Encoded {  // a whole reply in the client's protocol; scripts never get one
+    std::string bytes;
+    bool operator==(const Encoded&) const = default;
+  };
+
   // The reply to PUBLISH: how many clients get a message of this channel. The answering node
   // counts them when it sends the reply, because only it knows its own subscribers exactly.
   struct Receivers {
@@ -91,7 +119,7 @@ struct Reply {
   };
 
   std::variant<Null, Status, Error, std::int64_t, Bulk, Array, Map, Verbatim, NullArray, Set,
-               Receivers, Boolean, Double, BigNumber, Pairs, Streams, Decimal>
+               Receivers, Boolean, Double, BigNumber, Pairs, Streams, Decimal, Shapes, Encoded>
       value;
 
   static Reply null() { return {Null{}}; }
@@ -101,6 +129,7 @@ struct Reply {
   static Reply error(std::string text) { return {Error{std::move(text)}}; }
   // An error on which a program acts; see resp::error_text().
   static Reply error(resp::ErrorCode code, std::initializer_list<std::string_view> details = {});
+  static Reply refused(Refusal refusal);
   static Reply integer(std::int64_t n) { return {n}; }
   static Reply bulk(std::string bytes) { return bulk(Value(std::move(bytes))); }
   // The same with a copy of the bytes, which is made in place.
@@ -117,6 +146,7 @@ struct Reply {
     items.push_back(std::move(second));
     return {std::move(items)};
   }
+  static Reply by_protocol(Reply resp2, Reply resp3);
   static Reply bulk(Value bytes) { return {Bulk{std::move(bytes)}}; }
   static Reply array(Array items) { return {std::move(items)}; }
   static Reply map(std::vector<Reply> items) { return {Map{std::move(items)}}; }
@@ -130,6 +160,10 @@ struct Reply {
   bool is_error(resp::ErrorCode code) const {
     const auto* error = std::get_if<Error>(&value);
     return error != nullptr && error->code == code;
+  }
+  Refusal refusal() const {
+    const auto* error = std::get_if<Error>(&value);
+    return error == nullptr ? Refusal() : error->refusal;
   }
   bool is_null() const {
     return std::holds_alternative<Null>(value) || std::holds_alternative<NullArray>(value);

@@ -17,8 +17,8 @@ class ReplyItems {
  public:
   ReplyItems() = default;
   // For write commands, which must build their reply before they change anything.
-  explicit ReplyItems(const Execution& execution)
-      : bytes_max_(std::min(ReplyLimit::bytes(), execution.replied_bytes_max)) {}
+  explicit ReplyItems(std::size_t replied_bytes_max)
+      : bytes_max_(std::min(ReplyLimit::bytes(), replied_bytes_max)) {}
 
   // Returns false if the reply is too long. Further items are ignored then.
   bool add(std::string_view text) {
@@ -30,6 +30,12 @@ class ReplyItems {
   bool add_null() { return add(0, Reply::null()); }
   // For an item that is not a string, such as an array.
   bool add(Reply item) { return add(full_bytes(item), std::move(item)); }
+  // Counts an item towards the limit, but does not keep it.
+  bool count_item(std::size_t bytes) {
+    constexpr std::size_t kItemBytes = 16;  // so that very many short items reach the limit, too
+    bytes_ += bytes + kItemBytes;
+    return !is_too_long();
+  }
 
   bool is_empty() const { return items_.empty(); }
   bool is_too_long() const { return bytes_ > bytes_max_; }
@@ -49,9 +55,7 @@ class ReplyItems {
     return true;
   }
   bool make_room(std::size_t bytes) {
-    constexpr std::size_t kItemBytes = 16;  // so that very many short items reach the limit, too
-    bytes_ += bytes + kItemBytes;
-    if (is_too_long()) return false;
+    if (!count_item(bytes)) return false;
     // Items take long to move, so a short reply grows in larger steps than a vector would.
     if (items_.empty()) items_.reserve(20);
     if (items_.size() == 20) items_.reserve(256);

@@ -16,9 +16,14 @@ struct RequestLimits {
   // default leaves some room below that of --maxmemory-clients, which would close the connection.
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
-  bool guards_scripts = true;  // see ScriptGuard; from feature::kRunawayScripts on
+  bool guards_scripts = true;    // see ScriptGuard; from feature::kRunawayScripts on
+  bool splits_commands = false;  // see flag::kSplits; from feature::kStoreScope on
 
   std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/core/work.hpp
+  // The two switches as snapshots and digests have them.
+  std::uint8_t switches() const {
+    return static_cast<std::uint8_t>((guards_scripts ? 1 : 0) | (splits_commands ? 2 : 0));
+  }
   bool operator==(const RequestLimits&) const = default;
 };
 
@@ -36,6 +41,7 @@ inline constexpr std::string_view kWorkSetting = "max-work-ms";
 inline constexpr std::string_view kReplySetting = "max-reply-bytes";
 inline constexpr std::string_view kScriptMemorySetting = "max-script-memory";
 inline constexpr std::string_view kGuardSetting = "runaway-script-guard";
+inline constexpr std::string_view kCrossSlotSetting = "cross-slot-commands";
 inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
 
 // In the order in which snapshots have them.

@@ -81,7 +81,17 @@ inline constexpr Feature kStateMemory{7};         // the state beside the keys c
 inline constexpr Feature kImportTarget{7};        // an import can follow into one database
 inline constexpr Feature kShortNumbers{7};        // numbers stay below 10^14 after an ordinary restore
 inline constexpr Feature kSnapshotTerms{7};       // see raft::SnapshotMeta::terms
+inline constexpr Feature kDeclaredVictims{7};     // see Victim::is_of_declared_cache
 
+inline constexpr Feature kForwarding{7};          // see Routing; shards talk through node::Channels
+inline constexpr Feature kStoreScope{7};          // a script either covers the store or keeps to its shard
+inline constexpr Feature kMovedChanges{7};        // a busy key moves by its changes
+inline constexpr Feature kMoveRoom{7};            // the target of a move decides whether it has room
+inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a wrong one stops serving
+inline constexpr Feature kLiveRestore{7};         // a backup can be restored into a running store
+
+inline constexpr Feature kDocuments{7};           // JSON documents and Bloom filters
+inline constexpr Feature kIndexes{7};             // the definitions and aliases of search indexes
 }  // namespace feature
 // clang-format on
 

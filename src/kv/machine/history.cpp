@@ -1,5 +1,6 @@
 #include "base/checksum.hpp"
 #include "kv/machine/state.hpp"
+#include "kv/store/key_scan.hpp"
 
 // How replicas notice that their states differ; see State::history.
 
@@ -55,9 +56,10 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   }
   bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
   bytes += shards.encoded();
+  if (!databases.indexes().empty()) out.put(databases.indexes().digest());
   if (has(rules, feature::kWatchOfMissingKeys)) out.put(databases.digest_of_removed_keys());
   if (has(rules, feature::kRunawayScripts)) {
-    out.put(static_cast<std::uint8_t>(request_limits.guards_scripts));
+    out.put(request_limits.switches());
     out.put_bytes(script_guard.logged().encoded());
   }
   for (const auto& [id, source] : sources) {
@@ -87,10 +89,10 @@ std::uint64_t State::digest_of_next_keys() {
       ++next_keys.slot;
       ++slots;
     }
-    Keyspace::ScanStep step{};
+    ScanStep step{};
     keys.clear();
     if (keyspace.size_of_slot(next_keys.slot) > 0) {
-      step = keyspace.add_keys(next_keys.slot, next_keys.position, kKeysAtOnce, keys);
+      step = add_keys(keyspace, next_keys.slot, next_keys.position, kKeysAtOnce, keys);
     }
     read += step.count * kReadPerKey;
     for (const PositionedKey& key : keys) {

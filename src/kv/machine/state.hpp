@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/index/indexer.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/request/request.hpp"
 #include "kv/state/declarations.hpp"
@@ -69,6 +70,7 @@ struct State {
   Feeds feeds;
   FeedWriter feed_writer{feeds, databases};
   Eviction eviction{databases, feeds};
+  Indexer indexer{databases};
   Sources sources;
   std::uint64_t renumbered_cluster = 0;  // of the last Renumber
   Journal journal{databases, scripts, libraries, notifier};
@@ -104,6 +106,7 @@ struct State {
   CompactionCursor compacted;
   std::uint64_t work_done = 0;         // by the last entry; see kv/core/work.hpp
   std::uint64_t changes = 0;           // see StateMachine::change_count()
+  std::uint64_t client_requests = 0;   // see StateMachine::client_requests()
   std::vector<std::string_view> args;  // reused, so that parsing does not allocate
 };
 

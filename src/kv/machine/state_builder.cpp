@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/machine/state.hpp"
-#include "kv/request/move_commands.hpp"
+#include "kv/shard_commands/move_commands.hpp"
 
 namespace holdfast::kv {
 
@@ -30,7 +30,7 @@ bool StateBuilder::load(StateHeader header) {
   for (std::uint32_t number = 0; const Revisions& revisions : header.databases) {
     // No real keyspace has had so many changes, and further ones must still fit into an entry.
     if (revisions.last > Entry::kRevisionMax / 2) return false;
-    state_->databases[number++].restore_revisions(revisions);
+    state_->databases[number++].numbering().restore(revisions);
   }
   if (header.revision_floor > Entry::kRevisionMax / 2) return false;
   state_->databases.set_revision_floor(header.revision_floor);
@@ -49,6 +49,9 @@ bool StateBuilder::load(StateHeader header) {
   if (!state_->declarations.restore(header.declarations)) return false;
   if (!state_->shards.restore(header.shards)) return false;
   if (!state_->script_guard.logged().restore(header.runaways)) return false;
+  IndexDefinitions indexes;
+  if (!indexes.restore(header.indexes)) return false;
+  state_->databases.set_indexes(std::move(indexes));
   hide_moving_slots(state_->shards, state_->databases[0]);
   state_->import = header.import;
   state_->databases.declare(header.caches);
@@ -71,7 +74,7 @@ bool StateBuilder::load(std::vector<Session> sessions) {
 // Reserves room for every run first, so that its table need not grow step by step.
 bool StateBuilder::load(const std::vector<Run>& runs) {
   return std::ranges::all_of(runs, [this](const Run& run) {
-    state_->databases[run.database].reserve(run.slot, run.pairs.size());
+    state_->databases[run.database].stored().tables().reserve(run.slot, run.pairs.size());
     return std::ranges::all_of(run.pairs, [&](const Pair& pair) { return load(run, pair); });
   });
 }
@@ -82,14 +85,15 @@ bool StateBuilder::load(const Run& run, const Pair& pair) {
     if (type_of(unfinished_) != pair.type) unfinished_ = make_content(pair.type);
     if (!add_piece(unfinished_, pair.value)) return false;
     if (!pair.is_complete) return true;
-    if (pair.type != Type::kStream && count_in(unfinished_) == 0) return false;
+    if (is_void(unfinished_)) return false;
   }
-  if (pair.revision > Entry::kRevisionMax) return false;
+  Keyspace& keyspace = state_->databases[run.database];
+  if (pair.revision == 0 || pair.revision > keyspace.revision()) return false;
   EntryHandle entry =
       is_string ? EntryHandle(pair.key, pair.value, pair.expires_ms)
                 : EntryHandle(pair.key, std::exchange(unfinished_, Content()), pair.expires_ms);
   entry->set_revision(pair.revision);
-  return state_->databases[run.database].restore(run.slot, std::move(entry));
+  return keyspace.stored().restore(run.slot, std::move(entry));
 }
 
 std::optional<StateMachine> StateBuilder::finish() {

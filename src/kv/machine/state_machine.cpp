@@ -12,11 +12,13 @@
 #include "kv/compat/executors.hpp"
 #include "kv/compat/first_release.hpp"
 #include "kv/core/number_floor.hpp"
+#include "kv/index/index_reads.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "kv/request/transaction.hpp"
-#include "kv/state/catalog.hpp"
+#include "kv/shard_commands/restore_commands.hpp"
+#include "kv/store/moving_keys.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -71,27 +73,9 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
 }
 
 Reply State::execute(const Call& call, Execution& execution) {
+  if (import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
   return call.once ? execute_once(call, execution)
                    : execute_request(*call.row, execution, call.args);
-}
-
-// The request may have waited while its slot was given away. A session never records that refusal.
-Reply State::execute_in_slot(const Call& call, Execution& execution) {
-  const NodeId source = notifier.origin.source;
-  SlotGuard guard(shards, source);
-  Reply reply;
-  if (planted(Bug::kOwnerOnlyAtArrival) || guard.admits(call)) {
-    if (guard.changes_catalog()) ++shards.catalog_version;
-    execution.slots = &guard;
-    notifier.published_count = &shards.published;
-    reply = execute(call, execution);
-    execution.slots = nullptr;
-    notifier.published_count = nullptr;
-  }
-  if (!guard.refusal()) return reply;
-  if (const auto slot = moving_slot(*guard.refusal()))
-    shards.moves.fences[source].add({*slot, *slot});
-  return *guard.refusal();
 }
 
 void State::update_feeds() {
@@ -134,7 +118,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .rules = rules,
                       .work_done = work_done,
                       .keys_read = events.keys_read,
-                      .draws = from.draws};
+                      .draws = from.draws,
+                      .feed_writer = &feed_writer};
   events.batch_begins(batch.source);
   Reader in(batch.commands.substr(from.command_offset));
   for (std::uint32_t i = from.command; i < batch.count; ++i) {
@@ -242,7 +227,7 @@ void State::apply(const OpenEpoch& batch, ApplyEvents& events) {
 void State::apply(const RaiseRules& batch, ApplyEvents&) {
   if (!has(rules, feature::kWatchOfMissingKeys) &&
       has(batch.version, feature::kWatchOfMissingKeys)) {
-    for (Keyspace& keyspace : databases.activate_all()) keyspace.forget_removed_keys();
+    for (Keyspace& keyspace : databases.activate_all()) keyspace.numbering().forget_removed_keys();
   }
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
@@ -318,13 +303,17 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
   const Command* command = call.row;
   if (command == nullptr) return unknown_command(args);
   if (!call.is_valid()) return wrong_arity(command->name);
+  if (state_->import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
   if (command->keys.may_store && !command->writes(args)) {
     const std::string read_only = std::string(command->name) + "_ro";
     command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
   std::optional<SlotGuard> guard;
-  if (state_->shards.is_sharded() && !guard.emplace(state_->shards).admits(call))
-    return *guard->refusal();
+  if (state_->shards.is_sharded()) guard.emplace(state_->shards).take_scope(call, state_->rules);
+  if (guard && !guard->admits(call)) return *guard->refusal();
+  // A node catches up by a DBSIZE, and the tool that watches a move by a SCRIPT EXISTS.
+  if (guard && command->has(flag::kReadonly) && args.size() > 1 && command->name != "script|exists")
+    ++state_->client_requests;
   const ReplyLimit reply_limit(context.memory);
   const Reading reading{.executor = executor_for(state_->rules),
                         .databases = state_->databases,
@@ -342,6 +331,8 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
                         .slots = guard ? &*guard : nullptr,
                         .sender = sender_name(call)};
   const Activity::Request shown(reading.guard.activity(), command);
+  if (reads_indexes(*command))
+    return read_indexes(state_->indexer, call, reading, work_max, detached);
   if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
   if (detached && context.counts_as_use(command->flags)) {
     reading.databases[call.database].note_use(*command, args, true);
@@ -378,7 +369,7 @@ std::optional<StateMachine> StateMachine::take_dropped() {
   auto dropped = state_->databases.take_dropped();
   if (dropped.empty()) return std::nullopt;
   StateMachine holder;
-  holder.state_->databases[0].keep_dropped(std::move(dropped));
+  holder.state_->databases[0].stored().keep_dropped(std::move(dropped));
   return holder;
 }
 
@@ -458,35 +449,6 @@ const Declarations& StateMachine::declarations() const {
   return state_->declarations;
 }
 
-const ShardState& StateMachine::shards() const {
-  return state_->shards;
-}
-
-std::string StateMachine::catalog() const {
-  const State& state = *state_;
-  Catalog catalog{
-      .version = state.shards.catalog_version,
-      .script_flushes = state.shards.script_flushes,
-      .last_session_id = state.sessions.last_id(),
-      .groups = state.shards.groups,
-      .removed = state.shards.removed,
-      .slots = state.shards.slots,
-      .plan = state.shards.moves.plan,
-      .users = state.users,
-      .settings = {state.request_limits, key_events(), state.databases.cache_settings()}};
-  for (const auto& [name, library] : state.libraries.all())
-    catalog.libraries.push_back(library->source);
-  return catalog.encoded();
-}
-
-std::string StateMachine::baggage_of(SlotSpan span) const {
-  std::string bytes;
-  Writer out(bytes);
-  out.put_bytes(state_->feeds.encoded_of(span));
-  for (const Session& session : state_->sessions.part_for(span)) put_session(session, out);
-  return bytes;
-}
-
 const Scripts& StateMachine::kept_scripts() const {
   return state_->scripts;
 }
@@ -523,6 +485,7 @@ std::uint64_t StateMachine::digest_of_data() {
     out.put(state_->databases.digest_of_removed_keys());
   out.put(state_->libraries.digest());
   out.put_bytes(state_->feeds.encoded());
+  if (!index_definitions().empty()) out.put(index_definitions().digest());
   out.put(footprint());
   out.put(next_expiry_ms().value_or(0));
   out.put(key_events().bits());
@@ -539,12 +502,12 @@ const Keyspace& StateMachine::keyspace(std::uint32_t database) const {
   return std::as_const(state_->databases)[database];
 }
 std::size_t StateMachine::key_count() const {
-  return state_->databases.size() - keyspace(0).hidden_size();
+  return state_->databases.size() - hidden_size(keyspace(0));
 }
 std::vector<DatabaseCounts> StateMachine::databases() const {
   std::vector<DatabaseCounts> counts;
   for (std::uint32_t number = 0; const Keyspace& keyspace : std::as_const(state_->databases)) {
-    if (const std::size_t keys = keyspace.size() - keyspace.hidden_size(); keys > 0) {
+    if (const std::size_t keys = keyspace.size() - hidden_size(keyspace); keys > 0) {
       counts.push_back({number, keys, std::min(keys, keyspace.expiring()),
                         keyspace.mean_expiry_ms(), keyspace.hashes_expiring()});
     }
@@ -557,6 +520,9 @@ std::uint64_t StateMachine::expired_count() const {
 }
 std::uint64_t StateMachine::change_count() const {
   return state_->changes;
+}
+std::uint64_t StateMachine::client_requests() const {
+  return state_->client_requests;
 }
 std::uint64_t StateMachine::work_of_last_entry() const {
   return state_->work_done;

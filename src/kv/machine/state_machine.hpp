@@ -14,7 +14,7 @@
 #include "kv/core/request_limits.hpp"
 #include "kv/request/command_table.hpp"
 #include "kv/request/detached_read.hpp"
-#include "kv/state/shard_state.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 #include "kv/store/apply_events.hpp"
 #include "kv/store/session.hpp"
@@ -24,6 +24,8 @@ namespace holdfast::kv {
 class Activity;
 class Declarations;
 class Eviction;
+class IndexDefinitions;
+class Indexer;
 class Keyspace;
 class ScriptGuard;
 class Scripts;
@@ -120,18 +122,28 @@ class StateMachine {
   // The setting notify-keyspace-events, which is the same on all nodes.
   const EventSetting& key_events() const;
   const RequestLimits& request_limits() const;
+  bool splits_cross_slot_commands() const { return request_limits().splits_commands; }
+  std::uint64_t digest_of_settings() const;  // see ClusterSettings; includes the indexes
   const ImportState& import_state() const;
   Eviction& eviction();  // valid until another state is assigned to this object
   const Eviction& eviction() const;
+  Indexer& indexer();  // valid as long as eviction()
+  const Indexer& indexer() const;
+  const IndexDefinitions& index_definitions() const;
+  // Whether the read needs further steps of the indexer.
+  bool awaits_indexer(const Call& call) const;
+  // See Indexer::limit_memory(). A limit of zero means that there is none.
+  std::string limit_indexes(std::uint64_t limit_bytes,
+                            const std::function<std::uint64_t()>& heap_bytes);
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
-  // An estimate of the memory of the keys, scripts and recorded replies. It is closer than the
-  // footprint, but differs between replicas.
+  // An estimate of the memory of the keys, indexes, scripts and recorded replies. It is closer than
+  // the footprint, but differs between replicas.
   std::uint64_t memory() const;
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.
   bool compact(collection::Compaction& compaction);
-  // See Keyspace::sweep().
+  // See StoredKeys::sweep().
   bool needs_sweep() const;
   void sweep(std::uint64_t members);
   // Drops compiled copies of scripts and functions as this node's setting demands, from now on.
@@ -142,8 +154,8 @@ class StateMachine {
   const Subscribers& subscribers() const;
   const Declarations& declarations() const;
   const ShardState& shards() const;
-  std::string catalog() const;                  // see Catalog::encoded()
-  std::string baggage_of(SlotSpan span) const;  // see Incoming::baggage
+  std::string catalog(std::uint32_t reader_rules = kRules) const;  // see Catalog::encoded()
+  std::string metadata_of(SlotSpan span) const;                    // see Incoming::metadata
   const Scripts& kept_scripts() const;
   const ScriptGuard& script_guard() const;
   // Holds until another state is assigned to this object. `activity` may be null.
@@ -168,6 +180,9 @@ class StateMachine {
   // Commands that this object has executed and that have changed a key. This is not part of the
   // state either.
   std::uint64_t change_count() const;
+  // In a store with shards, the logged requests of clients and the reads of keys that this object
+  // has executed. A move of slots gives way while the number rises.
+  std::uint64_t client_requests() const;
   struct ScriptCounts {
     std::size_t scripts = 0;
     std::size_t libraries = 0;

@@ -16,7 +16,8 @@ std::uint64_t StateMachine::memory() const {
       has(state.rules, feature::kStateMemory)
           ? state.scripts.memory() + state.libraries.memory() + state.users.memory()
           : state.scripts.bytes() + state.libraries.bytes();
-  return state.databases.memory() + definitions + state.sessions.reply_bytes();
+  return state.databases.memory() + definitions + state.sessions.reply_bytes() +
+         state.indexer.bytes();
 }
 
 void StateMachine::limit_compiled_code(std::uint64_t maxmemory) {
@@ -39,7 +40,7 @@ bool StateMachine::compact(collection::Compaction& compaction) {
   State& state = *state_;
   if (is_taking_snapshot()) return false;
   for (; state.compacted_database < state.databases.count(); ++state.compacted_database) {
-    if (!state.databases[state.compacted_database].compact(state.compacted, compaction))
+    if (!state.databases[state.compacted_database].stored().compact(state.compacted, compaction))
       return false;
     state.compacted = {};
   }

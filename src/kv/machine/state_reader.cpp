@@ -71,7 +71,7 @@ Run StateReader::read_run(std::uint32_t database, Reader& in) {
   std::uint8_t type = 0;
   if (number != count) {
     type = in.u8();
-    if (type == 0 || type >= kTypeCount || !has(header_.rules, feature::kCollections)) in.fail();
+    if (type == 0 || !rules_have_type(header_.rules, type)) in.fail();
   }
   if (count == 0 || count > in.remaining() / kPairBytes) in.fail();
   if (!in.ok()) return run;

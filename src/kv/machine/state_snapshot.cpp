@@ -67,7 +67,7 @@ void StateMachine::begin_snapshot() {
   CHECK(!is_inside_entry());
   abandon_snapshot();
   for (std::uint32_t number = 0; number < state.databases.count(); ++number) {
-    state.databases[number].begin_snapshot(number);
+    state.databases[number].stored().begin_snapshot(number);
   }
   const bool with_sessions = !planted(Bug::kSnapshotWithoutSessions);
   if (with_sessions) state.sessions.begin_snapshot();
@@ -97,7 +97,8 @@ void StateMachine::begin_snapshot() {
               .renumbered_cluster = state.renumbered_cluster,
               .revision_floor = state.databases.revision_floor(),
               .shards = state.shards.encoded(),
-              .runaways = state.script_guard.logged().encoded()},
+              .runaways = state.script_guard.logged().encoded(),
+              .indexes = state.databases.indexes().encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }
@@ -123,13 +124,13 @@ std::string StateMachine::next_state_chunk(std::size_t bytes) {
     // before the next one begins.
     Keyspace& next =
         *std::ranges::max_element(state.databases.activate_all(), {}, [](const Keyspace& keyspace) {
-          const KeyspaceSnapshot* snapshot = keyspace.snapshot();
+          const KeyspaceSnapshot* snapshot = keyspace.stored().snapshot();
           if (snapshot == nullptr) return std::tuple(false, false, std::size_t{0});
           return std::tuple(snapshot->is_inside_collection(), true, snapshot->bytes_waiting());
         });
-    std::string chunk = new_chunk_of_keys(next.snapshot()->database(), bytes);
-    if (next.put_snapshot(bytes, chunk)) return chunk;
-    next.end_snapshot();
+    std::string chunk = new_chunk_of_keys(next.stored().snapshot()->database(), bytes);
+    if (next.stored().put_snapshot(bytes, chunk)) return chunk;
+    next.stored().end_snapshot();
   }
   abandon_snapshot();
   return {};
@@ -139,7 +140,8 @@ std::size_t StateMachine::snapshot_bytes_waiting() const {
   std::size_t sum = state_->sessions.snapshot_bytes_waiting();
   for (const std::string& chunk : state_->first_chunks) sum += chunk.size();
   for (const Keyspace& keyspace : state_->databases) {
-    if (keyspace.snapshot() != nullptr) sum += keyspace.snapshot()->bytes_waiting();
+    if (keyspace.stored().snapshot() != nullptr)
+      sum += keyspace.stored().snapshot()->bytes_waiting();
   }
   return sum;
 }
@@ -147,7 +149,7 @@ std::size_t StateMachine::snapshot_bytes_waiting() const {
 void StateMachine::abandon_snapshot() {
   state_->first_chunks.clear();
   state_->sessions.end_snapshot();
-  for (Keyspace& keyspace : state_->databases.activate_all()) keyspace.end_snapshot();
+  for (Keyspace& keyspace : state_->databases.activate_all()) keyspace.stored().end_snapshot();
 }
 
 std::size_t StateMachine::state_bytes() const {

@@ -51,7 +51,7 @@ class RdbReader {
   // Fails with kSize at a string of more than `string_bytes_max` bytes.
   RdbReader(std::string_view bytes, std::size_t string_bytes_max, std::uint32_t rules = kRules)
       : bytes_(bytes),
-        reads_all_encodings_(has(rules, feature::kAllEncodings)),
+        rules_(rules),
         string_bytes_max_(string_bytes_max),
         unpacked_left_(string_bytes_max + kUnpackedPerByte * bytes.size()) {}
   RdbReader(const RdbReader&) = default;
@@ -67,7 +67,9 @@ class RdbReader {
   }
 
   // Older rules refuse zipmaps, and what only the newest versions of Redis and Valkey write.
-  bool reads_all_encodings() const { return reads_all_encodings_; }
+  bool reads_all_encodings() const { return has_feature(feature::kAllEncodings); }
+  bool has_feature(Feature wanted) const { return has(rules_, wanted); }
+  std::size_t string_bytes_max() const { return string_bytes_max_; }
   bool at_end() const { return bytes_.empty(); }
   std::size_t remaining() const { return bytes_.size(); }
 
@@ -110,7 +112,7 @@ class RdbReader {
   std::uint64_t length(unsigned first);
 
   std::string_view bytes_;
-  bool reads_all_encodings_;
+  std::uint32_t rules_;
   std::size_t string_bytes_max_;
   std::size_t unpacked_left_;
   std::size_t repeated_left_ = (1 << 30) + 16 * bytes_.size();

@@ -6,8 +6,10 @@
 #include <cmath>
 #include <limits>
 
+#include "base/overload.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/rdb/listpack.hpp"
+#include "kv/rdb/rdb_module.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -231,14 +233,24 @@ std::uint64_t put_items(const RdbHead& head, const collection::Hash& hash, std::
   return hash.count();
 }
 
+unsigned written_type_of(const Content& content) {
+  return with_collection(content, Overload{
+                                      [](const collection::List&) { return kList; },
+                                      [](const collection::Set&) { return kSet; },
+                                      [](const collection::SortedSet&) { return kSortedSet; },
+                                      [](const collection::Hash&) { return kHash; },
+                                      [](const collection::Stream&) { return kStream2; },
+                                      [](const json::Document&) { return kModule; },
+                                      [](const collection::Bloom&) { return kModule; },
+                                  });
+}
+
 }  // namespace
 
 RdbHead rdb_head_of(const Content& content) {
-  constexpr std::array<unsigned, kTypeCount> kTypes{kRdbString, kList, kSet,
-                                                    kSortedSet, kHash, kStream2};
   const auto* hash = find_in<collection::Hash>(content);
   const std::uint64_t first_ms = hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
-  const unsigned type = kTypes.at(static_cast<std::size_t>(type_of(content)));
+  const unsigned type = written_type_of(content);
   return {first_ms == 0 ? type : unsigned{kExpiringHash}, 0, first_ms, count_in(content)};
 }
 
@@ -266,7 +278,7 @@ RdbHead read_rdb_head(unsigned type, unsigned version, RdbReader& in) {
 
 void put_rdb_head(const RdbHead& head, std::string& out) {
   if (has_first_expiry(head.type)) put_little(head.first_ms, 8, out);
-  if (layout_of(head.type)->has_count) put_rdb_length(head.count, out);
+  if (head.type != kModule && layout_of(head.type)->has_count) put_rdb_length(head.count, out);
 }
 
 SkippedSizes read_rdb_item(const RdbHead& head, RdbReader& in, Content* content) {
@@ -274,6 +286,7 @@ SkippedSizes read_rdb_item(const RdbHead& head, RdbReader& in, Content* content)
 }
 
 EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version, RdbReader& in) {
+  if (type == kModule) return {key, read_module_value(in)};
   const bool is_rare = type == kZipmap || type == kEarlyHashListpack || type >= kStream4 ||
                        (type == kEarlyOrValkeyHash && version < rdb::kValkeyVersion);
   const std::optional<Type> holds = holdfast_type_of(type);
@@ -285,7 +298,7 @@ EntryHandle read_rdb_entry(std::string_view key, unsigned type, unsigned version
   for (std::uint64_t left = head.count; left > 0 && in.ok(); --left) items.read();
   if (auto* stream = find_in<collection::Stream>(content)) {
     if (read_stream_rest(type, in, stream).count != stream->count()) in.fail();
-  } else if (count_in(content) == 0) {
+  } else if (is_void(content)) {
     in.fail(DumpError::kEmpty);
   }
   return {key, std::move(content)};

@@ -84,7 +84,7 @@ struct RdbHead {
   std::uint64_t count = 1;         // of the items
   bool has_short_lengths = false;  // for writing; see Listpack
 };
-// Returns nullopt for a type that Holdfast does not have.
+// Returns nullopt for a type that Holdfast does not have, and for kModule; see ModuleId.
 std::optional<Type> holdfast_type_of(unsigned type);
 // REQUIRES: Holdfast has the type.
 RdbHead read_rdb_head(unsigned type, unsigned version, RdbReader& in);

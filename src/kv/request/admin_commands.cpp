@@ -8,9 +8,9 @@
 #include "kv/commands/rows.hpp"
 #include "kv/request/state_limits.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "kv/state/declarations.hpp"
 #include "kv/state/script_guard.hpp"
-#include "kv/state/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 
 namespace holdfast::kv {
@@ -75,8 +75,12 @@ Reply follow_declarations(Execution& execution, const Change& change) {
     Users unused = execution.users;
     return change(settings, unused), Reply::ok();
   }
-  if (execution.shards.is_sharded()) ++execution.shards.catalog_version;
+  const std::pair before(settings.digest(), execution.users.changed_at());
   change(settings, execution.users);
+  const bool is_same = before == std::pair(settings.digest(), execution.users.changed_at()) &&
+                       before.second != execution.index &&
+                       has(execution.rules, feature::kStoreScope);
+  if (execution.shards.is_sharded() && !is_same) ++execution.shards.catalog_version;
   return store_settings(std::move(settings), execution);
 }
 
@@ -91,9 +95,11 @@ Reply do_declare(Execution& execution, Args args) {
     if (!is_valid_line(args[at], args[at + 1])) return syntax_error();
     lines.emplace(args[at], args[at + 1]);
   }
+  const bool keeps_password =
+      Declarations::keeps_password(execution.shards.is_sharded(), execution.rules);
   return follow_declarations(execution, [&](ClusterSettings& settings, Users& users) {
     execution.declarations.declare(NodeId(*node), args[2] == "1", lines, members,
-                                   {settings, users, execution.index});
+                                   {settings, users, execution.index, keeps_password});
   });
 }
 

@@ -10,17 +10,18 @@
 namespace holdfast::kv {
 
 // The files that have commands.
-extern const Rows kAdminRows, kBitRows, kBitfieldRows, kDumpRows, kExpiryRows, kFeedRows,
-    kFunctionRows, kGeoRows, kHashExpiryRows, kHashRows, kHyperLogLogRows, kImportRows,
-    kImportValueRows, kKeyRows, kLcsRows, kListRows, kMessageRows, kMoveRows, kNumberRows,
-    kObjectRows, kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows,
+extern const Rows kAdminRows, kBitRows, kBitfieldRows, kBloomRows, kJsonEditRows, kJsonReadRows,
+    kJsonWriteRows, kDumpRows, kExpiryRows, kFeedRows, kFunctionRows, kGeoRows, kHashExpiryRows,
+    kHashRows, kHyperLogLogRows, kImportRows, kImportValueRows, kIndexReadRows, kIndexRows,
+    kKeyRows, kLcsRows, kListRows, kMessageRows, kMoveRows, kNumberRows, kObjectRows, kRestoreRows,
+    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows, kRecoveryRows,
     kSortRows, kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
     kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows, kStreamRows,
     kStringRows, kTransactionRows, kWaitingRows;
 
 namespace {
 
-// Makes a number of a name, with five bits for each letter or underscore, whatever its case.
+// Makes a number of a name, with five bits for each letter, dot or underscore, whatever its case.
 // Numbers are found faster than texts. Returns zero for a word that can't be a name.
 using NameCode = std::pair<std::uint64_t, std::uint64_t>;
 NameCode code_of(std::string_view word) {
@@ -29,9 +30,9 @@ NameCode code_of(std::string_view word) {
   std::uint64_t high = 0, low = 0;
   for (const char c : word) {
     const int small = c | 0x20;
-    if ((small < 'a' || small > 'z') && c != '_') return {};
+    if ((small < 'a' || small > 'z') && c != '_' && c != '.') return {};
     high = high << 5 | low >> 59;
-    low = low << 5 | static_cast<std::uint64_t>(c & 0x1f);
+    low = low << 5 | static_cast<std::uint64_t>(c == '.' ? 27 : c & 0x1f);
   }
   return {high, low};
 }
@@ -65,6 +66,10 @@ struct CommandTable {
     for (const Rows* file : {&kAdminRows,
                              &kBitRows,
                              &kBitfieldRows,
+                             &kBloomRows,
+                             &kJsonEditRows,
+                             &kJsonReadRows,
+                             &kJsonWriteRows,
                              &kDumpRows,
                              &kExpiryRows,
                              &kFeedRows,
@@ -75,6 +80,8 @@ struct CommandTable {
                              &kHyperLogLogRows,
                              &kImportRows,
                              &kImportValueRows,
+                             &kIndexReadRows,
+                             &kIndexRows,
                              &kKeyRows,
                              &kLcsRows,
                              &kListRows,
@@ -82,6 +89,7 @@ struct CommandTable {
                              &kMoveRows,
                              &kNumberRows,
                              &kObjectRows,
+                             &kRestoreRows,
                              &kScanRows,
                              &kScriptRows,
                              &kSessionRows,
@@ -100,6 +108,7 @@ struct CommandTable {
                              &kStringRows,
                              &kTransactionRows,
                              &kShardRows,
+                             &kRecoveryRows,
                              &kWaitingRows}) {
       for (const Command& row : file->rows) {
         CHECK(row.run.index() != 0);

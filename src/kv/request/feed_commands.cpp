@@ -131,7 +131,8 @@ constexpr Command kFeedCommands[] = {
     {.name = "feed|drop", .arity = 3, .flags = kOfFeeds | kFrees, .keys = second_key(Use::kDelete),
      .run = do_feed_drop, .since = "0.3.0", .syntax = "key",
      .summary = "Ends a feed, and deletes its stream."},
-    {.name = "feed|list", .arity = 2, .flags = kOfFeeds | kFrees | flag::kOnlyCaches,
+    {.name = "feed|list", .arity = 2,
+     .flags = kOfFeeds | kFrees | flag::kOnlyCaches | flag::kAllDatabases,
      .reach = Reach::kAllKeys, .run = do_feed_list, .categories = kReadsFeeds, .since = "0.3.0",
      .summary = "Describes the feeds of all databases."},
 };

@@ -24,7 +24,8 @@
 #include "kv/commands/estimates.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/request/request.hpp"
-#include "kv/state/shard_state.hpp"
+#include "kv/shards/shard_state.hpp"
+#include "kv/store/key_scan.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::kv {
@@ -63,6 +64,11 @@ Reply describe_import(const ImportState& state, std::uint32_t rules) {
   }
   fields.insert(fields.end(), {Reply::bulk("earlier-sources"), Reply::array(std::move(earlier)),  //
                                Reply::bulk("masters"), Reply::array(std::move(masters))});
+  if (!state.spanning.empty()) {
+    fields.insert(fields.end(),
+                  {Reply::bulk("spanning-splittable"), Reply::bulk(state.spanning.splittable),  //
+                   Reply::bulk("spanning-atomic"), Reply::bulk(state.spanning.atomic)});
+  }
   return Reply::map(std::move(fields));
 }
 
@@ -106,27 +112,6 @@ bool is_plain_url(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-// A shard that missed a write because its slot was elsewhere would still store the later position.
-// So the tool must know the slots exactly, and they must stay.
-std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
-  if (!shards.is_sharded()) return std::nullopt;
-  if (expected.empty() && shards.has_several())
-    return Reply::error(resp::ErrorCode::kNotOnShards, {"import|begin without SLOTS"});
-  const auto is_unfinished = [&](const auto& share) {
-    SlotSet missing = share.second;
-    missing.remove(shards.slots.slots_of(share.first));
-    return !missing.empty();
-  };
-  const bool has_others =
-      !expected.empty() && expected[0] != shards.slots.slots_of(shards.own).text();
-  if (!has_others && !shards.moves.outgoing && !shards.moves.incoming &&
-      std::ranges::none_of(shards.moves.plan.slots, is_unfinished))
-    return std::nullopt;
-  return Reply::error(
-      "ERR slots of the store are moving. Wait for that, or run `holdfast shard cancel`, and "
-      "repeat the import");
-}
-
 // [INTO database]
 std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t rules) {
   if (!has(rules, feature::kImportTarget) || !in.take("into", 1)) return std::nullopt;
@@ -159,9 +144,10 @@ Reply do_import_begin(Execution& execution, Args args) {
   const std::uint64_t owner = std::max(execution.index.value(), state.owner + 1);
   if (!state.is_active() || (replaces && !names.empty()) ||
       !std::ranges::equal(state.masters, names, {}, &ImportState::Master::name)) {
-    const bool is_empty =
-        into ? std::as_const(execution.databases)[*into].size() == 0
-             : execution.databases.size() == 0 && execution.libraries.all().empty();
+    const bool is_empty = into ? std::as_const(execution.databases)[*into].size() == 0
+                               : execution.databases.size() == 0 &&
+                                     execution.libraries.all().empty() &&
+                                     execution.databases.indexes().empty();
     if (!is_empty && !replaces)
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {};
@@ -249,7 +235,7 @@ Reply do_import_flush(Execution& execution, Args args) {
     const std::size_t count = keyspace.size_of_slot(slot);
     if (count == 0 || (!takes_all && database != execution.database)) continue;
     std::vector<std::string> keys;
-    for (const auto& found : keyspace.keys_from(slot, 0, count)) keys.emplace_back(found.key);
+    for (const auto& found : keys_from(keyspace, slot, 0, count)) keys.emplace_back(found.key);
     for (const std::string& key : keys) delete_key(execution.databases[database], key);
     execution.note_work((kVisitWork + kInsertWork) * count);
   }
@@ -283,6 +269,17 @@ Reply do_import_end(Execution& execution, Args args) {
   return Reply::integer(1);
 }
 
+// IMPORT NOTE splittable atomic. The switch-over, which may be another process, shows these texts.
+Reply do_import_note(Execution& execution, Args args) {
+  constexpr std::size_t kBytesMax = 1024;
+  if (!execution.import.is_active())
+    return Reply::error(resp::ErrorCode::kImportEnded, {"no import is active"});
+  SpanningExamples& kept = execution.import.spanning;
+  if (!args[2].empty()) kept.splittable = printable(args[2], kBytesMax);
+  if (!args[3].empty()) kept.atomic = printable(args[3], kBytesMax);
+  return Reply::ok();
+}
+
 // It has its effect in SlotGuard.
 Reply do_import_span(Execution& /*execution*/, Args /*args*/) {
   return Reply::ok();
@@ -293,6 +290,27 @@ Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*
 }
 
 }  // namespace
+
+// A shard that missed a write because its slot was elsewhere would still store the later position.
+// So the tool must know the slots exactly, and they must stay.
+std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
+  if (!shards.is_sharded()) return std::nullopt;
+  if (expected.empty() && shards.has_several())
+    return Reply::error(resp::ErrorCode::kNotOnShards, {"import|begin without SLOTS"});
+  const auto is_unfinished = [&](const auto& share) {
+    SlotSet missing = share.second;
+    missing.remove(shards.slots.slots_of(share.first));
+    return !missing.empty();
+  };
+  const bool has_others =
+      !expected.empty() && expected[0] != shards.slots.slots_of(shards.own).text();
+  if (!has_others && !shards.moves.outgoing && !shards.moves.incoming &&
+      std::ranges::none_of(shards.moves.plan.slots, is_unfinished))
+    return std::nullopt;
+  return Reply::error(
+      "ERR slots of the store are moving. Wait for that, or run `holdfast shard cancel`, and "
+      "repeat the import");
+}
 
 bool is_refused_by_import(const Command& command, Args args) {
   constexpr Flags kLeavesKeys =
@@ -313,17 +331,21 @@ Reply import_refusal(const ImportState& state) {
 constexpr Command kImportCommands[] = {
     {.name = "import|begin", .arity = -3,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript,
-     .run = do_import_begin, .since = "0.3.0",
+     .reach = Reach::kOneShard, .run = do_import_begin, .since = "0.3.0",
      .syntax = "url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name ...]",
      .summary = "For `holdfast import`: refuses other writers, and lets nothing expire."},
     {.name = "import|end", .arity = -2,
      .flags = flag::kAdmin | flag::kAlone | flag::kLogged | kNoScript | kFrees,
-     .run = do_import_end, .since = "0.3.0",
+     .reach = Reach::kOneShard, .run = do_import_end, .since = "0.3.0",
      .syntax = "[replication-id offset ...]",
      .summary = "Stops following a Redis server, and accepts writes again."},
     {.name = "import|flush", .arity = -3, .flags = flag::kAdmin | kNoScript | kFrees,
      .run = do_import_flush, .feature = feature::kShards, .since = "0.4.0", .syntax = "slot [ALL]",
      .summary = "For `holdfast import`: deletes the keys of a slot, in one or all databases."},
+    {.name = "import|note", .arity = 4, .flags = flag::kAdmin | flag::kAlone | kNoScript,
+     .reach = Reach::kOneShard, .run = do_import_note, .feature = feature::kStoreScope,
+     .since = "0.5.0", .syntax = "splittable atomic",
+     .summary = "For `holdfast import`: keeps examples of the source's writes that span slots."},
     {.name = "import|span", .arity = 2, .flags = kNoScript | kFrees, .reach = Reach::kOwnSlots,
      .run = do_import_span, .feature = feature::kShards,
      .categories = categories({"keyspace", "write", "dangerous"}), .since = "0.4.0",

@@ -19,7 +19,8 @@ template <class Parts>
 std::uint64_t footprint_of(const Parts& state) {
   const std::uint64_t keys = state.databases.footprint();
   if (!has(state.rules, feature::kStateMemory)) return keys + state.libraries.bytes();
-  return keys + state.libraries.memory() + state.scripts.memory_of_loaded() + state.users.memory();
+  return keys + state.libraries.memory() + state.scripts.memory_of_loaded() + state.users.memory() +
+         state.databases.indexes().bytes();
 }
 
 // Executes a command that is part of a log entry.
@@ -38,6 +39,9 @@ Reply execute_part(const Command& command, const Reading& reading, Args args);
 // Whether only the steps of an active import may execute this command, and the error for others.
 bool is_refused_by_import(const Command& command, Args args);
 Reply import_refusal(const ImportState& state);
+// Returns an error if slots are moving, or if `expected` has a text of other slots than the
+// shard's.
+std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected);
 // See StateMachine::is_read() and StateMachine::has_no_writes_flag().
 bool is_reading_script(const Call& call, const Scripts& scripts);
 bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Libraries& libraries);

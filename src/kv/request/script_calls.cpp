@@ -222,7 +222,8 @@ Reply ScriptCalls::run(const Command& command, Args args) {
   };
   if (execution_ != nullptr && std::ranges::any_of(args, is_long)) return too_long(*execution_);
   if (SlotGuard* slots = reading_.slots;
-      slots != nullptr && !slots->admits(command, args, reading_.database)) {
+      slots != nullptr &&
+      !slots->admits_in_script(command, args, reading_.database, rights_.may_cross_slots)) {
     reading_.budget->stop(Limit::kOfCommand);  // the guard has the reply
     throw script::LimitReached::kSteps;
   }

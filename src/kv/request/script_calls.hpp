@@ -18,7 +18,8 @@ class ScriptCalls : public script::Commands {
     // kRealMaxmemoryMin.
     bool may_grow = true;
     bool may_exceed_maxmemory = false;
-    const User* user = nullptr;  // whose rights each command needs; null: there is no limit
+    bool may_cross_slots = false;  // see SlotGuard::admits_in_script()
+    const User* user = nullptr;    // whose rights each command needs; null: there is no limit
   };
   // REQUIRES: `execution` is not null if the script may write.
   ScriptCalls(const Reading& reading, Execution* execution, Rights rights);

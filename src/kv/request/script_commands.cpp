@@ -10,8 +10,8 @@
 #include "kv/request/executor.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "kv/request/state_limits.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "kv/state/script_guard.hpp"
-#include "kv/state/shard_state.hpp"
 #include "resp/errors.hpp"
 #include "script/sha1.hpp"
 
@@ -75,6 +75,7 @@ Reply run_script(const Reading& reading, Execution* execution, Access access,
   const ScriptCalls::Rights rights{.may_write = may_write,
                                    .may_grow = may_grow,
                                    .may_exceed_maxmemory = has(script::kAllowOom),
+                                   .may_cross_slots = !flags || has(script::kAllowCrossSlotKeys),
                                    .user = user};
   return reading.executor.run_script(reading, execution, rights, [&](auto&&... how) {
     return run(script::Call{words.keys, words.args, random_seed(reading)}, how...);

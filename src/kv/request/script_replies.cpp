@@ -36,6 +36,11 @@ void write_to(script::ReplySink& out, script::Protocol protocol, std::uint32_t r
                        : out.bulk(decimal.text);
                  },
                  [&](const Reply::BigNumber& number) { out.big_number(number.digits); },
+                 [&](const Reply::Shapes& shapes) {
+                   write_to(out, protocol, rules,
+                            shapes.items[protocol == script::Protocol::kResp3 ? 1 : 0]);
+                 },
+                 [&](const Reply::Encoded& encoded) { out.bulk(encoded.bytes); },
                  [&](const Reply::Array& items) {
                    out.array(items.size());
                    write_all(items);

@@ -2,36 +2,52 @@
 
 #include <algorithm>
 
+#include "base/integer.hpp"
 #include "base/planted.hpp"
+#include "kv/core/text.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+// Returns the slot of all keys that KEYS or SCAN can find, if its pattern allows only one.
+std::optional<std::uint16_t> slot_of_search(const Command& command, Args args) {
+  std::string_view pattern = command.name == "keys" ? args[1] : "*";
+  for (std::size_t at = 2; command.name == "scan" && at + 1 < args.size(); at += 2) {
+    if (same_word(args[at], "match")) pattern = args[at + 1];
+  }
+  const std::string_view prefix = pattern.substr(0, pattern.find_first_of("*?[\\"));
+  if (prefix != pattern && hash_tag_of(prefix).empty()) return std::nullopt;
+  return key_slot(prefix);
+}
+
+}  // namespace
 
 std::optional<Reply> redirection(const ShardState& shards, std::uint16_t slot) {
   const ShardId owner = shards.slots.range_of(slot).owner;
   if (owner == shards.own || shards.moves.is_unsettled(slot, false)) return std::nullopt;
-  return Reply::error(resp::ErrorCode::kMoved,
-                      {std::to_string(slot), std::to_string(owner.value())});
+  return moved_to({slot, owner});
+}
+
+Reply moved_to(MovedSlot moved) {
+  return Reply::refused(
+      {Refusal::Kind::kMoved, static_cast<std::uint8_t>(moved.owner.value()), moved.slot});
 }
 
 std::optional<MovedSlot> moved_slot(const Reply& reply) {
-  if (!reply.is_error(resp::ErrorCode::kMoved)) return std::nullopt;
-  const std::string& text = std::get<Reply::Error>(reply.value).text;
-  const auto slot = parse_unsigned<std::uint16_t>(resp::error_detail(text, 0));
-  const auto owner = parse_unsigned<std::uint64_t>(resp::error_detail(text, 1));
-  if (!slot || !owner) return std::nullopt;
-  return MovedSlot{*slot, ShardId(*owner)};
+  const Refusal refusal = reply.refusal();
+  if (refusal.kind != Refusal::Kind::kMoved) return std::nullopt;
+  return MovedSlot{refusal.slot, ShardId(refusal.owner)};
 }
 
 std::optional<std::uint16_t> moving_slot(const Reply& reply) {
-  if (!reply.is_error(resp::ErrorCode::kSlotMoving)) return std::nullopt;
-  return parse_unsigned<std::uint16_t>(
-      resp::error_detail(std::get<Reply::Error>(reply.value).text, 0));
+  const Refusal refusal = reply.refusal();
+  return refusal.kind == Refusal::Kind::kMoving ? std::optional(refusal.slot) : std::nullopt;
 }
 
 std::optional<std::uint16_t> SlotGuard::slot_of_reply() const {
-  return may_span_ ? std::nullopt : std::optional(slot().value_or(kHomeSlot));
+  return may_span_ || is_bound_to_shard_ ? std::nullopt : std::optional(slot().value_or(kHomeSlot));
 }
 
 std::optional<std::uint16_t> SlotGuard::slot() const {
@@ -60,6 +76,12 @@ bool SlotGuard::admits(const Command& command, Args args, std::uint32_t database
   switch (command.reach) {
     case Reach::kKeys:
     case Reach::kScripts:
+    case Reach::kOneShard:
+      break;
+    case Reach::kNamedSlot:
+      if (const auto named = parse_unsigned<std::uint16_t>(args[2]);
+          scope_ == Scope::kStore && named && *named < kSlotCount)
+        admits_slot(database == 0 ? *named : kHomeSlot);
       break;
     case Reach::kOwnSlots:
       may_span_ = true;
@@ -86,11 +108,30 @@ bool SlotGuard::admits(const Command& command, Args args, std::uint32_t database
   return !refusal_;
 }
 
+bool SlotGuard::admits_in_script(const Command& command, Args args, std::uint32_t database,
+                                 bool may_cross_slots) {
+  script_may_cross_ = may_cross_slots && scope_ == Scope::kShard;
+  if (scope_ == Scope::kUnknown || !covers_all_shards(command, database))
+    return admits(command, args, database);
+  const auto searched = slot_of_search(command, args);
+  if (scope_ == Scope::kShard) {
+    is_bound_to_shard_ |= !searched;
+    return admits(command, args, database);
+  }
+  if (searched) return admits_slot(*searched);
+  return refuse(Reply::error(
+      "ERR '" + std::string(command.name) +
+      "' covers all shards, so it can't be in a script. Nothing was executed. Send it alone, begin "
+      "its pattern with a hash tag, or send the script to each shard's port"));
+}
+
 bool SlotGuard::admits_key(std::string_view key, std::uint32_t database) {
   return admits_slot(database == 0 ? key_slot(key) : kHomeSlot);
 }
 
 bool SlotGuard::admits_slot(std::uint16_t slot) {
+  const bool is_further = slot_ ? *slot_ != slot && *slot_ != kHomeSlot : is_bound_to_shard_;
+  if (script_may_cross_ && is_further && slot != kHomeSlot) return admits_further_slot(slot);
   if (slot_ && !may_span_)
     return *slot_ == slot || refuse(Reply::error(resp::ErrorCode::kCrossSlot));
   slot_ = slot;
@@ -105,8 +146,22 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
   const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
-  return refuse(Reply::error(resp::ErrorCode::kMoved,
-                             {std::to_string(named), std::to_string(owner.value())}));
+  return refuse(moved_to({named, owner}));
+}
+
+// Such a script can't follow one slot to another shard, so it never gets MOVED. It is not held
+// either, because later requests for its other slots would overtake it.
+bool SlotGuard::admits_further_slot(std::uint16_t slot) {
+  is_bound_to_shard_ = true;
+  if (refusal_) return false;
+  if (!admits_moving(slot)) {
+    if (!refusal_ || !moving_slot(*refusal_)) return false;
+    return refuse(Reply::error(resp::ErrorCode::kTryAgain,
+                               {"the script uses several slots, and slot " + std::to_string(slot) +
+                                " is moving; nothing was executed"}));
+  }
+  if (shards_.slots.range_of(slot).owner == shards_.own) return admits_in_session(slot);
+  return refuse(Reply::error(resp::ErrorCode::kCrossSlot));
 }
 
 bool SlotGuard::admits_moving(std::uint16_t slot) {
@@ -119,7 +174,7 @@ bool SlotGuard::admits_moving(std::uint16_t slot) {
   if (planted(Bug::kReadsAfterRelease) && !source_ && !moves.incoming) return true;
   const bool waits = (moves.is_fenced(source_, slot) && !planted(Bug::kHeldWriteOvertaken)) ||
                      moves.is_unsettled(slot, static_cast<bool>(source_));
-  return !waits || refuse(Reply::error(resp::ErrorCode::kSlotMoving, {std::to_string(slot)}));
+  return !waits || refuse(Reply::refused({.kind = Refusal::Kind::kMoving, .slot = slot}));
 }
 
 bool SlotGuard::admits_in(const Session& session) {

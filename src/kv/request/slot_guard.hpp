@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "kv/core/call.hpp"
-#include "kv/state/shard_state.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "kv/store/session.hpp"
 
 namespace holdfast::kv {
@@ -14,6 +14,9 @@ namespace holdfast::kv {
 //
 // Only database 0 is sharded. The other databases and the catalog count as one more slot, which the
 // home shard owns.
+//
+// A script that a client has sent to one shard may use its other slots too. Any other script stands
+// for the whole store, so it must not call a command that would see only this shard's keys.
 class SlotGuard {
  public:
   // `source` is the node that has put the request into the log; zero if it is not there.
@@ -24,12 +27,21 @@ class SlotGuard {
   static SlotGuard without_owners(const ShardState& shards) {
     SlotGuard guard(shards);
     guard.checks_owner_ = false;
+    guard.scope_ = Scope::kStore;
     return guard;
+  }
+  // Must be called before admits() if the request is about to be executed.
+  void take_scope(const Call& request, std::uint32_t rules) {
+    if (!may_span_ && has(rules, feature::kStoreScope))
+      scope_ = request.limits.is_for_shard ? Scope::kShard : Scope::kStore;
   }
 
   // After one of these has returned false, refusal() is the reply to the whole request.
   bool admits(const Call& request);
   bool admits(const Command& command, Args args, std::uint32_t database);
+  // `may_cross_slots` says whether the script's flags allow that.
+  bool admits_in_script(const Command& command, Args args, std::uint32_t database,
+                        bool may_cross_slots);
   // The request is a write in this session, which must be valid for its slot, also for one that a
   // script names later.
   bool admits_in(const Session& session);
@@ -43,7 +55,10 @@ class SlotGuard {
   bool is_sharded(std::uint32_t database) const { return database == 0 && shards_.has_several(); }
 
  private:
+  enum class Scope : std::uint8_t { kUnknown, kStore, kShard };
+
   bool admits_slot(std::uint16_t slot);
+  bool admits_further_slot(std::uint16_t slot);
   bool admits_key(std::string_view key, std::uint32_t database);
   bool admits_moving(std::uint16_t slot);
   bool admits_in_session(std::size_t slot);
@@ -56,10 +71,18 @@ class SlotGuard {
   SlotSet excluded_;  // by the session
   std::optional<std::uint16_t> slot_;
   std::optional<Reply> refusal_;
+  Scope scope_ = Scope::kUnknown;
+  bool script_may_cross_ = false;
+  bool is_bound_to_shard_ = false;  // its script has used several slots, or all keys
   bool changes_catalog_ = false;
   bool checks_owner_ = true;
   bool may_span_;  // see Reach::kOwnSlots
 };
+
+// Whether the command, in this database, concerns keys of all shards.
+inline bool covers_all_shards(const Command& command, std::uint32_t database) {
+  return command.reach == Reach::kAllKeys && (database == 0 || command.has(flag::kAllDatabases));
+}
 
 // Returns the MOVED of SlotGuard if another shard serves the slot.
 std::optional<Reply> redirection(const ShardState& shards, std::uint16_t slot);
@@ -69,6 +92,7 @@ struct MovedSlot {
   ShardId owner;
 };
 std::optional<MovedSlot> moved_slot(const Reply& reply);
+Reply moved_to(MovedSlot moved);
 // The slot for which SlotGuard has refused a request only until a move has ended or is aborted.
 std::optional<std::uint16_t> moving_slot(const Reply& reply);
 

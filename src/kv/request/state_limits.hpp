@@ -6,7 +6,7 @@
 
 #include "kv/commands/execution.hpp"
 
-// The limits of memory for the state beside the keys; see docs/sizing.md. They follow from the
+// The limits of memory for the state beside the keys; see docs/memory.md. They follow from the
 // MemoryBudget in the request's batch, so all replicas have the same. They refuse nothing before
 // feature::kStateMemory, and never concern what a snapshot has.
 

@@ -9,6 +9,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/request/request.hpp"
+#include "kv/store/key_versions.hpp"
 
 // MULTI and EXEC, as they are written to the log.
 
@@ -68,7 +69,7 @@ Reply do_versions(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   for (const auto key : args.subspan(1)) {
     const bool is_exact = has(rules, feature::kWatchOfMissingKeys);
     versions.push_back(
-        size_reply(is_exact ? keyspace.exact_version_of(key) : keyspace.version_of(key)));
+        size_reply(is_exact ? exact_version_of(keyspace, key) : version_of(keyspace, key)));
   }
   return Reply::array(std::move(versions));
 }
@@ -126,9 +127,9 @@ bool has_changed_watch(const Transaction& transaction, const Execution& executio
   return std::ranges::any_of(transaction.watches, [&](const Transaction::Watch& watch) {
     const Keyspace& keyspace = execution.databases[watch.database];
     if (!has(execution.rules, feature::kWatchOfMissingKeys))
-      return keyspace.version_of(watch.key) != watch.version;
+      return version_of(keyspace, watch.key) != watch.version;
     std::uint64_t work = 0;
-    if (keyspace.may_have_changed(watch.key, watch.version, work)) return true;
+    if (may_have_changed(keyspace, watch.key, watch.version, work)) return true;
     return execution.budget != nullptr && !execution.budget->spend(work);
   });
 }

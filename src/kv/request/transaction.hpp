@@ -24,7 +24,7 @@ namespace holdfast::kv {
 //       Replies with its argument. It takes the place of a command in a transaction that the source
 //       node has already answered by itself, such as PING.
 //   |versions key …
-//       Replies with the versions of the keys, see Keyspace::exact_version_of().
+//       Replies with the versions of the keys, see exact_version_of().
 //   |key-events letters
 //       Sets notify-keyspace-events, see EventSetting.
 //   |configure name value [name value …]

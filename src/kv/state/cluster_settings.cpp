@@ -1,5 +1,6 @@
 #include "kv/state/cluster_settings.hpp"
 
+#include "base/checksum.hpp"
 #include "base/integer.hpp"
 
 namespace holdfast::kv {
@@ -9,6 +10,7 @@ std::string ClusterSettings::get(std::string_view name) const {
   if (name == kPolicySetting) return std::string(caches.policy());
   if (name == kKeyEventsSetting) return key_events.letters();
   if (name == kGuardSetting) return limits.guards_scripts ? "yes" : "no";
+  if (name == kCrossSlotSetting) return limits.splits_commands ? "split" : "refuse";
   return std::to_string(limits.*find_limit_setting(name)->field);
 }
 
@@ -24,11 +26,21 @@ bool ClusterSettings::set(std::string_view name, std::string_view value) {
     limits.guards_scripts = value == "yes";
     return true;
   }
+  if (name == kCrossSlotSetting && (value == "split" || value == "refuse")) {
+    limits.splits_commands = value == "split";
+    return true;
+  }
   const LimitSetting* setting = find_limit_setting(name);
   const auto number = parse_unsigned<std::uint64_t>(value);
   if (setting == nullptr || !number || !setting->allows(*number)) return false;
   limits.*setting->field = *number;
   return true;
+}
+
+std::uint64_t ClusterSettings::digest() const {
+  std::uint64_t sum = 0;
+  for (const std::string_view name : kNames) sum = checksum(get(name), sum);
+  return sum;
 }
 
 }  // namespace holdfast::kv

@@ -33,7 +33,9 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
   Record& record = nodes_[node];
   const Record before = std::exchange(record, {});
   const auto password = lines.find(kPasswordSetting);
-  if (password != lines.end() && state.users.find(kDefaultUser) != nullptr) {
+  if (!state.keeps_password && state.users.find(kDefaultUser) == nullptr) {
+    password_.clear();
+  } else if (password != lines.end()) {
     record[password->first] = {password->second};
   }
   for (const std::string_view setting : ClusterSettings::kNames) {
@@ -126,10 +128,12 @@ void Declarations::settle_password(Users& users, Index index) {
   const auto values = values_of(kPasswordSetting);
   const auto agreed = agreed_value(values);
   const User* user = users.find(kDefaultUser);
-  if (user == nullptr || !agreed || values.size() < nodes_.size()) return;
+  if (!agreed || values.size() < nodes_.size()) return;
   if (*agreed == kNoPassword && !password_.empty()) return;
   const std::string before = std::exchange(password_, *agreed);
-  if (before.empty() || !has_password(*user, before) || has_password(*user, *agreed)) return;
+  if (user == nullptr || before.empty() || !has_password(*user, before) ||
+      has_password(*user, *agreed))
+    return;
   const std::string removal = before == kNoPassword ? "resetpass" : "!" + before.substr(1);
   const std::array<std::string_view, 2> rules{removal, *agreed};
   static_cast<void>(users.set(index, kDefaultUser, {}, rules));  // both rules are valid

@@ -32,6 +32,7 @@ bool has_password(const User& user, std::string_view rule);
 //
 // A password is recorded once the user `default` is replicated. When all members have changed to
 // the same new password, it replaces the earlier one, unless ACL SETUSER has dealt with either.
+// A shard always records it, so that a node which has lost that line does not open the whole store.
 class Declarations {
  public:
   using Lines = std::map<std::string, std::string, std::less<>>;  // by the name of the setting
@@ -40,7 +41,8 @@ class Declarations {
   struct Governed {
     ClusterSettings& settings;
     Users& users;
-    Index index;  // of the log entry
+    Index index;                  // of the log entry
+    bool keeps_password = false;  // see keeps_password()
   };
 
   // Records all lines of a node. `members` only counts if none are known yet, because a node that
@@ -53,6 +55,15 @@ class Declarations {
   void overrule(std::string_view setting);
   // The user `default` is replicated from now on, with this password of a node.
   void inherit_password(std::string_view rule) { password_ = rule; }
+
+  // Whether passwords are recorded even if the user `default` is not replicated.
+  static bool keeps_password(bool is_sharded, std::uint32_t rules) {
+    return is_sharded && has(rules, feature::kStoreScope);
+  }
+  // The rule with the last password that all members had.
+  std::string_view last_password() const {
+    return password_.empty() ? kNoPassword : std::string_view(password_);
+  }
 
   const std::set<NodeId>& members() const { return members_; }  // empty until a node declares
   bool has_declared(NodeId node) const { return nodes_.contains(node); }

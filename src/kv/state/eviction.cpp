@@ -6,6 +6,7 @@
 
 #include "base/checksum.hpp"
 #include "base/planted.hpp"
+#include "kv/core/rules.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -63,10 +64,12 @@ std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, st
 
 }  // namespace
 
-bool Eviction::may_evict(std::uint32_t database, const Entry& entry) const {
+bool Eviction::may_evict(std::uint32_t database, const Entry& entry, bool needs_declaration) const {
   const Keyspace& keyspace = std::as_const(databases_)[database];
-  return !is_suspended() && keyspace.cache_index().cache_of(entry) != nullptr &&
-         !keyspace.is_moving(entry.key()) && !feeds_.is_stream(database, entry.key());
+  const Cache* cache = keyspace.cache_index().cache_of(entry);
+  if (cache == nullptr || (needs_declaration && cache->rule.is_whole_store())) return false;
+  return !is_suspended() && !keyspace.is_moving(entry.key()) &&
+         !feeds_.is_stream(database, entry.key());
 }
 
 // The declaration may have changed since the leader chose, so each replica checks it again.
@@ -79,7 +82,9 @@ std::uint64_t Eviction::apply(const Evict& batch) {
     Keyspace& keyspace = databases_[victim.database];
     const Entry* entry = keyspace.find(victim.key);
     if (entry == nullptr || keyspace.revision_of(*entry) != victim.revision) continue;
-    if (!may_evict(victim.database, *entry) && !planted(Bug::kLateEvictionApplied)) continue;
+    if (!may_evict(victim.database, *entry, victim.is_of_declared_cache) &&
+        !planted(Bug::kLateEvictionApplied))
+      continue;
     keyspace.erase(victim.key);
     keyspace.report(EventClass::kEvicted, "evicted", victim.key);
     ++evicted_;
@@ -98,8 +103,10 @@ void Eviction::index_more(std::uint64_t work) {
   }
 }
 
-Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen) {
+Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen,
+                                   std::uint32_t rules) {
   Cache& full = databases_.caches()[cache];
+  const bool is_declared = has(rules, feature::kDeclaredVictims) && !full.rule.is_whole_store();
   Victims victims;
   if (full.keys == 0) return victims;
   bytes = std::min(bytes, kVictimBytesMax);
@@ -116,8 +123,8 @@ Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool 
     heap.pop_back();
     const Keyspace& keyspace = std::as_const(databases_)[worst.database];
     const Entry& entry = *worst.member->entry;
-    if (!may_evict(worst.database, entry)) continue;
-    put_victim({worst.database, entry.key(), keyspace.revision_of(entry)}, out);
+    if (!may_evict(worst.database, entry, is_declared)) continue;
+    put_victim({worst.database, entry.key(), keyspace.revision_of(entry), is_declared}, out);
     victims.bytes += cached_bytes_of(entry);
     worst.member->usage.count = 0;
     --left;

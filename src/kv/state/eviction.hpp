@@ -41,14 +41,14 @@ class Eviction {
   };
   // Chooses keys of a cache that take `bytes`, or fewer if one batch can't free so much. With
   // `skips_chosen`, the victims of earlier calls are left out, unless they were used since.
-  Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen);
+  Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen, std::uint32_t rules);
 
   // The reads of this node's clients since the last call, encoded for add_reads() at other nodes.
   std::string take_reads();
   void add_reads(std::string_view reads);
 
  private:
-  bool may_evict(std::uint32_t database, const Entry& entry) const;
+  bool may_evict(std::uint32_t database, const Entry& entry, bool needs_declaration) const;
 
   Databases& databases_;
   const Feeds& feeds_;

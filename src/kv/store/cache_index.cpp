@@ -106,9 +106,14 @@ const CacheIndex::Part* CacheIndex::part_numbered(std::uint16_t cache) const {
 }
 
 const Cache* CacheIndex::cache_of(const Entry& entry) const {
-  const Part* part = part_of(entry.key());
-  if (part == nullptr) return nullptr;
-  return part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0 ? nullptr : part->cache;
+  const Cache* cache = cache_for(entry.key());
+  return cache != nullptr && cache->rule.scope.needs_expiry && entry.expires_ms() == 0 ? nullptr
+                                                                                       : cache;
+}
+
+const Cache* CacheIndex::cache_for(std::string_view key) const {
+  const Part* part = part_of(key);
+  return part == nullptr ? nullptr : part->cache;
 }
 
 CacheIndex::Part* CacheIndex::part_for(const Entry& entry) {

@@ -101,7 +101,8 @@ class CacheIndex {
 
   bool has_caches() const { return !parts_.empty(); }
   bool has_same_caches(const CacheIndex& other) const;
-  const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
+  const Cache* cache_of(const Entry& entry) const;     // null: the key must not be evicted
+  const Cache* cache_for(std::string_view key) const;  // the same for a key that has an expiry
   const Members* members_of(const Cache& cache) const;
   const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
   std::uint64_t size() const { return size_; }        // keys

@@ -1,31 +1,28 @@
 #include "kv/store/content.hpp"
 
-#include <array>
-
 namespace holdfast::kv {
+namespace {
 
-std::string_view name_of(Type type) {
-  constexpr std::array<std::string_view, kTypeCount> kNames = {"string", "list", "set",
-                                                               "zset",   "hash", "stream"};
-  return kNames[static_cast<std::size_t>(type)];
+template <std::size_t kNumber>
+Content make_content_from(Type type) {
+  if constexpr (kNumber + 1 < kTypeCount) {
+    if (type != kTypeRows[kNumber].type) return make_content_from<kNumber + 1>(type);
+  }
+  if constexpr (requires { typename StoredForm<kNumber>::element_type; }) {
+    return std::make_unique<typename StoredForm<kNumber>::element_type>();
+  } else {
+    return StoredForm<kNumber>();
+  }
 }
 
+}  // namespace
+
 Content make_content(Type type) {
-  switch (type) {
-    case Type::kString:
-      return ShortString();
-    case Type::kList:
-      return collection::List();
-    case Type::kSet:
-      return collection::Set();
-    case Type::kSortedSet:
-      return collection::SortedSet();
-    case Type::kHash:
-      return collection::Hash();
-    case Type::kStream:
-      return std::make_unique<collection::Stream>();
-  }
-  return ShortString();
+  return type == Type::kString ? Content() : make_content_from<1>(type);
+}
+
+bool is_void(const Content& content) {
+  return !may_be_empty(type_of(content)) && count_in(content) == 0;
 }
 
 std::uint64_t count_in(const Content& content) {
@@ -66,7 +63,7 @@ void compact(Content& content, collection::Compaction& compaction) {
             value = std::make_unique<typename T::element_type>(std::move(*value));
           }
           value->compact(compaction);
-        } else if constexpr (requires { value.compact(compaction); }) {
+        } else if constexpr (!std::is_same_v<T, ShortString>) {
           value.compact(compaction);
         }
       },

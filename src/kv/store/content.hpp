@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -11,43 +10,43 @@
 #include <variant>
 
 #include "base/check.hpp"
+#include "collection/bloom.hpp"
 #include "collection/hash.hpp"
 #include "collection/list.hpp"
 #include "collection/set.hpp"
 #include "collection/sorted_set.hpp"
 #include "collection/stream.hpp"
+#include "json/document.hpp"
 #include "kv/core/value.hpp"
+#include "kv/store/types.hpp"
 
 namespace holdfast::kv {
-
-// The types of values. Snapshots contain these numbers.
-enum class Type : std::uint8_t { kString, kList, kSet, kSortedSet, kHash, kStream };
-inline constexpr std::size_t kTypeCount = 6;
-
-// The name that TYPE replies.
-std::string_view name_of(Type type);
 
 // Stands for a short string, whose bytes are in the entry; see Entry.
 struct ShortString {};
 
 // The value of a key. Small collections are in this object, so that they need no memory besides
-// their elements.
+// their elements. After the two forms of a string, the classes have the order of their types.
 using Content =
-    std::variant<ShortString, Value::Shared, collection::List, collection::Set, collection::Hash,
-                 collection::SortedSet, std::unique_ptr<collection::Stream>>;
+    std::variant<ShortString, Value::Shared, collection::List, collection::Set,
+                 collection::SortedSet, collection::Hash, std::unique_ptr<collection::Stream>,
+                 json::Document, std::unique_ptr<collection::Bloom>>;
+static_assert(std::variant_size_v<Content> == kTypeCount + 1, "each type needs a row and a class");
 
+template <std::size_t kNumber>
+using StoredForm = std::variant_alternative_t<kNumber + 1, Content>;
+
+template <class T, std::size_t kNumber = 0>
+consteval Type find_type_of() {
+  if constexpr (std::is_same_v<StoredForm<kNumber>, T> ||
+                std::is_same_v<StoredForm<kNumber>, std::unique_ptr<T>>) {
+    return kTypeRows[kNumber].type;
+  } else {
+    return find_type_of<T, kNumber + 1>();
+  }
+}
 template <class T>
-inline constexpr Type kTypeOf = Type::kString;
-template <>
-inline constexpr Type kTypeOf<collection::List> = Type::kList;
-template <>
-inline constexpr Type kTypeOf<collection::Set> = Type::kSet;
-template <>
-inline constexpr Type kTypeOf<collection::SortedSet> = Type::kSortedSet;
-template <>
-inline constexpr Type kTypeOf<collection::Hash> = Type::kHash;
-template <>
-inline constexpr Type kTypeOf<collection::Stream> = Type::kStream;
+inline constexpr Type kTypeOf = find_type_of<T>();
 
 // Returns the collection, or null if the content has another type.
 template <class T>
@@ -74,9 +73,7 @@ Content to_content(T value) {
 }
 
 inline Type type_of(const Content& content) {
-  static constexpr std::array kTypes = {Type::kString, Type::kString,    Type::kList,  Type::kSet,
-                                        Type::kHash,   Type::kSortedSet, Type::kStream};
-  return kTypes[content.index()];
+  return static_cast<Type>(content.index() - (content.index() > 0 ? 1 : 0));
 }
 
 // An empty value of this type.
@@ -100,9 +97,10 @@ auto with_collection(AnyContent& content, const Use& use) {
       content);
 }
 
-// These functions are for collections only. They all take constant time, besides their output, but
-// digest_of() and discard() also take time for each consumer group of a stream.
+// These functions are for all types but strings. They all take constant time, besides their output,
+// but digest_of() and discard() also take time for each consumer group of a stream.
 std::uint64_t count_in(const Content& content);   // elements, fields, members or entries
+bool is_void(const Content& content);             // it is empty, and no key may have such a value
 std::uint64_t bytes_of(const Content& content);   // of memory; depends on the collection's history
 std::uint64_t weight_of(const Content& content);  // bytes of the contents; equal on all replicas
 std::uint64_t digest_of(const Content& content);

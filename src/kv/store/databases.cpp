@@ -56,18 +56,18 @@ void Databases::put_to_rest() {
 
 void Databases::collect_dropped() {
   for (const std::uint32_t number : active_) {
-    std::ranges::move(keyspaces_[number].take_dropped(), std::back_inserter(dropped_));
+    std::ranges::move(keyspaces_[number].stored().take_dropped(), std::back_inserter(dropped_));
   }
 }
 
-std::vector<Keyspace::Dropped> Databases::take_dropped() {
+std::vector<DroppedKeys> Databases::take_dropped() {
   collect_dropped();
   return std::exchange(dropped_, {});
 }
 
 void Databases::sweep(std::uint64_t members) {
   for (std::uint32_t number = 0; number < count(); ++number) {
-    if (keyspaces_[number].unswept() > 0) return (*this)[number].sweep(members);
+    if (keyspaces_[number].unswept() > 0) return (*this)[number].stored().sweep(members);
   }
 }
 
@@ -78,7 +78,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     Keyspace& keyspace = keyspaces_.emplace_back();
     keyspace.advance(now_ms, 0);
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
-    keyspace.set_revision_floor(revision_floor_);
+    keyspace.numbering().set_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
     keyspace.follow_caches(caches_, feeds_);
     resting_.add(keyspace, 1);
@@ -122,7 +122,7 @@ void Databases::hold_expiry(bool holds) {
 
 void Databases::set_revision_floor(std::uint64_t floor) {
   revision_floor_ = floor;
-  for (Keyspace& keyspace : activate_all()) keyspace.set_revision_floor(floor);
+  for (Keyspace& keyspace : activate_all()) keyspace.numbering().set_floor(floor);
 }
 
 void Databases::declare(CacheSettings settings) {
@@ -142,10 +142,17 @@ void Databases::declare(CacheSettings settings) {
   for (Keyspace& keyspace : activate_all()) keyspace.follow_caches(caches_, feeds_);
 }
 
+void Databases::set_indexes(IndexDefinitions indexes) {
+  if (is_in_step_ && !indexes_before_) indexes_before_ = std::move(indexes_);
+  indexes_ = std::move(indexes);
+}
+
 void Databases::exchange(std::uint32_t first, std::uint32_t second) {
   Keyspace& one = (*this)[first];
   Keyspace& other = (*this)[second];
   std::swap(one, other);
+  one.dirty_keys().note_all();
+  other.dirty_keys().note_all();
   one.report_to(notifier_, first);
   other.report_to(notifier_, second);
   one.follow_caches(caches_, feeds_);
@@ -163,9 +170,9 @@ void Databases::swap(std::uint32_t first, std::uint32_t second) {
   other.change_all(revision);
 }
 
-void Databases::clear() {
+void Databases::clear(StagedKeys staged) {
   for (std::uint32_t number = 0; number < count(); ++number) {
-    if (keyspaces_[number].size() > 0) (*this)[number].clear();
+    if (keyspaces_[number].size() > 0) (*this)[number].clear(staged);
   }
 }
 
@@ -178,6 +185,7 @@ void Databases::begin_step() {
 void Databases::commit_step() {
   is_in_step_ = false;
   swaps_.clear();
+  indexes_before_.reset();
   for (const std::uint32_t number : active_) keyspaces_[number].commit_step();
 }
 
@@ -186,6 +194,8 @@ void Databases::undo_step() {
   is_in_step_ = false;
   for (const auto& [first, second] : swaps_ | std::views::reverse) exchange(first, second);
   swaps_ = {};
+  if (indexes_before_) indexes_ = std::move(*indexes_before_);
+  indexes_before_.reset();
   for (const std::uint32_t number : active_) keyspaces_[number].remove_keys_of_step();
   for (const std::uint32_t number : active_) keyspaces_[number].undo_step();
 }

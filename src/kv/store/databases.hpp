@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/core/call.hpp"
+#include "kv/store/index_definitions.hpp"
 #include "kv/store/keyspace.hpp"
 
 namespace holdfast::kv {
@@ -62,17 +63,20 @@ class Databases {
   const CacheSettings& cache_settings() const { return cache_settings_; }
   std::span<Cache> caches() { return caches_; }
   std::span<const Cache> caches() const { return caches_; }
+  // The definitions stay with their database's number, also after swap() and clear().
+  const IndexDefinitions& indexes() const { return indexes_; }
+  void set_indexes(IndexDefinitions indexes);
   // Exchanges the contents of two databases, in constant time. This counts as a change of each of
   // their keys.
   void swap(std::uint32_t first, std::uint32_t second);
-  void clear();
+  void clear(StagedKeys staged = StagedKeys::kKeep);
   // See Keyspace::begin_step(). A step may also create and exchange databases.
   void begin_step();
   void commit_step();
   void undo_step();
 
-  std::vector<Keyspace::Dropped> take_dropped();
-  void sweep(std::uint64_t members);  // see Keyspace::sweep()
+  std::vector<DroppedKeys> take_dropped();
+  void sweep(std::uint64_t members);  // see StoredKeys::sweep()
 
   // These are the sums of what the keyspaces tell. The revision grows with each change.
   std::size_t size() const { return sum_of(&Sums::size, &Keyspace::size); }
@@ -110,7 +114,7 @@ class Databases {
   };
 
   static std::uint64_t snapshots_of(const Keyspace& keyspace) {
-    return keyspace.snapshot() == nullptr ? 0 : 1;
+    return keyspace.stored().snapshot() == nullptr ? 0 : 1;
   }
   template <class Of>
   std::uint64_t sum_of(std::uint64_t Sums::*field, const Of& of) const {
@@ -132,12 +136,14 @@ class Databases {
   std::bitset<kDatabasesMax> is_used_in_step_;  // unlike is_active_, equal on all replicas
   Sums resting_;
   std::set<std::pair<std::uint64_t, std::uint32_t>> resting_expiries_;  // the next ones, and where
-  std::vector<Keyspace::Dropped> dropped_;
+  std::vector<DroppedKeys> dropped_;
   const Notifier* notifier_ = nullptr;
   const Feeds* feeds_ = nullptr;
   std::uint64_t revision_floor_ = 0;
   CacheSettings cache_settings_;
   std::vector<Cache> caches_;  // the keyspaces point to them
+  IndexDefinitions indexes_;
+  std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   bool is_in_step_ = false;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> swaps_;  // of the current step
 };

@@ -96,6 +96,13 @@ void FeedWriter::note_change(std::uint32_t database, std::optional<std::string_v
   note->revision = databases_[database].revision();
 }
 
+void FeedWriter::note_reset(SlotSpan span) {
+  for (const Feed& feed : feeds_) {
+    if (feed.database == 0 && span.contains(key_slot(feed.stream)))
+      notes_.push_back({.kind = Kind::kReset, .key = keep(feed.stream)});
+  }
+}
+
 // A command reports an event just before or after the change, or after the changes of two keys, as
 // RENAME does. A key that stays gets its first event, so SET with EX is "set" and not "expire".
 void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::string_view name) {
@@ -156,6 +163,7 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
   feeds_.for_each_covering(note.database, covered, [&](std::size_t index) {
     if (waiting_bytes_ > bytes_max) return;
     const Feed& feed = feeds_[index];
+    if (is_reset && !key.empty() && key != feed.stream) return;
     Waiting& waiting = waiting_[index];
     if (waiting.ends.empty()) with_entries_.push_back(index);
     const std::size_t begin = waiting.bytes.size();

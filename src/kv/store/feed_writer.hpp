@@ -28,6 +28,7 @@ class FeedWriter {
 
   // `key` is nullopt if all keys of the database have changed.
   void note_change(std::uint32_t database, std::optional<std::string_view> key, KeyChange change);
+  void note_reset(SlotSpan span);  // all keys of these slots have changed
   void note_event(std::uint32_t database, std::string_view key, std::string_view name);
 
   // These two return their work; see kv/core/work.hpp.
@@ -57,7 +58,7 @@ class FeedWriter {
   struct Note {
     std::uint32_t database = 0;
     Kind kind = Kind::kOnlyNamed;
-    Text key = {};
+    Text key = {};  // of a reset: empty, or the stream of the only feed that gets it
     Text event = {};
     std::uint64_t revision = 0;  // of a removal
   };

@@ -14,9 +14,7 @@ void KeyJournal::note_change(const EntryHandle& entry) {
 // their later changes meet leaves that are copied already.
 void KeyJournal::count_copied_bytes(const Entry& entry) {
   constexpr std::uint64_t kCopiedBytesMax = 2048;
-  const Type type = entry.type();
-  if (!has_changed(entry) || type == Type::kHash || type == Type::kSet ||
-      type == Type::kSortedSet) {
+  if (!has_changed(entry) || row_of(entry.type()).edits == Edits::kAnywhere) {
     replaced_bytes_ += std::min(weight_of(entry), kCopiedBytesMax);
   }
 }

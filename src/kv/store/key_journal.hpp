@@ -87,6 +87,10 @@ class KeyJournal {
   void before_replace(const Entry& entry) {
     if (saves_keys_) replaced_bytes_ += weight_of(entry);
   }
+  // A change has copied so many bytes besides one leaf.
+  void note_copied(std::uint64_t bytes) {
+    if (saves_keys_) replaced_bytes_ += bytes;
+  }
   void before_erase(const EntryHandle& entry) {
     if (saves_keys_) save(entry);
     if (saves_keys_ && has_changed(*entry)) forget_if_new(entry->key());

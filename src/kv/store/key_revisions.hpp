@@ -45,6 +45,18 @@ class KeyRevisions {
     removals_sum_ += digest(revision) - digest(revisions_.removals[slot]);
     revisions_.removals[slot] = revision;
   }
+  // Gives all replicas the same RemovedKeys, whichever snapshots they have started from.
+  void forget_removed_keys() {
+    removed_keys() = {};
+    removed_keys().add_unnamed(revisions_.last);
+  }
+  void restore(const Revisions& revisions) {
+    removed_keys() = revisions.removed_keys;
+    set(revisions.last, revisions.all_changed);
+    for (std::size_t slot = 0; slot < revisions.removals.size(); ++slot) {
+      set_last_removal(static_cast<std::uint16_t>(slot), revisions.removals[slot]);
+    }
+  }
   // Combines the revisions with the digest of the keys. Removals are included, because they decide
   // whether a transaction is executed.
   std::uint64_t digest_with(std::uint64_t keys) const {

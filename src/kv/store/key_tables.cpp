@@ -31,10 +31,8 @@ bool is_unswept(const Entry& entry) {
 // The memory of a small key besides its weight: its place in the tables, its deadlines, and the
 // empty structure of its type. The numbers are generous estimates, and part of the rules.
 std::uint64_t overhead_of(const Entry& entry) {
-  constexpr std::array<std::uint64_t, kTypeCount> kByType = {48, 72, 72, 136, 72, 216};
   constexpr std::uint64_t kExpiryBytes = 32, kFieldExpiryBytes = 80;
-  return kByType[static_cast<std::size_t>(entry.type())] +
-         (entry.expires_ms() != 0 ? kExpiryBytes : 0) +
+  return row_of(entry.type()).overhead_bytes + (entry.expires_ms() != 0 ? kExpiryBytes : 0) +
          (field_expiry_ms(entry) != 0 ? kFieldExpiryBytes : 0);
 }
 
@@ -48,6 +46,7 @@ std::uint64_t weight_of(const Entry& entry) {
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
   KeyTables tables;
   tables.slots_ = std::vector<Slot>(1);
+  tables.slot_memory_.resize(1);
   for (const Entry* entry : entries) {
     if (tables.find(0, entry->key()) != nullptr) continue;
     tables.add(0, position_of(entry->key()), EntryHandle(entry->key(), *entry));
@@ -67,18 +66,22 @@ void KeyTables::prefetch(std::span<const std::string_view> keys) const {
     const SlotTable* slot;
     const Table* part;
     std::uint64_t position;
+    const Entry* entry;
   };
   std::array<Search, kPrefetchMax> all;
   const auto searches = std::span(all).first(std::min(keys.size(), kPrefetchMax));
   for (std::size_t i = 0; i < searches.size(); ++i) {
-    searches[i] = {&slot(key_slot(keys[i])), nullptr, position_of(keys[i])};
+    searches[i] = {&slot(key_slot(keys[i])), nullptr, position_of(keys[i]), nullptr};
     __builtin_prefetch(searches[i].slot);
   }
   for (Search& search : searches) {
     search.part = &search.slot->part_of(search.position);
     search.part->prefetch_bucket(search.position);
   }
-  for (const Search& search : searches) search.part->prefetch_entry(search.position);
+  for (Search& search : searches) search.entry = search.part->prefetch_entry(search.position);
+  for (const Search& search : searches) {
+    if (search.entry != nullptr) prefetch_value(*search.entry);
+  }
 }
 
 std::pair<std::uint16_t, std::size_t> KeyTables::slot_of(std::size_t number) const {
@@ -100,25 +103,29 @@ std::size_t KeyTables::size_of(SlotSpan span) const {
   return sum;
 }
 
-void KeyTables::forget(const Entry& entry) {
+void KeyTables::forget(std::uint16_t slot, const Entry& entry) {
   deadlines_.remove(entry.expires_ms(), entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);
   if (is_unswept(entry)) unswept_.remove(1, entry);
   totals_.bytes -= bytes_of(entry);
   totals_.weight -= weight_of(entry);
   totals_.overhead -= overhead_of(entry);
-  totals_.memory -= memory_of(entry);
+  const std::uint64_t memory = memory_of(entry);
+  totals_.memory -= memory;
+  slot_memory_[slot] -= memory;
   totals_.expiring_fields -= expiring_fields(entry);
 }
 
-void KeyTables::remember(const Entry& entry) {
+void KeyTables::remember(std::uint16_t slot, const Entry& entry) {
   deadlines_.add(entry.expires_ms(), entry);
   field_deadlines_.add(field_expiry_ms(entry), entry);
   if (is_unswept(entry)) unswept_.add(1, entry);
   totals_.bytes += bytes_of(entry);
   totals_.weight += weight_of(entry);
   totals_.overhead += overhead_of(entry);
-  totals_.memory += memory_of(entry);
+  const std::uint64_t memory = memory_of(entry);
+  totals_.memory += memory;
+  slot_memory_[slot] += memory;
   totals_.expiring_fields += expiring_fields(entry);
 }
 
@@ -130,13 +137,16 @@ KeyTables::Location KeyTables::locate(std::string_view key) {
 }
 
 SlotTable& KeyTables::for_insertion(std::uint16_t slot) {
-  if (slots_.empty()) slots_ = std::vector<Slot>(kSlotCount);
+  if (slots_.empty()) {
+    slots_ = std::vector<Slot>(kSlotCount);
+    slot_memory_.assign(kSlotCount, 0);
+  }
   return slots_[slot].entries;
 }
 
 const EntryHandle& KeyTables::add(std::uint16_t slot, std::uint64_t position, EntryHandle entry) {
   const auto at = for_insertion(slot).insert(position, std::move(entry));
-  remember(**at);
+  remember(slot, **at);
   count(slot, **at, 1);
   return *at;
 }
@@ -149,7 +159,7 @@ const EntryHandle& KeyTables::insert(const Location& location, EntryHandle entry
 bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
   mark_changed(location.slot);
   const EntryHandle& entry = **location.entry;
-  forget(*entry);
+  forget(location.slot, *entry);
   count(location.slot, *entry, -1);
   entry.discard_large(garbage);
   SlotTable& entries = slots_[location.slot].entries;

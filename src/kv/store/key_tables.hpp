@@ -46,7 +46,10 @@ class KeyTables {
     return slots_.empty() ? kNoEntries : slots_[number & (slots_.size() - 1)].entries;
   }
   const Entry* find(std::uint16_t number, std::string_view key) const;
+  const Entry* find(std::string_view key) const { return find(key_slot(key), key); }
   void prefetch(std::span<const std::string_view> keys) const;
+  // If the keys were numbered slot by slot, returns the slot of the key with this number, and its
+  // index within the slot. REQUIRES: number < totals().size.
   std::pair<std::uint16_t, std::size_t> slot_of(std::size_t number) const;
   const Totals& totals() const { return totals_; }
   const Deadlines& deadlines() const { return deadlines_; }
@@ -56,6 +59,9 @@ class KeyTables {
   // The sorted sets that are worth sweeping; see collection::SortedSet. All of them are due.
   const Deadlines& unswept() const { return unswept_; }
   std::size_t size_of(SlotSpan span) const;
+  std::uint64_t memory_of_slot(std::uint16_t number) const {
+    return number < slot_memory_.size() ? slot_memory_[number] : 0;
+  }
   std::uint64_t digest() { return digests_.sum(slots_); }
 
   Location locate(std::string_view key);
@@ -63,8 +69,10 @@ class KeyTables {
   // Returns true if a part of the slot has shrunk or was deleted, so its iterators are invalid.
   bool erase(const Location& location, collection::Garbage& garbage);
   // To change an entry in place, call forget() before, and remember() and mark_changed() after it.
-  void forget(const Entry& entry);
-  void remember(const Entry& entry);
+  void forget(std::uint16_t slot, const Entry& entry);
+  void remember(std::uint16_t slot, const Entry& entry);
+  void forget(const Entry& entry) { forget(key_slot(entry.key()), entry); }
+  void remember(const Entry& entry) { remember(key_slot(entry.key()), entry); }
   void mark_changed(std::uint16_t slot) { digests_.mark_changed(slot); }
 
   bool compact_deadlines(Deadlines::Cursor& of_keys, Deadlines::Cursor& of_fields,
@@ -93,6 +101,7 @@ class KeyTables {
   }
 
   std::vector<Slot> slots_;  // empty until there is a key, so an unused database is small
+  std::vector<std::uint64_t> slot_memory_;  // Totals::memory for each of these
   Totals totals_;
   Deadlines deadlines_;
   Deadlines field_deadlines_;  // hashes by the first expiry of a field

@@ -28,6 +28,7 @@ enum class EventClass : char {
   kHash = 'h',
   kSortedSet = 'z',
   kStream = 't',
+  kModule = 'd',  // documents and filters
   kExpired = 'x',
   kEvicted = 'e',
   kNew = 'n'
@@ -55,7 +56,7 @@ class EventSetting {
 };
 
 // Whether this is a channel of keyspace events, or a pattern for some. Events are not broadcast
-// to other shards; see frontend/mirror.hpp.
+// to other shards; see frontend/compat/mirror.hpp.
 inline bool is_event_channel(std::string_view channel) {
   return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
          channel.starts_with("__key*");

@@ -138,9 +138,10 @@ void put_header(const StateHeader& header, Writer& out) {
   if (!has(header.rules, feature::kWatchOfMissingKeys)) return;
   for (const Revisions& revisions : header.databases) revisions.removed_keys.encode(out);
   if (has(header.rules, feature::kRunawayScripts)) {
-    out.put(static_cast<std::uint8_t>(header.request_limits.guards_scripts));
+    out.put(header.request_limits.switches());
     out.put_bytes(header.runaways);
   }
+  if (has(header.rules, feature::kIndexes)) out.put_bytes(header.indexes);
   if (!header.shards.empty()) out.put_bytes(header.shards);
 }
 
@@ -193,11 +194,13 @@ StateHeader get_header(Reader& in) {
     revisions.removed_keys = RemovedKeys::decode(revisions.last, in);
   }
   if (has(header.rules, feature::kRunawayScripts)) {
-    const std::uint8_t guards_scripts = in.u8();
-    if (guards_scripts > 1) in.fail();
-    header.request_limits.guards_scripts = guards_scripts == 1;
+    const std::uint8_t switches = in.u8();
+    header.request_limits.guards_scripts = (switches & 1) != 0;
+    header.request_limits.splits_commands = (switches & 2) != 0;
+    if (header.request_limits.switches() != switches) in.fail();
     header.runaways = in.bytes();
   }
+  if (has(header.rules, feature::kIndexes)) header.indexes = in.bytes();
   if (!in.at_end()) header.shards = in.bytes();
   return header;
 }

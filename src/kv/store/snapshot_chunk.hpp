@@ -66,11 +66,14 @@ using Sources = std::map<NodeId, SourceProgress>;
 //                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)
 //               for each database (see RemovedKeys): u64 highest revision of the removed keys that
 //               are not named, u32 number of the others, and for each: u64 hash, u64 revision
-//               From version 7 on: u8 setting runaway-script-guard, and bytes Runaways, which may
+//               From version 7 on: u8 RequestLimits::switches(), and bytes Runaways, which may
 //               be empty: u32 number of records, and for each: bytes script, bytes user,
 //                 u64 checksum of the library, u32 stops, u32 stops in a row, and u64 for each of
 //                 the times until which it is throttled, kept, and in debt. Then u64 for each
 //                 proven script
+//               From version 7 on: bytes search indexes, empty if there are none: u32 their number,
+//                 and for each: u32 database, bytes arguments of FT.CREATE (see put_command). Then
+//                 for each alias: u32 database, bytes name, bytes name of its index
 //               only in a store with shards: bytes ShardState
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
@@ -134,6 +137,7 @@ struct StateHeader {
   std::uint64_t revision_floor = 0;
   std::string shards = {};    // see ShardState::encoded()
   std::string runaways = {};  // see Runaways::encoded()
+  std::string indexes = {};   // see IndexDefinitions::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -7,6 +7,8 @@
 namespace holdfast::kv {
 namespace {
 
+constexpr std::size_t kCacheLineBytes = 64;
+
 // GCC removes the calls of a function that only prefetches, because it has no visible effect. The
 // empty assembler statement counts as an effect.
 void prefetch_line(const void* address) {
@@ -16,9 +18,8 @@ void prefetch_line(const void* address) {
 
 // Two cache lines hold a key with a typical short string.
 void prefetch_lines(const Entry& entry) {
-  constexpr std::size_t kLineBytes = 64;
   prefetch_line(&entry);
-  prefetch_line(reinterpret_cast<const char*>(&entry) + kLineBytes);
+  prefetch_line(reinterpret_cast<const char*>(&entry) + kCacheLineBytes);
 }
 
 }  // namespace
@@ -74,9 +75,28 @@ void Table::prefetch_bucket(std::uint64_t position) const {
   prefetch_line(buckets_.get() + home_of(tag_of(position)));
 }
 
-void Table::prefetch_entry(std::uint64_t position) const {
+const Entry* Table::prefetch_entry(std::uint64_t position) const {
   const Iterator at = search(tag_of(position), [](const Entry&) { return true; });
-  if (at != end()) prefetch_lines(**at);
+  if (at == end()) return nullptr;
+  prefetch_lines(**at);
+  return &**at;
+}
+
+void prefetch_value(const Entry& entry) {
+  const auto prefetch_block = [](const void* block) {
+    for (std::size_t line = 0; block != nullptr && line < 3; ++line)
+      prefetch_line(static_cast<const char*>(block) + line * kCacheLineBytes);
+  };
+  const Content& content = entry.content();
+  if (std::holds_alternative<ShortString>(content)) {
+    prefetch_line(entry.view().end());
+  } else if (const auto* text = std::get_if<Value::Shared>(&content)) {
+    prefetch_line(text->get());
+  } else if (const auto* hash = std::get_if<collection::Hash>(&content)) {
+    prefetch_block(hash->root());
+  } else if (const auto* sorted = std::get_if<collection::SortedSet>(&content)) {
+    prefetch_block(sorted->root());
+  }
 }
 
 Table::Iterator Table::place(Tag tag, EntryHandle entry) {

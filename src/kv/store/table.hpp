@@ -97,7 +97,7 @@ class Table {
 
   // These two begin to load what find() will read. The second one reads what the first one loads.
   void prefetch_bucket(std::uint64_t position) const;
-  void prefetch_entry(std::uint64_t position) const;
+  const Entry* prefetch_entry(std::uint64_t position) const;  // returns the probable one, or null
 
  private:
   using Tag = std::uint16_t;
@@ -170,5 +170,8 @@ template <class Visit>
 void for_each_entry(const Table& table, const Visit& visit) {
   for_each_at(table, [&](Table::Iterator at) { visit(**at); });
 }
+
+// Begins to load the memory of a value that Table::prefetch_entry() has left out.
+void prefetch_value(const Entry& entry);
 
 }  // namespace holdfast::kv

@@ -8,8 +8,7 @@
 #include "kv/core/common_replies.hpp"
 #include "kv/store/keyspace.hpp"
 
-// How commands read and change values by their types. T is one of the collections: List, Hash, Set,
-// SortedSet or Stream in src/collection.
+// How commands read and change values by their types. T is one of the classes in Content.
 
 namespace holdfast::kv {
 
@@ -50,7 +49,7 @@ void edit_typed(Keyspace& keyspace, std::string_view key, Change change,
 // collection is empty, deletes the key and reports "del", but a Stream may be empty.
 template <class T>
 void set_typed(Keyspace& keyspace, std::string_view key, T value, std::uint64_t expires_ms = 0) {
-  if (kTypeOf<T> != Type::kStream && value.count() == 0) {
+  if (!may_be_empty(kTypeOf<T>) && value.count() == 0) {
     delete_key(keyspace, key);
     return;
   }

@@ -71,7 +71,7 @@ class Caches : public testing::Test {
   static void index_all(StateMachine& machine) {
     while (machine.eviction().is_indexing()) machine.eviction().index_more();
   }
-  std::string choose() { return state.eviction().choose(0, 1 << 20, false).encoded; }
+  std::string choose() { return state.eviction().choose(0, 1 << 20, false, kRules).encoded; }
   // The keys of the first cache in the order in which they would be evicted.
   Words order() {
     const std::string victims = choose();
@@ -126,6 +126,18 @@ TEST_F(Caches, VolatilePolicy_TakesOnlyKeysWithAnExpiry) {
   run({"EXPIRE", "persisted", "100"});
   run({"PERSIST", "persisted"});
   EXPECT_THAT(order(), ElementsAre("expiring"));
+}
+
+TEST_F(Caches, DeclarationEndsUnderAPolicy_ItsVictimsStay) {
+  declare("prefix=c budget=1kb", "allkeys-lru");
+  set({"c1"});
+  const std::string victims = choose();
+  ASSERT_FALSE(victims.empty());
+  declare("", "allkeys-lru");
+  evict(victims);
+  EXPECT_EQ(state.eviction().evicted(), 0U);
+  evict(choose());
+  EXPECT_EQ(state.eviction().evicted(), 1U);
 }
 
 TEST_F(Caches, NestedPrefixes_TheLongestHasTheKey) {

@@ -1,7 +1,7 @@
 #include "kv/machine.hpp"
-#include "kv/request/move_commands.hpp"
-#include "kv/request/shard_commands.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/shard_commands/move_commands.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
 #include "kv/snapshots.hpp"
 
 namespace holdfast::kv {
@@ -226,18 +226,18 @@ TEST(ImportCommands, OnAShard_ExcludeMovesOfSlots) {
   EXPECT_TRUE(error_of(begin("100-16383")).contains("are moving"));
   ASSERT_FALSE(machine.run(plan).is_error());
   EXPECT_TRUE(error_of(begin("0-16383")).contains("are moving"));
-  ASSERT_FALSE(machine.run({std::string(kStartMove), "0", "99", "2"}).is_error());
+  ASSERT_FALSE(machine.run({std::string(StartMove::kName), "0", "99", "2"}).is_error());
   const std::string step = std::to_string(machine.state().shards().moves.outgoing->step.value());
   ASSERT_FALSE(machine.run(cancel).is_error());
   EXPECT_TRUE(error_of(begin("0-16383")).contains("are moving"));
-  ASSERT_EQ(machine.run({std::string(kAbortMove), step}), kOk);
+  ASSERT_EQ(machine.run({std::string(AbortMove::kName), step}), kOk);
 
   ASSERT_FALSE(begin("0-16383").is_error());
   EXPECT_TRUE(error_of(machine.run(plan)).contains("follows an import"));
   EXPECT_TRUE(error_of(meet(3)).contains("follows an import"));
-  EXPECT_TRUE(
-      error_of(machine.run({std::string(kBeginMove), "2", "7", "0", "2", "0", "99", "6", "0"}))
-          .contains("follows an import"));
+  EXPECT_TRUE(error_of(machine.run({std::string(BeginMove::kName), "2", "7", "0", "2", "0", "99",
+                                    "6", "0"}))
+                  .contains("follows an import"));
   EXPECT_EQ(machine.run({"IMPORT", "END"}), n(1));
   EXPECT_FALSE(machine.run(plan).is_error());
 }

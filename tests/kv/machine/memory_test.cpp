@@ -38,13 +38,14 @@ TEST_F(Memory, Compaction_MovesAllTypesInStepsAndChangesNothing) {
                  "redis.call('set', '{s}' .. i, v, 'ex', 100 + i) redis.call('rpush', 'l', v) "
                  "redis.call('hset', 'h', i, v) redis.call('hexpire', 'h', 99, 'fields', 1, i) "
                  "redis.call('sadd', 's', v) redis.call('zadd', 'z', i, i) "
+                 "redis.call('json.set', 'j', '$', '[]', 'nx') redis.call('bf.add', 'b', i) "
+                 "redis.call('json.arrappend', 'j', '$', 1e9 + i) "
                  "redis.call('xadd', 'x', '*', 'f', v) end "
                  "redis.call('copy', 'z', 'shared') redis.call('copy', 'l', 'l', 'db', 3)"),
             kNull);
-  const std::vector<Words> reads{{"GET", "{s}1000"},
-                                 {"LRANGE", "l", "0", "-1"},
-                                 {"HGETALL", "h"},
-                                 {"SMEMBERS", "s"},
+  const std::vector<Words> reads{{"GET", "{s}1000"},       {"LRANGE", "l", "0", "-1"},
+                                 {"HGETALL", "h"},         {"SMEMBERS", "s"},
+                                 {"JSON.GET", "j"},        {"DUMP", "b"},
                                  {"XRANGE", "x", "-", "+"}};
   const std::vector<Reply> replies = machine_.run_all(reads);
   const std::uint64_t digest = machine_.state().digest(), memory = machine_.state().memory();

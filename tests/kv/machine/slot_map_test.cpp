@@ -1,4 +1,4 @@
-#include "kv/state/slot_map.hpp"
+#include "kv/shards/slot_map.hpp"
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ TEST(SlotMap, OutdatedMap_DoesNotBringASlotBack) {
   newer.give(5, 5, kSecondShard, kThirdShard, {.revision = 3, .time_ms = 2});
   EXPECT_EQ(newer.merged_with(old), newer);
   EXPECT_EQ(old.merged_with(newer), newer);
-  EXPECT_EQ(newer.last_gift(), (SlotMap::Gift{7, 2}));
+  EXPECT_EQ(newer.last_handover(), (SlotMap::Handover{7, 2}));
 }
 
 TEST(SlotMap, SlotThatReturns_ChangesTheDigest) {

@@ -32,7 +32,7 @@ class RandomChanges {
  private:
   std::string number(std::uint64_t end) { return std::to_string(prng_.below(end)); }
   std::string text() { return std::string(one_in(4) ? 9000 : prng_.below(600), 'a') + number(50); }
-  std::string any_key() { return "slhtzx"[prng_.below(6)] + number(3); }
+  std::string any_key() { return "slhtzxjb"[prng_.below(8)] + number(3); }
 
   Words one() {
     const std::string id = number(3);
@@ -61,6 +61,14 @@ class RandomChanges {
                                  {"XADD", "x" + id, "MAXLEN", "9", "*", "field", text()},
                                  {"XGROUP", "CREATE", "x" + id, "group", "0"},
                                  {"XREADGROUP", "GROUP", "group", id, "STREAMS", "x" + id, ">"},
+                                 {"JSON.MERGE", "j" + id, "$", R"({"list":[]})"},
+                                 {"JSON.SET", "j" + id, "$.m" + number(9), '"' + text() + '"'},
+                                 {"JSON.ARRAPPEND", "j" + id, "$.list", '"' + text() + '"'},
+                                 {"JSON.DEL", "j" + id, "$..m" + number(9)},
+                                 {"COPY", "j" + id, "j" + number(3), "REPLACE"},
+                                 {"BF.RESERVE", "b" + id, "0.01", one_in(2) ? "2" : "9000"},
+                                 {"BF.MADD", "b" + id, number(99), number(99)},
+                                 {"COPY", "b" + id, "b" + number(3), "REPLACE"},
                                  {"DEL", any_key()},
                                  {"PEXPIRE", any_key(), number(40)},
                                  {"PERSIST", any_key()},

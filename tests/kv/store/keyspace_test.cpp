@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/prng.hpp"
+#include "kv/store/key_versions.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
@@ -43,7 +44,7 @@ TEST(Keyspace, DifferentRemovals_GiveDifferentDigests) {
     keyspace->set("k", "v");
   }
   ASSERT_EQ(one.revision(), other.revision());
-  ASSERT_NE(one.version_of("a"), other.version_of("a"));
+  ASSERT_NE(version_of(one, "a"), version_of(other, "a"));
   EXPECT_NE(one.digest(), other.digest());
 }
 
@@ -200,17 +201,17 @@ TEST(Keyspace, EveryChange_GetsANewRevision) {
 
 TEST(Keyspace, Version_NeverRepeatsAfterAChange) {
   Keyspace keyspace;
-  std::vector<std::uint64_t> seen = {keyspace.version_of("k")};
+  std::vector<std::uint64_t> seen = {version_of(keyspace, "k")};
   const auto expect_new = [&](const char* what) {
-    for (const std::uint64_t version : seen) EXPECT_NE(keyspace.version_of("k"), version) << what;
-    seen.push_back(keyspace.version_of("k"));
+    for (const std::uint64_t version : seen) EXPECT_NE(version_of(keyspace, "k"), version) << what;
+    seen.push_back(version_of(keyspace, "k"));
   };
   keyspace.set("k", "v", 100);
   expect_new("after SET");
   keyspace.advance(100, 0);
   expect_new("after its expiry");
   keyspace.advance(100, 1);
-  EXPECT_EQ(keyspace.version_of("k"), seen.back()) << "freeing an expired key is not a change";
+  EXPECT_EQ(version_of(keyspace, "k"), seen.back()) << "freeing an expired key is not a change";
   keyspace.set("k", "v");
   expect_new("after another SET");
   keyspace.erase("k");
@@ -219,7 +220,7 @@ TEST(Keyspace, Version_NeverRepeatsAfterAChange) {
   keyspace.clear();
   expect_new("after FLUSHALL");
   keyspace.set("other", "v");
-  EXPECT_EQ(keyspace.version_of("k"), seen.back());
+  EXPECT_EQ(version_of(keyspace, "k"), seen.back());
 }
 
 // Catches a log entry with thousands of FLUSHALLs that keeps a megabyte for each.
@@ -227,10 +228,10 @@ TEST(Keyspace, FewKeys_AreFreedByClear) {
   Keyspace keys;
   keys.set("k", "v");
   keys.clear();
-  EXPECT_TRUE(keys.take_dropped().empty());
+  EXPECT_TRUE(keys.stored().take_dropped().empty());
   for (std::size_t i = 0; i < kSlotCount; ++i) keys.set(std::to_string(i), "v", 1000);
   keys.clear();
-  EXPECT_EQ(keys.take_dropped().size(), 1u) << "many keys are not destroyed at once";
+  EXPECT_EQ(keys.stored().take_dropped().size(), 1u) << "many keys are not destroyed at once";
   EXPECT_EQ(keys.size(), 0u);
   EXPECT_FALSE(keys.next_expiry_ms());
 }
@@ -240,10 +241,10 @@ TEST(Keyspace, FewKeys_AreFreedByClear) {
 TEST(Keyspace, DeadlinesClearedDuringASnapshot_CanBeFreedLater) {
   Keyspace keys;
   for (int i = 0; i < 100; ++i) keys.set(std::to_string(i), "v", 1000);
-  keys.begin_snapshot();
+  keys.stored().begin_snapshot();
   keys.clear();
   EXPECT_FALSE(keys.next_expiry_ms());
-  const auto dropped = keys.take_dropped();
+  const auto dropped = keys.stored().take_dropped();
   ASSERT_EQ(dropped.size(), 1u);
   EXPECT_EQ(dropped[0].keys->deadlines().size(), 100u);
   EXPECT_TRUE(dropped[0].keys->slots().empty()) << "the snapshot has taken them";
@@ -253,9 +254,9 @@ TEST(Keyspace, SoManySnapshotsAbandonedThatTheirNumbersRepeat_NextOneHasAllKeys)
   for (const int abandoned : {UINT16_MAX - 1, UINT16_MAX + 0, UINT16_MAX + 1}) {
     Keyspace keys;
     keys.set("the key", "v");
-    for (int i = 0; i <= abandoned; ++i) keys.begin_snapshot();
+    for (int i = 0; i <= abandoned; ++i) keys.stored().begin_snapshot();
     std::string chunk;
-    keys.put_snapshot(1000, chunk);
+    keys.stored().put_snapshot(1000, chunk);
     EXPECT_TRUE(chunk.contains("the key")) << abandoned;
   }
 }

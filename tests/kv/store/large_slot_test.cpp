@@ -7,6 +7,7 @@
 #include "base/prng.hpp"
 #include "kv/machine.hpp"
 #include "kv/snapshots.hpp"
+#include "kv/store/key_scan.hpp"
 #include "kv/store/keyspace.hpp"
 
 // Tests of a slot with so many keys that it is divided into parts.
@@ -43,14 +44,14 @@ class Changing {
   void check() const {
     ASSERT_EQ(keyspace_.size_of_slot(kSlot), expected_.size());
     std::map<std::string, std::string> found;
-    keyspace_.for_each_in_slot(kSlot, [&](const Entry& entry) {
+    for_each_in_slot(keyspace_, kSlot, [&](const Entry& entry) {
       EXPECT_TRUE(found.emplace(entry.key(), entry.view()).second);
       EXPECT_EQ(keyspace_.find(entry.key()), &entry);
     });
     EXPECT_EQ(found, expected_);
     std::set<std::string_view> counted;
     for (std::size_t i = 0; i < expected_.size(); ++i)
-      counted.insert(keyspace_.nth_of_slot(kSlot, i)->key());
+      counted.insert(nth_of_slot(keyspace_, kSlot, i)->key());
     EXPECT_EQ(counted.size(), expected_.size());
   }
   // Scans the slot from its beginning to its end while keys change.
@@ -61,7 +62,7 @@ class Changing {
     const std::size_t count = prng_.between(1, 300);
     for (std::optional<std::uint64_t> position = 0; position;) {
       std::vector<PositionedKey> page;
-      position = keyspace_.add_keys(kSlot, *position, count, page).next;
+      position = add_keys(keyspace_, kSlot, *position, count, page).next;
       EXPECT_TRUE(std::ranges::is_sorted(page));
       for (const PositionedKey& key : page) {
         EXPECT_TRUE(expected_.contains(std::string(key.key)));
@@ -129,7 +130,7 @@ TEST(LargeSlot, HasNoLargeTable) {
 std::vector<PositionedKey> first_unexpired(const Keyspace& keyspace, std::uint64_t position,
                                            std::size_t count) {
   std::vector<PositionedKey> keys;
-  keyspace.for_each_in_slot(kSlot, [&](const Entry& entry) {
+  for_each_in_slot(keyspace, kSlot, [&](const Entry& entry) {
     const PositionedKey key{position_of(entry.key()), entry.key()};
     if (key.position >= position) keys.push_back(key);
   });
@@ -150,7 +151,7 @@ TEST(LargeSlot, FirstUnexpiredKeys_AreFoundAmongExpiredOnes) {
   for (int i = 0; i < 200; ++i) {
     const std::uint64_t position = prng.below(std::uint64_t{1} << kHashPositionBits);
     const std::size_t count = prng.below(i % 2 == 0 ? 20 : 1'000);
-    EXPECT_EQ(keyspace.keys_from(kSlot, position, count),
+    EXPECT_EQ(keys_from(keyspace, kSlot, position, count),
               first_unexpired(keyspace, position, count));
   }
 }
@@ -161,7 +162,7 @@ TEST(LargeSlot, UnexpiredKeyAmongFiftyThousandExpired_IsFound) {
   keyspace.set("{t}alive", "v");
   keyspace.advance(2'000, 0);
   for (const std::size_t count : {1u, 16u, 100'000u}) {
-    const auto keys = keyspace.keys_from(kSlot, 0, count);
+    const auto keys = keys_from(keyspace, kSlot, 0, count);
     ASSERT_EQ(keys.size(), 1u) << count;
     EXPECT_EQ(keys[0].key, "{t}alive");
   }

@@ -175,5 +175,23 @@ TEST(KeyEvents, Setting_IsPartOfTheStateAndOfSnapshots) {
   EXPECT_EQ(built->digest(), digest);
 }
 
+TEST(DocumentEvents, OnlyChanges_HaveTheNameOfTheirCommand) {
+  expect_events({{{"JSON.SET", "k", "$", R"({"a":[],"b":true,"n":1,"s":""})"}, "json.set k"},
+                 {{"JSON.SET", "k", "$", "1", "NX"}, ""},
+                 {{"JSON.MSET", "k", "$.n", "2", "l", "$", "1"}, "json.mset k, json.mset l"},
+                 {{"JSON.MERGE", "k", "$.n", "3"}, "json.merge k"},
+                 {{"JSON.NUMMULTBY", "k", "$.n", "2"}, "json.nummultby k"},
+                 {{"JSON.NUMINCRBY", "k", "$.s", "1"}, ""},
+                 {{"JSON.TOGGLE", "k", "$.b"}, "json.toggle k"},
+                 {{"JSON.STRAPPEND", "k", "$.s", R"("x")"}, "json.strappend k"},
+                 {{"JSON.ARRAPPEND", "k", "$.a", "1", "2"}, "json.arrappend k"},
+                 {{"JSON.ARRINSERT", "k", "$.a", "0", "0"}, "json.arrinsert k"},
+                 {{"JSON.ARRPOP", "k", "$.a"}, "json.arrpop k"},
+                 {{"JSON.ARRTRIM", "k", "$.a", "0", "0"}, "json.arrtrim k"},
+                 {{"JSON.CLEAR", "k", "$.a"}, "json.clear k"},
+                 {{"JSON.DEL", "k", "$.missing"}, ""},
+                 {{"JSON.FORGET", "k"}, "json.del k"}});
+}
+
 }  // namespace
 }  // namespace holdfast::kv

@@ -6,6 +6,7 @@
 
 #include "kv/machine.hpp"
 #include "kv/snapshots.hpp"
+#include "kv/store/key_versions.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -27,13 +28,13 @@ TEST(EditTyped, ThatChangesNothing_KeepsTheRevision) {
   EXPECT_EQ(keyspace.size(), 0u);
   EXPECT_EQ(keyspace.revision(), 0u);
   push(keyspace, "k", 3);
-  const std::uint64_t version = keyspace.version_of("k");
+  const std::uint64_t version = version_of(keyspace, "k");
   const std::uint64_t digest = keyspace.digest();
   push(keyspace, "k", 0);
-  EXPECT_EQ(keyspace.version_of("k"), version);
+  EXPECT_EQ(version_of(keyspace, "k"), version);
   EXPECT_EQ(keyspace.digest(), digest);
   push(keyspace, "k", 1);
-  EXPECT_NE(keyspace.version_of("k"), version);
+  EXPECT_NE(version_of(keyspace, "k"), version);
   EXPECT_NE(keyspace.digest(), digest);
 }
 
@@ -65,9 +66,9 @@ TEST(Keyspace, LargeCollectionsThatAreRemovedInAnyWay_CanBeFreedLater) {
   const auto expect_garbage = [](const char* how, const auto& remove) {
     Keyspace keyspace;
     push(keyspace, "k", 100'000);
-    ASSERT_TRUE(keyspace.take_dropped().empty());
+    ASSERT_TRUE(keyspace.stored().take_dropped().empty());
     remove(keyspace);
-    EXPECT_FALSE(keyspace.take_dropped().empty()) << how;
+    EXPECT_FALSE(keyspace.stored().take_dropped().empty()) << how;
   };
   expect_garbage("DEL", [](Keyspace& keyspace) { keyspace.erase("k"); });
   expect_garbage("SET", [](Keyspace& keyspace) { keyspace.set("k", "v"); });

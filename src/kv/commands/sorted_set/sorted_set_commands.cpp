@@ -240,7 +240,7 @@ Reply pop_members(Execution& execution, std::string_view key, const SortedSet& s
   const std::uint64_t size = set.count();
   count = std::min(count, size);
   const bool is_min = end == End::kFirst;
-  ReplyItems items(execution);
+  ReplyItems items(execution.replied_bytes_max);
   set.visit(is_min ? 0 : size - 1, count, is_min ? Direction::kForward : Direction::kBackward,
             [&](const SortedSet::Member& member) {
               return items.add(member.name.view()) && items.add(member.score);

@@ -94,7 +94,7 @@ struct Claim {
 class Claimed {
  public:
   Claimed(const Execution& execution, const Stream& stream, const Claim& claim)
-      : entries_(execution), stream_(stream), claim_(claim) {}
+      : entries_(execution.replied_bytes_max), stream_(stream), claim_(claim) {}
 
   // Claims an entry if it may be claimed. `pending` is null if it is not pending.
   void add(StreamId id, const ConsumerGroup::Pending* pending) {

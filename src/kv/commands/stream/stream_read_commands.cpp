@@ -126,7 +126,7 @@ Reply do_xreadgroup(Execution& execution, Args args) {
   if (!reading) return reading.error();
   if (auto error = refuse_consumer_name(reading->consumer)) return std::move(*error);
   Keyspace& keyspace = execution.keyspace();
-  ReplyItems streams(execution);
+  ReplyItems streams(execution.replied_bytes_max);
   std::vector<Delivery> deliveries;
   boost::unordered_flat_set<std::string_view> read;  // streams whose new entries are delivered
   for (std::size_t i = 0; i < reading->keys.size(); ++i) {
@@ -143,14 +143,14 @@ Reply do_xreadgroup(Execution& execution, Args args) {
       if (!read.insert(key).second) continue;
       delivery.new_entries = entries_after(**stream, group->last_delivered, reading->count);
       if (delivery.new_entries.count == 0) continue;
-      entries =
-          entries_reply(**stream, delivery.new_entries, Direction::kForward, ReplyItems(execution));
+      entries = entries_reply(**stream, delivery.new_entries, Direction::kForward,
+                              ReplyItems(execution.replied_bytes_max));
     } else {
       if (reading->ids[i] == "$") return meaningless_id();
       const auto after = parse_stream_id(reading->ids[i]);
       if (!after) return invalid_stream_id();
-      entries = pending_entries(**stream, *group, *reading, *after, ReplyItems(execution),
-                                delivery.repeated);
+      entries = pending_entries(**stream, *group, *reading, *after,
+                                ReplyItems(execution.replied_bytes_max), delivery.repeated);
     }
     if (entries.is_error()) return entries;
     streams.add(key);

@@ -1,0 +1,98 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "json/edits.hpp"
+#include "json/parser.hpp"
+#include "json/path.hpp"
+#include "kv/commands/rows.hpp"
+
+namespace holdfast::kv {
+
+// The arguments and the limits of one JSON command. Like OptionReader, it keeps the first error.
+// From then on its functions find no matches and change nothing, and finish() returns the error.
+class JsonCall {
+ public:
+  using Visit = absl::FunctionRef<void(const json::Value&)>;
+
+  JsonCall(const Keyspace& keyspace, Args args, std::uint64_t work_max = UINT64_MAX);
+
+  // Returns null for a missing key. A key of another type is an error.
+  const json::Document* find(std::string_view key);
+  void allow_work_on(const json::Document& document);
+  json::Path path(std::string_view text);
+  json::Compact value(std::string_view text);
+  // The arguments at these positions may be missing.
+  json::Path path_at(std::size_t at) { return path(at < args_.size() ? args_[at] : "."); }
+  std::int64_t integer_at(std::size_t at, std::int64_t otherwise = 0);
+  void allow_words(std::size_t most);
+
+  void for_each_match(const json::Document& document, const json::Path& path, Visit visit);
+  std::optional<json::Value> first_match(const json::Document& document, const json::Path& path);
+  // Accounts for memory that the command needs until it ends. Returns is_ok().
+  bool hold(std::uint64_t bytes);
+  // Appends the text of a value, unless the memory for it is lacking.
+  void append_text(const json::Value& value, std::string& out);
+
+  const WorkLimit& limit() const { return limit_; }
+  bool is_ok();
+  void fail(Reply error);
+  Reply finish(Reply reply = {}) { return is_ok() ? std::move(reply) : std::move(*error_); }
+
+  // Redis's errors name the last path either as it was given, or as a JSONPath.
+  enum class Spelling : bool { kGiven, kDollar };
+  Reply missing_path(Spelling spelling, std::string_view other_cause = {}) const;
+
+ private:
+  const Keyspace& keyspace_;
+  Args args_;
+  std::string_view last_path_;
+  WorkLimit limit_;
+  std::uint64_t work_max_;
+  std::uint64_t input_bytes_ = 0;
+  std::uint64_t held_bytes_ = 0;
+  std::optional<Reply> error_;
+};
+
+// The same for a write. It builds new versions of documents, and stores them only at its end.
+class JsonWrite : public JsonCall {
+ public:
+  using Version = json::Edits::Result;
+
+  JsonWrite(Execution& execution, Args args)
+      : JsonCall(execution.keyspace(), args, execution.request_limits.work()),
+        execution_(execution) {}
+  ~JsonWrite() { execution_.note_work(limit().work()); }
+  JsonWrite(const JsonWrite&) = delete;
+  JsonWrite& operator=(const JsonWrite&) = delete;
+
+  json::Edits edits() const { return json::Edits(execution_.value_bytes_max); }
+  // These two return nullopt after an error, or if nothing has changed.
+  std::optional<Version> apply(json::Edits& changes, const json::Document& document);
+  std::optional<Version> whole(const json::Compact& text, const json::Document* old);
+  // The key keeps its expiry. The caller must not ask for errors afterwards.
+  void store(std::string_view key, Version version, std::string_view event);
+  // Ends a command that has one key.
+  Reply commit(std::string_view key, std::optional<Version> version, std::string_view event,
+               Reply reply);
+
+ private:
+  Execution& execution_;
+};
+
+// The memory for one match, or for one item of a reply.
+inline constexpr std::uint64_t kJsonItemBytes = 64;
+
+// Returns the index in an array of this size that is closest to the wanted one, which counts from
+// the end if it is negative.
+std::uint32_t nearest_element(std::int64_t index, std::int64_t size);
+
+std::string_view json_type_name(json::Kind kind);
+Reply no_json_key();
+Reply wrong_json_type(std::string_view expected, const json::Value& found);
+Reply json_number_reply(const json::Number& number);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,224 @@
+// The commands that change the definitions of search indexes; see docs/search.md.
+
+#include "kv/index/index_commands.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/commands/rows.hpp"
+#include "kv/core/text.hpp"
+#include "kv/request/command_table.hpp"
+#include "resp/errors.hpp"
+#include "search/definition.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+constexpr std::uint64_t kWorkPerDefiningWord = 400;
+
+// The commands whose names end with IFNX or IFX succeed if there is nothing to do.
+enum class Repetition : bool { kFails, kSucceeds };
+
+Reply when_repeated(Repetition repetition, Reply error) {
+  return repetition == Repetition::kFails ? std::move(error) : Reply::ok();
+}
+
+const search::Definition* find_definition(const Execution& execution, std::string_view name) {
+  const auto* defined = execution.databases.indexes().find(execution.database, name);
+  return defined == nullptr ? nullptr : defined->definition.get();
+}
+
+bool may_define(const Execution& execution, Args args, const search::Definition& definition) {
+  return execution.user == nullptr ||
+         execution.user->may_use_prefixes(*parse_call(args).row, args, definition.prefixes,
+                                          {.reads = true, .writes = false});
+}
+
+// Changes a copy, so that a limit strikes before anything has changed.
+Reply change_definitions(Execution& execution, absl::FunctionRef<void(IndexDefinitions&)> change) {
+  constexpr std::uint64_t kWorkPerName = 200;
+  IndexDefinitions changed = execution.databases.indexes();
+  change(changed);
+  const std::size_t count = std::max(changed.all().size(), changed.aliases().size());
+  execution.note_work(kWorkPerName * count + changed.bytes());
+  if (count > IndexDefinitions::kCountMax || changed.bytes() > IndexDefinitions::kBytesMax) {
+    return Reply::error(
+        "ERR a store can have 1024 indexes and 1024 aliases, with 4 MiB of definitions in all");
+  }
+  execution.databases.set_indexes(std::move(changed));
+  return Reply::ok();
+}
+
+Reply put_definition(Execution& execution, search::Definition definition) {
+  return change_definitions(execution, [&](IndexDefinitions& all) {
+    all.put(execution.database, std::move(definition));
+  });
+}
+
+Reply drop_index_name(Execution& execution, std::string_view name) {
+  return change_definitions(execution, [&](IndexDefinitions& all) {
+    all.drop({execution.database, std::string(name)});
+  });
+}
+
+template <Repetition kRepetition>
+Reply do_ft_create(Execution& execution, Args args) {
+  if (find_definition(execution, args[1]) != nullptr)
+    return when_repeated(kRepetition, index_exists());
+  execution.note_work(kWorkPerDefiningWord * args.size());
+  auto definition = search::parse_definition(args.subspan(1));
+  if (!definition) return Reply::error(std::move(definition.error()));
+  if (!may_define(execution, args, *definition)) return no_right_to_index();
+  return put_definition(execution, std::move(*definition));
+}
+
+template <search::IfFieldExists kIfExists>
+Reply do_ft_alter(Execution& execution, Args args) {
+  const search::Definition* old = find_definition(execution, args[1]);
+  if (old == nullptr) return unknown_index();
+  if (!may_define(execution, args, *old)) return no_right_to_index();
+  execution.note_work(kWorkPerDefiningWord *
+                      (args.size() + 4 * old->fields.size() + old->prefixes.size() +
+                       (old->stop_words ? old->stop_words->size() : 0)));
+  auto definition = search::altered(*old, args.subspan(1), kIfExists);
+  if (!definition) return Reply::error(std::move(definition.error()));
+  return put_definition(execution, std::move(*definition));
+}
+
+// The client's node deletes the documents for DD, and then sends the command without that word.
+// Some libraries send an empty word to keep them.
+template <Repetition kRepetition>
+Reply do_ft_dropindex(Execution& execution, Args args) {
+  if (args.size() == 3 && same_word(args[2], "dd")) {
+    return Reply::error(
+        "ERR FT.DROPINDEX with DD takes several steps, so it can't be in a transaction or in ONCE");
+  }
+  if (args.size() > 3 || (args.size() == 3 && !args[2].empty())) return syntax_error();
+  const search::Definition* definition = find_definition(execution, args[1]);
+  if (definition == nullptr) return when_repeated(kRepetition, unknown_index());
+  if (!may_define(execution, args, *definition)) return no_right_to_index();
+  return drop_index_name(execution, definition->name);
+}
+
+Reply do_ft_aliasupdate(Execution& execution, Args args) {
+  const search::Definition* target = find_definition(execution, args[2]);
+  const search::Definition* former = find_definition(execution, args[1]);
+  if (target == nullptr || target->name != args[2])
+    return Reply::error("Unknown index name (or name is an alias itself)");
+  if (former != nullptr && former->name == args[1])
+    return Reply::error("Alias conflicts with an existing index name");
+  if (!may_define(execution, args, *target) ||
+      (former != nullptr && !may_define(execution, args, *former)))
+    return no_right_to_index();
+  return change_definitions(execution, [&](IndexDefinitions& all) {
+    all.put_alias({execution.database, std::string(args[1])}, target->name);
+  });
+}
+
+// Returns null unless the name is that of an alias.
+const search::Definition* find_aliased(const Execution& execution, std::string_view name) {
+  const search::Definition* definition = find_definition(execution, name);
+  return definition != nullptr && definition->name != name ? definition : nullptr;
+}
+
+template <Repetition kRepetition>
+Reply do_ft_aliasadd(Execution& execution, Args args) {
+  if (find_aliased(execution, args[1]) == nullptr) return do_ft_aliasupdate(execution, args);
+  return when_repeated(kRepetition, Reply::error("Alias already exists"));
+}
+
+template <Repetition kRepetition>
+Reply do_ft_aliasdel(Execution& execution, Args args) {
+  const search::Definition* target = find_aliased(execution, args[1]);
+  if (target == nullptr) return when_repeated(kRepetition, Reply::error("Alias does not exist"));
+  if (!may_define(execution, args, *target)) return no_right_to_index();
+  return drop_index_name(execution, args[1]);
+}
+
+// Frozen keys must not change. After the refusal, the client's node sends the batch again.
+Reply do_delete_indexed(Execution& execution, Args args) {
+  const search::Definition* definition = find_definition(execution, args[1]);
+  if (definition == nullptr) return unknown_index();
+  if (execution.user != nullptr &&
+      !execution.user->may_use_prefixes(kDropIndexRight, args, definition->prefixes,
+                                        {.reads = true, .writes = true}))
+    return no_right_to_index();
+  Keyspace& keyspace = execution.keyspace();
+  const Type type = definition->on == search::KeyType::kHash ? Type::kHash : Type::kJson;
+  Reply reply = Reply::ok();
+  for (const std::string_view key : args.subspan(2)) {
+    const Entry* entry = keyspace.is_hidden(key_slot(key)) ? nullptr : keyspace.find(key);
+    if (entry == nullptr || entry->type() != type || !definition->covers(key)) continue;
+    if (keyspace.is_moving(key)) {
+      reply = Reply::refused({Refusal::Kind::kOutOfOrder});
+    } else {
+      delete_key(keyspace, key);
+    }
+  }
+  return reply;
+}
+
+constexpr Flags kDefines = kNoScript | kGrows;
+constexpr Flags kUndefines = kNoScript | kFrees;
+constexpr std::string_view kCreateIndexSyntax =
+    "index [ON HASH | ON JSON] [PREFIX count prefix [prefix ...]] [SCORE score] "
+    "[STOPWORDS count [word ...]] SCHEMA field [field ...]";
+constexpr std::string_view kAlterIndexSyntax = "index SCHEMA ADD field [field ...]";
+
+}  // namespace
+
+Reply index_exists() {
+  return Reply::error("Index already exists");
+}
+
+Reply unknown_index() {
+  return Reply::error(resp::ErrorCode::kUnknownIndex);
+}
+
+Reply no_right_to_index() {
+  return Reply::error(resp::ErrorCode::kNoPermission,
+                      {"User does not have the required permissions to query the index"});
+}
+
+// clang-format off
+constexpr Command kIndexCommands[] = {
+    {.name = "ft.create", .arity = -4, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_create<Repetition::kFails>, .since = "8.0.0", .syntax = kCreateIndexSyntax,
+     .summary = "Defines an index of the hashes or JSON documents whose keys have some prefixes."},
+    {.name = "ft._createifnx", .arity = -4, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_create<Repetition::kSucceeds>, .since = "8.0.0", .syntax = kCreateIndexSyntax,
+     .summary = "Like FT.CREATE, but does nothing if the index exists."},
+    {.name = "ft.alter", .arity = -5, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_alter<search::IfFieldExists::kRefuse>, .since = "8.0.0",
+     .syntax = kAlterIndexSyntax, .summary = "Adds fields to an index, and builds it again."},
+    {.name = "ft._alterifnx", .arity = -5, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_alter<search::IfFieldExists::kSkip>, .since = "8.0.0",
+     .syntax = kAlterIndexSyntax, .summary = "Like FT.ALTER, but skips the fields that exist."},
+    {.name = "ft.dropindex", .arity = -2, .flags = kUndefines, .reach = Reach::kCatalog,
+     .run = do_ft_dropindex<Repetition::kFails>, .since = "8.0.0", .syntax = "index [DD]",
+     .summary = "Removes an index and its aliases, and with DD also its documents."},
+    {.name = "ft._dropindexifx", .arity = 2, .flags = kUndefines, .reach = Reach::kCatalog,
+     .run = do_ft_dropindex<Repetition::kSucceeds>, .since = "8.0.0", .syntax = "index",
+     .summary = "Like FT.DROPINDEX, but does nothing if the index is missing."},
+    {.name = "ft.aliasadd", .arity = 3, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_aliasadd<Repetition::kFails>, .since = "8.0.0", .syntax = "alias index",
+     .summary = "Gives an index a further name."},
+    {.name = "ft._aliasaddifnx", .arity = 3, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_aliasadd<Repetition::kSucceeds>, .since = "8.0.0", .syntax = "alias index",
+     .summary = "Like FT.ALIASADD, but does nothing if the alias exists."},
+    {.name = "ft.aliasupdate", .arity = 3, .flags = kDefines, .reach = Reach::kCatalog,
+     .run = do_ft_aliasupdate, .since = "8.0.0", .syntax = "alias index",
+     .summary = "Points a new or existing alias to an index."},
+    {.name = "ft.aliasdel", .arity = 2, .flags = kUndefines, .reach = Reach::kCatalog,
+     .run = do_ft_aliasdel<Repetition::kFails>, .since = "8.0.0", .syntax = "alias",
+     .summary = "Removes an alias."},
+    {.name = "ft._aliasdelifx", .arity = 2, .flags = kUndefines, .reach = Reach::kCatalog,
+     .run = do_ft_aliasdel<Repetition::kSucceeds>, .since = "8.0.0", .syntax = "alias",
+     .summary = "Like FT.ALIASDEL, but does nothing if the alias is missing."},
+    {.name = kDeleteIndexed, .arity = -3, .flags = kUndefines, .reach = Reach::kAllKeys,
+     .run = do_delete_indexed, .checked_as = &kDropIndexRight},
+};
+// clang-format on
+extern constexpr Rows kIndexRows{group::kSearch, feature::kIndexes, kIndexCommands};
+
+}  // namespace holdfast::kv

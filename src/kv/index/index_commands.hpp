@@ -1,0 +1,34 @@
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "kv/core/command.hpp"
+
+namespace holdfast::kv {
+
+// A client's node sends these internal commands; see frontend::IndexRequests.
+//
+//   |ft-exists index        Replies with 1 if an index or an alias has this name, and else with 0.
+//   |ft-keys index          Names a batch of the index's documents, for FT.DROPINDEX with DD.
+//   |ft-delete index key …  Deletes those of the keys that this shard serves and the index covers.
+inline constexpr std::string_view kIndexExists = "|ft-exists";
+inline constexpr std::string_view kIndexedKeys = "|ft-keys";
+inline constexpr std::string_view kDeleteIndexed = "|ft-delete";
+
+inline constexpr std::size_t kBatchKeysMax = 500;
+// Further documents may follow a full batch.
+constexpr bool is_full_batch(std::size_t keys, std::size_t key_bytes) {
+  return keys >= kBatchKeysMax || key_bytes >= (64U << 10);
+}
+
+// The internal commands need the right to run this one.
+inline constexpr Command kDropIndexRight{
+    .name = "ft.dropindex", .flags = flag::kWrite, .group = &group::kSearch};
+
+// Client libraries compare the texts of these errors.
+Reply index_exists();
+Reply unknown_index();
+Reply no_right_to_index();
+
+}  // namespace holdfast::kv

@@ -1,0 +1,36 @@
+// The search indexes of a state; see docs/internals/search.md.
+
+#include "kv/index/index_reads.hpp"
+#include "kv/machine/state.hpp"
+
+namespace holdfast::kv {
+
+Indexer& StateMachine::indexer() {
+  return state_->indexer;
+}
+
+const Indexer& StateMachine::indexer() const {
+  return state_->indexer;
+}
+
+const IndexDefinitions& StateMachine::index_definitions() const {
+  return state_->databases.indexes();
+}
+
+bool StateMachine::awaits_indexer(const Call& call) const {
+  if (!call.is_valid() || !reads_indexes(*call.row) || reads_only_definitions(*call.row))
+    return false;
+  const auto* defined = index_definitions().find(call.database, call.args[1]);
+  return defined != nullptr && indexer().is_behind(call.database, *defined);
+}
+
+std::string StateMachine::limit_indexes(std::uint64_t limit_bytes,
+                                        const std::function<std::uint64_t()>& heap_bytes) {
+  if (index_definitions().empty()) return {};
+  if (limit_bytes == 0) return indexer().limit_memory({.limit_bytes = UINT64_MAX});
+  return indexer().limit_memory({.limit_bytes = limit_bytes,
+                                 .data_bytes = memory(),
+                                 .heap_bytes = indexer().is_any_incomplete() ? heap_bytes() : 0});
+}
+
+}  // namespace holdfast::kv

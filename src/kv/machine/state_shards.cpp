@@ -1,0 +1,83 @@
+// The part of the state machine that only a store with shards uses.
+
+#include <algorithm>
+
+#include "base/planted.hpp"
+#include "kv/machine/state.hpp"
+#include "kv/request/routed_request.hpp"
+#include "kv/request/slot_guard.hpp"
+#include "kv/shard_commands/move_commands.hpp"
+#include "kv/shards/catalog.hpp"
+
+namespace holdfast::kv {
+
+// The request may have waited while its slot was given away. A session never records that refusal.
+Reply State::execute_in_slot(const Call& call, Execution& execution) {
+  if (call.once || !call.has(flag::kAlone)) ++client_requests;
+  const NodeId source = notifier.origin.source;
+  SlotGuard guard(shards, source);
+  guard.take_scope(call, rules);
+  const auto routing = Routing::decode(call.routing);
+  if (!routing) return syntax_error();
+  execution.has_flushed = false;
+  execution.copies_catalog = shards.has_copy_of_catalog();
+  const std::uint64_t indexes_before = databases.indexes().digest();
+  Reply reply;
+  if (auto refusal = check_routing(*routing, call, execution)) {
+    reply = std::move(*refusal);
+  } else if (planted(Bug::kOwnerOnlyAtArrival) || guard.admits(call)) {
+    if (guard.changes_catalog()) ++shards.catalog_version;
+    execution.slots = &guard;
+    notifier.published_count = &shards.published;
+    reply = execute(call, execution);
+    execution.slots = nullptr;
+    notifier.published_count = nullptr;
+  }
+  // A flush changes the catalog, too.
+  if (databases.indexes().digest() != indexes_before && !execution.copies_catalog &&
+      !guard.changes_catalog())
+    ++shards.catalog_version;
+  if (execution.has_flushed) note_flush_for_moves(execution, routing->flush_id != 0);
+  if (guard.refusal()) reply = *guard.refusal();
+  if (const auto slot = moving_slot(reply)) shards.moves.fences[source].add({*slot, *slot});
+  note_outcome(*routing, call, reply, execution);
+  return reply;
+}
+
+const ShardState& StateMachine::shards() const {
+  return state_->shards;
+}
+
+std::uint64_t StateMachine::digest_of_settings() const {
+  return ClusterSettings{request_limits(), key_events(), state_->databases.cache_settings()}
+             .digest() +
+         index_definitions().digest();
+}
+
+std::string StateMachine::catalog(std::uint32_t reader_rules) const {
+  const State& state = *state_;
+  Catalog catalog{
+      .version = state.shards.catalog_version,
+      .script_flushes = state.shards.script_flushes,
+      .last_session_id = state.sessions.last_id(),
+      .groups = state.shards.groups,
+      .removed = state.shards.removed,
+      .slots = state.shards.slots,
+      .plan = state.shards.moves.plan,
+      .users = state.users,
+      .settings = {state.request_limits, key_events(), state.databases.cache_settings()},
+      .indexes = index_definitions()};
+  for (const auto& [name, library] : state.libraries.all())
+    catalog.libraries.push_back(library->source);
+  return catalog.encoded(std::min(reader_rules, state.rules));
+}
+
+std::string StateMachine::metadata_of(SlotSpan span) const {
+  std::string bytes;
+  Writer out(bytes);
+  out.put_bytes(state_->feeds.encoded_of(span));
+  for (const Session& session : state_->sessions.part_for(span)) put_session(session, out);
+  return bytes;
+}
+
+}  // namespace holdfast::kv

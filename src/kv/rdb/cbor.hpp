@@ -1,0 +1,16 @@
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <string>
+#include <string_view>
+
+#include "kv/rdb/rdb_reader.hpp"
+
+namespace holdfast::kv {
+
+// Translates CBOR (RFC 8949), as RedisJSON writes it, into JSON of at most `bytes_max`. Arrays of
+// numbers may be little-endian typed arrays (RFC 8746). The strings are not checked for UTF-8.
+std::expected<std::string, DumpError> cbor_to_json(std::string_view cbor, std::size_t bytes_max);
+
+}  // namespace holdfast::kv

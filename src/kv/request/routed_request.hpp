@@ -1,0 +1,27 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "kv/commands/execution.hpp"
+#include "kv/core/call.hpp"
+#include "kv/shards/routing.hpp"
+
+namespace holdfast::kv {
+
+bool names_script_by_hash(const Call& call);
+std::optional<std::string_view> script_source_in(const Call& call);  // as in EVAL and SCRIPT LOAD
+
+// Returns the hashes in the call's EVALSHAs, except those whose source comes earlier in the same
+// transaction.
+std::vector<std::string_view> needed_scripts(const Call& call);
+
+// Keeps the scripts that the request brings. Returns the reply if one of its conditions fails.
+std::optional<Reply> check_routing(const Routing& routing, const Call& call, Execution& execution);
+
+// Must be called with the reply to each request in the log of a shard.
+void note_outcome(const Routing& routing, const Call& call, const Reply& reply,
+                  Execution& execution);
+
+}  // namespace holdfast::kv

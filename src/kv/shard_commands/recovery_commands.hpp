@@ -1,0 +1,40 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/shards/shard_state.hpp"
+
+namespace holdfast::kv {
+
+// The internal commands that stop a shard, and that replace the home shard; see
+// docs/internals/recovery.md. Each may be repeated.
+//
+//   |shard-note mark             Keeps the CommitMark of another shard.
+//   |shard-check suspicion       Stops this shard if the Suspicion holds at this entry.
+//   |shard-adopt catalog group   Makes this cluster the home shard of the catalog's store. It stays
+//                                stopped.
+//   |shard-follow catalog        Takes the catalog of a new home shard.
+//   |shard-resume                Lets a stopped shard serve again.
+//
+// Like kLearnSlots, those with a catalog may reply with the milliseconds to wait.
+inline constexpr std::string_view kNoteMark = "|shard-note";
+inline constexpr std::string_view kCheckShard = "|shard-check";
+inline constexpr std::string_view kAdoptStore = "|shard-adopt";
+inline constexpr std::string_view kFollowHome = "|shard-follow";
+inline constexpr std::string_view kResumeShard = "|shard-resume";
+
+// Another shard's word against this one. The node that has heard it may be behind, so the state
+// decides. REQUIRES: the command is submitted after the node has heard these numbers.
+struct Suspicion {
+  StopReason reason = StopReason::kNone;
+  std::uint64_t catalog_version = 0;  // of the other shard
+  std::uint64_t generation = 0;
+  Index committed = {};  // by this shard, in that generation
+
+  bool holds(const ShardState& shards, Index entry) const;
+  std::vector<std::string> command() const;
+};
+
+}  // namespace holdfast::kv

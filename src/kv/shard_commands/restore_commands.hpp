@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/commands/execution.hpp"
+#include "kv/state/cluster_settings.hpp"
+#include "kv/store/index_definitions.hpp"
+
+// The commands with which `holdfast restore` fills a running store; see docs/internals/restore.md.
+namespace holdfast::kv {
+
+// IMPORT LOAD takes records. Each begins with one of these bytes, and goes on as in a snapshot.
+enum class RestoreRecord : std::uint8_t {
+  kPair,     // u32 database, u8 type, the pair
+  kScript,   // not a library
+  kSession,  // its idle time begins anew
+  kFeeds,    // bytes
+  kSwap,     // u32 database, u64 Revisions::all_changed
+  kNumbers,  // RestoredNumbers; it is the last record
+};
+
+// A restored shard goes on above these numbers of the backup; see kv/core/number_floor.hpp.
+struct RestoredNumbers {
+  std::uint64_t revision = 0;
+  std::uint64_t session_id = 0;
+  std::uint64_t cluster_ms = 0;
+  bool are_long = false;
+
+  void encode(Writer& out) const;
+  static RestoredNumbers decode(Reader& in);
+};
+
+// IMPORT COMMIT takes the part of a backup that all shards share.
+struct RestoredCatalog {
+  Users users = {};
+  ClusterSettings settings = {};
+  std::vector<std::string_view> libraries = {};  // their sources
+  IndexDefinitions indexes = {};
+
+  std::string encoded() const;
+  static std::optional<RestoredCatalog> decode(std::string_view bytes);  // has views of the bytes
+};
+
+// Whether a shard refuses this request while it is being restored, and the error for it.
+bool is_refused_by_restore(const Call& call);
+Reply restore_refusal();
+// Opens the shard to clients if its catalog shows that the home shard has committed the restore.
+void maybe_end_restore(Execution& execution);
+
+}  // namespace holdfast::kv

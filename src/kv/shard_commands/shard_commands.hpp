@@ -1,0 +1,60 @@
+#pragma once
+
+#include <string_view>
+
+#include "kv/core/reply.hpp"
+
+namespace holdfast::kv {
+
+struct Catalog;
+struct Execution;
+
+// The internal commands of a sharded store; see docs/internals/shards.md. Each may be repeated,
+// except for kShareSession and kReplaceSession.
+//
+//   |shard-meet own own-group other other-group
+//       Makes this group the shard `own`, and adds the shard `other`, or notes its new members. One
+//       of the two is the home shard. A group is a ShardGroup::encoded().
+//   |shard-plan pause-ms bytes-per-second [first last to …]
+//       Replaces the MovePlan, and replies with its id. This and the next three are for the home
+//       shard.
+//   |shard-remove shard
+//       Takes a shard without slots out of the store.
+//   |shard-readmit shard cluster
+//       Takes a removed shard back. Replies with 0 if that cluster is no removed shard.
+//   |shard-detach shard origin
+//       Forgets the cluster of a lost shard, so that one with this origin can take its place.
+//   |shard-slots map
+//       Takes in the SlotMap of another shard, and with it the slots that were given to this one.
+//       If this shard's clock is behind the giver's, it replies with the milliseconds to wait.
+//   |shard-copy catalog
+//       Replaces this shard's copy of the Catalog, if this one is newer.
+//   |shard-load flushes source …
+//       Loads scripts, unless `flushes` is not ShardState::script_flushes any more.
+//   |session-share id slots
+//       Opens a session that another shard has opened. `slots` is SlotMap::digest_of() this shard,
+//       as that one knew it. With feature::kMovedChanges, it replies with 0 if a move keeps the
+//       session from being valid for all these slots.
+//   |session-replace id
+//       Closes a session that no client knows yet, and replies with the id of a new one.
+//   |session-touch id …
+//       These sessions are in use at another shard, so their idle time starts again.
+//   |session-end id
+//       Closes a session that was closed at another shard.
+inline constexpr std::string_view kMeetShard = "|shard-meet";
+inline constexpr std::string_view kPlanMoves = "|shard-plan";
+inline constexpr std::string_view kRemoveShard = "|shard-remove";
+inline constexpr std::string_view kReadmitShard = "|shard-readmit";
+inline constexpr std::string_view kDetachShard = "|shard-detach";
+inline constexpr std::string_view kLearnSlots = "|shard-slots";
+inline constexpr std::string_view kCopyCatalog = "|shard-copy";
+inline constexpr std::string_view kLoadScripts = "|shard-load";
+inline constexpr std::string_view kShareSession = "|session-share";
+inline constexpr std::string_view kReplaceSession = "|session-replace";
+inline constexpr std::string_view kTouchSessions = "|session-touch";
+inline constexpr std::string_view kEndSession = "|session-end";
+
+// Puts the catalog in force, whatever its version is. Returns the reply of kCopyCatalog.
+Reply take_catalog(Execution& execution, Catalog catalog);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/acl/users.hpp"
+#include "kv/shards/shard_state.hpp"
+#include "kv/state/cluster_settings.hpp"
+#include "kv/store/index_definitions.hpp"
+
+namespace holdfast::kv {
+
+// One version of all that the shards of a store share, on its way from one shard to another.
+struct Catalog {
+  std::uint64_t version = 0;
+  std::uint64_t script_flushes = 0;
+  // Sessions from before the store had shards may have any ids up to this one.
+  std::uint64_t last_session_id = 0;
+  ShardGroups groups = {};
+  ShardGroups removed = {};
+  SlotMap slots = {};  // as the sender knows them
+  MovePlan plan = {};
+  Users users = {};
+  ClusterSettings settings = {};
+  std::vector<std::string_view> libraries = {};  // their sources
+  std::optional<IndexDefinitions> indexes = {};  // nullopt: the sender has left them out
+
+  // Leaves out the settings that these rules lack, because a shard with them would refuse it.
+  std::string encoded(std::uint32_t rules = kRules) const;
+  // The result has views into `bytes`. Returns nullopt if they are malformed.
+  // Limits that the sender has left out keep their `present` values.
+  static std::optional<Catalog> decode(std::string_view bytes, std::uint32_t rules = kRules,
+                                       const RequestLimits& present = {});
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,100 @@
+#include "kv/shards/large_keys.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::kv {
+
+bool LargeKeys::is_large(const Entry* entry) {
+  if (entry == nullptr) return false;
+  const bool is_string = entry->type() == Type::kString;
+  return (is_string ? entry->view().size() : weight_of(entry->content())) >= Value::kSharedFrom;
+}
+
+void LargeKeys::note_change(std::string_view key, ChangedBytes bytes) {
+  if (collections_.contains(key) && !stale_.contains(key)) stale_.emplace(key);
+  const auto string = strings_.find(key);
+  if (string == strings_.end()) return;
+  if (bytes) {
+    for (const ByteRange range : *bytes) string->second.note_change(range);
+  } else {
+    strings_.erase(string);
+  }
+}
+
+void LargeKeys::send(const Keyspace& keyspace, const Entry& entry) {
+  const std::string& key = current_.emplace(entry.key());
+  if (entry.type() == Type::kString) {
+    forget(keyspace, key);
+    strings_[key].begin_pass(entry);
+  } else {
+    stale_.erase(key);
+    collections_.try_emplace(key, entry).first->second.update(entry);
+  }
+}
+
+// The sender of a string has gone when that was replaced.
+void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
+  const auto found = collections_.find(key);
+  if (found == collections_.end()) return;
+  found->second.discard(keyspace.stored().garbage());
+  collections_.erase(found);
+  stale_.erase(key);
+}
+
+void LargeKeys::maybe_refresh(std::size_t chunk_bytes) {
+  constexpr std::size_t kRefreshesPerChunkMax = 8;  // so that the round ends under any load
+  if (is_refreshing()) {
+    owed_bytes_ += chunk_bytes / kRefreshesPerChunkMax;
+  } else if (owed_bytes_ > 0) {
+    owed_bytes_ -= std::min(owed_bytes_, chunk_bytes);
+  } else {
+    refreshing_ = std::exchange(stale_, {});
+    owed_bytes_ = chunk_bytes;
+  }
+}
+
+void LargeKeys::put_next(const Keyspace& keyspace, ChunkWriter& chunk) {
+  constexpr std::uint64_t kRefreshEffort = 500;
+  if (refreshed_) {
+    if (collections_.at(*refreshed_).put_changes(chunk, keyspace.stored().garbage()))
+      refreshed_.reset();
+  } else if (!refreshing_.empty()) {
+    refresh_next(keyspace);
+    chunk.add_effort(kRefreshEffort);
+  } else if (current_ && put_current(keyspace, *current_, chunk)) {
+    current_.reset();
+  }
+}
+
+void LargeKeys::refresh_next(const Keyspace& keyspace) {
+  std::string key = std::move(refreshing_.extract(refreshing_.begin()).value());
+  const Entry* entry = keyspace.tables().find(key);
+  if (!is_large(entry) || entry->type() == Type::kString) return forget(keyspace, key);
+  collections_.at(key).update(*entry);
+  refreshed_ = std::move(key);
+}
+
+// A key without a sender was replaced or removed meanwhile, and the next round sends it.
+bool LargeKeys::put_current(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
+  if (const auto string = strings_.find(key); string != strings_.end())
+    return string->second.put(*keyspace.tables().find(key), chunk);
+  const auto found = collections_.find(key);
+  if (found == collections_.end()) return true;
+  CollectionSender& sender = found->second;
+  return sender.put_changes(chunk, keyspace.stored().garbage()) && sender.put_rest(chunk);
+}
+
+std::uint64_t LargeKeys::backlog(const Entry& entry, std::uint64_t& effort_left) const {
+  if (const auto string = strings_.find(entry.key()); string != strings_.end())
+    return string->second.backlog(entry);
+  const auto found = collections_.find(entry.key());
+  if (found == collections_.end() || !is_large(&entry)) return weight_of(entry);
+  return found->second.backlog(entry, effort_left);
+}
+
+void LargeKeys::discard(const Keyspace& keyspace) {
+  for (auto& [key, sender] : collections_) sender.discard(keyspace.stored().garbage());
+}
+
+}  // namespace holdfast::kv

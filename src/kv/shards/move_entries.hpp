@@ -1,0 +1,191 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "base/slot_set.hpp"
+
+// The internal commands that move slots; see docs/internals/moves.md. In the log, each has its name
+// and then its fields() as words. A command that comes too early changes nothing, and replies with
+// the milliseconds to wait.
+namespace holdfast::kv {
+
+// The next six commands are for the source.
+
+// The reply is the number of the new step, as a string.
+struct StartMove {
+  static constexpr std::string_view kName = "|move-start";
+  SlotSpan span;
+  ShardId to;
+  auto fields() { return std::tie(span, to); }
+};
+
+struct FreezeMove {
+  static constexpr std::string_view kName = "|move-freeze";
+  Index step;
+  auto fields() { return std::tie(step); }
+};
+
+// This entry decides that the slots belong to the target.
+struct ReleaseMove {
+  static constexpr std::string_view kName = "|move-release";
+  Index step;
+  std::uint64_t sealed_ms = 0;  // the target's cluster time at the seal
+  SlotSpan span;
+  ShardId to;
+  auto fields() { return std::tie(step, sealed_ms, span, to); }
+};
+
+struct AbortMove {
+  static constexpr std::string_view kName = "|move-abort";
+  Index step;
+  std::optional<std::string_view> busy_key = {};  // its slot stays under the present plan
+  auto fields() { return std::tie(step, busy_key); }
+};
+
+struct EndMove {
+  static constexpr std::string_view kName = "|move-done";
+  Index step;
+  auto fields() { return std::tie(step); }
+};
+
+// No slot is frozen for this time.
+struct HoldMoves {
+  static constexpr std::string_view kName = "|move-hold";
+  std::uint64_t duration_ms = 0;
+  auto fields() { return std::tie(duration_ms); }
+};
+
+// The next five commands are for the target, whose slots are then activated by kLearnSlots. The
+// first three are the chunks of a step. Each chunk may be repeated, and replies with the cluster
+// time as a string.
+
+struct ChunkId {
+  ShardId from;
+  Index step;
+  std::uint64_t number = 0;  // zero for BeginMove
+};
+
+// The counters of the source's keyspace; see Revisions.
+struct MovedRevisions {
+  std::uint64_t last = 0;
+  std::uint64_t all_changed = 0;
+};
+
+struct BeginMove {
+  static constexpr std::string_view kName = "|move-begin";
+  ChunkId id = {};
+  std::uint64_t cluster = 0;  // the source's, as are the rules and the time
+  SlotSpan span;
+  std::uint64_t rules = 0;
+  std::uint64_t time_ms = 0;
+  auto fields() { return std::tie(id, cluster, span, rules, time_ms); }
+};
+
+struct StageMove {
+  static constexpr std::string_view kName = "|move-stage";
+  ChunkId id = {};
+  MovedRevisions revisions;
+  std::string_view records;  // see SlotCopier
+  auto fields() { return std::tie(id, revisions, records); }
+};
+
+struct SealMove {
+  static constexpr std::string_view kName = "|move-seal";
+  ChunkId id = {};
+  MovedRevisions revisions;
+  std::uint64_t keys = 0;
+  std::string_view metadata;  // see StateMachine::metadata_of()
+  auto fields() { return std::tie(id, revisions, keys, metadata); }
+};
+
+// The source has aborted the step.
+struct DropMove {
+  static constexpr std::string_view kName = "|move-drop";
+  ShardId from;
+  Index step;
+  auto fields() { return std::tie(from, step); }
+};
+
+// The lost slots are served again, without keys.
+struct AcceptLoss {
+  static constexpr std::string_view kName = "|move-accept";
+  static auto fields() { return std::tie(); }
+};
+
+// The last two commands are for both shards.
+
+// Removes some keys of slots that this shard does not serve.
+struct SweepKeys {
+  static constexpr std::string_view kName = "|move-sweep";
+  static auto fields() { return std::tie(); }
+};
+
+// Takes slots out of the sender's fence; see Moves::fences.
+struct ResumeSlots {
+  static constexpr std::string_view kName = "|move-resume";
+  SlotSet slots;
+  auto fields() { return std::tie(slots); }
+};
+
+// Turns fields into words. Optional fields must be the last ones.
+struct FieldWriter {
+  std::vector<std::string> words;
+
+  void put(std::string_view bytes) { words.emplace_back(bytes); }
+  void put(std::uint64_t number) { words.push_back(std::to_string(number)); }
+  void put(Index step) { put(step.value()); }
+  void put(ShardId shard) { put(shard.value()); }
+  void put(SlotSpan span);
+  void put(const SlotSet& slots);
+  void put(const ChunkId& id);
+  void put(MovedRevisions revisions);
+  template <class Field>
+  void put(const std::optional<Field>& field) {
+    if (field) put(*field);
+  }
+};
+
+// Each get() returns false if a word is missing, or is impossible for the field's type.
+struct FieldReader {
+  std::span<const std::string_view> words;
+
+  bool get(std::string_view& bytes);
+  bool get(std::uint64_t& number);
+  bool get(Index& step);
+  bool get(ShardId& shard);
+  bool get(SlotSpan& span);
+  bool get(SlotSet& slots);
+  bool get(ChunkId& id);
+  bool get(MovedRevisions& revisions);
+  template <class Field>
+  bool get(std::optional<Field>& field) {
+    return words.empty() || get(field.emplace());
+  }
+};
+
+template <class Move>
+std::vector<std::string> move_words(Move command) {
+  FieldWriter out{{std::string(Move::kName)}};
+  std::apply([&](const auto&... field) { (out.put(field), ...); }, command.fields());
+  return std::move(out.words);
+}
+
+// Returns nullopt if the words are malformed, or are another command. The result has views of them.
+template <class Move>
+std::optional<Move> decode_move(std::span<const std::string_view> words) {
+  if (words.empty() || words.front() != Move::kName) return std::nullopt;
+  FieldReader in{words.subspan(1)};
+  Move command{};
+  const bool is_valid =
+      std::apply([&](auto&... field) { return (in.get(field) && ...); }, command.fields());
+  if (!is_valid || !in.words.empty()) return std::nullopt;
+  return command;
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "kv/core/rules.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+
+namespace holdfast::kv {
+
+// A chunk of a move consists of records. Each begins with a u8, which is a kv::Type before a Pair
+// as in a snapshot, or one of the other kinds.
+struct MoveRecord {
+  enum class Kind : std::uint8_t {
+    kPair,
+    // A change is the value of a Pair.
+    kPadding = 0xfb,           // has no further bytes, and no effect
+    kStringChange = 0xfc,      // see StringSender
+    kCollectionChange = 0xfd,  // see CollectionSender
+    kRemoval = 0xfe,           // bytes key
+    kScript = 0xff,            // bytes value: the source of a script that EVAL has kept
+  };
+
+  Kind kind = Kind::kPair;
+  Pair pair = {};
+
+  bool writes_key() const {
+    return kind == Kind::kPair || kind == Kind::kStringChange || kind == Kind::kCollectionChange;
+  }
+  Feature needs() const {
+    return kind == Kind::kPair || kind >= Kind::kRemoval ? feature::kShards
+                                                         : feature::kMovedChanges;
+  }
+  void encode(Writer& out) const;
+  static MoveRecord decode(Reader& in);  // fails `in` if the bytes are malformed
+};
+
+// Visits the records that add or change a key, and stops at malformed bytes. The bytes of a record
+// include the memory that it reserves.
+void for_each_moved_key(
+    std::string_view records,
+    absl::FunctionRef<void(std::string_view key, std::size_t record_bytes)> visit);
+
+// Gathers the records of one chunk. It limits their bytes, and the time that the source needs to
+// find them and the target to apply them.
+class ChunkWriter {
+ public:
+  explicit ChunkWriter(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+
+  std::size_t used() const { return records_.size() + charged_bytes_; }
+  std::size_t room() const { return bytes_max_ - std::min(bytes_max_, used()); }
+  bool is_full() const { return room() == 0 || effort_ >= kEffortMax; }
+
+  void put(const MoveRecord& record);
+  // Adds a string, or the piece of a collection with this number.
+  void put_value(const Entry& entry, std::string_view value, std::uint32_t piece = 0);
+  void put_change(const Entry& entry, std::string_view change);
+  // The target has as much work as with so many further bytes.
+  void charge(std::size_t bytes) { charged_bytes_ += bytes; }
+  void add_effort(std::uint64_t effort) { effort_ += effort; }  // see TreeDifference::step()
+
+  // A full chunk is never empty.
+  std::string finish();
+
+ private:
+  static constexpr std::uint64_t kEffortMax = 400'000;
+
+  std::string records_;
+  std::size_t bytes_max_;
+  std::size_t charged_bytes_ = 0;
+  std::uint64_t effort_ = 0;
+};
+
+}  // namespace holdfast::kv

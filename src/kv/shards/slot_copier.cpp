@@ -1,0 +1,104 @@
+#include "kv/shards/slot_copier.hpp"
+
+#include <utility>
+
+#include "base/planted.hpp"
+#include "kv/store/key_scan.hpp"
+
+namespace holdfast::kv {
+
+void SlotCopier::note_change(std::optional<std::string_view> key, ChangedBytes bytes) {
+  was_flushed_ |= !key;
+  if (!key) return;
+  const std::uint16_t slot = key_slot(*key);
+  if (!span_.contains(slot) || slot > next_slot_) return;
+  if (!changed_.contains(*key)) changed_.emplace(*key);
+  large_.note_change(*key, bytes);
+}
+
+std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scripts,
+                                   std::size_t bytes) {
+  if (was_flushed_) return {};
+  ChunkWriter chunk(bytes);
+  const auto has_more = [&] {
+    return large_.is_sending() || unfinished_ || !due_.empty() || find_more_keys(keyspace);
+  };
+  if (has_more()) large_.maybe_refresh(bytes);
+  while (!chunk.is_full() && has_more()) {
+    if (large_.is_sending()) {
+      large_.put_next(keyspace, chunk);
+    } else if (unfinished_) {
+      put_next_piece(chunk);
+    } else {
+      put_key(keyspace, due_.front(), chunk);
+      due_.pop_front();
+    }
+  }
+  // Some clients send EVALSHA to any shard to which they have once sent the script.
+  for (const auto& [hash, kept] : scripts.all()) {
+    if (chunk.is_full()) break;
+    if (kept.used && sent_scripts_.insert(hash).second)
+      chunk.put({MoveRecord::Kind::kScript, {{}, kept.source}});
+  }
+  return chunk.finish();
+}
+
+// Keys that have expired are copied, too. The shard that removes them reports their expiry.
+bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
+  constexpr std::size_t kKeysFound = 1000;
+  std::vector<PositionedKey> keys;
+  while (keys.empty() && next_slot_ <= span_.last) {
+    next_position_ = keyspace.size_of_slot(next_slot_) == 0
+                         ? 0
+                         : add_keys(keyspace, next_slot_, next_position_, kKeysFound, keys, true)
+                               .next.value_or(0);
+    if (next_position_ == 0) ++next_slot_;
+  }
+  for (const PositionedKey& key : keys) due_.emplace_back(key.key);
+  return !keys.empty();
+}
+
+void SlotCopier::put_key(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
+  changed_.erase(key);
+  const Entry* entry = keyspace.tables().find(key);
+  if (sends_changes_ && LargeKeys::is_large(entry)) return large_.send(keyspace, *entry);
+  large_.forget(keyspace, key);
+  if (entry == nullptr) {
+    if (!planted(Bug::kDeletionNotSent)) chunk.put({MoveRecord::Kind::kRemoval, {key, {}}});
+  } else if (entry->type() == Type::kString) {
+    chunk.put_value(*entry, entry->view());
+  } else {
+    unfinished_ = {EntryHandle(key, *entry)};
+  }
+}
+
+void SlotCopier::put_next_piece(ChunkWriter& chunk) {
+  auto& [entry, number, next] = unfinished_.value();
+  std::string piece;
+  next = put_piece(entry->content(), next, chunk.room(), piece);
+  chunk.put_value(*entry, piece, number++);
+  if (next == 0) unfinished_.reset();
+}
+
+void SlotCopier::begin_round() {
+  large_.begin_round();
+  while (!changed_.empty()) due_.push_back(std::move(changed_.extract(changed_.begin()).value()));
+}
+
+SlotCopier::Backlog SlotCopier::backlog(const Keyspace& keyspace) const {
+  Backlog backlog;
+  if (was_flushed_) return backlog;
+  std::uint64_t effort_left = 4'000'000;
+  for (const std::string& key : changed_) {
+    const Entry* entry = keyspace.tables().find(key);
+    const std::uint64_t bytes =
+        entry == nullptr ? key.size() + kPairBytes : large_.backlog(*entry, effort_left);
+    backlog.bytes += bytes;
+    if (bytes <= backlog.largest_bytes) continue;
+    backlog.largest_key = key;
+    backlog.largest_bytes = bytes;
+  }
+  return backlog;
+}
+
+}  // namespace holdfast::kv

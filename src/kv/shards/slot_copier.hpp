@@ -1,0 +1,68 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "kv/shards/large_keys.hpp"
+#include "kv/state/scripts.hpp"
+
+namespace holdfast::kv {
+
+// Reads the keys of some slots into chunks of MoveRecords while they keep changing. The first round
+// has all keys, and each further one those that have changed during the round before it. A small
+// key is sent whole each time, and a large one only the first time; see LargeKeys.
+class SlotCopier {
+ public:
+  // `rules` must be in force at the target.
+  SlotCopier(SlotSpan span, std::uint32_t rules)
+      : span_(span), sends_changes_(has(rules, feature::kMovedChanges)), next_slot_(span.first) {}
+
+  // See Keyspace::watch().
+  void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
+  bool was_flushed() const { return was_flushed_; }
+
+  // Returns at most about `bytes`. The result is empty only at the end of the round, and after a
+  // flush.
+  std::string next_chunk(const Keyspace& keyspace, const Scripts& scripts, std::size_t bytes);
+  void begin_round();
+  // The changes of large keys did not fit into the last chunk. The next one should not be delayed,
+  // because their kept versions take ever more memory meanwhile.
+  bool is_behind() const { return large_.is_refreshing(); }
+
+  // What the next round would have to send. To find out may take some milliseconds.
+  struct Backlog {
+    std::uint64_t bytes = 0;
+    std::string largest_key = {};
+    std::uint64_t largest_bytes = 0;
+  };
+  Backlog backlog(const Keyspace& keyspace) const;
+
+  // Lets another thread free the versions that are kept. The copier may only be destroyed then.
+  void discard(const Keyspace& keyspace) { large_.discard(keyspace); }
+
+ private:
+  struct Unfinished {
+    EntryHandle entry;  // a copy, which shares its memory with the key
+    std::uint32_t piece = 0;
+    std::uint64_t next = 0;
+  };
+
+  bool find_more_keys(const Keyspace& keyspace);
+  void put_key(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk);
+  void put_next_piece(ChunkWriter& chunk);
+
+  SlotSpan span_;
+  bool sends_changes_;
+  std::uint16_t next_slot_;  // these two are the place of the first round
+  std::uint64_t next_position_ = 0;
+  std::deque<std::string> due_;  // keys of this round
+  std::set<std::string, std::less<>> changed_;
+  std::optional<Unfinished> unfinished_;
+  LargeKeys large_;
+  std::set<std::string> sent_scripts_;  // their hashes
+  bool was_flushed_ = false;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "base/slot_set.hpp"
+
+namespace holdfast::kv {
+
+struct SlotRange {
+  std::uint16_t first = 0;
+  std::uint16_t last = kSlotCount - 1;
+  ShardId owner = kHomeShard;
+  std::uint64_t epoch = 0;  // how often these slots have changed their owner
+
+  bool operator==(const SlotRange&) const = default;
+};
+
+// The owner of each slot, as far as one shard knows it. At first the home shard has all slots.
+//
+// Only a slot's owner raises its epoch, by the entry in its own log that gives the slot away. So
+// each epoch of a slot has one owner, and of two maps the one with the higher epoch is right. A
+// shard's map may be outdated for the slots of others, but never calls a slot its own that it has
+// given away.
+class SlotMap {
+ public:
+  // The giver's highest revision and its cluster time, when it has given slots away.
+  struct Handover {
+    std::uint64_t revision = 0;
+    std::uint64_t time_ms = 0;
+
+    bool operator==(const Handover&) const = default;
+  };
+
+  const SlotRange& range_of(std::uint16_t slot) const;
+  // They are in order and cover all slots. Neighbours differ in their owner or their epoch.
+  std::span<const SlotRange> ranges() const { return ranges_; }
+  SlotSet slots_of(ShardId owner) const;
+  std::size_t count_of(ShardId owner) const { return slots_of(owner).size(); }
+  // The slots that `owner` has here with a higher epoch than in `older`.
+  SlotSet gained_since(const SlotMap& older, ShardId owner) const;
+  // Changes whenever the shard gets or loses a slot.
+  std::uint64_t digest_of(ShardId owner) const;
+  const Handover& last_handover() const {
+    return last_handover_;
+  }  // the highest numbers of all handovers
+
+  // Gives the slots from `first` to `last` that `from` owns to `to`.
+  void give(std::uint16_t first, std::uint16_t last, ShardId from, ShardId to, Handover handover);
+  // Returns a map that has the higher epoch for each slot.
+  SlotMap merged_with(const SlotMap& other) const;
+
+  void encode(Writer& out) const;
+  static SlotMap decode(Reader& in);  // fails `in` if the bytes are malformed
+  bool operator==(const SlotMap&) const = default;
+
+ private:
+  // REQUIRES: the range begins after the last one.
+  void append(const SlotRange& range);
+  void note(Handover handover);
+
+  std::vector<SlotRange> ranges_ = {SlotRange()};
+  Handover last_handover_;
+};
+
+}  // namespace holdfast::kv

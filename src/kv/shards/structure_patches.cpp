@@ -1,0 +1,134 @@
+// The patch of a document has u64 offset, u64 removed bytes, and then the added ones. That of a
+// filter has u32 layer, its size, u64 items, and then u32 index and u64 value of each changed word.
+
+#include "kv/shards/structure_patches.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace holdfast::kv {
+namespace {
+
+bool has_layers_of(const collection::Bloom& before, const collection::Bloom& after) {
+  constexpr auto kSize = &collection::Bloom::Layer::size;
+  return before.expansion() == after.expansion() && before.scales() == after.scales() &&
+         before.count() <= after.count() &&
+         std::ranges::equal(before.layers(), after.layers().first(before.count()), {}, kSize,
+                            kSize);
+}
+
+// Returns its effort.
+std::uint64_t put_changed_words(const collection::BitPages& before,
+                                const collection::BitPages& after, std::uint64_t page,
+                                Writer& out) {
+  constexpr std::uint64_t kSharedPageEffort = 2, kChangedPageEffort = 24;
+  const std::string_view older = before.page(page), newer = after.page(page);
+  if (older.data() == newer.data()) return kSharedPageEffort;
+  for (std::size_t at = 0; at < newer.size(); at += 8) {
+    if (std::memcmp(&older[at], &newer[at], 8) == 0) continue;
+    const std::uint64_t index = page * collection::BitPages::kPageWords + at / 8;
+    out.put(static_cast<std::uint32_t>(index));
+    out.put(after.word(index));
+  }
+  return kChangedPageEffort;
+}
+
+bool patch_filter(collection::Bloom& filter, Reader& in) {
+  const std::uint32_t layer = in.u32();
+  const auto size = collection::Bloom::LayerSize::get(in);
+  if (!in.ok() || (layer == filter.count() && !filter.add_layer(size))) return false;
+  if (!filter.set_items(layer, in.u64())) return false;
+  while (!in.at_end()) {
+    const std::uint32_t index = in.u32();
+    if (index >= filter.bits(layer).words()) return false;
+    filter.bits(layer).set_word(index, in.u64());
+  }
+  return in.ok();
+}
+
+}  // namespace
+
+// A document that is mostly new is sent whole, because only that keeps to the pace of the move.
+StructurePatches::StructurePatches(const Content& before, std::uint64_t held, const Content& after)
+    : held_(type_of(before) == type_of(after) ? held : 0) {
+  if (held_ == 0) return;
+  if (const auto* document = find_in<json::Document>(after)) {
+    const auto& found = difference_.emplace(*find_in<json::Document>(before), *document);
+    unreported_effort_ = found.effort();
+    if (found.bytes_left() > document->size() / 2) held_ = 0;
+    return;
+  }
+  const auto& older = *std::get<std::unique_ptr<collection::Bloom>>(before);
+  const auto& newer = *std::get<std::unique_ptr<collection::Bloom>>(after);
+  old_layers_ = older.layers();
+  new_layers_ = newer.layers();
+  if (!has_layers_of(older, newer)) held_ = 0;
+}
+
+bool StructurePatches::is_done() const {
+  return held_ == 0 || (difference_ ? difference_->is_done() : new_layers_.empty());
+}
+
+StructurePatches::Patch StructurePatches::next(std::size_t room) {
+  return difference_ ? next_splice(*difference_, room) : next_words(room);
+}
+
+// A splice that reaches the end of the target's text only cuts it off, and is the last one.
+StructurePatches::Patch StructurePatches::next_splice(json::Difference& difference,
+                                                      std::size_t room) {
+  constexpr std::size_t kAddedBytesMin = 256;
+  auto [offset, removed, added] = difference.next(std::max(room, kAddedBytesMin));
+  Patch patch{{}, std::exchange(unreported_effort_, 0)};
+  if (offset + removed >= held_) {
+    difference_.reset();
+    if (offset >= held_) return patch;
+    removed = held_ - offset;
+    added.clear();
+  }
+  held_ = held_ - removed + added.size();
+  Writer out(patch.bytes);
+  out.put(offset);
+  out.put(removed);
+  out.put_raw(added);
+  return patch;
+}
+
+// The bits of a new layer lie beyond those that the target has, so only its head is sent here.
+StructurePatches::Patch StructurePatches::next_words(std::size_t room) {
+  constexpr std::uint64_t kEffortMax = 50'000;
+  const collection::Bloom::Layer& layer = new_layers_.front();
+  const auto has_more = [&] {
+    return page_ < layer.bits.pages() &&
+           layer_offset_ + page_ * collection::BitPages::kPageBytes < held_;
+  };
+  Patch patch;
+  Writer out(patch.bytes);
+  out.put(layer_);
+  layer.size.put(out);
+  out.put(layer.items);
+  const std::size_t head_bytes = patch.bytes.size();
+  for (; has_more() && patch.bytes.size() - head_bytes <= room && patch.effort < kEffortMax;
+       ++page_)
+    patch.effort += put_changed_words(old_layers_.front().bits, layer.bits, page_, out);
+  const bool has_same_head = !old_layers_.empty() && old_layers_.front().items == layer.items;
+  if (has_same_head && patch.bytes.size() == head_bytes) patch.bytes.clear();
+  if (has_more()) return patch;
+  ++layer_;
+  layer_offset_ += layer.size.bytes();
+  page_ = 0;
+  new_layers_ = new_layers_.subspan(1);
+  if (!old_layers_.empty()) old_layers_ = old_layers_.subspan(1);
+  return patch;
+}
+
+bool patch_structure(Content& content, Reader& in) {
+  if (auto* filter = find_in<collection::Bloom>(content)) return patch_filter(*filter, in);
+  auto* document = find_in<json::Document>(content);
+  const std::uint64_t offset = in.u64();
+  const std::uint64_t removed = in.u64();
+  return document != nullptr && in.ok() &&
+         document->splice(offset, removed, in.raw(in.remaining()));
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "json/difference.hpp"
+#include "kv/store/content.hpp"
+
+namespace holdfast::kv {
+
+// Makes the patches that turn one version of a JSON document or Bloom filter into another. For a
+// move, the elements of these types are the bytes of the text or of the layers.
+class StructurePatches {
+ public:
+  struct Patch {
+    std::string bytes;         // for patch_structure(); empty if nothing was found yet
+    std::uint64_t effort = 0;  // of the search; see TreeDifference::step()
+  };
+
+  // The target has the first `held` bytes of `before`. Both versions must outlive this object.
+  StructurePatches(const Content& before, std::uint64_t held, const Content& after);
+
+  bool is_done() const;
+  // Returns a patch of about `room` bytes at most. REQUIRES: !is_done().
+  Patch next(std::size_t room);
+  // The bytes of `after` that the target has in the end; nullopt if it must start anew.
+  std::optional<std::uint64_t> held() const {
+    return held_ == 0 ? std::nullopt : std::optional(held_);
+  }
+
+ private:
+  Patch next_splice(json::Difference& difference, std::size_t room);
+  Patch next_words(std::size_t room);
+
+  std::uint64_t held_;
+  std::optional<json::Difference> difference_;
+  std::uint64_t unreported_effort_ = 0;
+  // These are for filters. The spans begin with the layer that is being compared.
+  std::span<const collection::Bloom::Layer> old_layers_;
+  std::span<const collection::Bloom::Layer> new_layers_;
+  std::uint32_t layer_ = 0;
+  std::uint64_t layer_offset_ = 0;
+  std::uint64_t page_ = 0;
+};
+
+// Applies a patch at the target. Returns false if it does not fit; the value stays valid.
+bool patch_structure(Content& content, Reader& in);
+
+}  // namespace holdfast::kv

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace holdfast::kv {
+
+// The keys of a keyspace that have changed since the search indexes have read them. They are no
+// part of the replicated state.
+class DirtyKeys {
+ public:
+  DirtyKeys();
+  DirtyKeys(DirtyKeys&&) noexcept;
+  DirtyKeys& operator=(DirtyKeys&&) noexcept;
+  ~DirtyKeys();
+
+  // Only keys with these prefixes are noted from now on. Those that were noted before remain.
+  void follow(std::vector<std::string> prefixes);
+  // This is false at first and after note_all(). Any key may have changed then.
+  bool is_following() const { return queue_ != nullptr; }
+
+  void note(std::string_view key) {
+    if (is_following()) add_if_covered(key);
+  }
+  void note_all();
+
+  std::size_t size() const;
+  std::string take_oldest();  // REQUIRES: size() > 0
+
+ private:
+  struct Queue;
+
+  void add_if_covered(std::string_view key);
+
+  std::unique_ptr<Queue> queue_;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,99 @@
+#include "kv/store/key_scan.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/work_meter.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// Sorts the keys from index `begin` on. Keeps the first `count` of them and those that share the
+// hash position of the last one, and removes the others.
+void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t count) {
+  const auto at = [&](std::size_t i) { return keys.begin() + static_cast<std::ptrdiff_t>(i); };
+  if (keys.size() - begin > count) {
+    const auto last = at(begin + count - 1);
+    std::nth_element(at(begin), last, keys.end());
+    const std::uint64_t end = last->position;
+    keys.erase(std::remove_if(last, keys.end(),
+                              [&](const PositionedKey& key) { return key.position > end; }),
+               keys.end());
+  }
+  std::sort(at(begin), keys.end());
+}
+
+enum class ExpiredKeys : bool { kSkip, kInclude };
+
+// Appends the first `count` keys in the order of their hash positions, beginning at `position`, and
+// further ones that share the hash position of the last one. The result does not depend on where
+// the parts of the slot begin, because keys with the same hash position are in the same part.
+void add_first(const SlotTable& entries, std::uint64_t position, std::size_t count,
+               std::uint64_t now_ms, ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) {
+  const std::size_t begin = keys.size();
+  std::optional<std::uint64_t> part = position;
+  for (; part && keys.size() - begin < count; part = entries.next_part(*part)) {
+    const std::size_t old = keys.size();
+    for_each_entry(entries.part_of(*part), [&](const Entry& entry) {
+      const bool expired = has_expired(entry, now_ms);
+      if (expired && expired_keys == ExpiredKeys::kSkip) return;
+      const PositionedKey key{position_of(entry.key()), entry.key(), expired};
+      if (key.position >= position) keys.push_back(key);
+    });
+    keep_first(keys, old, count - (old - begin));
+  }
+}
+
+// Counts the work of add_first() between two hash positions; without `end`, up to the last one. It
+// reads whole parts, whose borders differ between replicas, so half of a full part stands for them.
+void count_search_in_slot(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t begin,
+                          std::optional<std::uint64_t> end) {
+  constexpr std::uint64_t kInPart = 400, kPositions = std::uint64_t{1} << kHashPositionBits;
+  const std::uint64_t size = keyspace.size_of_slot(slot);
+  if (size == 0) return;
+  const std::uint64_t keys =
+      size <= kInPart ? size
+                      : kInPart + (end.value_or(kPositions) - begin) / (kPositions / size) / 2;
+  count_work(Effort::kKeyVisit, keys);
+  count_work(Effort::kCopy, 2 * keys * (keyspace.key_bytes() / keyspace.size()));
+}
+
+}  // namespace
+
+ScanStep add_keys(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t position,
+                  std::size_t count, std::vector<PositionedKey>& keys, bool with_expired) {
+  CHECK(count > 0);
+  const std::size_t begin = keys.size();
+  add_first(keyspace.tables().slot(slot), position, count, keyspace.expired_until_ms(),
+            ExpiredKeys::kInclude, keys);
+  ScanStep step{.count = keys.size() - begin, .next = std::nullopt};
+  if (step.count >= count) step.next = keys.back().position + 1;
+  count_search_in_slot(keyspace, slot, position, step.next);
+  count_work(Effort::kKeyVisit, 3 * step.count);
+  if (with_expired) return step;
+  const auto added =
+      std::ranges::subrange(keys.begin() + static_cast<std::ptrdiff_t>(begin), keys.end());
+  const auto expired = std::ranges::remove_if(added, &PositionedKey::has_expired);
+  keys.erase(expired.begin(), expired.end());
+  return step;
+}
+
+std::vector<PositionedKey> keys_from(const Keyspace& keyspace, std::uint16_t slot,
+                                     std::uint64_t position, std::size_t count) {
+  std::vector<PositionedKey> keys;
+  if (keyspace.is_hidden(slot)) return keys;
+  add_first(keyspace.tables().slot(slot), position, count, keyspace.expired_until_ms(),
+            ExpiredKeys::kSkip, keys);
+  if (count == 0) return keys;
+  count_search_in_slot(keyspace, slot, position,
+                       keys.size() < count ? std::nullopt : std::optional(keys.back().position));
+  return keys;
+}
+
+const Entry* nth_of_slot(const Keyspace& keyspace, std::uint16_t slot, std::size_t nth) {
+  if (nth >= keyspace.size_of_slot(slot) || keyspace.is_hidden(slot)) return nullptr;
+  const Entry& entry = keyspace.tables().slot(slot).nth(nth);
+  return has_expired(entry, keyspace.expired_until_ms()) ? nullptr : &entry;
+}
+
+}  // namespace holdfast::kv

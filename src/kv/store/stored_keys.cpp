@@ -1,0 +1,152 @@
+#include "kv/store/stored_keys.hpp"
+
+#include <algorithm>
+
+namespace holdfast::kv {
+
+const EntryHandle& StoredKeys::attach(const Location& location, EntryHandle entry) {
+  if (snapshot_ != nullptr && !tables_.slot(location.slot).has_room(location.position))
+    snapshot_->forget_entry(location.slot);
+  entry->done_snapshot = snapshots_begun_;
+  const EntryHandle& attached = tables_.insert(location, std::move(entry));
+  cached_.add(*attached);
+  if (is_searchable(*attached)) dirty_.note(attached->key());
+  return attached;
+}
+
+void StoredKeys::detach(const Location& location, collection::Garbage& garbage) {
+  if (is_searchable(***location.entry)) dirty_.note((**location.entry)->key());
+  cached_.remove(***location.entry);
+  if (snapshot_ != nullptr) snapshot_->before_erase(location.slot, *location.entry);
+  const bool has_moved = tables_.erase(location, garbage);
+  if (has_moved && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
+}
+
+KeyTables StoredKeys::exchange_tables(KeyTables tables) {
+  empty_cache_index();
+  dirty_.note_all();
+  return std::exchange(tables_, std::move(tables));
+}
+
+void StoredKeys::drop_tables(std::unique_ptr<KeyTables> cleared) {
+  const KeyTables::Totals& totals = cleared->totals();
+  const bool has_snapshot = snapshot_ != nullptr && snapshot_->needs_tables();
+  if (has_snapshot) snapshot_->take_tables(std::exchange(cleared->slots(), {}), totals.bytes);
+  // A few keys are destroyed now. One log entry can contain thousands of FLUSHALLs, and tables in
+  // dropped_ take memory until the whole entry is applied.
+  const bool has_little = totals.size < kSlotCount && totals.bytes < kSlotCount * sizeof(Slot);
+  if (has_snapshot || !has_little) dropped_.push_back({.keys = std::move(cleared)});
+}
+
+void StoredKeys::empty_cache_index() {
+  constexpr std::size_t kFewKeys = 10'000;  // these are destroyed at once
+  auto all = cached_.take_members();
+  if (std::ranges::any_of(all, [](const auto& members) { return members.size() > kFewKeys; })) {
+    dropped_.push_back({.cached = std::move(all)});
+  }
+}
+
+void StoredKeys::follow_caches(std::span<Cache> caches, const Feeds* feeds,
+                               std::uint32_t database) {
+  CacheIndex index(caches, database);
+  if (!index.has_same_caches(cached_)) {
+    empty_cache_index();
+    cached_ = std::move(index);
+  }
+  cached_.spare_streams(feeds, database);
+}
+
+std::vector<DroppedKeys> StoredKeys::take_dropped() {
+  // To destroy a few nodes takes less time than to hand them to another thread.
+  constexpr std::size_t kFewNodes = 16;
+  garbage_.destroy_part(kFewNodes);
+  if (!garbage_.empty()) {
+    dropped_.push_back({.garbage = std::exchange(garbage_, {})});
+  }
+  return std::exchange(dropped_, {});
+}
+
+// The numbers of snapshots wrap around. Every complete snapshot leaves its number in all entries.
+// So an entry can have the next number only if 65,535 snapshots in a row were abandoned.
+void StoredKeys::begin_snapshot(std::uint32_t database) {
+  end_snapshot();
+  if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {
+    for (const Slot& slot : tables_.slots()) {
+      slot.entries.for_each([&](Entry& entry) { entry.done_snapshot = snapshots_begun_; });
+    }
+    last_complete_snapshot_ = snapshots_begun_;
+  }
+  snapshot_ = std::make_unique<KeyspaceSnapshot>(++snapshots_begun_, database);
+}
+
+bool StoredKeys::put_snapshot(std::size_t bytes, std::string& chunk) {
+  const bool has_more = snapshot_->put_next(tables_.slots(), bytes, chunk, garbage_);
+  if (!has_more) last_complete_snapshot_ = snapshots_begun_;
+  return has_more;
+}
+
+void StoredKeys::end_snapshot() {
+  if (snapshot_ != nullptr &&
+      (snapshot_->bytes_waiting() > 0 || snapshot_->is_inside_collection())) {
+    dropped_.push_back({.snapshot = std::move(snapshot_)});
+  }
+  snapshot_ = nullptr;
+}
+
+bool StoredKeys::restore(std::uint16_t slot, EntryHandle entry) {
+  CHECK(snapshot_ == nullptr);
+  return tables_.restore(slot, std::move(entry));
+}
+
+bool StoredKeys::compact(CompactionCursor& cursor, collection::Compaction& compaction) {
+  constexpr std::size_t kEmptySlotsPerBlock = 32;
+  CHECK(snapshot_ == nullptr);
+  for (auto& unfinished = cursor.unfinished; !unfinished.empty() && !compaction.is_spent();) {
+    auto& [key, position] = unfinished.back();
+    const Location location = tables_.locate(key);
+    position = location.entry ? (*location.entry)->compact_value(compaction, position) : 0;
+    if (position == 0) unfinished.pop_back();
+  }
+  if (tables_.totals().size == 0) cursor.slot = kSlotCount;
+  while (cursor.slot < kSlotCount && !compaction.is_spent()) {
+    SlotTable& slot = tables_.slots()[cursor.slot].entries;
+    Table& part = slot.part_of(cursor.position);
+    if (cursor.slot % kEmptySlotsPerBlock == 0) compaction.skip_block();
+    part.compact(compaction);
+    for_each_at(part, [&](Table::Iterator at) {
+      if (compaction.should_move(&**at)) move_entry(*at);
+      if (const std::uint64_t position = at->compact_value(compaction, 0)) {
+        cursor.unfinished.emplace_back((*at)->key(), position);
+      }
+    });
+    cursor.position = slot.next_part(cursor.position).value_or(0);
+    if (cursor.position == 0) ++cursor.slot;
+  }
+  return cursor.slot == kSlotCount && cursor.unfinished.empty() &&
+         tables_.compact_deadlines(cursor.deadlines, cursor.field_deadlines, compaction) &&
+         cached_.compact(cursor.cache, cursor.members, compaction);
+}
+
+void StoredKeys::sweep(std::uint64_t count) {
+  constexpr std::uint64_t kAtOnce = 500;
+  for (std::uint64_t visited = 0; visited < count && tables_.unswept().size() > 0;
+       visited += kAtOnce) {
+    const Location location = tables_.locate(tables_.unswept().next_key());
+    const EntryHandle& entry = **location.entry;
+    const Usage usage = cached_.remove(*entry);
+    tables_.forget(*entry);
+    find_in<collection::SortedSet>(entry.edit())->sweep(kAtOnce);
+    tables_.remember(*entry);
+    cached_.add(*entry, usage);
+  }
+}
+
+void StoredKeys::move_entry(const EntryHandle& entry) {
+  const CacheIndex::Member* member = cached_.member_of(*entry);
+  tables_.forget(*entry);
+  entry.move_block();
+  tables_.remember(*entry);
+  if (member != nullptr) member->entry = &*entry;
+}
+
+}  // namespace holdfast::kv

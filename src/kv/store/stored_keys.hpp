@@ -1,0 +1,118 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/store/cache_index.hpp"
+#include "kv/store/dirty_keys.hpp"
+#include "kv/store/key_tables.hpp"
+#include "kv/store/keyspace_snapshot.hpp"
+
+namespace holdfast::kv {
+
+// The place at which StoredKeys::compact() goes on.
+struct CompactionCursor {
+  std::size_t slot = 0;
+  std::uint64_t position = 0;                                     // in the slot
+  std::vector<std::pair<std::string, std::uint64_t>> unfinished;  // collections, with positions
+  Deadlines::Cursor deadlines;
+  Deadlines::Cursor field_deadlines;
+  std::size_t cache = 0;
+  BtreeCursor<CacheIndex::Member> members;
+};
+
+// Removed keys and large collections. Destroying them takes long, so another thread does that.
+struct DroppedKeys {
+  std::unique_ptr<KeyTables> keys = nullptr;
+  collection::Garbage garbage = {};
+  std::unique_ptr<KeyspaceSnapshot> snapshot = nullptr;
+  std::vector<CacheIndex::Members> cached = {};
+};
+
+// The entries of a Keyspace, and all that this node must keep in step with them: a snapshot in
+// progress, the index of the caches, and the keys that search indexes must read again. Every entry
+// comes, changes and goes through this class. It knows no time, revision, event or undo.
+class StoredKeys {
+ public:
+  using Location = KeyTables::Location;
+
+  const KeyTables& tables() const { return tables_; }
+  // REQUIRES: the caller does not add, change or erase entries in the tables.
+  KeyTables& tables() { return tables_; }
+
+  const EntryHandle& attach(const Location& location, EntryHandle entry);
+  void detach(const Location& location, collection::Garbage& garbage);
+  // Calls change(), which returns whether it has changed the entry, and returns that too.
+  template <class Change>
+  bool modify(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
+    if (snapshot_ != nullptr) snapshot_->before_change(entry);
+    const bool was_searchable = is_searchable(*entry);
+    const Usage usage = cached_.remove(*entry);
+    tables_.forget(slot, *entry);
+    const bool has_changed = change();
+    tables_.remember(slot, *entry);
+    cached_.add(*entry, usage);
+    if (has_changed) {
+      tables_.mark_changed(slot);
+      if (was_searchable || is_searchable(*entry)) dirty_.note(entry->key());
+    }
+    return has_changed;
+  }
+  // Replaces all keys. Keys that a snapshot may need must be put back, or go to drop_tables().
+  KeyTables exchange_tables(KeyTables tables);
+  void drop_tables(std::unique_ptr<KeyTables> cleared);
+
+  DirtyKeys& dirty_keys() const { return dirty_; }
+  // The keys belong to these caches from now on, as far as those are in this database. The caches
+  // must stay where they are until the next call.
+  void follow_caches(std::span<Cache> caches, const Feeds* feeds, std::uint32_t database);
+  const CacheIndex& cache_index() const { return cached_; }
+  CacheIndex& cache_index() { return cached_; }
+
+  // Also takes the copies of readers. During a step, use Keyspace::garbage() instead.
+  collection::Garbage& garbage() const { return garbage_; }
+  std::vector<DroppedKeys> take_dropped();
+  void keep_dropped(std::vector<DroppedKeys> dropped) { dropped_ = std::move(dropped); }
+
+  // All further functions REQUIRE that no step of the keyspace is in progress.
+
+  // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
+  // `database` is the number that the keyspace has now; another one may have it later.
+  void begin_snapshot(std::uint32_t database = 0);
+  void end_snapshot();
+  const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null: there is none
+  // Appends the next pairs of the snapshot to a chunk, about `bytes`. Appends nothing and returns
+  // false if the snapshot is complete. REQUIRES: there is one.
+  bool put_snapshot(std::size_t bytes, std::string& chunk);
+  // Adds an entry of a snapshot that is being loaded. Returns false if the key is there already.
+  bool restore(std::uint16_t slot, EntryHandle entry);
+
+  // Moves memory until `compaction` is spent; see node::Defragmenter. Returns true when all keys
+  // are done. REQUIRES: no snapshot is in progress.
+  bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
+  // Frees the memory of erased members of sorted sets. It visits about `count` members, and
+  // changes nothing that a command can see.
+  void sweep(std::uint64_t count);
+
+ private:
+  bool is_searchable(const Entry& entry) const {
+    return dirty_.is_following() && (entry.type() == Type::kHash || entry.type() == Type::kJson);
+  }
+  void empty_cache_index();
+  void move_entry(const EntryHandle& entry);
+
+  std::uint16_t snapshots_begun_ = 0;           // no entry has a later `done_snapshot`
+  std::uint16_t last_complete_snapshot_ = 0;    // no entry has an earlier one
+  std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
+  KeyTables tables_;
+  CacheIndex cached_;
+  mutable DirtyKeys dirty_;
+  std::vector<DroppedKeys> dropped_;
+  mutable collection::Garbage garbage_;
+};
+
+}  // namespace holdfast::kv

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "kv/core/rules.hpp"
+
+// A type of values has a number, a row here, and a class in Content. Code that differs for each
+// type has one overload for each class, so the compiler names every place that a new type needs.
+
+namespace holdfast::kv {
+
+// Snapshots contain these numbers.
+enum class Type : std::uint8_t { kString, kList, kSet, kSortedSet, kHash, kStream, kJson, kBloom };
+
+enum class Makeup : std::uint8_t {
+  kBytes,
+  kElements,        // the key is deleted with its last element
+  kElementsOrNone,  // the key stays without elements
+  kStructure,       // its size is its weight, whatever count_in() says
+};
+// Repeated changes at the ends meet leaves that an undo has copied already.
+enum class Edits : bool { kAtEnds, kAnywhere };
+
+// All numbers are part of the rules for log entries.
+struct TypeRow {
+  Type type;
+  std::string_view name;  // as TYPE replies
+  Makeup makeup;
+  Edits edits;
+  std::uint64_t overhead_bytes;  // a generous estimate for a small key, besides its weight
+  std::uint64_t leaf_bytes;      // a change copies so much while the value is shared
+  const Feature& feature;        // as a reference, it makes a row with too few columns an error
+};
+
+// clang-format off
+inline constexpr auto kTypeRows = std::to_array<TypeRow>({
+    {Type::kString,    "string",    Makeup::kBytes,          Edits::kAtEnds,    48,     0, feature::kStrings},
+    {Type::kList,      "list",      Makeup::kElements,       Edits::kAtEnds,    72, 12288, feature::kCollections},
+    {Type::kSet,       "set",       Makeup::kElements,       Edits::kAnywhere,  72,  2048, feature::kCollections},
+    {Type::kSortedSet, "zset",      Makeup::kElements,       Edits::kAnywhere, 136,  2048, feature::kCollections},
+    {Type::kHash,      "hash",      Makeup::kElements,       Edits::kAnywhere,  72,  2048, feature::kCollections},
+    {Type::kStream,    "stream",    Makeup::kElementsOrNone, Edits::kAtEnds,   216,  2048, feature::kCollections},
+    {Type::kJson,      "ReJSON-RL", Makeup::kStructure,      Edits::kAnywhere, 104,  4096, feature::kDocuments},
+    {Type::kBloom,     "MBbloom--", Makeup::kStructure,      Edits::kAnywhere, 160,  4096, feature::kDocuments},
+});
+// clang-format on
+inline constexpr std::size_t kTypeCount = kTypeRows.size();
+
+static_assert(
+    [] {
+      std::size_t number = 0;
+      while (number < kTypeCount && std::to_underlying(kTypeRows[number].type) == number) ++number;
+      return number == kTypeCount;
+    }(),
+    "the rows must have the order of the types");
+
+constexpr const TypeRow& row_of(Type type) {
+  return kTypeRows[std::to_underlying(type)];
+}
+constexpr std::string_view name_of(Type type) {
+  return row_of(type).name;
+}
+constexpr bool may_be_empty(Type type) {
+  return row_of(type).makeup == Makeup::kElementsOrNone;
+}
+constexpr bool is_structure(Type type) {
+  return row_of(type).makeup == Makeup::kStructure;
+}
+// Whether a state with these rules can have values of the type with this number.
+constexpr bool rules_have_type(std::uint64_t rules, std::uint8_t number) {
+  return number < kTypeCount && has(rules, kTypeRows[number].feature);
+}
+constexpr std::optional<Type> type_named(std::string_view name) {
+  for (const TypeRow& row : kTypeRows) {
+    if (row.name == name) return row.type;
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::kv
