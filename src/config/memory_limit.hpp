@@ -7,7 +7,7 @@
 
 #include "config/options.hpp"
 
-// How the other limits of a node follow from the setting memory-limit; see docs/sizing.md.
+// How the other limits of a node follow from the setting memory-limit; see docs/memory.md.
 
 namespace holdfast::config {
 

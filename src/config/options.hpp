@@ -82,6 +82,7 @@ struct Options {
   std::uint64_t shard{};
   std::optional<Address> shard_listen;
   std::optional<Address> advertise_shard;
+  bool orders_pipelines_across_shards = true;
   bool is_standalone{};
   bool announces_moves{};
 
@@ -113,6 +114,7 @@ struct Options {
   std::optional<std::string> reply_bytes_max;
   std::optional<std::string> script_bytes_max;
   std::optional<std::string> guards_scripts;
+  std::optional<std::string> cross_slot_commands;
   bool allows_client_eviction{};
 
   // Timeouts and limits for consensus, requests and snapshots. The node fills in the ids, the seeds

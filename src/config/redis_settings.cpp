@@ -1,5 +1,5 @@
 // The settings of Redis and Valkey that are not Holdfast's own, but that CONFIG GET shows.
-// docs/internals/protocol.md lists those that are left out.
+// docs/internals/info-and-config.md lists those that are left out.
 
 #include "config/redis_settings.hpp"
 
@@ -187,7 +187,8 @@ constexpr Advice kAdviceForRedisSettings[] = {
     {" acl-pubsub-default ", "a new user gets no channels; the rule &* gives it all"},
     {" rename-command ",
      "commands keep their names and stay allowed; ACL SETUSER USER -COMMAND forbids one"},
-    {" loadmodule ", "there are no modules, so applications can't use their commands"},
+    {" loadmodule ",
+     "JSON, search and Bloom filters are built in, and no other module can be loaded"},
     {" replicaof slaveof masterauth masteruser primaryauth primaryuser ",
      "`cluster` or `join` makes a node a member, and `holdfast import --follow` follows a Redis"},
     {" min-replicas-to-write min-slaves-to-write min-replicas-max-lag min-slaves-max-lag ",

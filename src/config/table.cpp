@@ -29,6 +29,8 @@ using Words = std::array<std::string_view, kCount>;
 constexpr Words<2> kJoinRoles{"voter", "learner"};
 constexpr Words<3> kDemands{"no", "optional", "yes"};
 constexpr Words<2> kRedisModes{"cluster", "standalone"};
+constexpr Words<2> kCrossSlotModes{"refuse", "split"};
+constexpr Words<2> kPipelineOrders{"slot", "causal"};
 constexpr Words<2> kReadModes{"read-index", "lease"};
 constexpr Words<4> kLogLevels{"debug", "info", "warn", "error"};
 constexpr Words<2> kLogFormats{"text", "json"};
@@ -110,14 +112,14 @@ constexpr Setting kClusterRows[] = {
      .help = "If this node's data is damaged, move it to the folder damaged-N in --data, and get "
              "the data from the other nodes. Needs --join, or --cluster with several nodes. A "
              "majority of the voters must be up without this node",
-     .see = "operating.md#repair-a-damaged-data-folder"},
+     .see = "failures.md#repair-a-damaged-data-folder"},
     {.name = "auto-join", .type = kSwitch, .field = at<&Options::auto_join>, .initial = "no",
      .help = "If the cluster of --cluster exists already and this node is not a member at its "
              "start, join it, also after a removal", .see = "operating.md#add-a-node"},
     {.name = "stop-keeps-quorum", .type = kSwitch, .field = at<&Options::stop_keeps_quorum>,
      .initial = "no", .changes = kAnyTime,
      .help = "After SIGTERM, go on serving until the other voters are a quorum without this node",
-     .see = "operating.md#restart-nodes-one-by-one"},
+     .see = "upgrade.md#restart-nodes-one-by-one"},
 };
 
 constexpr Setting kSecurityRows[] = {
@@ -132,7 +134,7 @@ constexpr Setting kSecurityRows[] = {
     {.name = "other-cluster-secret", .type = kKey, .field = at<&Options::other_cluster_secret>,
      .secret = Secret::kWithoutFlag,
      .help = "File with a second secret that this node accepts from the others, while the secret "
-             "is being changed", .see = "security.md#changes-without-downtime"},
+             "is being changed", .see = "credentials.md"},
     {.name = "join-user", .field = at<&Options::join_user>,
      .help = "User as whom this node asks a member to add it, also after its disk was replaced. "
              "The default is `default`"},
@@ -192,6 +194,21 @@ constexpr Setting kFailoverRows[] = {
     {.name = "advertise-shard", .type = kAddress, .field = at<&Options::advertise_shard>,
      .help = "Address at which clients reach --shard-listen. By default, it has the host of "
              "--advertise"},
+    {.name = kv::kCrossSlotSetting, .type = kChoice, .field = at<&Options::cross_slot_commands>,
+     .choices = kCrossSlotModes, .owner = Owner::kCluster, .feature = kv::feature::kStoreScope,
+     .changes = kAnyTime,
+     .in_force = [](const Situation& now) {
+       return std::string(now.status.request_limits.splits_commands ? "split" : "refuse");
+     },
+     .help = "With several shards, split lets MGET, MSET, DEL, UNLINK, EXISTS and TOUCH at "
+             "--listen name keys of several slots. They are then atomic only for each slot",
+     .see = "shards.md#clients"},
+    {.name = "pipeline-order", .type = kChoice,
+     .field = at<&Options::orders_pipelines_across_shards>, .initial = "causal",
+     .choices = kPipelineOrders, .changes = kAnyTime,
+     .help = "causal: a push, message, script or transaction waits for the earlier writes of its "
+             "connection at other shards. slot: a pipeline keeps its order only within each slot, "
+             "which is faster", .see = "guarantees.md#with-shards"},
     {.name = "redis-mode", .type = kChoice, .field = at<&Options::is_standalone>,
      .initial = "cluster", .choices = kRedisModes, .is_shared = true,
      .help = "The mode that INFO, HELLO and CLUSTER show. Choose standalone for libraries that "
@@ -250,13 +267,13 @@ constexpr Setting kLimitRows[] = {
     {.name = "max-value-bytes", .redis_name = "proto-max-bulk-len", .type = kSize,
      .field = at<&Options::value_bytes_max>, .initial = "64mb", .min = 1, .max = 512 * kMiB,
      .is_shared = true,
-     .help = "Maximum size of a value", .see = "guarantees.md#limits"},
+     .help = "Maximum size of a value", .see = "limits.md"},
     {.name = kv::kWorkSetting, .type = kNumber, .field = at<&Options::work_ms_max>,
      .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::work_ms>,
      .help = "Maximum work of a command, transaction or script, in milliseconds of an ordinary "
              "processor. It is counted and not measured",
-     .see = "guarantees.md#limits-of-transactions-and-scripts"},
+     .see = "limits.md#limits-of-transactions-and-scripts"},
     {.name = kv::kReplySetting, .type = kSize, .field = at<&Options::reply_bytes_max>,
      .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::reply_bytes>,
@@ -281,12 +298,12 @@ constexpr Setting kMemoryRows[] = {
      .help = "The process stays below this much memory. --maxmemory and the other limits follow "
              "from it, unless they are set. auto: the limit of the cgroup, or else the machine's "
              "memory. Set the same value on all nodes. 0: no limit",
-     .see = "sizing.md#one-limit-for-the-process"},
+     .see = "memory.md#one-limit-for-the-process"},
     {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>, .initial = "0",
      .max = kNoLimit, .changes = kAnyTime, .is_shared = true,
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
-             "so set the same value on all. 0: no limit", .see = "sizing.md#the-memory-limit"},
+             "so set the same value on all. 0: no limit", .see = "memory.md#the-memory-limit"},
     {.name = kv::kPolicySetting, .type = kChoice, .field = at<&Options::maxmemory_policy>,
      .choices = kv::kMemoryPolicies, .owner = Owner::kCluster,
      .feature = kv::feature::kCaches, .changes = kAnyTime,
@@ -320,7 +337,7 @@ constexpr Setting kMemoryRows[] = {
     {.name = "activedefrag", .type = kChoice, .field = at<&Options::defragments>, .initial = "yes",
      .changes = kAnyTime,
      .help = "Move data out of sparsely used pages in small steps, so that memory goes back to the "
-             "system", .see = "sizing.md#fragmentation"},
+             "system", .see = "memory.md#fragmentation"},
 };
 
 constexpr Setting kDiskRows[] = {
@@ -329,14 +346,15 @@ constexpr Setting kDiskRows[] = {
     {.name = "disk-reserve", .type = kSize, .field = at<&Options::disk_reserve_bytes>,
      .initial = "64mb", .max = kNoLimit,
      .help = "Disk space to keep for deletes and a snapshot on a full disk, but at most a "
-             "sixteenth of the disk. 0: none", .see = "operating.md#a-full-disk"},
+             "sixteenth of the disk. 0: none", .see = "disks.md#a-full-disk"},
     {.name = "snapshot-log-bytes", .type = kSize,
      .field = in_replica<&replica::Config::snapshot_log_bytes>, .min = kMiB, .max = kNoLimit,
      .help = "Write a snapshot when the log since the last one is larger than this and larger than "
-             "the data", .see = "operating.md#snapshots"},
+             "the data", .see = "disks.md#snapshots"},
     {.name = "snapshot-rate", .type = kSize,
      .field = in_replica<&replica::Config::snapshot_bytes_per_second>, .min = kMiB, .max = kNoLimit,
-     .help = "Send at most this many bytes of snapshots per second, to all other nodes together"},
+     .help = "Send at most this many bytes of snapshots per second, to all other nodes together. "
+             "The rate doubles each time that a node can't catch up with the writes at it"},
     {.name = "backup-max-age", .type = kSeconds, .field = at<&Options::backup_age_max>,
      .initial = "129600", .max = 3650 * 86'400 * kSecond, .changes = kAnyTime, .is_shared = true,
      .help = "The doctor and an alert warn if the last backup is older than this. 0: never",

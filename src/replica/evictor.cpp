@@ -59,7 +59,7 @@ std::vector<CacheStatus> Evictor::describe() const {
 
 Evictor::Fill Evictor::fill_of(const kv::Cache& cache) const {
   const std::uint64_t budget = cache.rule.budget_bytes;
-  if (!cache.rule.is_whole_store()) return {cache.bytes, budget - budget / 10, budget};
+  if (!cache.rule.is_whole_store()) return {cache.bytes, cache.rule.evicts_above(), budget};
   const std::uint64_t limit = limit_.smallest_bytes();
   return {machine_.memory(), limit, limit + std::min(limit / 16, UINT64_MAX - limit)};
 }
@@ -113,7 +113,8 @@ std::string Evictor::next_batch(Index index) {
     const kv::Cache& cache = eviction.caches()[last_cache_];
     const std::uint64_t bytes = bytes_to_evict(cache);
     if (bytes == 0) continue;
-    const auto chosen = eviction.choose(last_cache_, bytes, bytes_being_evicted(cache) > 0);
+    const auto chosen =
+        eviction.choose(last_cache_, bytes, bytes_being_evicted(cache) > 0, machine_.rules());
     if (chosen.encoded.empty()) continue;
     victims_.push_back({index, last_cache_, chosen.bytes});
     std::string batch;

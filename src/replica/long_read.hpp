@@ -12,7 +12,7 @@ namespace holdfast::replica {
 // frees the reply, because that takes as long again.
 struct LongRead {
   kv::DetachedRead read;
-  ReplyEncoder encode;
+  ReplyEncoder encode;        // may be null for a search
   Completion completion;      // without the reply
   std::stop_token abandoned;  // the client is gone
 
@@ -26,7 +26,7 @@ inline Completion execute(LongRead job) {
   // This is allocated first. Behind the reply's items, it would keep the heap from shrinking.
   auto encoded = std::make_shared<PageBuffer>();
   kv::Reply reply = job.read.execute();
-  if (reply.is_error() || reply.is_null()) {
+  if (reply.is_error() || reply.is_null() || job.encode == nullptr) {
     job.completion.reply = std::move(reply);
   } else if (!job.abandoned.stop_requested()) {
     job.completion.reply = kv::Reply::ok();

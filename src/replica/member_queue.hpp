@@ -23,7 +23,7 @@ struct MemberRequest {
     // A node with an empty data folder requests this for itself. If it was a voter with another
     // folder, whose data is lost, it loses its vote first. The request is complete as soon as the
     // node is a learner with the new folder. The reply is an array: the term, the leader's id and
-    // its commit index. The node must start with these; see server/join.hpp.
+    // its commit index. The node must start with these; see node::Joiner.
     kJoin,
   };
   Kind kind = Kind::kAdd;

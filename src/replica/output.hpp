@@ -32,10 +32,13 @@ struct Notice {
     std::uint64_t client = 0;  // published it; zero: no client of this node
     std::size_t position = 0;  // see kv::Notifier::position
     std::uint64_t number = 0;  // see kv::Message::number
+    Index index = {};          // of the log entry
+    ShardId shard = {};        // whose log it is; zero for that of this node
   };
   struct Changed {
     std::optional<std::string> key;  // nullopt: all keys may have changed
     std::uint64_t client = 0;  // changed it; zero: a client of another node, or the key expired
+    ShardId shard = {};        // as above
   };
   // The state was replaced by a snapshot. So messages are missing, and all keys may have changed.
   struct Skipped {};

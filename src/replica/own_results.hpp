@@ -14,9 +14,14 @@ namespace holdfast::replica {
 // of this node's own clients, and makes the notices.
 class OwnResults final : public kv::ApplyEvents {
  public:
-  OwnResults(NodeId self, WriteQueue& writes, Interest wanted, Instant now, Instant durable_at,
-             Output& output)
-      : self_(self), writes_(writes), now_(now), durable_at_(durable_at), output_(output) {
+  OwnResults(NodeId self, Index index, WriteQueue& writes, Interest wanted, Instant now,
+             Instant durable_at, Output& output)
+      : self_(self),
+        index_(index),
+        writes_(writes),
+        now_(now),
+        durable_at_(durable_at),
+        output_(output) {
     interest = wanted;
     if (wanted.changes) keys_read = &keys_read_;
   }
@@ -73,7 +78,8 @@ class OwnResults final : public kv::ApplyEvents {
   void published(const kv::Origin& origin, const kv::Message& message) override {
     add(client_of(origin),
         Notice::Published{std::string(message.channel), std::string(message.text),
-                          message.is_sharded, client_of(origin), message.position, message.number});
+                          message.is_sharded, client_of(origin), message.position, message.number,
+                          index_});
   }
   void changed(const kv::Origin& origin, std::optional<std::string_view> key) override {
     add(client_of(origin), Notice::Changed{std::optional<std::string>(key), client_of(origin)});
@@ -90,6 +96,7 @@ class OwnResults final : public kv::ApplyEvents {
   }
 
   NodeId self_;
+  Index index_;
   WriteQueue& writes_;
   Instant now_;
   Instant durable_at_;  // when the entry was durable here; zero if unknown

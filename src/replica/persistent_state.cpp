@@ -53,7 +53,7 @@ std::expected<PersistentState, Error> open_persistent_state(storage::Disk& disk,
         "check the disk. Put back files that were moved or removed. If they are lost, start the "
         "node "
         "with --repair in addition to its other options: it then gets its data from the other "
-        "nodes. See docs/operating.md, \"Repair a damaged data folder\".";
+        "nodes. See docs/failures.md, \"Repair a damaged data folder\".";
   }
   return stored;
 }

@@ -159,7 +159,7 @@ void Proposer::maybe_renumber(Instant now) {
     Writer writer(payload);
     kv::put_entry_header({.cluster_ms = machine_.cluster_time_ms()}, writer);
     kv::put_batch(batch, writer);
-    propose(now, std::move(payload));
+    propose(now, Payload(std::move(payload)));
   }
   rules_proposed_at_ = last_proposed_;
 }
@@ -168,16 +168,16 @@ void Proposer::maybe_renumber(Instant now) {
 void Proposer::propose_victims(Instant now) {
   if (!disk_.can_write() || !may_evict()) return;
   const std::string batch = evictor_.next_batch(Index(core_.log().last_index().value() + 1));
-  if (!batch.empty()) propose(now, entry_header(now) + batch);
+  if (!batch.empty()) propose(now, Payload(entry_header(now) + batch));
 }
 
 // Everything becomes one entry if it fits into Config::batch_bytes_max. Each batch of this node
 // begins an entry, because next_batch() has filled the one before; forwarded batches are appended
-// to the last entry while there is room.
+// to the last entry while there is room. A long write of this node may get an entry of its own.
 void Proposer::propose_writes(Instant now) {
   std::string payload;
   const auto begin = [&](std::string batches) {
-    if (!payload.empty()) propose(now, std::move(payload));
+    if (!payload.empty()) propose(now, Payload(std::move(payload)));
     payload = std::move(batches);
     payload.replace(0, kv::kEntryHeaderBytes, entry_header(now));
   };
@@ -192,6 +192,13 @@ void Proposer::propose_writes(Instant now) {
   const std::size_t room = evictor_.write_room();
   std::size_t own_bytes = 0, taken_bytes = 0;
   while (own_bytes < room) {
+    if (writes_.is_next_shareable()) {
+      if (!payload.empty()) propose(now, Payload(std::exchange(payload, {})));
+      Payload entry = writes_.next_entry(now, entry_header(now));
+      own_bytes += entry.size();
+      propose(now, std::move(entry));
+      continue;
+    }
     std::string own = writes_.next_batch(now, kv::kEntryHeaderBytes);
     if (own.empty()) break;
     own_bytes += own.size();
@@ -205,7 +212,7 @@ void Proposer::propose_writes(Instant now) {
     payload += batch.view();
   }
   if (payload.empty() && expiry_deadline(now) <= now) begin({});
-  if (!payload.empty()) propose(now, std::move(payload));
+  if (!payload.empty()) propose(now, Payload(std::move(payload)));
   if (raises_rules) rules_proposed_at_ = last_proposed_;
   if (own_bytes + taken_bytes > 0)
     evictor_.proposed_writes(last_proposed_, own_bytes + taken_bytes);
@@ -219,9 +226,9 @@ bool Proposer::must_raise_rules() const {
   return kv::are_newer(known_rules_, machine_.rules()) && !is_proposed && disk_.can_write();
 }
 
-void Proposer::propose(Instant now, std::string payload) {
+void Proposer::propose(Instant now, Payload payload) {
   is_awaited_ = !forwarded_.empty();
-  const auto index = core_.propose(Payload(std::move(payload)), is_awaited_ || peers_listen_);
+  const auto index = core_.propose(std::move(payload), is_awaited_ || peers_listen_);
   CHECK(index.has_value());
   last_proposed_ = *index;
   proposed_at_ = now;

@@ -61,7 +61,7 @@ class Proposer {
   bool may_propose() const;
   bool may_evict() const;
   Instant eviction_deadline(Instant now);
-  void propose(Instant now, std::string payload);
+  void propose(Instant now, Payload payload);
   bool must_raise_rules() const;
   bool is_gathering(Instant now) const;
   Instant gathering_deadline(Instant now) const;

@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "base/planted.hpp"
 #include "kv/core/call.hpp"
+#include "kv/core/string_items.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -44,10 +45,10 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
   read.row = call.row;
   read.deadline = now + config_.request_timeout;
   read.encode = encode;
+  read.reply_protocol = call.reply_protocol;
   read.was_woken = was_woken;
   read.is_no_touch = call.is_no_touch;
-  Writer writer(read.command);
-  kv::put_command(kv::LoggedWords(call).words(), writer);
+  read.command.assign(kv::LoggedWords(call).words());
   bytes_ += cost(read);
   return std::nullopt;
 }
@@ -116,7 +117,7 @@ void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
       keys.clear();
       const auto next = std::span(group.reads).subspan(i);
       for (const Read& read : next.first(std::min(next.size(), kv::kPrefetchMax))) {
-        Reader reader(read.command);
+        Reader reader(read.command.view());
         kv::get_command(reader, args_);
         const kv::Call placed = kv::read_markers(args_);
         database = placed.database;
@@ -139,18 +140,14 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return ready_.push_back(std::move(read));
   }
   if (replied_bytes_ > kTurnReplyBytesMax) return passed_over_.push_back(std::move(read));
-  Reader reader(read.command);
+  Reader reader(read.command.view());
   kv::get_command(reader, args_);
   CHECK(reader.finished());
   kv::Call call = kv::read_markers(args_);
   call.row = read.row;
   call.args = call.words;
-  if (read.time_ms != 0 && state.may_see_due_key(call, std::exchange(read.time_ms, 0))) {
-    BusyClient& waiting = busy_[read.key.client];
-    waiting.expiry_round = last_expiry_round_ + 1;
-    wants_expiry_ = true;
-    return waiting.next_reads.push_back(std::move(read));
-  }
+  const bool is_search = call.is_valid() && kv::reads_indexes(*call.row);
+  if ((read.time_ms != 0 || is_search) && maybe_hold(read, call, state)) return;
   bytes_ -= cost(read);
   Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
@@ -158,15 +155,16 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   // Fast commands are not measured, because the clock would take a tenth of their time.
   const bool is_measured = !call.has(kv::flag::kFast);
   const Instant began = is_measured ? config_.stopwatch() : Instant();
-  done.reply =
-      state.read(call,
-                 {.now_ms = cluster_time_ms_,
-                  .seed = prng_.next(),
-                  .work_done = &work,
-                  .keys_read = notes_keys_ ? &done.keys_read : nullptr,
-                  .is_no_touch = read.is_no_touch,
-                  .memory = memory_},
-                 read.encode != nullptr ? config_.short_read_work_max : UINT64_MAX, detached);
+  const kv::StringItems::Encoding encoding(read.reply_protocol);
+  done.reply = state.read(
+      call,
+      {.now_ms = cluster_time_ms_,
+       .seed = prng_.next(),
+       .work_done = &work,
+       .keys_read = notes_keys_ ? &done.keys_read : nullptr,
+       .is_no_touch = read.is_no_touch,
+       .memory = memory_},
+      read.encode != nullptr || is_search ? config_.short_read_work_max : UINT64_MAX, detached);
   if (is_measured) done.timings.execution = config_.stopwatch() - began;
   replied_bytes_ += work > kNegligibleWork ? kv::full_bytes(done.reply) : work;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
@@ -175,12 +173,41 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   done.timings.committed = granted;
   done.timings.command = std::move(read.command);
   if (!detached) return;
-  bytes_ += long_read_bytes(done);
-  LongRead job{std::move(detached), read.encode, std::move(done),
-               busy_[read.key.client].abandon.get_token()};
+  add_long_read({std::move(detached), read.encode, std::move(done), {}});
+  completions_.pop_back();
+}
+
+void ReadQueue::add_long_read(LongRead job) {
+  bytes_ += long_read_bytes(job.completion);
+  BusyClient& busy = busy_[job.completion.key.client];
+  busy.expiry_round = 0;
+  busy.awaits_index = false;
+  job.abandoned = busy.abandon.get_token();
   LongReads& kind = long_reads_[job.is_very_long() ? 1 : 0];
   kind.waiting.push_back(std::move(job));
-  completions_.pop_back();
+}
+
+// Returns true if it has taken the read, because that must wait for an expiry or an index.
+bool ReadQueue::maybe_hold(Read& read, const kv::Call& call, const kv::StateMachine& state) {
+  if (read.time_ms != 0 && state.may_see_due_key(call, std::exchange(read.time_ms, 0))) {
+    busy_[read.key.client].expiry_round = last_expiry_round_ + 1;
+    wants_expiry_ = true;
+  } else if (resumed_at_ < extension_.end_of(read.deadline) && state.awaits_indexer(call)) {
+    busy_[read.key.client].awaits_index = true;
+  } else {
+    return false;
+  }
+  BusyClient& waiting = busy_[read.key.client];
+  waiting.next_reads.push_back(std::move(read));
+  return true;
+}
+
+void ReadQueue::resume_searches(Instant now) {
+  resumed_at_ = now;
+  for (auto at = busy_.begin(); at != busy_.end();) {
+    if (at->second.awaits_index) put_first(at->second.next_reads);
+    at = at->second.awaits_index ? busy_.erase(at) : std::next(at);
+  }
 }
 
 bool ReadQueue::has_woken() const {
@@ -292,7 +319,7 @@ std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
   for (const auto& [client, busy] : busy_)
-    size += (busy.expiry_round == 0 ? 1 : 0) + busy.next_reads.size();
+    size += (busy.expiry_round == 0 && !busy.awaits_index ? 1 : 0) + busy.next_reads.size();
   return size;
 }
 

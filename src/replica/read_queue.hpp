@@ -56,6 +56,9 @@ class ReadQueue {
   // that a pipeline of reads does not delay the other clients by their sum. The same happens to
   // all reads when the replies of one call have some megabytes.
   void answer(const kv::StateMachine& state, bool notes_keys);
+  // A search waits while its index is behind the keys, until its timeout. This lets the next
+  // answer() look at such reads again.
+  void resume_searches(Instant now);
   void postpone() { is_postponed_ = true; }                            // instead of answer()
   bool has_ready() const { return !ready_.empty() || is_postponed_; }  // answer() must be called
   bool has_woken() const;
@@ -70,6 +73,7 @@ class ReadQueue {
   // A client has one long read at a time. Its further reads wait until that one is done.
   // Only a few run at once, so that their replies can't pile up while the clients are congested.
   std::vector<LongRead> take_long_reads();
+  void add_long_read(LongRead job);  // REQUIRES: its client has no other one
   void long_read_done(Completion completion);
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
@@ -89,19 +93,21 @@ class ReadQueue {
  private:
   struct Read {
     RequestKey key;
-    std::string command;
+    CommandBytes command;
     const kv::Command* row;
     Instant deadline;
     ReplyEncoder encode;
+    std::optional<resp::Protocol> reply_protocol;
     bool is_no_touch;           // see kv::ReadContext
     bool was_woken = false;     // see add()
     std::uint64_t time_ms = 0;  // waits for the keys that are due by then; zero: for none
   };
-  // A client whose long read is being executed, or whose next read waits for an expiry.
+  // A client whose long read is being executed, or whose next read waits for an expiry or an index.
   struct BusyClient {
     std::stop_source abandon;
     std::vector<Read> next_reads;
-    std::uint64_t expiry_round = 0;  // zero for a long read
+    std::uint64_t expiry_round = 0;  // zero unless it waits for an expiry
+    bool awaits_index = false;
   };
   struct LongReads {
     std::deque<LongRead> waiting;
@@ -117,6 +123,7 @@ class ReadQueue {
   };
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
+  bool maybe_hold(Read& read, const kv::Call& call, const kv::StateMachine& state);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
   void put_first(std::vector<Read>& next);
   void drop_empty_groups();
@@ -147,6 +154,7 @@ class ReadQueue {
   std::map<std::uint64_t, BusyClient> busy_;
   std::uint64_t last_expiry_round_ = 0;
   bool wants_expiry_ = false;
+  Instant resumed_at_;  // see resume_searches()
   kv::MemoryBudget memory_;
   std::array<LongReads, 2> long_reads_;  // the second has the very long ones
   std::vector<Completion> completions_;

@@ -1,15 +1,11 @@
 #include "replica/replica.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "base/check.hpp"
 #include "base/overload.hpp"
-#include "base/planted.hpp"
-#include "kv/request/transaction.hpp"
+#include "kv/index/indexer.hpp"
 #include "kv/state/eviction.hpp"
-#include "replica/own_results.hpp"
 #include "replica/replica_state.hpp"
 #include "resp/errors.hpp"
 
@@ -17,48 +13,12 @@ namespace holdfast::replica {
 
 namespace {
 
-constexpr std::size_t kFreedAtOnceMax = 10'000;  // log entries; this takes less than a millisecond
 // Shorter work brings no request and no leader near a timeout, unless many such turns follow each
 // other.
 constexpr Duration kLongWork = std::chrono::milliseconds(500);
 constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(1);
-// A turn begins no entry after this time. The count of work does not know of page faults and cache
-// misses, which make writes to a large store several times slower.
-constexpr Duration kApplyTimeMax = std::chrono::milliseconds(3);
-
-// The client in the key of a write that only moves the cluster time on. No connection has it.
-constexpr std::uint64_t kExpiryClient = UINT64_MAX - 1;
-
-kv::Limits limits_of(const Config& config, Index restored) {
-  kv::Limits limits = config.limits;
-  if (planted(Bug::kSessionLostAtRestart) && restored) limits.session_ttl_ms = 0;
-  if (planted(Bug::kSessionLimitsDiffer)) limits.session_ttl_ms /= config.raft.id.value();
-  return limits;
-}
-
-kv::StateMachine first_state(InitialState& initial, kv::Limits limits) {
-  return initial.state ? std::move(*initial.state) : kv::StateMachine(limits);
-}
 
 }  // namespace
-
-Replica::State::State(Config c, raft::Restored restored, InitialState initial, std::uint64_t nonce,
-                      Instant start)
-    : config(std::move(c)),
-      core(config.raft, std::move(restored), start),
-      machine(first_state(initial, limits_of(config, core.log().last_index()))),
-      disk(config),
-      writes(config.raft.id, nonce, config),
-      reads(nonce, config),
-      members(config),
-      proposer(config, disk, machine, core, clock, writes, evictor),
-      snapshots(config, nonce, initial.snapshot, core, machine, output),
-      state_check(config.raft.id),
-      now(start),
-      was_added(core.votes_from().index) {
-  CHECK(machine.applied_index() == core.snapshot().index);
-  is_joining = find_out_whether_joining();
-}
 
 Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, Instant now,
                  InitialState initial)
@@ -91,6 +51,8 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.machine.limit_compiled_code(limits.maxmemory);
   s.evictor.limit().set_limits(s.now, limits);
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
+  if (auto error = s.machine.limit_indexes(limits.heap_bytes_max, heap_bytes); !error.empty())
+    s.output.errors.push_back(std::move(error));
   // The footprint says nothing while a snapshot is loaded.
   if (!s.snapshots.has_keys() || s.writes.unsent_bytes() == 0) return;
   const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();
@@ -116,6 +78,11 @@ void Replica::submit_read(Instant now, RequestKey key, const kv::Call& call, Dur
   State& s = *state_;
   if (s.refuses(key, s.refuse_all())) return;
   s.refuses(key, s.reads.add(now, key, call, max_stale, encode));
+}
+
+void Replica::submit_long_read(LongRead job) {
+  state_->reads.add_long_read(std::move(job));
+  state_->reads.postpone();  // asks for a turn
 }
 
 void Replica::read_done(Completion completion) {
@@ -223,8 +190,8 @@ void Replica::set_disk_room(storage::DiskRoom room) {
   state_->disk.set_room(room);
 }
 
-void Replica::set_free_disk_bytes(std::uint64_t bytes) {
-  state_->snapshots.set_free_bytes(bytes);
+void Replica::set_disk_bytes(std::uint64_t bytes) {
+  state_->snapshots.set_disk_bytes(bytes);
 }
 
 bool Replica::transfer_leadership(Instant now, NodeId target) {
@@ -276,7 +243,9 @@ Instant Replica::next_deadline() const {
   State& s = *state_;
   const bool has_work = (!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready();
   if (has_work && !s.holds_results) return s.now;
-  if (s.machine.eviction().is_indexing() || s.reads.wants_expiry()) return s.now;
+  if (s.machine.eviction().is_indexing() || s.machine.indexer().has_work() ||
+      s.reads.wants_expiry())
+    return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline()});
 }
@@ -320,6 +289,8 @@ Output Replica::take_output(Instant now) {
   s.notice_leader();
   s.send_writes();
   s.run_core();
+  s.machine.indexer().step(s.config.turn_work_max);
+  s.reads.resume_searches(now);
   if (s.holds_results) {
     s.reads.postpone();
   } else if (s.snapshots.has_keys()) {
@@ -347,246 +318,6 @@ void Replica::turn_took(Instant begin, Instant end) {
 
 Duration Replica::work_patience() const {
   return state_->work_patience();
-}
-
-Duration Replica::State::work_patience() const {
-  constexpr std::uint64_t kSlowdownMax = 6;  // of a busy machine
-  const std::chrono::milliseconds longest(kSlowdownMax * machine.request_limits().work_ms);
-  return std::max<Duration>(kWorkPatienceMin, longest);
-}
-
-// This node, or one that it waits for, was executing a long command at the time `busy`.
-void Replica::State::extend_deadlines(Instant busy) {
-  const Extension extension{.until = busy + config.request_timeout / 2, .most = work_patience()};
-  writes.extend(extension);
-  reads.extend(extension);
-  core.excuse_delay(busy);
-}
-
-// The new leader may not have the writes that its predecessor received, so all writes that are not
-// applied yet are sent again.
-void Replica::State::notice_leader() {
-  const Leadership current{core.term(), core.leader()};
-  if (current == leadership) return;
-  leadership = current;
-  proposer.notice_leader();
-  clock.follow();
-  if (core.is_leader()) clock.lead(now, machine.cluster_time_ms(), agreed_unix_ms());
-  if (core.leader()) writes.send_again();
-}
-
-void Replica::State::send_writes() {
-  if (core.fault()) return;
-  writes.set_rules(machine.rules());
-  proposer.step(now);
-  if (core.is_leader() || !core.leader()) return;
-  for (std::string own = writes.next_batch(now); !own.empty(); own = writes.next_batch(now)) {
-    output.messages.push_back({core.leader(), wire::Forward{core.term(), Payload(std::move(own))}});
-  }
-}
-
-// Any entry that is proposed from now on has a later time than the reads that wait. A write that
-// changes nothing brings one about, at the leader as at a follower.
-void Replica::State::request_expiry() {
-  if (!reads.wants_expiry()) return;
-  const std::uint64_t round = reads.begin_expiry_round();
-  const std::string null = null_reply();
-  const std::array<std::string_view, 2> words{kv::kLocalReply, null};
-  const kv::Call call = kv::parse_logged_call(words);
-  if (disk.refuse(call, core.membership()) || writes.add(now, {kExpiryClient, round}, call)) {
-    reads.end_expiry_round(round);
-  }
-}
-
-void Replica::State::request_read_index() {
-  if (!core.leader()) return;
-  if (const std::uint64_t read_id = reads.next_read_request(now)) core.read(read_id);
-}
-
-void Replica::State::notice_membership() {
-  is_joining = find_out_whether_joining();
-  // After a truncation of the log, another membership may have the same index.
-  const Index index = core.membership_index();
-  if (membership_reported == core.membership() && membership_index_reported == index) return;
-  output.membership = membership_reported = core.membership();
-  membership_index_reported = index;
-}
-
-// A node that is added does not serve clients before it is a full member. Operators often replace
-// one machine after another, and continue when the last one serves. The cluster could lose its
-// majority if they continued earlier.
-bool Replica::State::find_out_whether_joining() const {
-  const raft::Membership& membership = core.membership_at(core.commit_index());
-  const raft::Member* self = membership.find(core.id());
-  if (self == nullptr) return was_added && membership.members.empty();
-  return !self->voted && (self->votes || self->joins);
-}
-
-// The reply to every request while this node can't serve clients.
-std::optional<kv::Reply> Replica::State::refuse_all() const {
-  if (is_joining) {
-    return kv::Reply::error(resp::ErrorCode::kLoading,
-                            {"this node is receiving the data from the other nodes"});
-  }
-  if (!state_check.is_damaged()) return std::nullopt;
-  return kv::Reply::error(resp::ErrorCode::kDamaged);
-}
-
-void Replica::State::gather_completions() {
-  const auto gather = [this](std::vector<Completion> completions) {
-    if (output.completions.empty()) return output.completions.swap(completions);
-    std::ranges::move(completions, std::back_inserter(output.completions));
-  };
-  std::vector<Completion> written = writes.take_completions();
-  for (std::size_t at = written.size(); at-- > 0;) {
-    if (written[at].key.client != kExpiryClient) continue;
-    reads.end_expiry_round(written[at].key.request);
-    written.erase(written.begin() + static_cast<std::ptrdiff_t>(at));
-    for (Notice& notice : output.notices)
-      notice.completions_before -= notice.completions_before > at ? 1 : 0;
-  }
-  for (Notice& notice : output.notices) notice.completions_before += output.completions.size();
-  gather(std::move(written));
-  gather(reads.take_completions());
-  gather(members.take_completions());
-  gather(snapshots.take_completions());
-}
-
-void Replica::State::run_core() {
-  take_effects();
-  snapshots.skip_installed(committed);
-  if (!snapshots.has_keys() || holds_results) return;
-  if (committed.empty() && !next_load) return;
-  const Instant began = config.stopwatch();
-  Duration taken{};
-  std::size_t done = 0;
-  while (done < committed.size() && work_in_turn < config.turn_work_max && !yields_to_readers) {
-    // This node doesn't know how to execute the entry.
-    if (kv::are_newer(machine.rules(), config.rules)) return committed.clear();
-    const bool was_paused = machine.is_inside_entry();
-    show_in_execution(committed[done].index);
-    const bool is_complete = apply(committed[done]);
-    show_in_execution(Index());
-    taken = config.stopwatch() - began;
-    if (!is_complete) break;
-    ++done;
-    // Some turns must end between two entries, because only there a snapshot can begin.
-    const bool is_late = taken >= kApplyTimeMax;
-    if (was_paused || is_late) work_in_turn = std::max(work_in_turn, config.turn_work_max);
-  }
-  snapshots.applying_took(taken);
-  committed.erase(committed.begin(), committed.begin() + static_cast<std::ptrdiff_t>(done));
-  // The disk may be faster than the state machine, and would then fill the memory with the log.
-  if (committed.empty() && next_load)
-    output.snapshot_jobs.emplace_back(*std::exchange(next_load, {}));
-}
-
-void Replica::State::take_effects() {
-  const auto cluster_time_ms = [this] { return clock.read(now, machine.cluster_time_ms()); };
-  raft::Effects effects = core.take_effects(now);
-  std::ranges::move(effects.persist, std::back_inserter(output.persist));
-  for (raft::Envelope& envelope : effects.messages) {
-    auto* answer = std::get_if<raft::ReadIndexResponse>(&envelope.message);
-    if (answer != nullptr && core.is_leader()) answer->time_ms = cluster_time_ms();
-    output.messages.push_back({envelope.to, std::move(envelope.message)});
-  }
-  std::ranges::move(effects.committed, std::back_inserter(committed));
-  for (raft::ReadGranted& grant : effects.reads_granted) {
-    if (core.is_leader()) grant.time_ms = cluster_time_ms();
-    reads.granted(now, grant);
-  }
-  for (const std::uint64_t read_id : effects.reads_refused) reads.refused(read_id);
-  std::ranges::move(effects.trace, std::back_inserter(output.trace));
-  std::ranges::move(effects.warnings, std::back_inserter(output.warnings));
-  for (std::vector<raft::Entry>& entries : effects.dropped) {
-    // To free a few entries here takes less time than to wake another thread.
-    if (entries.size() <= kFreedAtOnceMax) continue;
-    output.snapshot_jobs.emplace_back(job::Free{std::move(entries)});
-  }
-  for (const raft::LoadEntries& load : effects.loads) {
-    if (load.peer == core.id()) {
-      next_load = load;
-    } else {
-      output.snapshot_jobs.emplace_back(load);
-    }
-  }
-}
-
-bool Replica::State::apply(const raft::Committed& next) {
-  const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
-  OwnResults results(core.id(), writes, interest, now, proposer.durable_at(next.index), output);
-  const std::uint64_t expired_before = machine.expired_count();
-  const std::uint64_t evicted_before = machine.eviction().evicted();
-  // After a restart the log is replayed. The previous process has counted the keys that expire in
-  // it.
-  const bool is_live = writes.has_opened();
-  const bool was_paused = machine.is_inside_entry();
-  work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
-                                config.turn_work_max - work_in_turn);
-  yields_to_readers = results.wants_pause();
-  if (is_live) keys_expired += machine.expired_count() - expired_before;
-  const std::uint64_t evicted = machine.eviction().evicted() - evicted_before;
-  if (is_live) keys_evicted += evicted;
-  // A turn evicts about one batch, so that a full cache causes no pause.
-  work_in_turn += evicted * (config.turn_work_max / kv::Eviction::kVictimsMax);
-  if (!is_live && writes.has_opened()) {
-    output.snapshot_jobs.emplace_back(job::ReturnMemory{});
-    // Only now this node has applied all entries from before its start, so only now it knows which
-    // rules are in force. Writes that arrived earlier were not checked.
-    writes.refuse_if([this](kv::Args args) { return check_rules(kv::parse_logged_call(args)); });
-  }
-  if (const auto digest = machine.digest_to_compare())
-    note_digest(core.id(), digests_to_tell.emplace_back(machine.applied_index(), *digest));
-  if (!was_paused) note_time(next.entry.term);
-  snapshots.free_dropped();
-  if (machine.is_inside_entry()) return false;
-  snapshots.applied(raft::Log::cost(next.entry));
-  return true;
-}
-
-void Replica::State::note_report(NodeId peer, const wire::Report& report) {
-  if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
-  if (report.is_disk_full) disk.note_peer(now, peer, *report.is_disk_full);
-  for (const wire::StateDigest& state : report.digests) note_digest(peer, state);
-  if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
-  snapshots.turns().receive(now, peer, report);
-  evictor.receive(now, peer, report);
-}
-
-void Replica::State::note_digest(NodeId node, const wire::StateDigest& state) {
-  auto error = state_check.add(node, state, core.membership());
-  if (error) output.errors.push_back(std::move(*error));
-}
-
-void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
-  if (alive.term != core.term()) return;
-  // A single message may be sent during short work, too. During long work they follow each other.
-  const bool is_repeated =
-      now - std::exchange(alive_at[peer], now) < config.raft.election_timeout_min;
-  const bool is_awaited = alive.leads ? peer == core.leader() : core.is_leader();
-  if (is_repeated && is_awaited) extend_deadlines(now);
-  if (!alive.leads) return core.follower_is_alive(now, peer);
-  if (peer != core.leader()) return;
-  core.peer_is_sending(now, peer);
-  output.messages.push_back({peer, wire::Alive{.term = core.term()}});
-}
-
-// The time on which the wall clocks of the voters agree; zero if it is not known.
-std::uint64_t Replica::State::agreed_unix_ms() const {
-  if (planted(Bug::kOwnClockTrusted)) return wall_clocks.of(core.id(), now);
-  return wall_clocks.agreed_ms(now, core.membership());
-}
-
-// Warns if the cluster time has jumped forward. Only the leader that caused the jump does, so that
-// the operator finds one warning and not one on each node.
-void Replica::State::note_time(Term term) {
-  constexpr std::uint64_t kWarnMs = 60'000;
-  const auto leap = clock.applied(now, machine.cluster_time_ms(), writes.has_opened());
-  if (leap < kWarnMs || !core.is_leader() || term != core.term()) return;
-  output.warnings.push_back("the cluster time, by which keys expire, jumped forward by " +
-                            std::to_string(leap / 1000) +
-                            " s to the wall clocks of the nodes: either the cluster had no leader "
-                            "for that long, or most of these clocks are wrong");
 }
 
 }  // namespace holdfast::replica

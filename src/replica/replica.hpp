@@ -69,6 +69,8 @@ class Replica {
   // acknowledged in the last `max_stale` before `now`. With `encode` it may become a LongRead.
   void submit_read(Instant now, RequestKey key, const kv::Call& call, Duration max_stale = {},
                    ReplyEncoder encode = nullptr);
+  // Runs work that needs no state. REQUIRES: the client has no other long read.
+  void submit_long_read(LongRead job);
   // See raft::Core::begin_cluster().
   void begin_cluster(Instant now, const raft::Membership& membership);
   // Changes the membership. Completed when the change is committed, or with an error if this node
@@ -109,7 +111,8 @@ class Replica {
   // All batches of Output::persist up to this ticket are durable.
   void persisted(Instant now, Ticket ticket);
   void set_disk_room(storage::DiskRoom room);
-  void set_free_disk_bytes(std::uint64_t bytes);
+  // The log and the snapshots may take this many bytes together.
+  void set_disk_bytes(std::uint64_t bytes);
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
   // is zero. False if this node is not the leader or the target can't become one. The transfer
   // succeeds or is given up within an election timeout.
@@ -163,6 +166,8 @@ class Replica {
   std::size_t pending_bytes() const;  // the same as in status(), but faster
   // Whether writes wait here to be forwarded or proposed.
   bool has_unsent_writes() const;
+  // Whether a write that got UNKNOWN, or one of an earlier process, may still be executed.
+  bool has_writes_in_doubt() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

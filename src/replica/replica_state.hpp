@@ -16,8 +16,8 @@
 
 namespace holdfast::replica {
 
-// The parts of a Replica, and the steps of a turn, which connect them. Only replica.cpp and
-// status.cpp use this header.
+// The parts of a Replica, and the steps of a turn, which connect them. Only the files that
+// implement Replica use this header.
 struct Replica::State {
   State(Config c, raft::Restored restored, InitialState initial, std::uint64_t nonce,
         Instant start);

@@ -15,6 +15,9 @@ constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
 constexpr std::size_t kCopiedInTurnMax = 256 << 10;
 constexpr std::size_t kUrgentInTurnMax = 1 << 20;  // the same if it ignores the rate
 constexpr Duration kRetryPause = std::chrono::seconds(5);
+// A node stops waiting for its turn at this multiple of the log that made its snapshot due. The
+// wait should outlast a follower that catches up, and then the turns of the other nodes.
+constexpr std::uint64_t kOverdueFactor = 3;
 
 Duration time_for(std::size_t bytes) {
   return Duration(std::chrono::seconds(1)) * bytes / kCopiedPerSecond;
@@ -45,8 +48,7 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
 // Whether the log has more than `times` the bytes or the work that make a snapshot due.
 bool SnapshotMaker::has_outgrown(const kv::StateMachine& machine, std::uint64_t times) const {
   if (is_disk_full_) return (log_bytes_ + replaced_bytes_) / times > log_bytes_max(machine);
-  const std::size_t by_saved_state =
-      std::max(config_.snapshot_log_bytes, config_.snapshot_log_states * saved_state_bytes_);
+  const std::size_t by_saved_state = limits_.due_bytes(saved_state_bytes_);
   return log_bytes_ / times > std::min(log_bytes_max(machine), by_saved_state) ||
          work_ / times > work_max(machine);
 }
@@ -54,8 +56,9 @@ bool SnapshotMaker::has_outgrown(const kv::StateMachine& machine, std::uint64_t 
 // Whether a due snapshot may wait for its turn. The disk must have room for the snapshot, and for
 // the log that is written until it ends.
 bool SnapshotMaker::may_wait(const kv::StateMachine& machine) const {
-  const bool has_room = !is_disk_full_ && free_bytes_ / 3 > log_bytes_max(machine);
-  return has_room && waiting_.empty() && !replaces_ && !has_outgrown(machine, 2) &&
+  const bool has_room =
+      !is_disk_full_ && limits_.has_room_beyond(log_bytes_, machine.state_bytes());
+  return has_room && waiting_.empty() && !replaces_ && !has_outgrown(machine, kOverdueFactor) &&
          machine.state_bytes() >= config_.snapshot_turn_bytes;
 }
 
@@ -74,7 +77,7 @@ std::size_t SnapshotMaker::window_bytes(const kv::StateMachine& machine,
 
 std::size_t SnapshotMaker::log_bytes_max(const kv::StateMachine& machine) const {
   if (is_disk_full_) return std::max(config_.state_chunk_bytes, 2 * machine.state_bytes());
-  return std::max(config_.snapshot_log_bytes, config_.snapshot_log_states * machine.state_bytes());
+  return limits_.due_bytes(machine.state_bytes());
 }
 
 void SnapshotMaker::step(Instant now, const raft::Core& core, kv::StateMachine& machine,

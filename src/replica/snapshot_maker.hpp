@@ -5,6 +5,7 @@
 
 #include "base/prng.hpp"
 #include "raft/core.hpp"
+#include "replica/log_limits.hpp"
 #include "replica/snapshot_jobs.hpp"
 #include "replica/snapshot_turns.hpp"
 #include "replica/types.hpp"
@@ -14,10 +15,9 @@ namespace holdfast::replica {
 // Decides when this node makes a snapshot of its state, and hands the state in chunks to the
 // SnapshotWorker while the node goes on applying entries.
 //
-// A snapshot is due when the log since the last one is larger than the state and larger than
-// Config::snapshot_log_bytes. A restart then reads at most about twice the size of the state. If
-// the state has grown, its size at the last snapshot counts, because a log of new keys never
-// exceeds it.
+// A snapshot is due when the log since the last one has outgrown the state; see LogLimits. If the
+// state has grown, its size at the last snapshot counts, because a log of new keys never exceeds
+// it.
 //
 // A due snapshot waits for this node's turn (SnapshotTurns), at most until the log has twice the
 // bytes or the work that made it due. It does not wait if it was requested, or if space is short.
@@ -29,9 +29,15 @@ class SnapshotMaker {
  public:
   // `state_bytes` is the size of the state in the newest snapshot.
   SnapshotMaker(std::uint64_t nonce, const Config& config, std::size_t state_bytes)
-      : config_(config), prng_(nonce), turns_(config.raft.id), saved_state_bytes_(state_bytes) {}
+      : config_(config),
+        prng_(nonce),
+        turns_(config.raft.id),
+        limits_(config),
+        saved_state_bytes_(state_bytes) {}
 
   SnapshotTurns& turns() { return turns_; }
+  LogLimits& limits() { return limits_; }
+  std::size_t saved_state_bytes() const { return saved_state_bytes_; }
 
   // An entry was applied that takes this many bytes in the log, and took this much work.
   void applied(std::size_t bytes, std::uint64_t work) {
@@ -69,7 +75,6 @@ class SnapshotMaker {
     is_disk_full_ = is_full;
     replaced_bytes_ = is_full ? snapshot_bytes : 0;
   }
-  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }  // of the disk
   bool is_disk_full() const { return is_disk_full_; }
 
   // A snapshot is due when the log since the last one has more bytes than this, or sooner if the
@@ -99,8 +104,8 @@ class SnapshotMaker {
   const Config& config_;
   Prng prng_;
   SnapshotTurns turns_;
+  LogLimits limits_;
   std::size_t saved_state_bytes_;  // in the newest snapshot
-  std::uint64_t free_bytes_ = UINT64_MAX;
   bool is_disk_full_ = false;
   std::uint64_t replaced_bytes_ = 0;
   std::size_t log_bytes_ = 0;  // applied since the last snapshot began

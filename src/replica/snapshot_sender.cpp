@@ -46,6 +46,7 @@ void SnapshotSender::step(Instant now, raft::Core& core, const storage::Snapshot
     // answer. So the peer would need a newer snapshot anyway.
     const bool is_overtaken = is_begun && transfer.id.last.index < core.log().base().index;
     if (is_overtaken && transfer.is_accepted && !transfer.paused_until) {
+      ++transfer.times_overtaken;
       fail(now, core, peer, transfer, "the log grew faster than the peer received it", output);
     }
     if (transfer.paused_until > now) continue;
@@ -69,7 +70,9 @@ void SnapshotSender::pin(std::vector<storage::SnapshotId> pinned, Output& output
 void SnapshotSender::begin(raft::Core& core, NodeId peer, Transfer& transfer,
                            const storage::SnapshotId& newest) {
   const std::uint32_t failures = transfer.failures;
+  const std::uint32_t times_overtaken = transfer.times_overtaken;
   transfer = Transfer();
+  transfer.times_overtaken = times_overtaken;
   transfer.id = newest;
   transfer.failures = failures;
   transfer.patience = config_.resend_interval;
@@ -82,8 +85,10 @@ void SnapshotSender::send(Instant now, const raft::Core& core, NodeId peer, Tran
     offer(now, core, peer, transfer, output);
   } else if (now >= offer_again_at(transfer)) {
     offer(now, core, peer, transfer, output);
-    transfer.patience =
-        std::min(transfer.patience * 2, config_.resend_interval * kPatienceGrowthMax);
+    // A peer that has the whole file is silent while it loads it. If its answer is then lost, the
+    // next offer gets another one.
+    const int growth_max = transfer.acked == transfer.id.bytes ? 1 : kPatienceGrowthMax;
+    transfer.patience = std::min(transfer.patience * 2, config_.resend_interval * growth_max);
   }
   if (!transfer.is_accepted) return;
   while (is_within_window(transfer) && next_chunk(transfer) <= budget_) {
@@ -145,10 +150,22 @@ std::uint64_t SnapshotSender::next_chunk(const Transfer& transfer) const {
                                  transfer.id.bytes - transfer.read);
 }
 
+// If the log overtakes a snapshot, the writes alone send several times the configured rate to each
+// follower. The peer would never catch up at that rate.
+std::uint64_t SnapshotSender::bytes_per_second() const {
+  constexpr std::uint64_t kRaisedRateMax = 1 << 30;
+  constexpr std::uint32_t kDoublingsMax = 10;
+  std::uint32_t doublings = 0;
+  for (const auto& [peer, transfer] : transfers_)
+    doublings = std::max(doublings, transfer.times_overtaken);
+  const std::uint64_t rate = config_.snapshot_bytes_per_second;
+  return std::max(rate, std::min(rate << std::min(doublings, kDoublingsMax), kRaisedRateMax));
+}
+
 // The budget can always grow to the size of one chunk, so that a low rate means fewer chunks, not
 // smaller ones.
 void SnapshotSender::refill_budget(Instant now) {
-  const std::uint64_t rate = config_.snapshot_bytes_per_second;
+  const std::uint64_t rate = bytes_per_second();
   const std::uint64_t most = std::max<std::uint64_t>(rate * kBudgetMicroseconds / kSecond,
                                                      config_.snapshot_send_chunk_bytes);
   const auto since = static_cast<std::uint64_t>((now - budget_at_).count());
@@ -160,7 +177,7 @@ void SnapshotSender::refill_budget(Instant now) {
 
 Instant SnapshotSender::allowed_at(std::uint64_t bytes) const {
   const std::uint64_t missing = bytes - std::min(bytes, budget_);
-  return budget_at_ + Duration(missing * kSecond / config_.snapshot_bytes_per_second + 1);
+  return budget_at_ + Duration(missing * kSecond / bytes_per_second() + 1);
 }
 
 bool SnapshotSender::on(Instant now, raft::Core& core, NodeId from, const wire::SnapshotAck& ack,
@@ -216,6 +233,11 @@ void SnapshotSender::link_reset(NodeId peer) {
 std::size_t SnapshotSender::count() const {
   return static_cast<std::size_t>(std::ranges::count_if(
       transfers_, [](const auto& transfer) { return !transfer.second.paused_until; }));
+}
+
+bool SnapshotSender::is_overtaken() const {
+  return std::ranges::any_of(
+      transfers_, [](const auto& transfer) { return transfer.second.times_overtaken > 0; });
 }
 
 std::string SnapshotSender::trouble() const {

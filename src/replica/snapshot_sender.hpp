@@ -44,7 +44,9 @@ class SnapshotSender {
   // Messages to and from this peer may have been lost.
   void link_reset(NodeId peer);
 
+  const std::vector<storage::SnapshotId>& pinned() const { return pinned_; }
   std::size_t count() const;      // transfers that are not pausing
+  bool is_overtaken() const;      // the log has grown faster than a peer received its snapshot
   std::string trouble() const;    // about the peer with the most failures; empty if there are none
   Instant next_deadline() const;  // for step(); Instant::max() if there is nothing to wait for
 
@@ -55,9 +57,10 @@ class SnapshotSender {
     std::uint64_t read = 0;    // bytes for which there was a job::ReadChunk
     bool is_accepted = false;  // the peer has answered the offer
     bool is_offered = false;
-    Instant progress_at;         // when something was sent or acknowledged last
-    Duration patience{};         // without progress for this long, the file is offered again
-    std::uint32_t failures = 0;  // in a row
+    Instant progress_at;                // when something was sent or acknowledged last
+    Duration patience{};                // without progress for this long, the file is offered again
+    std::uint32_t failures = 0;         // in a row
+    std::uint32_t times_overtaken = 0;  // by the log; each one doubles the rate
     std::optional<Instant> paused_until;  // the end of the pause after a failure
   };
   void pin(std::vector<storage::SnapshotId> pinned, Output& output);
@@ -70,6 +73,7 @@ class SnapshotSender {
   Instant offer_again_at(const Transfer& transfer) const;
   bool is_within_window(const Transfer& transfer) const;
   std::uint64_t next_chunk(const Transfer& transfer) const;
+  std::uint64_t bytes_per_second() const;
   void refill_budget(Instant now);
   Instant allowed_at(std::uint64_t bytes) const;
 

@@ -15,8 +15,10 @@ constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
 bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
   const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
-  // A learner delays no commit, and with two voters each snapshot does.
-  if (voters < 3 || !membership.is_voter(self_)) return true;
+  // A learner delays no commit, and with two voters each snapshot does. Both wait only for a node
+  // that joins: that node catches up sooner, and the voters can take turns afterwards.
+  const bool has_turns = voters >= 3 && membership.is_voter(self_);
+  if (!has_turns && std::ranges::none_of(membership.members, &raft::Member::joins)) return true;
   if (!is_waiting()) {
     place_ = applied.value();
     asked_at_ = now;
@@ -26,7 +28,7 @@ bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& memb
     return now < peer.until && membership.is_voter(node) &&
            std::pair(peer.place, node) < std::pair(place_, self_);
   });
-  return now - asked_at_ >= kPlaceSettles && before < (voters - 1) / 2;
+  return has_turns && now - asked_at_ >= kPlaceSettles && before < (voters - 1) / 2;
 }
 
 void SnapshotTurns::receive(Instant now, NodeId peer, const wire::Report& report) {

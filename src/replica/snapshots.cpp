@@ -27,15 +27,45 @@ void Snapshots::step(Instant now, bool is_disk_full) {
     output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
   }
   if (has_keys() && !is_ahead_of_core_) {
+    maybe_trim_log(now);
     const bool was_waiting = maker_.turns().is_waiting();
     maker_.step(now, core_, machine_, output_.snapshot_jobs);
-    if (!was_waiting && maker_.turns().is_waiting()) {
+    if (!was_waiting && maker_.turns().is_waiting() && !is_receiving()) {
       output_.trace.emplace_back("waits for its turn to make a snapshot");
     }
-  } else {
-    maker_.turns().leave(false);
   }
+  // A node that receives a snapshot can't help to commit, so the others should keep their disks
+  // free.
+  if (is_receiving() || is_ahead_of_core_) maker_.turns().leave(is_receiving());
   sender_.step(now, core_, newest_, leases_.step(now, is_disk_full), output_);
+}
+
+// Drops the entries that only followers and archives need, if the disk has no room for them.
+void Snapshots::maybe_trim_log(Instant now) {
+  const std::size_t state_bytes = machine_.state_bytes();
+  // The next snapshot is like the newest one, plus new data, which may not compress.
+  const std::size_t growth = state_bytes - std::min(state_bytes, maker_.saved_state_bytes());
+  std::uint64_t snapshot_bytes = 2 * newest_.bytes + growth;
+  for (const storage::SnapshotId& id : sender_.pinned()) {
+    if (id != newest_) snapshot_bytes += id.bytes;
+  }
+  maker_.limits().set_room(disk_bytes_ - std::min(disk_bytes_, snapshot_bytes));
+  const std::size_t log_bytes_max = maker_.limits().bytes_max(state_bytes);
+  const Index last = core_.snapshot().index;
+  const raft::Log& log = core_.log();
+  if (log.bytes() <= log_bytes_max || log.first_index() > last) return;
+  core_.compact(last, log_bytes_max, entry_reads_.first_needed(now), 0);
+}
+
+// A higher rate does not help a peer whose disk is slow. So after the log has overtaken a snapshot,
+// more of it is kept, until the peer has also got the entries after its snapshot.
+std::size_t Snapshots::log_bytes_for_peers() {
+  constexpr std::size_t kFactorForSlowPeer = 4;
+  const std::size_t state_bytes = machine_.state_bytes();
+  const std::size_t usual = maker_.limits().bytes_for_peers(state_bytes);
+  has_slow_peer_ = sender_.is_overtaken() || (has_slow_peer_ && core_.log().bytes() > usual);
+  if (!has_slow_peer_) return usual;
+  return std::min(kFactorForSlowPeer * usual, maker_.limits().bytes_max(state_bytes));
 }
 
 Instant Snapshots::next_deadline() const {
@@ -98,11 +128,13 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   if (broken_) output_.snapshot_jobs.emplace_back(job::DeleteFile{*broken_});
   broken_.reset();
   newest_ = made.id;
-  const std::size_t log_bytes = maker_.log_bytes_max(machine_);
-  const std::size_t bytes_for_peers = config_.snapshot_log_for_peers * log_bytes;
-  // On a full disk, the usual tail of the log may be all the space that deletes can free.
-  maker_.is_disk_full() ? core_.compact(last, bytes_for_peers, Index(), log_bytes / 2)
-                        : core_.compact(last, bytes_for_peers, entry_reads_.first_needed(now));
+  if (maker_.is_disk_full()) {
+    // The usual tail of the log may be all the space that deletes can free.
+    const std::size_t log_bytes = maker_.log_bytes_max(machine_);
+    core_.compact(last, config_.snapshot_log_for_peers * log_bytes, Index(), log_bytes / 2);
+  } else {
+    core_.compact(last, log_bytes_for_peers(), entry_reads_.first_needed(now));
+  }
   output_.trace.push_back("made a snapshot of entry " + std::to_string(last.value()) + ", " +
                           std::to_string(made.id.bytes) + " bytes");
 }

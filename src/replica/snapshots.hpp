@@ -41,7 +41,8 @@ class Snapshots {
   void fetch(RequestKey key, FetchRequest request);
   EntryReads& entry_reads() { return entry_reads_; }
   SnapshotTurns& turns() { return maker_.turns(); }
-  void set_free_bytes(std::uint64_t bytes) { maker_.set_free_bytes(bytes); }
+  // See Replica::set_disk_bytes().
+  void set_disk_bytes(std::uint64_t bytes) { disk_bytes_ = bytes; }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // Messages to and from this peer may have been lost.
@@ -76,6 +77,8 @@ class Snapshots {
     kMissing,     // that job has failed
   };
 
+  void maybe_trim_log(Instant now);
+  std::size_t log_bytes_for_peers();
   void made(Instant now, const result::SnapshotMade& made);
   void read(Instant now, result::ChunkRead& chunk);
   void loaded(result::EntriesLoaded& loaded);
@@ -95,10 +98,12 @@ class Snapshots {
   SnapshotLeases leases_;
   SnapshotReceiver receiver_;
   EntryReads entry_reads_;
+  std::uint64_t disk_bytes_ = UINT64_MAX;
   Keys keys_ = Keys::kPresent;
   bool is_ahead_of_core_ = false;  // the state has entries that the core has yet to hand out
   storage::SnapshotId newest_;     // number zero: there is none
   std::optional<storage::SnapshotId> broken_;  // can't be read; deleted when the next one is made
+  bool has_slow_peer_ = false;                 // see log_bytes_for_peers()
 };
 
 }  // namespace holdfast::replica

@@ -78,7 +78,7 @@ std::optional<std::string> StateCheck::check_undecided(Index index, const Digest
   return "the data of this node differs from that of node " + others + ", at log entry " +
          std::to_string(index.value()) +
          ". It is not certain which of them is right, so clients may get wrong answers. See "
-         "docs/operating.md, \"Nodes whose data differs\"";
+         "docs/failures.md, \"Nodes whose data differs\"";
 }
 
 }  // namespace holdfast::replica

@@ -130,6 +130,10 @@ std::size_t Replica::pending_bytes() const {
   return state_->writes.bytes() + state_->reads.bytes();
 }
 
+bool Replica::has_writes_in_doubt() const {
+  return state_->writes.awaits_epoch();
+}
+
 bool Replica::has_unsent_writes() const {
   return state_->proposer.waiting_bytes() > 0;
 }

@@ -16,6 +16,7 @@
 #include "kv/core/reply.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "raft/types.hpp"
+#include "replica/command_bytes.hpp"
 
 namespace holdfast::replica {
 
@@ -45,7 +46,8 @@ struct Config {
   std::uint64_t turn_work_max = kv::kWorkAtOnce;
 
   // A snapshot is due when the log since the last one is larger than `snapshot_log_bytes`, and also
-  // larger than `snapshot_log_states` times the state, now or at that snapshot.
+  // larger than `snapshot_log_states` times the state, now or at that snapshot. If the disk has
+  // room, the latter is a third more; see LogLimits.
   std::size_t snapshot_log_bytes = 64 << 20;
   std::size_t snapshot_log_states = 1;
   // It is also due when these entries took more work than `snapshot_work`, and more than
@@ -65,7 +67,7 @@ struct Config {
   Duration snapshot_retry_min = std::chrono::seconds(1);
   Duration snapshot_retry_max = std::chrono::seconds(60);
   // While a peer receives a snapshot, the log that it needs afterwards is kept, up to this many
-  // times the size that makes a snapshot due.
+  // times the least size that makes a snapshot due.
   std::size_t snapshot_log_for_peers = 4;
   // A membership change ends with an error after this time. It may have to wait until a node has
   // caught up.
@@ -101,12 +103,12 @@ inline constexpr std::size_t kRequestOverheadBytes = 128;
 // When a request reached each stage. Statistics and the slow log are made of these times. Zero:
 // unknown.
 struct Timings {
-  Instant asked = {};        // the request was submitted
-  Instant sent = {};         // a write was proposed or forwarded; a read's index was requested
-  Instant durable = {};      // on this node's disk; only for writes that this node proposed
-  Instant committed = {};    // a write was applied here; a read's index was confirmed
-  Duration execution = {};   // of the command itself; zero for a read with the flag kFast
-  std::string command = {};  // encoded by kv::put_command()
+  Instant asked = {};       // the request was submitted
+  Instant sent = {};        // a write was proposed or forwarded; a read's index was requested
+  Instant durable = {};     // on this node's disk; only for writes that this node proposed
+  Instant committed = {};   // a write was applied here; a read's index was confirmed
+  Duration execution = {};  // of the command itself; zero for a read with the flag kFast
+  CommandBytes command = {};
   bool was_in_log = false;
   bool was_relayed = false;  // another shard has executed this write
 };

@@ -18,6 +18,8 @@ namespace {
 // Config::resend_interval, because repeated writes would make a slow disk even slower.
 constexpr int kResendGrowthMax = 16;
 constexpr std::size_t kBatchHeadBytesMax = 72;
+// To copy so many bytes takes longer than to handle another log entry.
+constexpr std::size_t kOwnEntryBytesMin = 16 << 10;
 
 kv::Reply not_executed() {
   return kv::Reply::error(resp::ErrorCode::kClusterDown,
@@ -29,15 +31,6 @@ kv::Reply unknown_outcome() {
       resp::ErrorCode::kUnknownOutcome,
       {"the command was sent but not confirmed in time; it may have been executed, or may "
        "still be"});
-}
-
-// A command that changes nothing and replies with null.
-std::string null_command() {
-  const std::string null = null_reply();
-  std::string command;
-  Writer out(command);
-  kv::put_command(std::array<std::string_view, 2>{kv::kLocalReply, null}, out);
-  return command;
 }
 
 }  // namespace
@@ -59,7 +52,8 @@ std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::
     return kv::Reply::error(resp::ErrorCode::kTooLong,
                             {"command", std::to_string(config_.command_bytes_max) + " bytes"});
   }
-  if (bytes_ + size + kRequestOverheadBytes > config_.pending_bytes_max) {
+  // An empty queue takes any write, because a later attempt would find no more room.
+  if (bytes_ > 0 && bytes_ + size + kRequestOverheadBytes > config_.pending_bytes_max) {
     return kv::Reply::error(resp::ErrorCode::kTryAgain,
                             {"too many writes are waiting; the command was not executed"});
   }
@@ -67,8 +61,8 @@ std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::
   write.key = key;
   write.deadline = now + config_.request_timeout;
   write.names_user = names_user;
-  Writer writer(write.command);
-  kv::put_command(args, writer);
+  const bool is_long = size >= std::min(kOwnEntryBytesMin, config_.batch_bytes_max);
+  write.command.assign(args, is_long ? kv::kEntryHeaderBytes + kBatchHeadBytesMax : 0);
   bytes_ += cost(write);
   return std::nullopt;
 }
@@ -84,7 +78,7 @@ void WriteQueue::cancel(RequestKey key) {
     Write& write = i < numbered_.size() ? numbered_[i] : waiting_[i - numbered_.size()];
     if (write.key != key) continue;
     const std::size_t old_cost = cost(write);
-    write.command = null_command();
+    write.command.assign(std::array<std::string_view, 2>{kv::kLocalReply, null_reply()});
     bytes_ += cost(write) - old_cost;
     if (i < sent_) sent_bytes_ += cost(write) - old_cost;
     return;
@@ -94,7 +88,7 @@ void WriteQueue::cancel(RequestKey key) {
 void WriteQueue::refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check) {
   std::vector<std::string_view> args;
   std::erase_if(waiting_, [&](const Write& write) {
-    Reader in(write.command);
+    Reader in(write.command.view());
     kv::get_command(in, args);
     auto refusal = check(args);
     if (!refusal) return false;
@@ -116,9 +110,27 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
   }
   const auto [count, bytes] = next_commands();
   if (count == 0) return batch;
-  if (!waiting_since_) waiting_since_ = now;
   reserve(batch, room + kBatchHeadBytesMax + bytes);
   batch.resize(room);
+  begin_batch(now, {count, bytes}, writer);
+  for (std::uint32_t i = 0; i < count; ++i) batch += send_next(now).command.view();
+  return batch;
+}
+
+bool WriteQueue::is_next_shareable() const {
+  const bool is_new = sent_ == numbered_.size() && !waiting_.empty();
+  return is_new && !renumbering_ && sent_bytes_ < config_.window_bytes &&
+         waiting_.front().command.has_room();
+}
+
+Payload WriteQueue::next_entry(Instant now, std::string entry_header) {
+  Writer writer(entry_header);
+  begin_batch(now, {.count = 1, .bytes = waiting_.front().command.size()}, writer);
+  return send_next(now).command.share_behind(entry_header);
+}
+
+void WriteQueue::begin_batch(Instant now, Commands commands, Writer& out) {
+  if (!waiting_since_) waiting_since_ = now;
   const Write& first = sent_ < numbered_.size() ? numbered_[sent_] : waiting_.front();
   kv::MemoryBudget memory = memory_;
   if (!kv::has(rules_, kv::feature::kRequestMemory)) memory.request_bytes_max = 0;
@@ -127,12 +139,10 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
                       .epoch = epoch_,
                       .first_seq = first_seq_ + sent_,
                       .value_bytes_max = config_.value_bytes_max,
-                      .count = count,
+                      .count = commands.count,
                       .commands = {},
                       .memory = has_budget ? std::optional(memory) : std::nullopt},
-                     bytes, writer);
-  for (std::uint32_t i = 0; i < count; ++i) batch += send_next(now).command;
-  return batch;
+                     commands.bytes, out);
 }
 
 WriteQueue::Commands WriteQueue::next_commands() const {
@@ -152,7 +162,7 @@ WriteQueue::Commands WriteQueue::next_commands() const {
   return next;
 }
 
-const WriteQueue::Write& WriteQueue::send_next(Instant now) {
+WriteQueue::Write& WriteQueue::send_next(Instant now) {
   const bool is_new = sent_ == numbered_.size();
   if (is_new) {
     numbered_.push_back(std::move(waiting_.front()));

@@ -56,6 +56,10 @@ class WriteQueue {
   // is nothing to send now. The batch is preceded by `room` zero bytes, in which the caller can
   // write a header without copying the commands.
   std::string next_batch(Instant now, std::size_t room = 0);
+  // A long write can become a log entry of its own, which shares its bytes with this queue. That
+  // works only the first time, because the bytes of an entry never change.
+  bool is_next_shareable() const;
+  Payload next_entry(Instant now, std::string entry_header);  // REQUIRES: is_next_shareable()
   // Makes next_batch() return all writes again that are not applied yet.
   void send_again();
   // Completes writes that have waited too long, and sends writes again that seem to be lost.
@@ -82,6 +86,7 @@ class WriteQueue {
   // The client that waits for the write that is applied next, which must be of this epoch. Zero if
   // there is none.
   std::uint64_t next_client(Index epoch) const;
+  bool awaits_epoch() const { return renumbering_; }
   // True if this process has opened an epoch.
   bool has_opened() const { return static_cast<bool>(epoch_); }
   std::size_t size() const { return numbered_.size() + waiting_.size(); }  // writes
@@ -92,7 +97,7 @@ class WriteQueue {
  private:
   struct Write {
     std::optional<RequestKey> key;  // nothing after the client got the reply UNKNOWN
-    std::string command;
+    CommandBytes command;
     Instant deadline;
     Instant sent = {};
     bool names_user = false;
@@ -108,7 +113,8 @@ class WriteQueue {
     std::size_t bytes = 0;
   };
   Commands next_commands() const;
-  const Write& send_next(Instant now);
+  void begin_batch(Instant now, Commands commands, Writer& out);
+  Write& send_next(Instant now);
   Instant end_of(Instant deadline) const;  // with the extension
   void expire(Instant now);
   // Removes the first of numbered_, whose cost() was `bytes`.

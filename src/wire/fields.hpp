@@ -99,7 +99,7 @@ class FieldWriter {
 class FieldReader {
  public:
   FieldReader(Reader& in, std::string payloads)
-      : in_(in), string_(std::move(payloads)), payloads_(string_) {}
+      : in_(in), all_(std::move(payloads)), payloads_(all_.view()) {}
 
   template <class Tag>
   void field(Strong<Tag>& id) {
@@ -130,7 +130,10 @@ class FieldReader {
       damaged_ = true;
       return;
     }
-    payload = Payload(size == string_.size() ? std::move(string_) : std::string(bytes));
+    // A short payload gets a copy, so that it does not keep a long frame in memory.
+    constexpr std::size_t kSharedPartsMax = 64;
+    payload =
+        size * kSharedPartsMax >= all_.size() ? all_.part(bytes) : Payload(std::string(bytes));
   }
   void field(raft::Entry& entry) {
     field(entry.term);
@@ -171,8 +174,8 @@ class FieldReader {
 
  private:
   Reader& in_;
-  std::string string_;
-  std::string_view payloads_;  // the part of string_ that was not read yet
+  Payload all_;
+  std::string_view payloads_;  // the part of all_ that was not read yet
   bool damaged_ = false;
 };
 

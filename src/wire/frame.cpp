@@ -104,6 +104,7 @@ std::string encode(const Hello& hello) {
   fields.put_bytes(hello.sentinel_address);
   fields.put_bytes(hello.replica_address);
   fields.put_bytes(hello.shard_address);
+  fields.put_bytes(hello.testimony);
   CHECK(content.size() <= kHelloBytesMax);
 
   std::string bytes;
@@ -187,6 +188,7 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
     hello.replica_address = fields.bytes();
   }
   if (!fields.finished()) hello.shard_address = fields.bytes();
+  if (!fields.finished()) hello.testimony = fields.bytes();
   // A newer version of Holdfast may have added fields at the end.
   if (!fields.ok()) return std::unexpected(FrameError::kMalformed);
   consume(kHelloHead + length);

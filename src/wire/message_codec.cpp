@@ -28,6 +28,7 @@ enum class Type : std::uint8_t {
   kQuestion = 20,
   kAnswer = 21,
   kReport = 23,  // the numbers in between are those of older_reports.cpp
+  kChannelFrame = 24,
 };
 
 void fields(auto& io, Is<raft::VoteRequest> auto& m) {
@@ -116,6 +117,18 @@ void fields(auto& io, Is<Answer> auto& m) {
   io.field(m.number);
   io.field(m.reply);
 }
+void fields(auto& io, Is<ChannelFrame> auto& m) {
+  io.field(m.from);
+  io.field(m.to);
+  io.field(m.has_ended);
+  io.field(m.wants_answer);
+  io.field(m.serial);
+  io.field(m.seen);
+  io.field(m.received);
+  io.field(m.early);
+  io.field(m.fragment);
+  io.field(m.bytes);
+}
 
 // A tag must never get another meaning.
 void for_each_tagged(Is<Report> auto& m, const auto& visit) {
@@ -133,6 +146,7 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(12, m.published);
   visit(13, m.relayed);
   visit(14, m.can_serve);
+  visit(20, m.moves);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });
@@ -182,6 +196,7 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const Report& report) { put(Type::kReport, report); },
                  [&](const Question& question) { put(Type::kQuestion, question); },
                  [&](const Answer& answer) { put(Type::kAnswer, answer); },
+                 [&](const ChannelFrame& frame) { put(Type::kChannelFrame, frame); },
                  [&](const OlderReport& older) { put_older_report(older, out, payloads); },
              },
              message);
@@ -222,6 +237,8 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<Report>(in, std::move(payloads));
     case Type::kQuestion:
       return get<Question>(in, std::move(payloads));
+    case Type::kChannelFrame:
+      return get<ChannelFrame>(in, std::move(payloads));
     case Type::kAnswer:
       return get<Answer>(in, std::move(payloads));
   }

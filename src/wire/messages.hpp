@@ -57,6 +57,7 @@ struct Hello {
   std::string sentinel_address = {};
   std::string replica_address = {};
   std::string shard_address = {};  // the same for its shard port
+  std::string testimony = {};      // for a node of another shard; see node::Testimony
 
   bool operator==(const Hello&) const = default;
 };
@@ -159,11 +160,12 @@ struct Report {
   std::optional<Waiters> waiters = {};
   std::optional<std::uint64_t> snapshot_place = {};  // see replica::SnapshotTurns
   std::optional<std::uint64_t> cluster_ms = {};  // only from a leader; see replica::ClusterClock
-  // Only these go to the nodes of other shards; see node::ShardReport, ShardMessages and Trunk.
+  // Shards of release 0.4.0 exchange these three; see node::ShardReport, ShardMessages and Trunk.
   std::optional<Payload> shard = {};
   std::optional<Payload> published = {};
   std::optional<Payload> relayed = {};
   std::optional<bool> can_serve = {};  // see node::Context::can_serve()
+  std::optional<Payload> moves = {};   // see node::own_move_report()
 
   bool operator==(const Report&) const = default;
 };
@@ -178,7 +180,25 @@ struct OlderReport {
   bool operator==(const OlderReport&) const = default;
 };
 
-// A command that the receiver runs for a client of the sender; see node::PeerQuestions.
+// A frame of node::Channels. It goes only to peers whose rules have kv::feature::kForwarding.
+struct ChannelFrame {
+  // These are the ids of the two ends of a session. `to` is zero until the sender knows one.
+  // Without `from`, `bytes` is one message outside any session.
+  std::uint64_t from = 0;
+  std::uint64_t to = 0;
+  bool has_ended = false;      // the end `from` no longer exists
+  bool wants_answer = false;   // the receiver sends a frame in its next turn
+  std::uint64_t serial = 0;    // rises by one with each frame of an end
+  std::uint64_t seen = 0;      // the highest serial that has arrived at the sender
+  std::uint64_t received = 0;  // the sender has all fragments up to this number
+  std::uint64_t early = 0;     // bit N: it also has the fragment received + 1 + N
+  std::uint64_t fragment = 0;  // the number of `bytes`, from one on; zero if there are none
+  Payload bytes = {};
+
+  bool operator==(const ChannelFrame&) const = default;
+};
+
+// These two go only to releases up to 0.4.0; see node::OlderQuestions.
 struct Question {
   std::uint64_t number = 0;
   Payload words;  // written by kv::put_command()
@@ -193,6 +213,6 @@ struct Answer {
 };
 
 using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report,
-                                 Question, Answer, OlderReport>;
+                                 Question, Answer, OlderReport, ChannelFrame>;
 
 }  // namespace holdfast::wire

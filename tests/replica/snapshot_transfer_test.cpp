@@ -151,6 +151,15 @@ TEST_F(SnapshotSent, PeerIsSilent_IsOfferedTheSnapshotAgainAfterPausesThatGrow) 
   EXPECT_EQ(offers, 2);
 }
 
+TEST_F(SnapshotSent, PeerLoadsTheWholeFile_IsAskedAtEqualIntervals) {
+  receive_rejection();
+  pass(milliseconds(1));
+  receive_ack(100);
+  offers = 0;
+  for (int i = 0; i < 42; ++i) pass(milliseconds(50));
+  EXPECT_EQ(offers, 4);
+}
+
 template <std::uint64_t kBytesPerSecond>
 class SnapshotSentAtRate : public SnapshotSent {
  protected:

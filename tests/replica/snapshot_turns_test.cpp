@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "replica/log_limits.hpp"
 #include "replica/snapshot_sent.hpp"
 
 namespace holdfast::replica {
@@ -25,6 +26,34 @@ TEST(SnapshotTurns, AllAreDueAtOnce_OnlyAMinorityBegins) {
     }
     EXPECT_EQ(beginning, expected) << voters << " voters";
   }
+}
+
+TEST(SnapshotTurns, ThirdNodeJoins_AllWaitUntilItVotes) {
+  auto membership = raft::Membership::of(std::vector{NodeId(1), NodeId(2)});
+  membership.members.push_back({.id = NodeId(3), .votes = false, .voted = false});
+  for (const NodeId self : {NodeId(1), NodeId(3)}) {
+    SnapshotTurns turns(self);
+    membership.members.back().joins = true;
+    EXPECT_FALSE(turns.ask(Instant(), Index(9), membership));
+    EXPECT_FALSE(turns.ask(Instant(9s), Index(20), membership));
+    membership.members.back().joins = false;
+    EXPECT_TRUE(turns.ask(Instant(9s), Index(20), membership)) << "it stays a learner";
+  }
+}
+
+TEST(LogLimits, LogAndTwoSnapshots_FitFourTimesTheStateAndUseMoreIfThereIsRoom) {
+  constexpr std::size_t kState = 3'000'000'000;
+  const Config config;
+  LogLimits limits(config);
+  EXPECT_EQ(limits.due_bytes(kState), kState + kState / 3);
+  EXPECT_EQ(limits.bytes_for_peers(kState), 4 * kState);
+  for (const std::size_t room : {2 * kState, std::size_t{0}}) {
+    limits.set_room(room);
+    EXPECT_EQ(limits.due_bytes(kState), kState);
+    EXPECT_EQ(limits.bytes_for_peers(kState), 2 * kState);
+    EXPECT_EQ(limits.has_room_beyond(kState, kState), room > 0);
+  }
+  EXPECT_EQ(limits.due_bytes(1000), config.snapshot_log_bytes);
 }
 
 // A snapshot is due after four writes, and the node has made the first three.
@@ -77,19 +106,33 @@ TEST_F(SnapshotInTurn, PeerFallsSilent_Begins) {
   EXPECT_TRUE(has_begun());
 }
 
-TEST_F(SnapshotInTurn, PeerNeverEnds_BeginsAtTwiceTheLog) {
+TEST_F(SnapshotInTurn, PeerNeverEnds_BeginsAtThreeTimesTheLog) {
   wait_for_peer();
-  write(2);
+  write(5);
   EXPECT_FALSE(has_begun());
-  write(2);
+  write(3);
   EXPECT_TRUE(has_begun());
 }
 
 TEST_F(SnapshotInTurn, SpaceIsShort_Begins) {
   wait_for_peer();
-  node->set_free_disk_bytes(100'000);
+  node->set_disk_bytes(60'000);
   turn();
   EXPECT_TRUE(has_begun());
+}
+
+TEST_F(SnapshotInTurn, PeerLags_ItsEntriesStayUntilTheDiskHasNoRoomForThem) {
+  receive_rejection();
+  pass(1ms);
+  receive_ack(0);
+  write(11);
+  ASSERT_GT(node->status().snapshot_index, Index(5));
+  node->set_disk_bytes(300'000);
+  turn();
+  EXPECT_EQ(node->status().first_index, Index(6));
+  node->set_disk_bytes(80'000);
+  turn();
+  EXPECT_LE(node->status().log_bytes, 80'000U);
 }
 
 TEST_F(SnapshotInTurn, IsRequested_Begins) {
@@ -100,15 +143,15 @@ TEST_F(SnapshotInTurn, IsRequested_Begins) {
 }
 
 // Kills: the log is compared with the present state, which it never exceeds if all keys are new.
-TEST_F(SnapshotInTurn, StoreOnlyGrows_GetsASnapshotEachTimeItHasDoubled) {
+TEST_F(SnapshotInTurn, StoreOnlyGrows_GetsSnapshotsAtGrowingIntervals) {
   int snapshots = 0;
-  for (int i = 0; i < 40; ++i) {
+  for (int i = 0; i < 60; ++i) {
     const Index before = node->status().snapshot_index;
     write(1, true);
     wait(400ms, std::nullopt);
     snapshots += node->status().snapshot_index != before ? 1 : 0;
   }
-  EXPECT_EQ(snapshots, 4) << "at about 2, 6, 12 and 24 keys";
+  EXPECT_EQ(snapshots, 4) << "at about 2, 6, 14 and 33 keys";
 }
 
 }  // namespace

@@ -36,6 +36,13 @@ class WriteQueueTest : public testing::Test {
   std::uint64_t request = 0;
 };
 
+TEST_F(WriteQueueTest, WriteAboveTheLimit_IsAcceptedOnlyAlone) {
+  config.pending_bytes_max = 2;
+  add(1);
+  const std::vector<std::string_view> set{"SET", "k", "v"};
+  EXPECT_TRUE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
+}
+
 TEST_F(WriteQueueTest, Expired_AreUnknownIfSentAndRefusedIfNot) {
   add(2);
   number_all();
@@ -115,6 +122,50 @@ TEST_F(WriteQueueTest, Batch_HoldsWhatFitsAndStartsWithTheRequestedRoom) {
     counts.push_back(commands.count);
   }
   EXPECT_EQ(counts, (std::vector<std::uint64_t>{2, 1}));
+}
+
+TEST_F(WriteQueueTest, LongWrite_SharesItsBytesWithItsFirstEntryAndIsSentAgainAlike) {
+  const std::string value(20'000, 'x');
+  const std::vector<std::string_view> set{"SET", "k", value};
+  queue.set_rules(kv::kRules);
+  queue.set_memory_budget({.maxmemory = 1, .footprint_max = 2, .request_bytes_max = 3});
+  add(1);
+  EXPECT_FALSE(queue.is_next_shareable());
+  number_all();
+  ASSERT_FALSE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
+  ASSERT_TRUE(queue.is_next_shareable());
+  const std::string header(kv::kEntryHeaderBytes, 'h');
+  const Payload entry = queue.next_entry(now, header);
+  queue.applied(now, Index(1), 1, kv::Reply::ok());
+
+  queue.send_again();
+  EXPECT_FALSE(queue.is_next_shareable());
+  EXPECT_EQ(header + queue.next_batch(now), entry.view());
+  queue.opened(kNonce, Index(5));
+  EXPECT_FALSE(queue.is_next_shareable());
+  number_all();
+  queue.applied(now, Index(5), 1, kv::Reply::ok());
+  const CommandBytes command = queue.take_completions().at(1).timings.command;
+  EXPECT_EQ(kv::decoded_command(command.view()), set);
+  EXPECT_TRUE(command.view().end() == entry.view().end());
+  EXPECT_EQ(queue.bytes(), 0u);
+}
+
+TEST_F(WriteQueueTest, LongWrites_WaitForTheWindowAndCanBeCancelled) {
+  config.window_bytes = 1;
+  const std::string value(20'000, 'x');
+  const std::vector<std::string_view> set{"SET", "k", value};
+  for (int i = 0; i < 2; ++i)
+    ASSERT_FALSE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
+  const Payload entry = queue.next_entry(now, "");
+  EXPECT_FALSE(queue.is_next_shareable());
+  queue.cancel({1, 1});
+  EXPECT_TRUE(entry.view().ends_with(value));
+  queue.applied(now, Index(1), 1, kv::Reply::ok());
+  EXPECT_TRUE(queue.is_next_shareable());
+  queue.cancel({1, 2});
+  EXPECT_FALSE(queue.is_next_shareable());
+  EXPECT_LT(queue.next_batch(now).size(), 100u);
 }
 
 // Catches an element that is taken for a client that has left during an election: the write was

@@ -119,7 +119,8 @@ class Table:
         with Redis(program=os.environ.get("REDIS_SERVER", "redis-server")) as other:
             theirs = set(other.redis().config_get("*"))
         ours = set(shape.redis().config_get("*"))
-        section = (ROOT / "docs/internals/protocol.md").read_text().split("### Settings of Redis that are left out")[1]
+        page = (ROOT / "docs/internals/info-and-config.md").read_text()
+        section = page.split("### Settings of Redis that are left out")[1]
         cells = re.findall(r"^\| (`.*?) \|", section.split("\n#")[0], re.MULTILINE)
         listed = {name for pattern in re.findall("`(.*?)`", "".join(cells))
                   for name in fnmatch.filter(theirs | ours, pattern)}

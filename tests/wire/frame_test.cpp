@@ -49,6 +49,7 @@ std::vector<PeerMessage> one_of_each() {
       Message(TimeoutNow{Term(4)}),
       Forward{Term(4), Payload("batch")},
       Alive{Term(7), true},
+      ChannelFrame{1, 2, true, false, 3, 4, 5, 6, 7, Payload("fragment")},
       Report{.serving = ServingState{Index(7), 2, true, false, true},
              .unix_ms = 1'700'000'000'000,
              .health = Payload("facts"),

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "replica/types.hpp"
+
+namespace holdfast::replica {
+
+// Says how long the log may get, by the size of the state and the room on the disk. A long log
+// means fewer snapshots, and more patience with followers and archives. With the shortest limits,
+// the log and two snapshots take four times the state.
+class LogLimits {
+ public:
+  explicit LogLimits(const Config& config) : config_(config) {}
+
+  // The disk has this many bytes for the log, beside the snapshots.
+  void set_room(std::uint64_t bytes) { room_ = bytes; }
+
+  // A snapshot is due when the log since the last one has more bytes than this.
+  std::size_t due_bytes(std::size_t state_bytes) const {
+    const std::size_t least = config_.snapshot_log_states * state_bytes;
+    return std::max(config_.snapshot_log_bytes, std::clamp(room_ / 2, least, least + least / 3));
+  }
+  // Whether a snapshot can begin later than at a log of `log_bytes`, which grows until it ends.
+  bool has_room_beyond(std::size_t log_bytes, std::size_t state_bytes) const {
+    return log_bytes + due_bytes(state_bytes) / 2 < room_;
+  }
+  // Entries that only followers and archives need are dropped when the log exceeds this.
+  std::size_t bytes_max(std::size_t state_bytes) const {
+    return std::max(room_, 2 * unit(state_bytes));
+  }
+  // A compaction leaves at most this much of the log for them.
+  std::size_t bytes_for_peers(std::size_t state_bytes) const {
+    return std::min(config_.snapshot_log_for_peers * unit(state_bytes), bytes_max(state_bytes));
+  }
+
+ private:
+  std::size_t unit(std::size_t state_bytes) const {
+    return std::max(config_.snapshot_log_bytes, config_.snapshot_log_states * state_bytes);
+  }
+
+  const Config& config_;
+  std::size_t room_ = SIZE_MAX;
+};
+
+}  // namespace holdfast::replica
