@@ -70,12 +70,20 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   return send_request(now);
 }
 
-// With one of its keys, a shard keeps the session to itself.
+// With one of its keys, a shard keeps the session to itself. The command's own key is best: if its
+// slot is about to leave without the new session, the opening waits and is redirected.
 std::vector<std::string> ClerkCore::opening_words() const {
   constexpr int kKeysTried = 1000;
-  for (int number = 0; is_at_shard_ && number < kKeysTried; ++number) {
+  if (!is_at_shard_) return {"SESSION", "OPEN"};
+  const auto is_of_shard = [&](const std::string& key) {
+    return route_->map.owner_of(key_slot(key)) == route_->shard();
+  };
+  for (const std::string& word : args_) {
+    if (key_slot(word) == route_->slot && is_of_shard(word)) return {"SESSION", "OPEN", word};
+  }
+  for (int number = 0; number < kKeysTried; ++number) {
     const std::string key = std::to_string(number);
-    if (route_->map.owner_of(key_slot(key)) == route_->shard()) return {"SESSION", "OPEN", key};
+    if (is_of_shard(key)) return {"SESSION", "OPEN", key};
   }
   return {"SESSION", "OPEN"};
 }
@@ -179,6 +187,15 @@ ClerkCore::Action ClerkCore::session_opened(Instant now, const resp::Value& repl
   if (id == nullptr) return fail(ClerkError::Kind::kProtocol, "SESSION OPEN returned no number");
   session_ = *id;
   request_ = 1;
+  if (!is_at_shard_) return next(now);
+  // The session will move with the slots that the shard has now. If a request for another slot got
+  // no reply, its owner could not tell the outcome.
+  route_->is_map_stale = true;
+  // An id ends with the number of the shard that has opened the session.
+  if (static_cast<std::uint64_t>(*id) % kShardsMax != shard_.value() % kShardsMax) {
+    session_.reset();
+    avoid_redirects_until_ = now;
+  }
   return next(now);
 }
 
@@ -203,6 +220,8 @@ ClerkCore::Action ClerkCore::request_error(Instant now, const resp::ErrorRow& er
 ClerkCore::Action ClerkCore::session_gone(Instant now, const std::string& text) {
   session_.reset();
   if (may_be_executed()) return fail(ClerkError::Kind::kSessionExpired, text);
+  // The node may have forwarded the command to another shard, which no new session would reach.
+  if (is_at_shard_) avoid_redirects_until_ = now;
   return next(now);
 }
 

@@ -100,6 +100,7 @@ class ClerkCore {
   // none if that is null. It gives the others up; see Route::is_elsewhere.
   // REQUIRES: the route outlives this object.
   void follow(Route& route, const ShardMap::Shard* shard);
+  void consider(const Address& address) { group_.consider(address); }  // see Group
   Action leave_to_other_shard();
   std::uint64_t cluster() const { return group_.cluster(); }
   std::vector<std::string> take_command() { return std::move(args_); }

@@ -84,9 +84,18 @@ void Group::learn_member(std::uint64_t id, std::string_view advertised) {
   if (node.id == 0 || node.origin == Node::Origin::kMember) node.id = id;
 }
 
+void Group::consider_those_of(const Group& other) {
+  for (const Node& node : other.nodes_) {
+    if (node.origin == Node::Origin::kGiven || node.origin == Node::Origin::kStore)
+      consider(node.address);
+  }
+}
+
 std::vector<Address> Group::addresses() const {
-  std::vector<Address> all(nodes_.size());
-  std::ranges::transform(nodes_, all.begin(), &Node::address);
+  std::vector<Address> all;
+  for (const Node& node : nodes_) {
+    if (node.origin != Node::Origin::kStore || node.id != 0) all.push_back(node.address);
+  }
   return all;
 }
 
@@ -96,7 +105,10 @@ bool Group::is_given(const Address& address) const {
 }
 
 std::optional<Address> Group::address_of(std::uint64_t id) const {
-  const auto node = std::ranges::find(nodes_, id, &Node::id);
+  auto node = std::ranges::find_if(nodes_, [id](const Node& other) {
+    return other.id == id && other.origin == Node::Origin::kStore;
+  });
+  if (node == nodes_.end()) node = std::ranges::find(nodes_, id, &Node::id);
   return id == 0 || node == nodes_.end() ? std::nullopt : std::optional(node->address);
 }
 
@@ -173,7 +185,7 @@ void Group::end_round() {
 std::string Group::reasons() const {
   std::string text;
   for (const Node& node : nodes_) {
-    if (node.reason.empty()) continue;
+    if (node.reason.empty() || (node.origin == Node::Origin::kStore && node.id == 0)) continue;
     text += (text.empty() ? "" : "; ") + node.address.to_string() + ": " + node.reason;
   }
   return text;

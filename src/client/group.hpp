@@ -64,7 +64,11 @@ class Group {
   void learn_members(std::span<const NodeStatus> members);
   // Adds the client address that a member advertises.
   void learn_member(std::uint64_t id, std::string_view advertised);
-  // The given addresses come first.
+  // Adds an address that the user has named for the store, and that may be of any of its shards. It
+  // is tried after the others. REQUIRES: a cluster is pinned.
+  void consider(const Address& address) { find_or_add(address, Node::Origin::kStore); }
+  void consider_those_of(const Group& other);
+  // The given addresses come first. A considered one counts once a member has answered there.
   std::vector<Address> addresses() const;
   bool is_given(const Address& address) const;
   // Prefers an address at which the node has answered to the one that it advertises.
@@ -98,7 +102,7 @@ class Group {
 
  private:
   struct Node {
-    enum class Origin : std::uint8_t { kGiven, kMember, kRedirect };
+    enum class Origin : std::uint8_t { kGiven, kMember, kRedirect, kStore };
     enum class Turn : std::uint8_t { kDue, kPutOff, kFailed };  // in this round
 
     Address address;

@@ -5,13 +5,20 @@
 namespace holdfast::client {
 
 LeaderCall::LeaderCall(std::vector<Address> endpoints, Access access, Clock::time_point deadline)
-    : group_(endpoints), access_(std::move(access)), deadline_(deadline) {
+    : LeaderCall(system_environment(), endpoints, std::move(access), instant_of(deadline)) {}
+
+LeaderCall::LeaderCall(Environment& environment, const std::vector<Address>& endpoints,
+                       Access access, Instant deadline)
+    : environment_(&environment),
+      group_(endpoints),
+      access_(std::move(access)),
+      deadline_(deadline) {
   group_.accepts_shards = true;
 }
 
 template <class T, class Work>
 std::expected<T, LeaderCall::Error> LeaderCall::with_cluster(const Work& work) {
-  Cluster cluster(system_environment(), group_, access_);
+  Cluster cluster(*environment_, group_, access_);
   const auto remember = [&] {
     group_ = cluster.group();
     if (!group_.reasons().empty()) last_reason_ = group_.reasons();
@@ -21,7 +28,7 @@ std::expected<T, LeaderCall::Error> LeaderCall::with_cluster(const Work& work) {
     if (wait_callback_ && !wait_callback_(leader)) throw Interrupted();
   });
   try {
-    const Duration left = instant_of(deadline_) - instant_of(Clock::now());
+    const Duration left = deadline_ - environment_->now();
     T result = work(cluster, Attempts{Choice::kLeader, left, true});
     remember();
     return result;

@@ -44,6 +44,9 @@ class LeaderCall {
   LeaderCall(std::vector<Address> endpoints, const Password auto& password,
              Clock::time_point deadline)
       : LeaderCall(std::move(endpoints), Access{.password = password}, deadline) {}
+  // Uses the clock and the sockets of `environment`, which must outlive this object.
+  LeaderCall(Environment& environment, const std::vector<Address>& endpoints, Access access,
+             Instant deadline);
 
   void set_wait_callback(WaitCallback callback) { wait_callback_ = std::move(callback); }
   // Sends the command to the leader and returns its reply. Tries again until the deadline.
@@ -67,9 +70,10 @@ class LeaderCall {
   template <class T, class Work>
   std::expected<T, Error> with_cluster(const Work& work);
 
+  Environment* environment_;
   Group group_;
   Access access_;
-  Clock::time_point deadline_;
+  Instant deadline_;
   WaitCallback wait_callback_;
   ShardId shard_;
   // The last reply came over this connection. It is shared so that the class stays copyable.

@@ -50,9 +50,12 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   // Another cluster may have taken the number of a shard that was removed or lost.
   if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
   // The addresses that the user has named may be the only ones that work from this machine.
-  if (!cores_.contains(link_) && cores_.at(0).cluster() == shard->cluster)
+  const bool is_new = !cores_.contains(link_);
+  if (is_new && cores_.at(0).cluster() == shard->cluster)
     addresses.insert(addresses.end(), endpoints_.begin(), endpoints_.end());
   cores_.try_emplace(link_, addresses, options_).first->second.follow(route_, shard);
+  if (!is_new) return;
+  for (const Address& address : endpoints_) core().consider(address);
 }
 
 // A silent shard may have given the slot away before it was stopped. The others are asked in turn.

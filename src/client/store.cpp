@@ -25,6 +25,7 @@ Store::Store(Environment& environment, Cluster& entry, ShardMap map) : map_(std:
     if (!is_entry && addresses.empty()) continue;
     Group group = is_entry ? entry.group() : Group(addresses);
     group.pin(shard.cluster);
+    group.consider_those_of(entry.group());
     group.accepts_shards = true;
     group.shard = shard.id;
     clusters_.try_emplace(shard.id, environment, std::move(group), entry.access());

@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "base/planted.hpp"
-#include "frontend/data_checks.hpp"
-#include "frontend/login.hpp"
-#include "frontend/multi_exec.hpp"
-#include "frontend/relay.hpp"
-#include "frontend/reporting.hpp"
-#include "frontend/shard_checks.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/login.hpp"
+#include "frontend/core/text.hpp"
+#include "frontend/replies/reply_writer.hpp"
+#include "frontend/requests/data_checks.hpp"
+#include "frontend/requests/multi_exec.hpp"
+#include "frontend/requests/reporting.hpp"
+#include "frontend/requests/shard_checks.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
@@ -46,7 +46,7 @@ kv::Call call_of(const replica::Completion& completion, const ReplyQueue::Purpos
     words = views(subscribe->words);
     return {.words = words, .row = &subscribe->command->spec, .args = words};
   }
-  Reader in(completion.timings.command);
+  Reader in(completion.timings.command.view());
   kv::get_command(in, words);
   return words.empty() ? kv::Call() : kv::parse_logged_call(words);
 }
@@ -56,6 +56,7 @@ kv::Call call_of(const replica::Completion& completion, const ReplyQueue::Purpos
 Connection::Connection(std::uint64_t id, std::string address, const Settings& settings,
                        NodeServices& services, Instant now)
     : c_{settings, services, now} {
+  c_.executor = std::make_unique<Executor>(c_, Executor::Kind::kLocal);
   c_.client.id = id;
   c_.client.address = std::move(address);
   c_.client.connected_at = c_.client.last_received_at = now;
@@ -65,7 +66,7 @@ Connection::Connection(std::uint64_t id, std::string address, const Settings& se
 }
 
 Connection::~Connection() {
-  if (!guest_) --c_.services.shared.statistics.clients;
+  if (c_.executor->has_client()) --c_.services.shared.statistics.clients;
   c_.services.shared.statistics.monitors.erase(c_.client.id);
   c_.services.shared.waiters.remove(c_.client.id);
   c_.services.shared.subscriptions.remove_client(c_.client.id);
@@ -79,17 +80,13 @@ void Connection::log_in(std::string_view user) {
   c_.apply_limits();
 }
 
-void Connection::serve_as_guest() {
-  guest_ = std::make_unique<Guest>(c_);
-  --c_.services.shared.statistics.clients;
-}
-
 bool Connection::is_denied() const {
   return !c_.client.authenticated && is_kept_out(c_.client, c_.settings, c_.services);
 }
 
 Instant Connection::idle_until() const {
-  const bool waits = !c_.out.replies.empty() || c_.client.is_monitor || guest_ ||
+  const bool waits = !c_.out.replies.empty() || c_.client.is_monitor ||
+                     !c_.executor->has_client() ||
                      c_.services.shared.subscriptions.has_client(c_.client.id);
   const Duration limit =
       c_.client.authenticated ? c_.settings.idle_time_max : c_.settings.login_time_max;
@@ -115,6 +112,7 @@ void Connection::receive(Instant now, std::string_view bytes) {
   c_.services.shared.statistics.received(now, bytes.size());
   c_.now = c_.client.last_received_at = now;
   if (c_.client.closing || c_.out.overflowed) return;
+  choose_executor(c_, blocked_);
   login_.input_arrived();
   c_.parser.feed(bytes);
   process_input();
@@ -123,26 +121,22 @@ void Connection::receive(Instant now, std::string_view bytes) {
 void Connection::complete(Instant now, replica::Completion&& completion) {
   c_.now = now;
   if (c_.out.overflowed) return;
-  const bool is_try = blocked_.exists() && blocked_.request() == completion.key.request;
-  if (is_try && blocked_.keeps_waiting(completion)) return;
-  // The store may have got its second shard since the request began.
-  Relay* relay = Relay::of(c_);
-  relay != nullptr && relay->take_back(completion) ? process_input() : answer(completion);
+  choose_executor(c_, blocked_);  // the store may have got its second shard since the request began
+  if (keeps_waiting(completion)) return;
+  if (c_.executor->take_back(completion)) return take_replies();
+  answer(completion);
 }
 
-void Connection::tunnel_event(Instant now, const TunnelEvent& event) {
-  c_.now = now;
-  if (c_.out.overflowed || (!c_.relay && !mirror::is_needed(c_))) return;
-  Relay* relay = Relay::of(c_);
-  if (relay == nullptr) return;
-  relay->handle(event);
+void Connection::take_replies() {
+  bool has_answered = false;
   while (!c_.out.overflowed) {
-    auto completion = relay->next_reply();
+    auto completion = c_.executor->next_reply();
     if (!completion) break;
-    answer(*completion);
+    has_answered = !keeps_waiting(*completion);
+    if (has_answered) answer(*completion);
   }
   if (c_.client.closing) end_of_input();
-  process_input();
+  if (!has_answered) process_input();
 }
 
 void Connection::answer(replica::Completion& completion) {
@@ -158,6 +152,11 @@ void Connection::answer(replica::Completion& completion) {
     replies.complete(request, kv::Reply::null());  // is not sent
     return process_input();
   }
+  if (std::holds_alternative<ReplyQueue::IndexStep>(purpose.kind)) {
+    indexes_.step_answered(std::move(reply));
+    replies.complete(request, kv::Reply::null());
+    return process_input();
+  }
   if (const auto* watch = std::get_if<ReplyQueue::WatchRead>(&purpose.kind)) {
     reply = finish_watch(c_, *watch, std::move(reply));
   }
@@ -169,7 +168,7 @@ void Connection::answer(replica::Completion& completion) {
   }
   count_request(c_, replies.row_of(request), reply, completion.timings);
   note_outcome(c_.client, replies.path_of(request), reply, completion.timings);
-  if (guest_) guest_->pack(completion);
+  c_.executor->wrap(completion);
   deliver(completion, purpose);
   if (purpose.cached_keys) {
     subscriber_.remember_keys(*purpose.cached_keys);
@@ -183,6 +182,7 @@ void Connection::answer(replica::Completion& completion) {
 void Connection::deliver(replica::Completion& completion, ReplyQueue::Purpose& purpose) {
   auto& [key, reply, timings, keys_read, encoded] = completion;
   ReplyQueue& replies = c_.out.replies;
+  if (c_.client.wants_resp2_shapes()) choose_resp2_shapes(reply);
   const auto* subscribe = std::get_if<ReplyQueue::Subscribe>(&purpose.kind);
   const auto* exec = std::get_if<ReplyQueue::Exec>(&purpose.kind);
   if (subscribe != nullptr || exec != nullptr) c_.changes_context = false;
@@ -230,16 +230,16 @@ bool Connection::announce_move(const Address& address, std::int64_t seconds, std
   return true;
 }
 
-void Connection::push(Instant now, Push& message) {
+void Connection::push(Instant now, Push& message, ShardId from) {
   c_.now = now;
-  if (c_.client.closing || c_.out.overflowed) return;
+  if (c_.client.closing || c_.out.overflowed || !c_.executor->admits_message(from)) return;
   c_.out.put(message, c_.client.protocol);
   close_if_slow();
 }
 
-void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected) {
+void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early) {
   c_.now = now;
-  subscriber_.invalidate(keys, is_redirected);
+  subscriber_.invalidate(keys, is_redirected, is_also_early);
   if (!c_.client.closing) close_if_slow();
 }
 
@@ -255,7 +255,7 @@ void Connection::redirect_broke(Instant now) {
 
 void Connection::users_changed(Instant now) {
   c_.now = now;
-  if (guest_ || login_.users_changed()) return;
+  if (!c_.executor->has_client() || login_.users_changed()) return;
   c_.client.closing = true;
   end_of_input();  // ends its waiting, too
 }
@@ -263,7 +263,7 @@ void Connection::users_changed(Instant now) {
 void Connection::end_of_input() {
   input_ended_ = true;
   blocked_.client_is_gone();
-  if (c_.relay && !c_.out.overflowed) c_.relay->client_is_gone();
+  if (!c_.out.overflowed) c_.executor->client_is_gone();
 }
 
 bool Connection::try_again(Instant now) {
@@ -276,7 +276,8 @@ bool Connection::try_again(Instant now) {
 bool Connection::end_wait(Instant now, kv::Reply reply) {
   if (!c_.is_blocked) return false;
   c_.now = now;
-  if (!blocked_.exists()) return c_.relay->end_wait(std::move(reply)), true;
+  choose_executor(c_, blocked_);
+  if (!blocked_.exists()) return c_.executor->end_wait(reply), true;
   if (auto due = blocked_.end(std::move(reply))) complete(now, blocked_.request(), std::move(*due));
   return true;
 }
@@ -306,15 +307,18 @@ void Connection::resume(Instant now) {
 void Connection::end_turn(Instant now) {
   c_.now = now;
   producer_.end_turn();
+  choose_executor(c_, blocked_);
   if (c_.hold == Hold::kUntilWaitersTry) process_input();
+  if (!c_.out.overflowed) c_.executor->end_turn();
   if (c_.out.sending_bytes == 0) return;
   if (c_.client.is_monitor) close_if_slow();
   c_.out.left_over = c_.out.unread() - c_.out.sending_bytes;
 }
 
 SplicedText Connection::take_output() {
-  c_.services.shared.statistics.sent(c_.now, c_.out.bytes.size());
-  return c_.out.take();
+  SplicedText output = c_.out.take();
+  c_.services.shared.statistics.sent(c_.now, output.size());
+  return output;
 }
 
 // While the client waits, further input is read but not parsed. Otherwise the node would not notice
@@ -338,7 +342,7 @@ void Connection::allow_more_output(Instant now, std::size_t bytes) {
 
 bool Connection::should_close() const {
   const bool ends = c_.client.closing || (input_ended_ && c_.hold == Hold::kNone);
-  return c_.out.overflowed || (ends && c_.out.replies.empty() && c_.out.bytes.empty());
+  return c_.out.overflowed || (ends && c_.out.replies.empty() && c_.out.untaken() == 0);
 }
 
 std::string Connection::describe(Instant now, std::uint64_t id_offset) const {
@@ -354,7 +358,8 @@ void Connection::process_input() {
   for (;;) {
     c_.write_replies();
     close_if_slow();
-    if (c_.relay && !c_.out.overflowed) c_.relay->go_on();
+    if (!c_.out.overflowed) c_.executor->go_on();
+    if (c_.hold == Hold::kNone && c_.parser.buffered_bytes() == 0) return;
     if (!may_parse() || c_.is_blocked || !is_released()) return;
     const bool is_new = std::exchange(c_.hold, Hold::kNone) == Hold::kNone;
     const Event event = is_new ? c_.parser.next() : Event::kCommand;
@@ -369,8 +374,8 @@ void Connection::process_input() {
     // library that looks for a replica sends such commands.
     if (c_.parser.is_inline() && !c_.settings.replica_listen.has_value())
       c_.client.sees_true_role = false;
-    ClientCall call = guest_ ? guest_->parsed_call() : c_.parsed_call();
-    if (is_new && !guest_ && !c_.services.shared.statistics.monitors.empty())
+    ClientCall call = c_.executor->parsed_call();
+    if (is_new && !c_.services.shared.statistics.monitors.empty() && c_.executor->has_client())
       tell_monitors(c_, call);
     c_.hold = run_command(call);
     if (c_.hold != Hold::kNone) return;
@@ -396,6 +401,8 @@ bool Connection::is_released() {
       return c_.out.replies.waiting(Path::kRead) == 0;
     case Hold::kUntilAllAnswered:
       return c_.out.replies.empty();
+    case Hold::kUntilAdmitted:
+      return c_.executor->is_released();
     case Hold::kUntilWaitersTry:
       return !producer_.has_opaque_write();
     case Hold::kUntilPauseEnds:
@@ -409,6 +416,7 @@ bool Connection::is_released() {
 }
 
 Hold Connection::run_command(ClientCall& call) {
+  leave_cluster_mode(c_);
   // The command must wait for the replies to SELECT and SUBSCRIBE. The first one chooses the
   // database for it, and the second one may forbid it.
   if (c_.changes_context) return Hold::kUntilAllAnswered;
@@ -421,7 +429,7 @@ Hold Connection::run_command(ClientCall& call) {
   if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
     return c_.fail(resp::error_text(resp::ErrorCode::kTooManyClients)), Hold::kNone;
   }
-  if (!guest_ && is_paused(c_, call)) {
+  if (is_paused(c_, call) && c_.executor->has_client()) {
     c_.services.shared.pause->clients.insert(c_.client.id);
     return Hold::kUntilPauseEnds;
   }
@@ -432,6 +440,9 @@ Hold Connection::run_command(ClientCall& call) {
   }
   if (must_queue(c_, call)) return queue(c_, call), Hold::kNone;
   if (!call.is_on_data()) return run_local(call);
+  if (call.is_valid() && kv::is_of_indexes(*call.row)) {
+    if (const auto hold = indexes_.prepare(call)) return *hold;
+  }
   if (!call.is_exec_in_once()) return producer_.run(call, [&] { return run_data(call); });
   auto refusal = refuse_access(c_, call);
   if (!refusal) refusal = refuse_access(c_, call.local->spec, call.args);
@@ -464,29 +475,24 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
            work_before + machine.estimate_work(call) >= kv::kShortReadWorkMax;
   };
   if (behind_write && !may_write && is_long(c_.work_in_log)) return Hold::kUntilAllAnswered;
-  const bool behind_tries =
-      producer_.follows_tries() && !spec.has(kv::flag::kOfThisNode) && !is_long(0);
-  const Path path = may_write || behind_write || behind_tries ? Path::kLog : Path::kRead;
+  const bool behind_others = !may_write &&
+                             (producer_.follows_tries() || c_.executor->reads_through_log()) &&
+                             !spec.has(kv::flag::kOfThisNode) && !is_long(0);
+  const Path path = may_write || behind_write || behind_others ? Path::kLog : Path::kRead;
   if (const Hold hold = path == Path::kLog ? c_.hold_for_log() : Hold::kNone; hold != Hold::kNone) {
     return hold;
   }
-  Relay* relay = Relay::of(c_);
-  const Route route = relay != nullptr ? route_of(c_, call) : Route();
-  if (relay != nullptr && relay->must_wait(route.company)) return Hold::kUntilAllAnswered;
-  const bool checks_slot = !route.slot;  // otherwise route_of() has done that
-  auto refusal = guest_ ? guest_->refuse(call) : refuse_data(c_, call, checks_slot);
-  if (!refusal) refusal = refuse_for_memory(call, c_);
-  if (refusal) {
+  if (!c_.executor->admits(call)) return Hold::kUntilAdmitted;
+  if (auto refusal = c_.executor->refuse(call)) {
     c_.note_command(spec);
     if (watch != nullptr) c_.client.transaction.fail_watch();
     return c_.reject(spec.name, std::move(*refusal)), Hold::kNone;
   }
   const replica::RequestKey key{c_.client.id, c_.expect(path, c_.next_form(), spec, call.words)};
-  if (call.has(kv::flag::kRunsScript) && !guest_) call.limits = script_limits(c_);
+  if (call.is_valid() && needs_script_limits(*call.row) && c_.executor->has_client())
+    call.limits = script_limits(c_);
   if (watch == nullptr && c_.client.tracking.remembers_keys()) c_.note_read_keys(key.request, call);
-  std::vector<std::string_view> with_script;
-  if (relay != nullptr && may_write) supply_script(c_, call, with_script);
-  if (relay != nullptr && relay->take(key.request, call, route, may_write)) {
+  if (c_.executor->take(key.request, call, may_write)) {
     // Another shard executes it.
   } else if (blocked_.begin(key.request, call)) {
     // The command is sent later.
@@ -494,11 +500,10 @@ Hold Connection::run_data(ClientCall& call, ReplyQueue::WatchRead* watch) {
     c_.note_work(call);
     c_.services.replica.submit(key, Request(std::in_place_type<Write>, call, c_.now));
   } else {
-    // A read that follows a pending WATCH must not return older data than the version WATCH
-    // records.
-    const Duration max_stale = c_.pending_watches == 0 ? c_.client.max_stale : Duration();
-    c_.services.replica.submit(
-        key, Request(std::in_place_type<Read>, call, max_stale, c_.long_read_encoder(), c_.now));
+    if (c_.executor->has_client() && !call.has(kv::flag::kRunsScript))
+      call.reply_protocol = c_.client.protocol;
+    c_.services.replica.submit(key, Request(std::in_place_type<Read>, call, c_.max_stale(),
+                                            c_.long_read_encoder(), c_.now));
   }
   if (watch != nullptr) {
     c_.out.replies.purpose_of(key.request).kind = std::move(*watch);
@@ -522,11 +527,7 @@ Hold Connection::run_local(const ClientCall& call) {
   if ((command.needs_earlier_replies() || subscribes) && !c_.out.replies.empty()) {
     return Hold::kUntilAllAnswered;
   }
-  const bool is_mirrored = command.is_mirrored || command.spec.channels != kv::Channels::kNone;
-  if (Relay* relay = is_mirrored ? Relay::of(c_) : nullptr) {
-    if (relay->must_wait(Route::Company::kNone)) return Hold::kUntilAllAnswered;
-    relay->await_mirror(command.spec);
-  }
+  if (!call.is(LocalKind::kExec) && !c_.executor->admits(call)) return Hold::kUntilAdmitted;
   if (call.is(LocalKind::kBeforeAuth)) {
     if (const Hold hold = login_.hold_for_login(call.args); hold != Hold::kNone) return hold;
   }

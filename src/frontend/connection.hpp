@@ -4,12 +4,13 @@
 #include <string>
 #include <string_view>
 
-#include "frontend/blocked_command.hpp"
-#include "frontend/guest.hpp"
-#include "frontend/login_guard.hpp"
-#include "frontend/producer.hpp"
-#include "frontend/push.hpp"
-#include "frontend/subscriber.hpp"
+#include "frontend/executor_choice.hpp"
+#include "frontend/replies/push.hpp"
+#include "frontend/requests/blocked_command.hpp"
+#include "frontend/requests/index_requests.hpp"
+#include "frontend/requests/login_guard.hpp"
+#include "frontend/requests/producer.hpp"
+#include "frontend/requests/subscriber.hpp"
 
 namespace holdfast::frontend {
 
@@ -45,7 +46,12 @@ class Connection {
   void set_local_address(std::string address) { c_.client.local_address = std::move(address); }
   void show_true_role() { c_.client.sees_true_role = true; }
   void serve_at_shard_port() { c_.client.is_at_shard_port = c_.client.cluster_aware = true; }
-  void serve_as_guest();
+  // The requests come from another node, and this kind of Executor reads them.
+  template <class Fixed>
+  void serve_with() {
+    c_.executor = std::make_unique<Fixed>(c_);
+    --c_.services.shared.statistics.clients;
+  }
   // The client got a place that is kept free for operators. They need no data, so the client is
   // refused with resp::ErrorCode::kTooManyClients when it wants any.
   void serve_operator_only() { is_for_operator_ = true; }
@@ -62,9 +68,14 @@ class Connection {
   void complete(Instant now, std::uint64_t request, kv::Reply reply) {
     complete(now, {{c_.client.id, request}, std::move(reply)});
   }
-  // For the client's Relay.
-  void tunnel_event(Instant now, const TunnelEvent& event);
-  void shards_changed(Instant now) { tunnel_event(now, {}); }
+  // Calls report(Executor&) for an event of the Router, and goes on with what that has changed.
+  void tell_executor(Instant now, const auto& report) {
+    c_.now = now;
+    if (c_.out.overflowed) return;
+    choose_executor(c_, blocked_);
+    report(*c_.executor);
+    take_replies();
+  }
   // Sends a line of MONITOR's output to the client. Returns false if the client did not send
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
@@ -72,13 +83,15 @@ class Connection {
   // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
   // it wants an address and Settings::announces_moves is off.
   bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
-  void push(Instant now, Push& message);
+  // `from` is the shard whose log has the message; zero for that of this node.
+  void push(Instant now, Push& message, ShardId from = {});
   // How the transaction that was answered last has changed the client's subscriptions. Null if it
   // has not, or if the client has sent another command since.
   const SubscriptionChanges* subscription_changes() const { return subscriber_.changes(); }
   // Tells the client that these keys may have changed; none: that any key may have. The message is
   // meant for the cache of this client, or of one that has chosen it by CLIENT TRACKING REDIRECT.
-  void invalidate(Instant now, kv::Args keys, bool is_redirected);
+  void invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early = false);
+  bool note_invalidation(ShardId from) { return c_.executor->note_invalidation(from); }
   // The slot of this channel has moved, so the client must subscribe at another shard.
   void leave_shard_channel(Instant now, std::string_view channel);
   // Users were created, changed or deleted. Closes the connection if its own user was deleted, or
@@ -105,7 +118,9 @@ class Connection {
   void end_turn(Instant now);
 
   SplicedText take_output();
-  bool has_output() const { return !c_.out.bytes.empty() && !is_output_early(); }
+  bool has_output() const {
+    return c_.out.untaken() > 0 && !c_.out.is_holding && !is_output_early();
+  }
   // A client that has sent a whole transaction at once waits for the reply to EXEC. The replies
   // before it can go with that one, which saves a system call on each side.
   bool is_output_early() const {
@@ -175,6 +190,11 @@ class Connection {
   Hold run_local(const ClientCall& call);
   Hold run_transaction(const ClientCall& call);
   Hold run_watch(kv::Args args);
+  void take_replies();
+  bool keeps_waiting(replica::Completion& completion) {
+    return blocked_.exists() && blocked_.request() == completion.key.request &&
+           blocked_.keeps_waiting(completion);
+  }
   void answer(replica::Completion& completion);
   // Gives the reply to a request its place, after it was counted.
   void deliver(replica::Completion& completion, ReplyQueue::Purpose& purpose);
@@ -185,7 +205,7 @@ class Connection {
   BlockedCommand blocked_{c_};
   Producer producer_{c_};
   Subscriber subscriber_{c_};
-  std::unique_ptr<Guest> guest_;
+  IndexRequests indexes_{c_};
   bool input_ended_ = false;
   bool is_for_operator_ = false;  // see serve_operator_only()
 };

@@ -6,11 +6,15 @@
 #include <utility>
 
 #include "config/setting.hpp"
-#include "frontend/login.hpp"
+#include "frontend/core/login.hpp"
 #include "health/checks.hpp"
+#include "health/indexes.hpp"
 #include "health/text.hpp"
+#include "health/verdict.hpp"
+#include "kv/index/indexer.hpp"
 #include "kv/state/script_guard.hpp"
 #include "node/exchange/drift.hpp"
+#include "node/moves/move_facts.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -61,6 +65,15 @@ health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients
   return traffic;
 }
 
+std::vector<health::IndexSample> index_samples(const kv::StateMachine& machine) {
+  std::vector<health::IndexSample> samples;
+  for (const kv::IndexStatus& index : machine.indexer().status()) {
+    samples.push_back({index.database, index.name, index.documents, index.failures, index.bytes,
+                       index.percent, index.lacks_memory});
+  }
+  return samples;
+}
+
 }  // namespace
 
 void HealthCollector::end_turn(Instant now) {
@@ -80,8 +93,16 @@ void HealthCollector::end_turn(Instant now) {
   backups_.exchange();
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
   const health::Host host = node_.environment.host();
-  if (host.disk.size_bytes != 0) node_.replica.set_free_disk_bytes(host.disk.free_bytes);
-  node_.facts = Payload(health::encode(own_facts(node_.replica.status(), host)));
+  if (host.disk.size_bytes != 0) {
+    // The first and the last segment are only partly used, and removed files free their space late.
+    const std::uint64_t space = host.disk.free_bytes + host.folder_bytes;
+    const std::uint64_t margin = node_.options.disk_reserve_bytes + 4 * node_.options.segment_bytes;
+    node_.replica.set_disk_bytes(space - std::min(margin, space / 2));
+  }
+  health::Facts facts = own_facts(node_.replica.status(), host);
+  node_.facts = Payload(health::encode(facts));
+  if (facts.shard == 0) return node_.shard_health.clear();
+  node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));
 }
 
 // The guard keeps these lines rare. Without it, they are collected for a moment.
@@ -171,7 +192,10 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .memory = {.used_bytes = node_.environment.allocated_bytes(),
                                  .max_bytes = node_.options.maxmemory,
                                  .resident_bytes = host.resident_bytes,
-                                 .machine_bytes = host.memory_bytes},
+                                 .machine_bytes = host.memory_bytes,
+                                 .machine_id = host.machine_id,
+                                 .limit_bytes = std::max<std::uint64_t>(node_.options.memory_limit,
+                                                                        node_.options.maxmemory)},
                       .load = load_,
                       .security = security_facts(host),
                       .drift = find_drift(node_),
@@ -196,6 +220,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
     facts.memory.buffer_bytes =
         facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
   }
+  facts.indexes = health::sum_of_indexes(index_samples(node_.replica.machine()));
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;
   facts.load.clients = statistics.clients;
@@ -255,7 +280,9 @@ health::SecurityFacts HealthCollector::security_facts(const health::Host& host) 
 }
 
 health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
-  health::ObstacleFacts obstacles;
+  health::ObstacleFacts obstacles{.asks_shards = node_.is_asking_shards};
+  if (node_.shard_refusal)
+    obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
     // The import can't write while the cluster has no majority.
     if (import_step_.first != import.stepped_ms || !catch_up_.is_caught_up())
@@ -275,10 +302,15 @@ health::Settings HealthCollector::shared_settings() const {
   const Options& options = node_.options;
   health::Settings values{{"sentinel-listen", is_set(options.sentinel_listen.has_value())},
                           {"tls-cert-file", is_set(!options.tls.certificate.empty())}};
+  if (node_.replica.machine().shards().has_several())
+    values["shard-listen"] = is_set(options.shard_listen.has_value());
   // ACL SETUSER may have replaced the password of the settings.
   if (node_.replica.is_current()) {
     const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
-    values["password"] = is_set(user && !user->needs_no_password());
+    // A node that only keeps the last password of its shard has none of its own.
+    const bool is_given = !node_.options.password.empty() ||
+                          node_.replica.machine().users().find(kv::kDefaultUser) != nullptr;
+    values["password"] = is_set(is_given && user && !user->needs_no_password());
   }
   for (const config::Setting& row : config::settings()) {
     if (!row.is_shared) continue;
@@ -288,27 +320,6 @@ health::Settings HealthCollector::shared_settings() const {
   }
   return values;
 }
-
-namespace {
-
-void add_move_facts(const kv::ShardState& state, ShardId id, const kv::MoveStatus& moves,
-                    health::ShardFacts& shard) {
-  constexpr std::uint64_t kTroubleMsMax = 30'000;
-  SlotSet staying = state.slots.slots_of(id);
-  for (const auto& [to, slots] : state.moves.plan.slots) {
-    if (to != id) staying.remove(slots);
-  }
-  shard.moving_slots = shard.slots - staying.size();
-  shard.lost_slots = moves.lost_slots;
-  if (shard.moving_slots == 0) return;
-  if (!moves.stays.empty()) {
-    shard.move_trouble = fmt::format("a key in slot {} changes too much for --max-pause",
-                                     moves.stays.begin()->first);
-  }
-  if (moves.trouble_ms >= kTroubleMsMax) shard.move_trouble = moves.trouble;
-}
-
-}  // namespace
 
 void HealthCollector::add_shard_facts(health::Facts& facts) const {
   const kv::ShardState& state = node_.replica.machine().shards();
@@ -329,7 +340,7 @@ void HealthCollector::add_shard_facts(health::Facts& facts) const {
                                                      .is_up = static_cast<bool>(status.contact),
                                                      .behind_ms = whole_ms(status.disagrees_for),
                                                      .clock_ahead_ms = status.clock_ahead_ms});
-    add_move_facts(state, id, status.moves, shard);
+    add_move_facts(state, id, status.moves, shard, facts.moves);
     for (const kv::ShardNode& node : status.group.nodes) {
       if (shard.address.empty() || node.id == status.contact) shard.address = node.client_address;
     }
@@ -339,7 +350,8 @@ void HealthCollector::add_shard_facts(health::Facts& facts) const {
 health::PortFacts HealthCollector::port_facts() const {
   const frontend::NodeState own = services_.cluster.state_of(node_.options.id);
   return {.sentinel = own.sentinel_address ? own.sentinel_address->to_string() : "",
-          .replica = own.replica_address ? own.replica_address->to_string() : ""};
+          .replica = own.replica_address ? own.replica_address->to_string() : "",
+          .shard = own.shard_address ? own.shard_address->to_string() : ""};
 }
 
 // Between two middle clocks, the one that differs more counts. So if two nodes disagree and nobody
@@ -390,14 +402,36 @@ health::View HealthCollector::view_with(health::Facts own) const {
   return view;
 }
 
+health::View HealthCollector::with_other_shards(health::View view) const {
+  for (const health::ShardFacts& row : view.own().shards) {
+    if (row.shard == view.own().shard) continue;
+    const frontend::ShardStatus status = services_.cluster.shard_status(ShardId(row.shard));
+    auto told = health::decode_shard_health(status.health);
+    health::ShardHealth shard = told ? std::move(*told) : health::judge_from_outside(row);
+    shard.cluster = status.group.cluster;
+    // These addresses are never wildcards, and are also known for nodes that are down.
+    for (const kv::ShardNode& voter : status.group.nodes) {
+      auto node = std::ranges::find(shard.nodes, voter.id, &health::ShardHealth::Node::id);
+      if (node == shard.nodes.end()) {
+        node = shard.nodes.insert(
+            node, health::ShardHealth::Node{.id = voter.id, .is_up = status.up.contains(voter.id)});
+      }
+      node->address = voter.client_address;
+      node->shard_address = voter.shard_address;
+    }
+    view.other_shards.push_back(std::move(shard));
+  }
+  return view;
+}
+
 health::View HealthCollector::view() {
-  return view_with(own_facts(node_.replica.status(), node_.environment.host()));
+  return with_other_shards(view_with(own_facts(node_.replica.status(), node_.environment.host())));
 }
 
 health::Sample HealthCollector::sample(const Clients& clients) {
   const replica::Status status = node_.replica.status();
   const health::Host host = node_.environment.host();
-  health::Sample sample{.view = view_with(own_facts(status, host)),
+  health::Sample sample{.view = with_other_shards(view_with(own_facts(status, host))),
                         .host = host,
                         .log = {.leader = status.leader,
                                 .last_index = status.last_index.value(),
@@ -415,8 +449,9 @@ health::Sample HealthCollector::sample(const Clients& clients) {
   }
   for (const kv::ScriptGuard::Stops& one : node_.replica.machine().script_guard().stops())
     sample.scripts.push_back({one.script, one.user, one.count});
+  sample.indexes = index_samples(node_.replica.machine());
   sample.traffic.keys_expired = status.keys_expired;
-  sample.traffic.blocked_clients = services_.shared.waiters.size();
+  sample.traffic.blocked_clients = services_.shared.waiters.counted();
   sample.traffic.pending_writes = status.pending_writes;
   sample.traffic.pending_reads = status.pending_reads;
   return sample;

@@ -36,6 +36,7 @@ class HealthCollector {
   void add_shard_facts(health::Facts& facts) const;
   std::int64_t clock_ahead_ms(Instant now) const;
   health::View view_with(health::Facts own) const;
+  health::View with_other_shards(health::View view) const;
 
   Context& node_;
   const Shutdown& shutdown_;

@@ -29,7 +29,8 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 Node::Node(Options& options, Start start, Environment& environment)
     : options_(options),
       node_(options, start, environment),
-      shards_(node_, clients_, start),
+      channels_(node_, start.seed),
+      shards_(node_, clients_, shared_, channels_, questions_, start),
       services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_, start),
       identity_(node_, shutdown_, start),
       founder_(node_, identity_, start),
@@ -146,6 +147,7 @@ void Node::process() {
   health_.end_turn(now);
   declared_settings_.end_turn(now);
   follow_presence(now);
+  questions_.end_turn(now);
   cross_node_.questions.end_turn(now);
   delivery_.serve_waiting_clients();
   shards_.end_turn(now, delivery_.is_behind());
@@ -157,10 +159,12 @@ void Node::process() {
   }
   for (const std::uint64_t client : clients_.flush(now)) {
     node_.replica.forget_client(client);
-    shards_.tunnels().forget_client(client);
+    shards_.forget_client(client);
   }
-  node_.replica.hold_results(delivery_.is_behind() || clients_.is_congested());
-  shards_.send_relayed(now);
+  shards_.flush(now);
+  node_.replica.hold_results(delivery_.is_behind() || clients_.is_congested() ||
+                             shards_.is_congested());
+  channels_.flush(node_.now());
   if (sentinel_) sentinel_->end_turn(now);
   defragmenter_.end_turn(now);
 }
@@ -241,7 +245,7 @@ Instant Node::next_deadline() const {
                    clients_.next_deadline(), delivery_.next_deadline(), shutdown_.next_deadline(),
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
                    cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
-                   shards_.next_deadline(),
+                   shards_.next_deadline(), channels_.next_deadline(), questions_.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
@@ -309,6 +313,8 @@ void Node::report_leader() {
 
 void Node::peer_introduced(const wire::Hello& hello) {
   if (node_.exit) return;
+  channels_.introduced(hello);
+  questions_.introduced(hello.from);
   if (shard_of(hello.from)) return shards_.introduced(hello);
   if (node_.peers.add(hello)) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
@@ -329,13 +335,11 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   if (node_.exit || has_new_cluster || !node_.peers.accepts_messages_of(from)) return;
   const Instant now = node_.now();
   peer_monitor_.heard(from, now);
+  channels_.receive(from, message);
+  questions_.receive_older(from, message);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
     peer_monitor_.receive(from, *report);
     if (report->waiters) cross_node_.waiters.receive(from, *report->waiters);
-  } else if (const auto* question = std::get_if<wire::Question>(&message)) {
-    cross_node_.questions.receive(from, *question);
-  } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
-    cross_node_.questions.receive(from, *answer);
   } else {
     const auto* of_raft = std::get_if<raft::Message>(&message);
     if (of_raft != nullptr && std::holds_alternative<raft::VoteRequest>(*of_raft))
@@ -345,18 +349,21 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
 }
 
 void Node::peer_link_reset(NodeId peer) {
+  channels_.link_reset(peer);
   if (shard_of(peer)) return;
   node_.replica.link_reset(node_.now(), peer);
   cross_node_.waiters.link_reset(peer);
 }
 
 void Node::peer_is_sending(NodeId from) {
+  channels_.heard(from);
   if (shard_of(from) || !node_.peers.accepts_messages_of(from)) return;
   peer_monitor_.heard(from, node_.now());
   node_.replica.peer_is_sending(node_.now(), from);
 }
 
 void Node::peer_lost(NodeId peer) {
+  channels_.lost(peer);
   if (shard_of(peer)) return shards_.lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
   node_.replica.peer_lost(node_.now(), peer);

@@ -44,7 +44,7 @@ class Node final : public PeerEvents {
   }
   std::optional<std::string> objection_to(const wire::Hello& hello,
                                           const wire::Hello* connected) override {
-    if (shard_of(hello.from)) return shards_.links().objection_to(hello);
+    if (shard_of(hello.from)) return shards_.objection_to(hello);
     return identity_.objection_to(hello, connected);
   }
   bool is_member(NodeId peer) const override { return node_.raft().membership().contains(peer); }
@@ -80,6 +80,7 @@ class Node final : public PeerEvents {
   // a cluster while the others began another one. The node must then be started again and join the
   // cluster.
   const std::optional<Rejoin>& rejoin() const { return identity_.rejoin(); }
+  bool is_shard_stopped() const { return node_.shard_refusal.has_value(); }
   bool is_stopping() const { return shutdown_.is_asked(); }
   // Closes all connections to clients. To be called once exit() has a value.
   void close_clients();
@@ -120,19 +121,28 @@ class Node final : public PeerEvents {
 
   Options& options_;
   Context node_;
+  Channels channels_;
+  Questions questions_{node_, channels_};
   frontend::Settings settings_ = make_settings(node_.options);
   frontend::SharedState shared_;
   Audit audit_{node_};
   Clients clients_{settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   Shutdown shutdown_{node_, clients_};
-  CrossNodeClients cross_node_{node_, shared_, settings_, for_clients_};
+  CrossNodeClients cross_node_{node_, questions_, shared_, settings_, for_clients_};
   HealthCollector health_{node_, shutdown_, settings_, for_clients_};
   Shards shards_;
   Services services_;
-  frontend::NodeServices for_clients_{
-      node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_, nullptr,
-      &shards_.tunnels()};
+  frontend::NodeServices for_clients_{node_.replica.machine(),
+                                      shared_,
+                                      services_,
+                                      services_,
+                                      services_,
+                                      clients_,
+                                      audit_,
+                                      nullptr,
+                                      &shards_.router(),
+                                      &shards_.tunnels()};
   Identity identity_;
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "frontend/sentinel_view.hpp"
+#include "frontend/core/sentinel_view.hpp"
 #include "node/exchange/peer_questions.hpp"
 
 namespace holdfast::node {

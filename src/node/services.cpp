@@ -3,7 +3,7 @@
 #include "base/checksum.hpp"
 #include "base/overload.hpp"
 #include "config/memory_limit.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -12,15 +12,20 @@ using kv::Reply;
 
 void Services::submit(replica::RequestKey key, const frontend::Request& request) {
   node_.has_work = true;
+  if (shards_.gate().take(key, request)) return;
   const auto now = [this](std::optional<Instant> known = {}) {
     return node_.submission_time(known);
+  };
+  const auto sender_in = [&](const kv::Call& call) {
+    if (frontend::is_far_client(key.client)) return call.sender;
+    return frontend::sender_of(clients_.state_of(key.client), node_.rules());
   };
   std::visit(
       Overload{
           [&](const frontend::Write& write) {
             cross_node_.subscribers.submit_changes();
             kv::Call call = write.call;
-            call.sender = frontend::sender_of(clients_.state_of(key.client), node_.rules());
+            call.sender = sender_in(call);
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
             cross_node_.waiters.write_submitted(call);
@@ -29,11 +34,17 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             shards_.note_read(read.call);
             // The age of a stale read must be exact.
             const Instant at = read.max_stale > Duration() ? now() : now(read.at);
-            if (!read.call.has(kv::flag::kRunsScript))
+            // Scripts and searches need the user, and so does the next owner of a slot that moves.
+            const kv::StateMachine& state = node_.replica.machine();
+            if (!read.call.has(kv::flag::kRunsScript | kv::flag::kOfThisNode) &&
+                !(state.users().changed_at() && state.shards().has_several()))
               return node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);
-            kv::Call call = read.call;  // kv::ScriptGuard needs the name of the user
-            call.sender = frontend::sender_of(clients_.state_of(key.client), node_.rules());
+            kv::Call call = read.call;
+            call.sender = sender_in(call);
             node_.replica.submit_read(at, key, call, read.max_stale, read.encode);
+          },
+          [&](const frontend::LongMerge& merge) {
+            node_.replica.submit_long_read(std::move(merge.job));
           },
           [&](replica::MemberRequest change) {
             const wire::Hello* hello = node_.peers.hello_of(change.node);

@@ -5,7 +5,7 @@
 #include "node/exchange/cross_node_clients.hpp"
 #include "node/health_collector.hpp"
 #include "node/lifecycle/shutdown.hpp"
-#include "node/shards/shards.hpp"
+#include "node/shards.hpp"
 
 namespace holdfast::node {
 
@@ -26,7 +26,9 @@ class Services final : public frontend::LocalReplica,
         shards_(shards),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users),
-        run_id_(run_id_of(start.seed)) {}
+        run_id_(run_id_of(start.seed)) {
+    shards.gate().release_to(std::bind_front(&Services::submit, this));
+  }
 
   void submit(replica::RequestKey key, const frontend::Request& request) override;
   void cancel_write(replica::RequestKey key) override {
@@ -35,7 +37,8 @@ class Services final : public frontend::LocalReplica,
   replica::Status status() const override { return node_.replica.status(); }
   std::uint64_t state_digest() override { return node_.replica.digest(); }
   bool is_catching_up() const override { return node_.is_catching_up(); }
-  bool is_current() const override { return node_.replica.is_current(); }
+  bool is_current() const override { return node_.replica.is_current() && !node_.is_asking_shards; }
+  bool is_shard_stopped() const override { return node_.shard_refusal.has_value(); }
   bool has_users() const override {
     return log_changes_users_ || node_.replica.machine().users().changed_at();
   }

@@ -359,5 +359,48 @@ TEST_F(ClerkWithPassword, WrongPasswordAfterALostReply_IsUnknown) {
   EXPECT_EQ(failure(), ClerkError::Kind::kUnknown);
 }
 
+// The clerk has reached shard 1 after a failure, so it lets the node forward its write.
+class ClerkAtShard : public Script {
+ protected:
+  ClerkAtShard() {
+    route.map = ShardMap::of(all_slots_at(1));
+    route.is_map_stale = false;
+    route.slot = key_slot("k");
+    core.follow(route, route.shard());
+    start(Kind::kWrite, kAppend);
+    disconnected();
+    EXPECT_EQ(connected(bulk("a1/1")), "send SESSION OPEN k");
+  }
+
+  static Value bulk(std::string text) { return {Value::Bulk{std::move(text)}}; }
+  static Value all_slots_at(std::int64_t shard) {
+    const Value slots{Value::Array{{integer(0), integer(16383)}}};
+    const Value fields{Value::Array{
+        {bulk("shard"), integer(shard), bulk("cluster"), bulk("a1"), bulk("slots"), slots}}};
+    return {Value::Array{std::vector<Value>(1, fields)}};
+  }
+
+  Route route;
+};
+
+TEST_F(ClerkAtShard, SlotHasLeftAfterTheOpening_TheWriteGoesToItsOwner) {
+  EXPECT_EQ(received(integer(1025)), "send SHARD STATUS");
+  received(all_slots_at(2));
+  EXPECT_TRUE(route.is_elsewhere);
+  EXPECT_FALSE(route.earlier);
+}
+
+TEST_F(ClerkAtShard, OpeningWasForwarded_TheOtherShardsSessionIsNotUsed) {
+  received(integer(1026));
+  EXPECT_EQ(received(all_slots_at(1)), "send CLUSTER SLOTS");
+  EXPECT_EQ(received({Value::Array{}}), "send SESSION OPEN k");
+}
+
+TEST_F(ClerkAtShard, ForwardedWriteFindsNoSession_AsksForRedirects) {
+  received(integer(1025));
+  EXPECT_EQ(received(all_slots_at(1)), "send ONCE 1025 1 ACK 1 APPEND k x");
+  EXPECT_EQ(received(error("NOSESSION there never was a session 1025")), "send CLUSTER SLOTS");
+}
+
 }  // namespace
 }  // namespace holdfast::client

@@ -41,6 +41,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
                    [&](const replica::MemberRequest& change) {
                      changes.push_back({key.request, change});
                    },
+                   [&](const LongMerge&) { record(key.request, false, {}); },
                    [&](const MakeSnapshot&) { snapshots.push_back(key.request); },
                    [&](const replica::FetchRequest& wanted) { fetches.push_back(wanted); },
                    [&](replica::EntriesRequest) { record(key.request, false, {}); },

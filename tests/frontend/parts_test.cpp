@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "frontend/multi_exec.hpp"
+#include "frontend/core/text.hpp"
 #include "frontend/node.hpp"
-#include "frontend/text.hpp"
+#include "frontend/requests/multi_exec.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -14,6 +14,8 @@ struct ConnectionParts : testing::Test {
     c.write_replies();
     return std::exchange(c.out.bytes, {}).joined();
   }
+
+  void SetUp() override { c.executor = std::make_unique<Executor>(c, Executor::Kind::kLocal); }
 
   FakeNode node;
   Settings settings;

@@ -1,4 +1,4 @@
-#include "frontend/redis_commands.hpp"
+#include "frontend/core/redis_commands.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "frontend/core/sentinel_view.hpp"
 #include "frontend/node.hpp"
-#include "frontend/sentinel_view.hpp"
 
 namespace holdfast::frontend {
 namespace {

@@ -25,8 +25,7 @@ replica::Timings recorded_timings(const std::vector<std::string>& args) {
                            .committed = kStart + milliseconds(15),
                            .execution = milliseconds(1)};
   const std::vector<std::string_view> views(args.begin(), args.end());
-  Writer out(timings.command);
-  kv::put_command(views, out);
+  timings.command.assign(views);
   return timings;
 }
 

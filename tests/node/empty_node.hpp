@@ -10,7 +10,7 @@
 
 namespace holdfast::node {
 
-// A machine whose clock the test sets. It records the log, and writes and sends nothing.
+// A machine whose clock the test sets. It records the log and the messages, and writes nothing.
 class FakeEnvironment final : public Environment {
  public:
   Instant now() const override { return time; }
@@ -24,7 +24,9 @@ class FakeEnvironment final : public Environment {
   void run(replica::LongRead /*read*/) override {}
   void connect_to(const std::map<NodeId, std::vector<Address>>& /*peers*/) override {}
   bool is_connected(NodeId peer) const override { return peer == connected; }
-  void send(std::vector<replica::Outgoing> /*messages*/) override {}
+  void send(std::vector<replica::Outgoing> messages) override {
+    sent.insert(sent.end(), messages.begin(), messages.end());
+  }
   void read_peers() override {}
   void begin_work(wire::Alive /*alive*/, Duration /*patience*/) override {}
   void end_work() override {}
@@ -38,6 +40,7 @@ class FakeEnvironment final : public Environment {
   NodeId connected;
   bool accepts_clients = true;
   std::vector<std::string> lines;
+  std::vector<replica::Outgoing> sent;
 };
 
 // This fixture gives the parts of a node their context, with an empty data folder.

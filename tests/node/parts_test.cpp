@@ -153,9 +153,12 @@ TEST(Delivery, NoLeaderForTooLong_WaitingClientGetsAnError) {
 TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
   FirstNode node;
   Delivery delivery(node.context, node.fake.shared, node.clients);
-  CrossNodeClients cross_node(node.context, node.fake.shared, node.settings, node.fake.services);
+  Channels channels(node.context, 1);
+  Questions questions(node.context, channels);
+  CrossNodeClients cross_node(node.context, questions, node.fake.shared, node.settings,
+                              node.fake.services);
   HealthCollector health(node.context, node.shutdown, node.settings, node.fake.services);
-  Shards shards(node.context, node.clients, node.start);
+  Shards shards(node.context, node.clients, node.fake.shared, channels, questions, node.start);
   Services services(node.context, node.clients, delivery, node.shutdown, cross_node, health, shards,
                     node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());

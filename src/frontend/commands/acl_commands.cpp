@@ -12,8 +12,8 @@
 #include "config/memory_limit.hpp"
 #include "frontend/commands/acl_rules.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/login.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/login.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
@@ -82,7 +82,7 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
       call.args.subspan(3), find_user(name, call.settings, call.services).value_or(kv::User()),
       call.services.replica.status().rules_for_writes);
   if (!rules) return rules.error();
-  const std::string default_password = password_rule(call.settings.password);
+  const std::string default_password = default_password_rule(call.settings, call.services);
   std::vector<std::string_view> write{kv::kSetUser, name, default_password};
   write.insert(write.end(), rules->begin(), rules->end());
   call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});

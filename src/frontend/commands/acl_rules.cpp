@@ -7,9 +7,9 @@
 #include <ranges>
 
 #include "frontend/commands/rows.hpp"
-#include "frontend/login.hpp"
-#include "frontend/redis_commands.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/login.hpp"
+#include "frontend/core/redis_commands.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/acl/users.hpp"
 
 namespace holdfast::frontend {
@@ -50,7 +50,7 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
   return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
 }
 
-// kv::Selector also asks about the categories of Redis that Holdfast does not have, such as @json.
+// kv::Selector also asks about the categories that Redis 8 has added, such as @json.
 // Replicas refuse those before kv::feature::kCategoriesInAcl, whereas they accept the name of any
 // command.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {

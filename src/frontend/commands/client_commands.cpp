@@ -6,7 +6,7 @@
 #include <set>
 #include "base/integer.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::frontend {
@@ -278,7 +278,10 @@ std::optional<Reply> take_client_ids(kv::Args& args, std::set<std::uint64_t>& id
 constexpr int kNodeIdShift = 40;
 
 std::uint64_t id_offset(const LocalCall& call) {
-  return call.client.is_peer ? call.settings.node.value() << kNodeIdShift : 0;
+  if (!call.client.is_peer) return 0;
+  const ShardId shard = call.services.machine.shards().own;
+  const NodeId node = shard > kHomeShard ? far_node(shard, call.settings.node) : call.settings.node;
+  return node.value() << kNodeIdShift;
 }
 
 ClientCondition is_not_client(std::uint64_t id) {
@@ -358,9 +361,9 @@ Reply join_lists(std::vector<Reply> lists) {
 std::optional<Reply> submit_client_list(LocalCall& call, std::uint64_t request) {
   Reply own = do_client_list(call);
   if (own.is_error() || call.client.cluster_aware) return own;
-  call.services.replica.submit(
-      {call.client.id, request},
-      AskPeers{peers_to_ask(call.services), call.args, std::move(own), join_lists});
+  call.services.replica.submit({call.client.id, request},
+                               AskPeers{peers_to_ask(call.services, !call.client.takes_one_shard()),
+                                        call.args, std::move(own), join_lists});
   return std::nullopt;
 }
 
@@ -387,6 +390,18 @@ Reply add_up_kills(std::vector<Reply> replies) {
   return sum;
 }
 
+// The operator must not believe that the user is locked out everywhere.
+std::optional<Reply> warn_of_older_shard(const NodeServices& services) {
+  for (const auto& [shard, group] : services.machine.shards().groups) {
+    if (!services.cluster.shard_status(shard).has_older_nodes) continue;
+    return Reply::error(
+        "ERR the connections at upgraded nodes are closed, but shard " +
+        std::to_string(shard.value()) +
+        " has older ones. Send this command to each shard that is not upgraded yet");
+  }
+  return std::nullopt;
+}
+
 // A user may be connected to any node, and so may a client that CLIENT LIST has shown.
 std::optional<Reply> submit_client_kill(LocalCall& call, std::uint64_t request) {
   const auto filter = call.args.size() == 3 ? ClientFilter{.names_connection = true}
@@ -395,9 +410,12 @@ std::optional<Reply> submit_client_kill(LocalCall& call, std::uint64_t request) 
   Reply own = do_client_kill(call);
   const bool has_found_none = own.is_error() || own == Reply::integer(0);
   if (!filter->names_user && !(filter->names_connection && has_found_none)) return own;
+  const bool is_for_store = !call.client.takes_one_shard();
+  if (filter->names_user && is_for_store) own = warn_of_older_shard(call.services).value_or(own);
   call.services.replica.submit(
       {call.client.id, request},
-      AskPeers{peers_to_ask(call.services), call.args, std::move(own), add_up_kills});
+      AskPeers{peers_to_ask(call.services, is_for_store || filter->names_user), call.args,
+               std::move(own), add_up_kills});
   return std::nullopt;
 }
 

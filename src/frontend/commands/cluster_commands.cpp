@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::int64_t kMaxStaleMs = 24 * 60 * 60 * 1000;
 
-// Only a cluster client asks for the nodes. From now on it gets -MOVED if another node leads.
+// A client that asks for the nodes gets -MOVED from now on if another node leads. With several
+// shards, see leave_cluster_mode().
 std::vector<ShardView> view_for_aware_client(LocalCall& call) {
   call.client.cluster_aware = true;
   return view_shards(call.client, call.services, call.settings);
@@ -41,6 +42,8 @@ Reply shard_node(const ClusterNode& node, const ShardView& view) {
 // [[first slot, last slot, [host, port, id, metadata] of the master and of each replica that can
 // serve]]
 Reply do_cluster_slots(LocalCall& call) {
+  // A Clerk routes by itself, and learns of moves only from MOVED.
+  call.client.wants_one_shard |= call.client.is_own_client;
   const std::vector<ShardView> views = view_for_aware_client(call);
   // After an error, clients ask another node.
   if (call.services.cluster.link() == Link::kCutOff) {
@@ -80,7 +83,7 @@ Reply do_cluster_shards(LocalCall& call) {
 // Holdfast has no cluster bus, so the port of the bus is 0.
 std::string node_line(const ClusterNode& node, const ShardView& view, const LocalCall& call) {
   const ClusterNode& first = view.nodes.front();
-  std::string text = node_name(node.id, view.shard) + " " + node.address.to_string() + "@0 ";
+  std::string text = node_name(node.id, view.shard) + " " + cluster_address(node.address) + "@0 ";
   if (node.is_self) text += "myself,";
   text += node.is_master ? "master" : "slave";
   // This format has no other flag that keeps clients away from a replica.

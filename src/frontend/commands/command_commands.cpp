@@ -2,9 +2,10 @@
 #include <array>
 #include <iterator>
 
+#include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/commands/syntax.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/categories.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/core/key_positions.hpp"
@@ -132,7 +133,7 @@ Reply info_entry(const Command& spec) {
 bool in_filter(const Command& spec, std::string_view by, std::string_view value,
                const std::optional<kv::Glob>& pattern) {
   if (same_word(by, "pattern")) return pattern && pattern->matches(spec.name);
-  if (same_word(by, "module")) return false;
+  if (same_word(by, "module")) return !value.empty() && module_of(spec) == value;
   return is_in_category(spec, value);
 }
 
@@ -162,6 +163,7 @@ std::optional<Reply> for_each_asked_key(LocalCall& call, Visit visit) {
   return std::nullopt;
 }
 
+// Clients keep this reply for routing, so it also has the commands that need newer rules.
 Reply do_command(LocalCall&) {
   Reply::Array entries;
   for (const Command* spec : top_specs()) entries.push_back(info_entry(*spec));
@@ -178,7 +180,8 @@ Reply do_command_info(LocalCall& call) {
   Reply::Array entries;
   for (const std::string_view name : call.args.subspan(2)) {
     const Command* spec = find_spec(name);
-    entries.push_back(spec != nullptr ? info_entry(*spec) : Reply::null());
+    const bool is_known = spec != nullptr && !is_of_unusable_module(*spec, call);
+    entries.push_back(is_known ? info_entry(*spec) : Reply::null());
   }
   return Reply::array(std::move(entries));
 }
@@ -195,7 +198,9 @@ Reply do_command_list(LocalCall& call) {
   const auto pattern = kv::Glob::parse(filtered ? args[4] : "", kv::Case::kIgnored);
   Reply::Array names;
   for (const Command* spec : all_specs()) {
-    if (filtered && !in_filter(*spec, args[3], args[4], pattern)) continue;
+    if (filtered &&
+        (!in_filter(*spec, args[3], args[4], pattern) || is_of_unusable_module(*spec, call)))
+      continue;
     names.push_back(Reply::bulk(std::string(spec->name)));
   }
   return Reply::array(std::move(names));

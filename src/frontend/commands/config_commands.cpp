@@ -4,7 +4,7 @@
 
 #include "config/setting.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/cluster_settings.hpp"

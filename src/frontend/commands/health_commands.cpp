@@ -1,6 +1,6 @@
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
-#include "health/checks.hpp"
+#include "frontend/core/text.hpp"
+#include "health/verdict.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -11,19 +11,21 @@ Reply do_raft_health(LocalCall& call) {
   if (call.args.size() > 2 && !is_raw) return syntax_error();
   const health::View view = call.services.cluster.health_view();
   if (is_raw) return Reply::bulk(health::encode(view));
+  const health::Verdict verdict = health::judge(view);
   Reply::Array problems;
-  for (const health::Problem& problem : health::examine(view)) {
+  for (const health::Problem& problem : verdict.problems) {
     Fields fields;
     fields.add("check", problem.check);
     fields.add("severity", problem.severity_name());
     fields.add("node", problem.node.value());
     fields.add("text", problem.text);
     fields.add("advice", problem.advice);
+    if (problem.shard != 0) fields.add("shard", problem.shard);
     problems.push_back(fields.take());
   }
   Fields fields;
   fields.add("ready", health::is_ready(health::readiness(view)) ? 1 : 0);
-  fields.add("summary", health::survival(view));
+  fields.add("summary", verdict.summary);
   fields.add("problems", Reply::array(std::move(problems)));
   return fields.take();
 }

@@ -1,8 +1,9 @@
 #include "base/integer.hpp"
-#include "frontend/cluster_view.hpp"
+#include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/login.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/login.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/call.hpp"
 #include "resp/errors.hpp"
 
@@ -25,6 +26,13 @@ Reply wrong_password(LocalCall& call, std::string_view user) {
                          call.settings.acllog_length_max);
   if (++call.client.wrong_passwords >= call.settings.wrong_passwords_max) {
     call.client.closing = true;
+  }
+  // The password may be right, and libraries give up after WRONGPASS. The attempt counts all the
+  // same, because it tells that the password is not one that this node knows.
+  if (call.client.are_users_loading) {
+    return Reply::error(resp::ErrorCode::kLoading,
+                        {"this node does not know this user or password, but is still receiving "
+                         "the data"});
   }
   return Reply::error(resp::ErrorCode::kWrongPassword,
                       {"invalid username-password pair or user is disabled."});
@@ -96,7 +104,7 @@ Reply describe_server(const LocalCall& call) {
     fields.add("mode", call.is_standalone() ? "standalone" : "cluster");
     fields.add("role", is_master ? "master" : "replica");
   }
-  fields.add("modules", Reply::array({}));
+  fields.add("modules", describe_modules(call));
   return fields.take();
 }
 
@@ -146,6 +154,10 @@ Reply do_ping(LocalCall& call) {
     return Reply::error(resp::ErrorCode::kMasterDown,
                         {"this node is cut off from the majority; use another one"});
   }
+  if (call.services.cluster.is_shard_stopped() && !call.services.is_sentinel()) {
+    return Reply::error(resp::ErrorCode::kMasterDown,
+                        {"this shard has stopped serving; see `holdfast doctor`"});
+  }
   // RESP2 clients that have subscribed take every reply for a message, which is an array.
   if (call.client.protocol == resp::Protocol::kResp2 &&
       call.services.shared.subscriptions.has_client(call.client.id)) {
@@ -183,6 +195,7 @@ Reply do_reset(LocalCall& call) {
   fresh.last_received_at = call.client.last_received_at;
   log_in_at_first(fresh, call.settings, call.services);
   fresh.wrong_passwords = call.client.wrong_passwords;
+  fresh.far_writes = call.client.far_writes;
   fresh.has_unknown_write = call.client.has_unknown_write;
   call.services.shared.statistics.monitors.erase(call.client.id);
   call.services.shared.subscriptions.remove_client(call.client.id);

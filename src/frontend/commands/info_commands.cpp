@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <array>
 
+#include "base/escape.hpp"
 #include "base/integer.hpp"
-#include "frontend/cluster_view.hpp"
+#include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
+#include "frontend/core/cluster_view.hpp"
 #include "kv/core/info_text.hpp"
+#include "kv/index/indexer.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -124,7 +127,7 @@ void clients(const Facts& facts, Section& section) {
   section.add("client_recent_max_input_buffer", totals.input_bytes_max);
   section.add("client_recent_max_output_buffer", totals.output_bytes_max);
   section.add("blocked_clients",
-              shared.waiters.size() + (shared.pause ? shared.pause->clients.size() : 0));
+              shared.waiters.counted() + (shared.pause ? shared.pause->clients.size() : 0));
   section.add("tracking_clients", shared.tracking.clients().size());
   section.add("pubsub_clients", totals.subscribing);
   section.add("watching_clients", totals.watching);
@@ -173,6 +176,21 @@ void caches(const Facts& facts, Section& section) {
     rule.budget_bytes = cache.budget_bytes;
     section.add(fmt::format("cache{}", number++),
                 fmt::format("{},keys={},bytes={}", rule.text(','), cache.keys, cache.bytes));
+  }
+}
+
+void search_indexes(const Facts& facts, Section& section) {
+  const kv::Indexer& indexer = facts.call.services.machine.indexer();
+  const std::vector<kv::IndexStatus> indexes = indexer.status();
+  section.add("search_number_of_indexes", indexes.size());
+  section.add("search_used_memory_indexes", indexer.bytes());
+  for (std::size_t number = 0; const kv::IndexStatus& index : indexes) {
+    const char* progress = index.percent < 100 ? "building" : "ready";
+    section.add(fmt::format("index{}", number++),
+                fmt::format("name={},db={},state={},percent={},documents={},failures={},bytes={}",
+                            with_escapes(index.name, {}, "\\,=:"), index.database,
+                            index.lacks_memory ? "no-memory" : progress, index.percent,
+                            index.documents, index.failures, index.bytes));
   }
 }
 
@@ -322,11 +340,25 @@ void cluster(const Facts& facts, Section& section) {
   section.add("cluster_enabled", facts.call.is_standalone() ? 0 : 1);
 }
 
+// Tools take the databases from here. A client of the whole store also gets those that may have
+// keys at other shards, because this node can't know that they are empty without waiting.
 void keyspace(const Facts& facts, Section& section) {
+  const LocalCall& call = facts.call;
+  const kv::ShardState& shards = call.services.machine.shards();
+  std::uint32_t listed = 0;  // the databases below this number are shown in any case
+  if (shards.has_several() && !call.client.takes_one_shard())
+    listed = shards.own == kHomeShard ? 1 : call.settings.databases;
+  std::uint32_t next = 0;
+  const auto add_empty_below = [&](std::uint32_t end) {
+    for (; next < std::min(end, listed); ++next) section.add_database(next, 0, 0, 0, 0);
+  };
   for (const replica::DatabaseStatus& database : facts.cluster.status.databases) {
+    add_empty_below(database.number);
     section.add_database(database.number, database.keys, database.keys_expiring,
                          database.ttl_mean_ms, database.hashes_expiring);
+    next = database.number + 1;
   }
+  add_empty_below(listed);
 }
 
 void raft(const Facts& facts, Section& section) {
@@ -358,6 +390,13 @@ void raft(const Facts& facts, Section& section) {
   section.add("raft_snapshot_total", status.snapshot_total);
 }
 
+void module_lines(const Facts& facts, Section& section) {
+  for (const std::string_view name : usable_modules(facts.call)) {
+    section.add("module", "name=" + std::string(name) + ",ver=" + std::to_string(kModuleVersion) +
+                              ",api=1,filters=0,usedby=[],using=[],options=[]");
+  }
+}
+
 struct Row {
   std::string_view title;
   void (*write)(const Facts&, Section&) = nullptr;  // the lines of the process follow these
@@ -372,7 +411,7 @@ constexpr std::array kSections = {
     Row{"Stats", stats},
     Row{"Replication", replication},
     Row{"CPU"},
-    Row{"Modules"},
+    Row{"Modules", module_lines},
     Row{"Commandstats", command_statistics, false},
     Row{"Latencystats", latency_statistics, false},
     Row{"Errorstats", error_statistics},
@@ -380,6 +419,7 @@ constexpr std::array kSections = {
     Row{"Keyspace", keyspace},
     Row{"Raft", raft},
     Row{"Caches", caches, false},
+    Row{"Search", search_indexes, false},
 };
 
 // INFO [section …]

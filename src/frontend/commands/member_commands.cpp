@@ -3,7 +3,7 @@
 
 #include "base/integer.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {

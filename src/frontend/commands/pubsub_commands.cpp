@@ -15,14 +15,18 @@ class VisibleSubscribers final : public kv::SubscriberView {
 
   std::uint64_t count(Topic kind, std::string_view name) const override {
     if (is_counted_by_master()) return 0;
-    const std::uint64_t own = call_.services.shared.subscriptions.count(kind, name);
-    return call_.client.cluster_aware ? own : own + logged().count(kind, name, call_.settings.node);
+    const Subscriptions& here = call_.services.shared.subscriptions;
+    if (!call_.client.cluster_aware)
+      return here.count(kind, name) + logged().count(kind, name, call_.settings.node);
+    const auto topic = here.topics(kind).find(name);
+    return topic == here.topics(kind).end() ? 0 : topic->second.own_clients();
   }
 
   std::vector<std::string_view> names(Topic kind) const override {
     std::vector<std::string_view> own, others, all;
-    std::ranges::copy(call_.services.shared.subscriptions.topics(kind) | std::views::keys,
-                      std::back_inserter(own));
+    for (const auto& [name, topic] : call_.services.shared.subscriptions.topics(kind)) {
+      if (!call_.client.cluster_aware || topic.own_clients() > 0) own.emplace_back(name);
+    }
     if (!call_.client.cluster_aware) others = logged().names(kind, call_.settings.node);
     std::ranges::set_union(own, others, std::back_inserter(all));
     return all;

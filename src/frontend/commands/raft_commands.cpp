@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
-#include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/text.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -32,7 +32,7 @@ Index awaited_index(const LocalCall& call, const replica::Status& status) {
 }
 
 // Returns how many nodes besides the leader have all writes of the client. If the outcome of a
-// write is unknown, maybe no other node has it.
+// write is unknown, maybe no other node has it. Of another shard, only the quorum is known.
 std::int64_t nodes_with_writes(const LocalCall& call) {
   if (call.client.has_unknown_write) return 0;
   const replica::Status status = call.services.replica.status();
@@ -41,7 +41,12 @@ std::int64_t nodes_with_writes(const LocalCall& call) {
     return match.first != call.settings.node && match.second >= awaited_index(call, status);
   };
   const auto known = static_cast<std::size_t>(std::ranges::count_if(status.match, has_all));
-  return static_cast<std::int64_t>(std::max(certain, known));
+  std::size_t nodes = std::max(certain, known);
+  for (const auto& [shard, group] : call.services.machine.shards().groups) {
+    if (call.client.has_written_at(shard))
+      nodes = std::min(nodes, call.services.cluster.shard_status(shard).group.nodes.size() / 2);
+  }
+  return static_cast<std::int64_t>(nodes);
 }
 
 // RAFT STATUS [DIGEST]: the names and the order of the fields are stable. DIGEST adds a digest of
@@ -102,6 +107,7 @@ Reply do_raft_status(LocalCall& call) {
 // A client asks this before it sends its password, to be sure that it has reached the right
 // cluster.
 Reply do_raft_id(LocalCall& call) {
+  call.client.is_own_client = true;
   std::string id = fmt::format("{:016x}", call.services.replica.status().membership.cluster);
   if (const kv::ShardState& shards = call.services.machine.shards(); shards.has_several())
     id += fmt::format("/{}", shards.own.value());

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "kv/core/categories.hpp"
 #include "kv/core/option_reader.hpp"
 

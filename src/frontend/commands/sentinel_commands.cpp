@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/login.hpp"
-#include "frontend/sentinel_view.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/login.hpp"
+#include "frontend/core/sentinel_view.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/info_text.hpp"
 #include "resp/errors.hpp"
 

@@ -1,5 +1,6 @@
+#include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -57,8 +58,8 @@ Reply do_lolwut(LocalCall& call) {
   return Reply::verbatim("Holdfast ver. " + call.settings.version + "\n");
 }
 
-Reply do_module_list(LocalCall&) {
-  return Reply::array({});
+Reply do_module_list(LocalCall& call) {
+  return describe_modules(call);
 }
 
 // SHUTDOWN [NOSAVE | SAVE | NOW | FORCE] …: all data is always saved, so the options do nothing.
@@ -154,10 +155,10 @@ constexpr LocalCommand kServerTable[] = {
     {.spec = {.name = "memory|stats", .arity = 2, .since = "4.0.0",
      .summary = "Shows figures about this node's memory."}, .run = do_memory_stats},
     {.spec = {.name = "module", .arity = -2, .since = "4.0.0",
-     .summary = "Modules, of which there are none."}, .kind = Kind::kContainer},
+     .summary = "The built-in modules."}, .kind = Kind::kContainer},
     help_of("module|help", group::kServer, "5.0.0"),
     {.spec = {.name = "module|list", .arity = 2, .flags = kAdmin, .since = "4.0.0",
-     .summary = "Returns an empty list: there are no modules."}, .run = do_module_list},
+     .summary = "Names the built-in modules of Redis."}, .run = do_module_list},
     {.spec = {.name = "monitor", .arity = 1, .flags = kAdmin | flag::kAlone, .since = "1.0.0",
      .summary = "Streams a line for each command that this node gets."}, .run = do_monitor,
      .kind = Kind::kMonitor},

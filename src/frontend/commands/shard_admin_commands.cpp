@@ -5,11 +5,14 @@
 #include <ranges>
 
 #include "base/integer.hpp"
-#include "frontend/cluster_view.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
-#include "kv/request/move_commands.hpp"
-#include "kv/request/shard_commands.hpp"
+#include "frontend/commands/shard_move_commands.hpp"
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/text.hpp"
+#include "kv/shard_commands/move_commands.hpp"
+#include "kv/shard_commands/recovery_commands.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -38,6 +41,12 @@ Reply describe_shard(const LocalCall& call, ShardId shard) {
   fields.add("used_memory", status.memory_bytes);
   fields.add("data_bytes", status.moves.data_bytes);
   fields.add("nodes", Reply::array(std::move(nodes)));
+  fields.add("stopped", std::string(kv::name_of(status.stop)));
+  fields.add("lost_slots", status.moves.lost_slots);
+  fields.add("catalog_version", status.catalog_version);
+  fields.add("generation", status.generation);
+  fields.add("backup_tag", status.backup_tag);
+  fields.add("answered", status.has_answered ? 1 : 0);
   return fields.take();
 }
 
@@ -48,36 +57,6 @@ Reply do_shard_status(LocalCall& call) {
     shards.push_back(describe_shard(call, own_shard(call.services, call.settings)));
   for (const ShardId shard : state.groups | std::views::keys)
     shards.push_back(describe_shard(call, shard));
-  return Reply::array(std::move(shards));
-}
-
-Reply do_shard_moves(LocalCall& call) {
-  const kv::ShardState& state = call.services.machine.shards();
-  const kv::MovePlan& plan = state.moves.plan;
-  Reply::Array shards;
-  for (const ShardId shard : state.groups | std::views::keys) {
-    const kv::MoveStatus moves = call.services.cluster.shard_status(shard).moves;
-    SlotSet coming = plan.slots.contains(shard) ? plan.slots.at(shard) : SlotSet();
-    coming.remove(state.slots.slots_of(shard));
-    Reply::Array stays;
-    for (const auto& [slot, key] : moves.stays)
-      stays.push_back(Reply::array_of(Reply::integer(slot), Reply::bulk_of(key)));
-    Fields fields;
-    fields.add("shard", shard.value());
-    fields.add("plan", plan.id);
-    fields.add("coming", Reply::array(slot_bounds(coming)));
-    fields.add("sending", moves.outgoing_step ? 1 : 0);
-    fields.add("sent_bytes", moves.sent_bytes);
-    fields.add("room_bytes", std::min<std::uint64_t>(moves.room_bytes, INT64_MAX));
-    fields.add("lost_slots", moves.lost_slots);
-    fields.add("trouble", moves.trouble);
-    fields.add("stays", Reply::array(std::move(stays)));
-    if (shard == state.own) {
-      const auto& step = state.moves.outgoing;
-      fields.add("handing_over", step && step->phase != kv::Outgoing::Phase::kCopying ? 1 : 0);
-    }
-    shards.push_back(fields.take());
-  }
   return Reply::array(std::move(shards));
 }
 
@@ -133,6 +112,43 @@ std::optional<Reply> submit_as_internal(LocalCall& call, std::uint64_t request) 
   return std::nullopt;
 }
 
+// The catalog has the users, so a client that may replace it could give itself any right.
+std::optional<Reply> refuse_catalog(const LocalCall& call) {
+  if (!kv::has(call.services.machine.rules(), kv::feature::kShardRecovery))
+    return kv::not_in_force("shard");
+  if (!call.client.is_restricted) return std::nullopt;
+  return Reply::error(resp::ErrorCode::kNoPermission,
+                      {"only a user with all permissions may read or replace the catalog"});
+}
+
+Reply do_shard_catalog(LocalCall& call) {
+  if (auto refusal = refuse_catalog(call)) return std::move(*refusal);
+  if (call.services.machine.shards().catalog_version == 0)
+    return Reply::error("ERR this cluster is no shard of a store");
+  return Reply::bulk(call.services.machine.catalog());
+}
+
+std::optional<Reply> submit_shard_adopt(LocalCall& call, std::uint64_t request) {
+  if (auto refusal = refuse_catalog(call)) return refusal;
+  if (own_shard(call.services, call.settings) != kHomeShard)
+    return Reply::error("ERR this cluster is not a shard 1");
+  const kv::ShardGroup own = call.services.cluster.shard_status(kHomeShard).group;
+  if (auto refusal = refuse_unreachable(own, "1")) return refusal;
+  const std::string encoded = own.encoded();
+  const std::vector<std::string_view> words{kv::kAdoptStore, call.args[2], encoded};
+  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});
+  return std::nullopt;
+}
+
+std::optional<Reply> submit_shard_follow(LocalCall& call, std::uint64_t request) {
+  if (auto refusal = refuse_catalog(call)) return refusal;
+  return submit_as_internal<kv::kFollowHome>(call, request);
+}
+
+bool is_catalog_argument(kv::Args /*args*/, std::size_t at) {
+  return at >= 2;
+}
+
 }  // namespace
 
 // clang-format off
@@ -143,18 +159,35 @@ constexpr LocalCommand kShardAdminTable[] = {
     help_of("shard|help", group::kCluster, "0.4.0"),
     {.spec = {.name = "shard|accept", .arity = 2, .flags = kAdmin | kLogged, .since = "0.4.0",
      .summary = "Lets this shard serve the slots whose keys are lost."},
-     .submit = submit_as_internal<kv::kAcceptLoss>},
+     .submit = submit_as_internal<kv::AcceptLoss::kName>},
+    {.spec = {.name = "shard|adopt", .arity = 3, .flags = kAdmin | kLogged,
+     .is_secret = is_catalog_argument, .since = "0.5.0", .syntax = "catalog",
+     .summary = "Prepares this cluster to take the place of a lost shard 1."},
+     .submit = submit_shard_adopt},
+    {.spec = {.name = "shard|catalog", .arity = 2, .flags = kAdmin, .since = "0.5.0",
+     .summary = "Returns this shard's copy of the store's shards, users, functions and settings."},
+     .run = do_shard_catalog},
+    {.spec = {.name = "shard|follow", .arity = 3, .flags = kAdmin | kLogged,
+     .is_secret = is_catalog_argument, .since = "0.5.0", .syntax = "catalog",
+     .summary = "Gives this shard the catalog of a new shard 1."},
+     .submit = submit_shard_follow},
+    {.spec = {.name = "shard|readmit", .arity = 4, .flags = kAdmin | kLogged, .since = "0.5.0",
+     .syntax = "shard cluster", .summary = "Takes a removed shard back into the store."},
+     .submit = submit_as_internal<kv::kReadmitShard>},
+    {.spec = {.name = "shard|resume", .arity = 2, .flags = kAdmin | kLogged, .since = "0.5.0",
+     .summary = "Lets a shard that has stopped serving go on with the data that it has."},
+     .submit = submit_as_internal<kv::kResumeShard>},
     {.spec = {.name = "shard|detach", .arity = 4, .flags = kAdmin | kLogged, .since = "0.4.0",
      .syntax = "shard origin", .summary = "Lets another cluster take the place of a lost shard."},
      .submit = submit_as_internal<kv::kDetachShard>},
     {.spec = {.name = "shard|hold", .arity = 3, .flags = kAdmin, .since = "0.4.0",
      .syntax = "milliseconds", .summary = "Keeps this shard's slots in place, for a backup."},
-     .submit = submit_as_internal<kv::kHoldMoves>},
+     .submit = submit_as_internal<kv::HoldMoves::kName>},
     {.spec = {.name = "shard|moves", .arity = 2, .flags = kAdmin, .since = "0.4.0",
      .summary = "Tells how far each shard has come with the planned moves."},
      .run = do_shard_moves},
     {.spec = {.name = "shard|plan", .arity = -4, .flags = kAdmin | kLogged, .since = "0.4.0",
-     .syntax = "pause-ms bytes-per-second [first-slot last-slot shard ...]",
+     .syntax = "pause-ms bytes-per-second [first-slot last-slot shard ...] [EVICT]",
      .summary = "Replaces the plan of moves, which the shards carry out by themselves."},
      .submit = submit_as_internal<kv::kPlanMoves>},
     {.spec = {.name = "shard|remove", .arity = 3, .flags = kAdmin | kLogged, .since = "0.4.0",
@@ -169,6 +202,9 @@ constexpr LocalCommand kShardAdminTable[] = {
      .since = "0.4.0",
      .summary = "Keeps this connection to this shard, so that nothing is forwarded."},
      .run = do_shard_only, .kind = LocalCommand::Kind::kNeverPaused},
+    {.spec = {.name = "shard|sizes", .arity = 2, .flags = kAdmin, .since = "0.5.0",
+     .summary = "Tells the memory of this shard's slots, and its room for more."},
+     .run = do_shard_sizes},
     {.spec = {.name = "shard|status", .arity = 2, .categories = categories({"connection"}),
      .since = "0.4.0", .summary = "Describes each shard: its slots, nodes, leader and size."},
      .run = do_shard_status},

@@ -5,7 +5,7 @@
 
 #include "base/integer.hpp"
 #include "frontend/commands/rows.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 
 namespace holdfast::frontend {
 namespace {

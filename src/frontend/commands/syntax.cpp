@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 
 namespace holdfast::frontend {
 

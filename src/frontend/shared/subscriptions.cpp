@@ -23,6 +23,7 @@ std::size_t bytes_for_topic(Subscriptions::Kind kind, std::string_view name) {
 
 void Subscriptions::add(std::uint64_t client, Kind kind, std::string_view name) {
   const auto at = static_cast<std::size_t>(kind);
+  if (is_far_client(client) && !has_client(client)) ++far_clients_;
   Client& subscriber = clients_[client];
   if (!subscriber.names[at].emplace(name).second) return;
   subscriber.bytes += bytes_for(name);
@@ -77,7 +78,9 @@ void Subscriptions::remove(std::uint64_t client, Kind kind, std::string_view nam
   bytes -= bytes_for(name);
   bytes_ -= bytes_for(name);
   names[at].erase(names[at].find(name));
-  if (std::ranges::all_of(names, &Names::empty)) clients_.erase(found);
+  if (!std::ranges::all_of(names, &Names::empty)) return;
+  clients_.erase(found);
+  if (is_far_client(client)) --far_clients_;
 }
 
 void Subscriptions::set_pending(std::uint64_t client, bool is_pending) {

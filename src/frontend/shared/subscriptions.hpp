@@ -1,5 +1,7 @@
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -7,14 +9,14 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 
+#include "frontend/shared/far_client.hpp"
 #include "kv/state/subscribers.hpp"
 
 namespace holdfast::frontend {
 
-// The channels and patterns to which the clients of a node have subscribed.
+// The channels and patterns to which the clients of a node have subscribed, and its far clients.
 class Subscriptions {
  public:
   using Kind = kv::Subscribers::Kind;
@@ -34,6 +36,7 @@ class Subscriptions {
 
   // Whether no client wants any message.
   bool empty() const { return clients_.empty() && pending_.empty(); }
+  bool has_own_clients() const { return clients_.size() > far_clients_ || !pending_.empty(); }
   bool has(std::uint64_t client, Kind kind, std::string_view name) const;
   bool has_client(std::uint64_t client) const { return clients_.contains(client); }
   Counts counts_of(std::uint64_t client) const;
@@ -56,6 +59,11 @@ class Subscriptions {
   // All names with at least one subscriber.
   struct Topic {
     std::set<std::uint64_t> clients;
+
+    std::size_t own_clients() const {
+      return static_cast<std::size_t>(
+          std::distance(clients.begin(), clients.lower_bound(kFirstFarClient)));
+    }
   };
   using Topics = std::map<std::string, Topic, std::less<>>;
   const Topics& topics(Kind kind) const { return topics_[static_cast<std::size_t>(kind)]; }
@@ -83,11 +91,12 @@ class Subscriptions {
   void count_topic(Kind kind, const Topics::value_type& topic, int sign);
   void note_change(Kind kind, std::string_view name, std::size_t before, std::size_t after);
 
-  std::array<Topics, 3> topics_;                       // by kind
-  std::unordered_map<std::uint64_t, Client> clients_;  // those with a subscription
-  std::set<std::uint64_t> pending_;                    // see set_pending()
+  std::array<Topics, 3> topics_;                              // by kind
+  boost::unordered_flat_map<std::uint64_t, Client> clients_;  // those with a subscription
+  std::set<std::uint64_t> pending_;                           // see set_pending()
   kv::PatternIndex patterns_;
-  std::size_t bytes_ = 0;  // of all clients
+  std::size_t far_clients_ = 0;  // in clients_
+  std::size_t bytes_ = 0;        // of all clients
   Changes changes_;
   std::uint64_t digest_ = 0;
 };

@@ -11,13 +11,17 @@ void Tracking::start(std::uint64_t client, const TrackingMode& mode) {
   for (const std::string& prefix : mode.prefixes) prefixes_[prefix].insert(client);
 }
 
-void Tracking::stop(std::uint64_t client, const TrackingMode& mode) {
-  clients_.erase(client);
+void Tracking::remove_prefixes(std::uint64_t client, const TrackingMode& mode) {
   for (const std::string& prefix : mode.prefixes) {
     const auto at = prefixes_.find(prefix);
     at->second.erase(client);
     if (at->second.empty()) prefixes_.erase(at);
   }
+}
+
+void Tracking::stop(std::uint64_t client, const TrackingMode& mode) {
+  clients_.erase(client);
+  remove_prefixes(client, mode);
   // Otherwise keys that no client has any more would remain until they change.
   if (clients_.empty()) forget_keys();
 }

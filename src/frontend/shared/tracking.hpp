@@ -41,6 +41,7 @@ class Tracking {
   // Turns tracking on or off for a client. With BCAST, `mode` has the prefixes.
   void start(std::uint64_t client, const TrackingMode& mode);
   void stop(std::uint64_t client, const TrackingMode& mode);
+  void remove_prefixes(std::uint64_t client, const TrackingMode& mode);
   // The client has read the key.
   void remember(std::uint64_t client, std::string_view key);
   // Returns the clients that have read the key, and forgets them. Some of them may have

@@ -22,6 +22,14 @@ bool is_contested(const kv::Awaited& awaited) {
 
 void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awaited> awaited,
                   Instant deadline) {
+  // A place that another shard has given may be taken here.
+  const auto is_taken_for = [&](const kv::Awaited& key) {
+    const auto queue = queues_.find(key);
+    return queue != queues_.end() &&
+           (queue->second.idle.contains(place) || queue->second.trying.contains(place));
+  };
+  while (std::ranges::any_of(awaited, is_taken_for)) ++place;
+  last_place_ = std::max(last_place_, place);
   const auto [at, is_new] = waiters_.try_emplace(client, Waiter{place, {}, deadline});
   CHECK(is_new);
   for (kv::Awaited& key : awaited) {
@@ -34,6 +42,16 @@ void Waiters::add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awa
   }
   if (awaited.empty()) without_keys_.insert(client);
   if (deadline != Instant::max()) deadlines_.emplace(deadline, client);
+}
+
+void Waiters::set_far(std::uint64_t client, bool is_far) {
+  far_.erase(client);
+  if (is_far && contains(client)) far_.insert(client);
+}
+
+void Waiters::wake(std::uint64_t client, bool is_early) {
+  Waiter& waiter = waiters_.at(client);
+  if (waiter.state == Try::kNone) begin_to_try(waiter, is_early ? Try::kEarly : Try::kDue);
 }
 
 void Waiters::found_nothing(std::uint64_t client) {
@@ -56,6 +74,7 @@ void Waiters::remove(std::uint64_t client) {
     }
   }
   without_keys_.erase(client);
+  far_.erase(client);
   deadlines_.erase({waiter.deadline, client});
   waiters_.erase(at);
 }
@@ -256,7 +275,11 @@ std::size_t Waiters::remote_ahead(Queues::iterator queue) const {
 
 std::uint64_t Waiters::begin_to_try(Queue& first_of, Try state) {
   const std::uint64_t client = first_of.idle.begin()->second;
-  Waiter& waiter = waiters_.at(client);
+  begin_to_try(waiters_.at(client), state);
+  return client;
+}
+
+void Waiters::begin_to_try(Waiter& waiter, Try state) {
   waiter.state = state;
   if (state == Try::kDue) ++due_tries_;
   for (const auto queue : waiter.queues) {
@@ -264,7 +287,6 @@ std::uint64_t Waiters::begin_to_try(Queue& first_of, Try state) {
     queue->second.trying.insert(waiter.place);
     if (state == Try::kInDoubt) ++queue->second.in_doubt;
   }
-  return client;
 }
 
 void Waiters::stop_trying(Waiter& waiter) {

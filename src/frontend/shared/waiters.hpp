@@ -39,11 +39,18 @@ class Waiters {
   // Returns the next place. A client takes it when its command arrives, since it may wait for the
   // first reply longer than those that come after it.
   std::uint64_t take_place() { return last_place_ = (last_place_ | kNodeBits) + 1 + node_.value(); }
+  // Slots have moved at this cluster time. Their clients bring their places along, and all shards
+  // give higher ones from now on. A millisecond has room for 64 places.
+  void note_handover(std::uint64_t time_ms) {
+    last_place_ = std::max(last_place_, time_ms * 64 * (kNodeBits + 1));
+  }
   void set_node(NodeId node) { node_ = node; }
   // The client waits at this place. Without keys, it waits for something else, and tries again in
   // every turn of the node. REQUIRES: it does not wait yet.
   void add(std::uint64_t client, std::uint64_t place, std::vector<kv::Awaited> awaited,
            Instant deadline);
+  // Another shard has chosen the client, which is trying from now on.
+  void wake(std::uint64_t client, bool is_early);
   // The client tried, and found nothing.
   void found_nothing(std::uint64_t client);
   void remove(std::uint64_t client);  // does nothing if the client does not wait
@@ -107,6 +114,9 @@ class Waiters {
     return queues.empty() ? nullptr : &queues.front()->first;
   }
   std::size_t size() const { return waiters_.size(); }
+  // A client that waits for a key of another shard is counted only by that shard's host.
+  void set_far(std::uint64_t client, bool is_far);
+  std::size_t counted() const { return size() - far_.size(); }
   struct KeyCounts {
     std::size_t all = 0;        // different keys for which clients wait
     std::size_t of_groups = 0;  // those for which XREADGROUP waits, also for the end of its group
@@ -146,12 +156,14 @@ class Waiters {
   std::size_t remote_ahead(Queues::iterator queue) const;
   // Returns the first idle client, which is trying from now on.
   std::uint64_t begin_to_try(Queue& first_of, Try state);
+  void begin_to_try(Waiter& waiter, Try state);
   void stop_trying(Waiter& waiter);
 
   std::unordered_map<std::uint64_t, Waiter> waiters_;  // by client
   std::uint64_t last_place_ = 0;
   std::set<std::pair<Instant, std::uint64_t>> deadlines_;  // with the client
   std::set<std::uint64_t> without_keys_;                   // clients
+  std::set<std::uint64_t> far_;                            // see set_far()
   // A queue without clients is erased by take_ready(), so changed_ never has a dangling iterator.
   Queues queues_;
   std::vector<Queues::iterator> changed_;

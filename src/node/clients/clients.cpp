@@ -2,6 +2,7 @@
 
 #include "base/planted.hpp"
 #include "base/prefixes.hpp"
+#include "frontend/compat/guest.hpp"
 #include "resp/errors.hpp"
 
 #include <algorithm>
@@ -59,7 +60,7 @@ Client& Clients::accept_guest(Instant now, std::string address, ClientStream& st
   auto& client = clients_[++accepted_];
   client = std::make_unique<Client>(accepted_, std::move(address), settings_, services_, stream,
                                     *this, now);
-  client->connection_.serve_as_guest();
+  client->connection_.serve_with<frontend::Guest>();
   ++guests_;
   if (is_draining_) client->drain();
   return *client;
@@ -153,6 +154,7 @@ bool Clients::make_room() {
 }
 
 void Clients::complete(Instant now, replica::Completion&& completion) {
+  if (is_far(completion.key.client)) return far_->complete(std::move(completion));
   Client* client = find_open(completion.key.client);
   if (client == nullptr) return;
   const bool has_failed =
@@ -228,7 +230,7 @@ void Clients::dismiss(Instant now) {
 
 // A client may also wait for a reply from another shard, or for a slot that is changing hands.
 bool Clients::is_idle() const {
-  return receivers_.empty() &&
+  return receivers_.empty() && (far_ == nullptr || far_->is_idle()) &&
          std::ranges::all_of(clients_ | std::views::values, [](const auto& client) {
            const frontend::Connection& connection = client->connection_;
            const bool is_answered =
@@ -257,15 +259,17 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
   const std::string* last_pattern = nullptr;
   std::array<std::string_view, 4> pattern_parts{"pmessage", "", channel, message.text};
   frontend::Push of_pattern(pattern_parts);
-  const bool is_for_guests = message.is_sharded || kv::is_event_channel(channel);
+  const bool is_of_slot = message.is_sharded || kv::is_event_channel(channel);
   const auto deliver = [&](Client& client, const std::string* pattern) {
-    if (client.connection_.state().is_guest && !is_for_guests) return;
+    const frontend::ClientState& state = client.connection_.state();
+    if (state.is_guest && (!is_of_slot || message.shard)) return;
+    if (state.takes_one_shard() && is_of_slot && message.shard) return;
     if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
     if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
       pattern_parts[1] = *pattern;
       of_pattern = frontend::Push(pattern_parts, share);
     }
-    client.connection_.push(now, pattern == nullptr ? plain : of_pattern);
+    client.connection_.push(now, pattern == nullptr ? plain : of_pattern, message.shard);
     client.got_message(now);
   };
   // The message may come from a transaction that has also changed its client's subscriptions.
@@ -299,7 +303,7 @@ void Clients::invalidate(Instant now, Changes changes) {
 }
 
 void Clients::tell_readers(Instant now, const replica::Notice::Changed& change) {
-  if (change.key) return tell_readers(now, *change.key, change.client);
+  if (change.key) return tell_readers(now, *change.key, change.client, change.shard);
   frontend::Tracking& tracking = services_.shared.tracking;
   for (const std::uint64_t id : tracking.clients()) {
     if (Client* client = find_open(id)) invalidate(now, *client, {});
@@ -307,7 +311,8 @@ void Clients::tell_readers(Instant now, const replica::Notice::Changed& change) 
   tracking.forget_keys();
 }
 
-void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by) {
+void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t changed_by,
+                           ShardId from) {
   frontend::Tracking& tracking = services_.shared.tracking;
   for (const std::uint64_t id : tracking.take_readers(key)) {
     Client* client = find_open(id);
@@ -318,7 +323,7 @@ void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t ch
       // It may have the value that it has just written, so it must be told about the next change.
       tracking.remember(id, key);
     } else {
-      invalidate(now, *client, std::array<std::string_view, 1>{key});
+      invalidate(now, *client, std::array<std::string_view, 1>{key}, from);
     }
   }
 }
@@ -339,38 +344,37 @@ void Clients::broadcast(Instant now, Changes changes) {
   for (const auto& [prefix, concerned] : by_prefix) {
     for (const std::uint64_t id : prefixes.find(prefix)->second) {
       Client* client = find_open(id);
-      if (client == nullptr) continue;
+      const ShardId from = concerned.front()->shard;
+      if (client == nullptr || (from && client->connection_.state().takes_one_shard())) continue;
       const bool no_loop = client->connection_.tracking().no_loop;
       keys.clear();
       for (const auto* change : concerned) {
-        const auto& [key, changed_by] = *change;
+        const auto& [key, changed_by, shard] = *change;
         if (!no_loop || id != changed_by) keys.push_back(*key);
       }
-      if (!keys.empty()) invalidate(now, *client, keys);
+      if (!keys.empty()) invalidate(now, *client, keys, from);
     }
   }
 }
 
-void Clients::invalidate(Instant now, Client& client, kv::Args keys) {
+void Clients::invalidate(Instant now, Client& client, kv::Args keys, ShardId from) {
+  const bool is_also_early = client.connection_.note_invalidation(from);
   const std::uint64_t redirect = client.connection_.tracking().redirect;
   Client* receiver = redirect == 0 ? &client : find_open(redirect);
   if (receiver == nullptr) {
     client.connection_.redirect_broke(now);
     return client.touch();
   }
-  receiver->connection_.invalidate(now, keys, redirect != 0);
+  receiver->connection_.invalidate(now, keys, redirect != 0, is_also_early && redirect == 0);
   receiver->got_output(now);
 }
 
-void Clients::invalidate(Instant now, std::uint64_t id, kv::Args keys) {
-  if (Client* client = find_open(id)) invalidate(now, *client, keys);
+void Clients::invalidate(Instant now, std::uint64_t id, ShardId from, kv::Args keys) {
+  if (Client* client = find_open(id)) invalidate(now, *client, keys, from);
 }
 
-void Clients::tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event) {
-  Client* client = find_open(id);
-  if (client == nullptr) return;
-  client->connection_.tunnel_event(now, event);
-  client->got_output(now);
+void Clients::tell_executors(Instant now, const std::function<void(frontend::Executor&)>& report) {
+  for (const std::uint64_t id : clients_ | std::views::keys) tell_executor(now, id, report);
 }
 
 void Clients::limit_tracked_keys(Instant now) {
@@ -384,9 +388,18 @@ void Clients::limit_tracked_keys(Instant now) {
 void Clients::let_waiters_try(Instant now) {
   if (services_.shared.pause) return;
   frontend::Waiters& waiters = services_.shared.waiters;
-  const auto available = [&](const kv::Awaited& key) { return services_.machine.available(key); };
+  // The owner of a key wakes the clients that wait for it at other shards.
+  const auto available = [&](const kv::Awaited& awaited) {
+    const kv::ShardState& shards = services_.machine.shards();
+    const bool is_here =
+        !shards.has_several() ||
+        shards.own == (awaited.database == 0 ? shards.slots.range_of(key_slot(awaited.key)).owner
+                                             : kHomeShard);
+    return is_here ? services_.machine.available(awaited) : 0;
+  };
   do {
     for (const std::uint64_t id : waiters.take_ready(now, available)) {
+      if (is_far(id)) far_->wake(id);
       Client* client = find_open(id);
       if (client != nullptr && client->connection_.try_again(now)) client->touch();
     }
@@ -394,6 +407,7 @@ void Clients::let_waiters_try(Instant now) {
 }
 
 bool Clients::end_wait(Instant now, std::uint64_t id, const kv::Reply& reply) {
+  if (is_far(id)) far_->end_wait(id);
   Client* client = find_open(id);
   if (client == nullptr || !client->connection_.end_wait(now, reply)) return false;
   client->touch();

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/clients/client.hpp"
+#include "node/clients/far_clients.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::node {
@@ -32,6 +33,12 @@ class Clients final : public frontend::ConnectedClients {
                  const std::optional<std::string>& certificate_name = {});
   // The same for the far end of a tunnel, which no limit refuses; see frontend::Guest.
   Client& accept_guest(Instant now, std::string address, ClientStream& stream);
+  // REQUIRES: they outlive all further calls.
+  void set_far_clients(FarClients& far) { far_ = &far; }
+  FarClients* far_clients() const { return far_; }
+  const frontend::Settings& settings() const { return settings_; }
+  frontend::NodeServices& services() const { return services_; }
+
   // Passes the reply to its client, if that is still connected.
   void complete(Instant now, replica::Completion&& completion);
   // Sends the replies, resumes reading from clients whose replies were sent, and closes finished
@@ -77,12 +84,19 @@ class Clients final : public frontend::ConnectedClients {
   // These are its two halves: for the clients that have read a key, and for those with BCAST.
   void tell_readers(Instant now, const replica::Notice::Changed& change);
   void broadcast(Instant now, Changes changes);
-  void invalidate(Instant now, std::uint64_t id, kv::Args keys);  // no keys: all of them
+  void invalidate(Instant now, std::uint64_t id, ShardId from,
+                  kv::Args keys);  // no keys: all of them
   // See frontend::Connection. These do nothing if the client is gone.
-  void tunnel_event(Instant now, std::uint64_t id, const frontend::TunnelEvent& event);
+  void tell_executor(Instant now, std::uint64_t id, const auto& report) {
+    Client* client = find_open(id);
+    if (client == nullptr) return;
+    client->connection_.tell_executor(now, report);
+    client->got_output(now);
+  }
   void end_login_delay(Instant now, std::uint64_t id);
   // Reports an event, such as Connection::end_pause(), to all connections.
   void tell_all(Instant now, void (frontend::Connection::*event)(Instant));
+  void tell_executors(Instant now, const std::function<void(frontend::Executor&)>& report);
   // Closes the connections of those that have subscribed to a channel, or whose pending transaction
   // may have, at the end of the turn. Returns how many there are.
   std::size_t close_subscribers();
@@ -95,7 +109,9 @@ class Clients final : public frontend::ConnectedClients {
     return clients_.at(id)->connection_.state();
   }
 
-  bool has_client(std::uint64_t id) const override { return find_open(id) != nullptr; }
+  bool has_client(std::uint64_t id) const override {
+    return is_far(id) ? far_->has_client(id) : find_open(id) != nullptr;
+  }
   void for_each(const Visit& visit) const override;
   void notify_monitors(const std::string& line) override;
   std::string list(Instant now, const frontend::ClientFilter& filter,
@@ -125,16 +141,19 @@ class Clients final : public frontend::ConnectedClients {
   frontend::Push::Bytes maybe_share(const std::string& message);
   void limit_tracked_keys(Instant now);
   // `changed_by` is the client that has changed the key, or zero.
-  void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by);
+  void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by,
+                    ShardId from = {});
   // Tells the client, or the one that it has chosen by CLIENT TRACKING REDIRECT, to drop these keys
   // from its cache. No keys: all of them.
-  void invalidate(Instant now, Client& client, kv::Args keys);
+  void invalidate(Instant now, Client& client, kv::Args keys, ShardId from = {});
+  bool is_far(std::uint64_t id) const { return far_ != nullptr && frontend::is_far_client(id); }
   // Returns null if the client is not connected.
   Client* find_open(std::uint64_t id) const;
 
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
 
+  FarClients* far_ = nullptr;
   BufferLimit buffers_{settings_};
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Client>> clients_;  // by number from 1
   std::vector<Client*> touched_;          // see Client::is_touched_

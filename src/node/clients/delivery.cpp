@@ -2,7 +2,7 @@
 
 #include "base/overload.hpp"
 #include "base/planted.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -31,11 +31,13 @@ void Delivery::tell_clients(replica::Output& output) {
 kv::ApplyEvents::Interest Delivery::interest() const {
   const bool has_caches = !shared_.tracking.clients().empty();
   const bool has_readers = shared_.waiters.has_readers() && !shared_.pause;
-  return {.messages = !shared_.subscriptions.empty(),
-          .changes = has_caches || shared_.waiters.size() > 0,
-          .calls = !shared_.statistics.monitors.empty(),
-          .expiries = has_caches,
-          .wakes_reader = has_readers ? &wakes_reader_ : nullptr};
+  kv::ApplyEvents::Interest wanted{.messages = !shared_.subscriptions.empty(),
+                                   .changes = has_caches || shared_.waiters.size() > 0,
+                                   .calls = !shared_.statistics.monitors.empty(),
+                                   .expiries = has_caches,
+                                   .wakes_reader = has_readers ? &wakes_reader_ : nullptr};
+  if (const FarClients* far = clients_.far_clients()) far->add_interest(wanted);
+  return wanted;
 }
 
 bool Delivery::deliver(Instant now, Results& results) {
@@ -50,6 +52,7 @@ bool Delivery::deliver(Instant now, Results& results) {
 // Passes on the notices that come before the next reply.
 bool Delivery::notify_clients(Instant now, Results& results) {
   constexpr std::size_t kChangesAtOnceMax = 4096;
+  FarClients* const far = clients_.far_clients();
   std::vector<replica::Notice::Changed> changes;
   const auto note = [&](replica::Notice::Changed change) {
     shared_.waiters.key_changed(change.key);
@@ -62,11 +65,13 @@ bool Delivery::notify_clients(Instant now, Results& results) {
     const auto* message = std::get_if<replica::Notice::Published>(&notice.what);
     const bool is_full = changes.size() == kChangesAtOnceMax;
     // A client's next command must not come between its transaction and that one's messages.
-    const bool stops =
-        clients_.is_congested() &&
-        (message != nullptr ? !clients_.changes_subscriptions(message->client) : is_full);
+    const bool may_stop =
+        message != nullptr ? !clients_.changes_subscriptions(message->client) : is_full;
+    awaits_shard_ = may_stop && message != nullptr && far != nullptr && !far->may_publish();
+    const bool stops = awaits_shard_ || (may_stop && clients_.is_congested());
     if (is_full || stops) clients_.broadcast(now, std::exchange(changes, {}));
     if (stops) return false;
+    if (far != nullptr) far->note(notice);
     std::visit(Overload{
                    [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
                    [&](replica::Notice::Changed& change) { note(std::move(change)); },
@@ -128,7 +133,7 @@ void Delivery::maybe_announce_move() {
 }
 
 Instant Delivery::next_deadline() const {
-  if (is_behind() && !clients_.is_congested()) return {};
+  if (is_behind() && !clients_.is_congested() && !awaits_shard_) return {};
   return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
                    shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
                    waiting_ends_at_});

@@ -52,6 +52,7 @@ class Delivery {
   frontend::SharedState& shared_;
   Clients& clients_;
   std::deque<Results> undelivered_;
+  bool awaits_shard_ = false;  // see FarClients::may_publish()
   kv::ApplyEvents::KeyTest wakes_reader_ = [this](std::optional<std::string_view> key) {
     return shared_.waiters.wakes_reader(key, node_.replica.machine());
   };

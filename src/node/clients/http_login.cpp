@@ -1,6 +1,6 @@
 #include "node/clients/http_login.hpp"
 
-#include "frontend/login.hpp"
+#include "frontend/core/login.hpp"
 
 namespace holdfast::node {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "frontend/node_services.hpp"
-#include "frontend/settings.hpp"
+#include "frontend/core/node_services.hpp"
+#include "frontend/core/settings.hpp"
 
 namespace holdfast::node {
 

@@ -79,7 +79,10 @@ Context::Context(const Options& settings, Start& start, Environment& machine)
       started(environment.now()),
       peers(make_self(options, start)),
       replica(make_config(options, Prng(start.seed).next(), machine), std::move(start.restored),
-              start.seed, started, std::move(start.initial)) {}
+              start.seed, started, std::move(start.initial)) {
+  // A client may log in before the first turn has looked at the peers.
+  if (!raft().membership().members.empty()) link = frontend::Link::kElecting;
+}
 
 bool Context::is_up(NodeId node) const {
   if (node == options.id) return true;
@@ -90,7 +93,7 @@ bool Context::is_up(NodeId node) const {
 bool Context::can_serve(NodeId node) const {
   if (node == options.id) {
     return replica.is_ready() && accepts_clients && link != frontend::Link::kCutOff &&
-           !is_catching_up();
+           !is_catching_up() && !is_asking_shards && !shard_refusal;
   }
   const wire::ServingState* serving = serving_state_of(node);
   return serving != nullptr && is_up(node) &&

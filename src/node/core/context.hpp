@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "frontend/node_services.hpp"
-#include "frontend/settings.hpp"
+#include "frontend/core/node_services.hpp"
+#include "frontend/core/settings.hpp"
+#include "kv/shards/moves.hpp"
 #include "node/core/environment.hpp"
 #include "node/core/exit.hpp"
 #include "node/core/options.hpp"
@@ -90,14 +91,21 @@ struct Context {
   replica::Replica replica;
   OwnWrites own_writes{*this};
   PeerReports reports;
-  Payload facts;            // for this node's reports; see HealthCollector
-  health::SpanFacts spans;  // see SpanWatch
+  Payload facts;             // for this node's reports; see HealthCollector
+  std::string shard_health;  // the same for its reports to other shards
+  health::SpanFacts spans;   // see SpanWatch
+  kv::Sending sending;       // see MoveMeter
   frontend::Link link = frontend::Link::kNoCluster;
   std::vector<replica::Outgoing> outbox;  // see send_later()
   Instant submitted_at;                   // see submission_time()
   bool has_work = false;                  // something was submitted while the turn ended
   bool is_far_behind = false;             // see HealthCollector
   bool accepts_clients = true;            // see Shutdown
+  // Some shard lacks kv::feature::kForwarding, so this node forwards as release 0.4.0 does.
+  bool uses_relays = false;
+  bool is_asking_shards = false;           // requests wait; see ShardGate
+  std::optional<kv::Reply> shard_refusal;  // the reply to requests while the shard is stopped
+  kv::StopReason shard_stop = kv::StopReason::kNone;  // see ShardJudge
   std::optional<Exit> exit;
 };
 

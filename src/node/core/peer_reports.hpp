@@ -17,6 +17,7 @@ struct PeerReport {
   std::optional<wire::ServingState> serving = {};
   Payload health = {};
   std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't tell it
+  Payload moves = {};                  // see own_move_report()
 };
 using PeerReports = std::map<NodeId, PeerReport>;
 

@@ -8,11 +8,11 @@ namespace holdfast::node {
 
 // The parts by which clients of different nodes see each other, as if they used one server.
 struct CrossNodeClients {
-  CrossNodeClients(Context& node, frontend::SharedState& shared, const frontend::Settings& settings,
-                   frontend::NodeServices& services)
+  CrossNodeClients(Context& node, Questions& to_peers, frontend::SharedState& shared,
+                   const frontend::Settings& settings, frontend::NodeServices& services)
       : subscribers(node, shared.subscriptions),
         waiters(node, shared.waiters),
-        questions(node, settings, services) {}
+        questions(node, to_peers, settings, services) {}
 
   SubscriberLog subscribers;
   WaiterExchange waiters;

@@ -78,7 +78,7 @@ void DeclaredSettings::write_missing() {
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;
   if (owes_start_ || must_declare(node_)) {
-    declare(machine.users().find(kv::kDefaultUser) != nullptr);
+    declare(declares_password(node_));
   } else if (node_.raft().is_leader() && !declared.members().empty() &&
              declared.members() != members()) {
     node_.own_writes.submit(topic_, {std::string(kv::kSetMembers), id_list(members())});

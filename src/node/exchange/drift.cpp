@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "config/setting.hpp"
-#include "frontend/login.hpp"
+#include "frontend/core/login.hpp"
 #include "health/text.hpp"
 #include "kv/state/eviction.hpp"
 
@@ -90,6 +90,12 @@ std::optional<Drift> setting_drift(const Context& node, std::string_view setting
 
 std::optional<Drift> password_drift(const Context& node) {
   const kv::User* user = node.replica.machine().users().find(kv::kDefaultUser);
+  if (user == nullptr && node.options.password.empty() &&
+      node.replica.machine().declarations().last_password() != kv::kNoPassword) {
+    return Drift{"password is missing in the settings, so clients need the last one of this shard",
+                 "Give this node its password again. To let clients in without one: ACL SETUSER "
+                 "default nopass"};
+  }
   if (user == nullptr || !user->is_on() || node.options.password.empty()) return std::nullopt;
   if (kv::has_password(*user, frontend::password_rule(node.options.password))) {
     if (user->password_hashes().size() == 1) return std::nullopt;
@@ -151,6 +157,13 @@ kv::Declarations::Lines own_lines(const Options& options, bool with_password, st
   return lines;
 }
 
+bool declares_password(const Context& node) {
+  const kv::StateMachine& machine = node.replica.machine();
+  return machine.users().find(kv::kDefaultUser) != nullptr ||
+         (!node.options.password.empty() &&
+          kv::Declarations::keeps_password(machine.shards().is_sharded(), node.rules()));
+}
+
 bool must_declare(const Context& node) {
   const NodeId self = node.options.id;
   if (!kv::has(node.rules(), kv::feature::kDeclaredSettings) ||
@@ -159,8 +172,7 @@ bool must_declare(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   const kv::Declarations& declared = machine.declarations();
   if (!declared.members().empty() && !declared.has_declared(self)) return true;
-  return declared.lines_of(self) !=
-         own_lines(node.options, machine.users().find(kv::kDefaultUser) != nullptr, node.rules());
+  return declared.lines_of(self) != own_lines(node.options, declares_password(node), node.rules());
 }
 
 std::vector<Drift> find_drift(const Context& node) {

@@ -18,6 +18,8 @@ kv::Declarations::Lines own_lines(const Options& options, bool with_password,
 // Whether the replicated state lacks this node's present lines, and needs them. It needs none until
 // some member has a line.
 bool must_declare(const Context& node);
+// Whether the password is among the lines that the cluster records for this node.
+bool declares_password(const Context& node);
 
 // Compares the node's settings with the state of its cluster. Until the node is current, only the
 // members are compared, because the rest of the state may be old.

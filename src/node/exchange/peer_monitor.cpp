@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/exchange/move_status.hpp"
+
 namespace holdfast::node {
 
 namespace {
@@ -35,6 +37,7 @@ void PeerMonitor::heard(NodeId peer, Instant now) {
 void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
   node_.replica.receive(node_.now(), peer, report);
   if (report.health) node_.reports[peer].health = *report.health;
+  if (report.moves) node_.reports[peer].moves = *report.moves;
   if (!report.serving) return;
   node_.reports[peer].serving = report.serving;
   node_.reports[peer].can_serve = report.can_serve;
@@ -98,6 +101,7 @@ void PeerMonitor::send_reports(bool is_complete) {
     report.can_serve = sent_can_serve_;
     report.unix_ms = node_.unix_ms();
     report.health = node_.facts;
+    if (node_.options.shard_listen) report.moves = own_move_report(node_);
   }
   if (report == wire::Report()) return;
   std::vector<replica::Outgoing> messages;

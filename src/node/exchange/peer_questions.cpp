@@ -1,56 +1,39 @@
 #include "node/exchange/peer_questions.hpp"
 
-#include "base/codec.hpp"
-
 namespace holdfast::node {
+
+PeerQuestions::PeerQuestions(Context& node, Questions& questions,
+                             const frontend::Settings& settings, frontend::NodeServices& services)
+    : node_(node), questions_(questions) {
+  questions.answer_with(Questions::Kind::kForNode,
+                        [&](NodeId from, kv::Args words, const Questions::Respond& respond) {
+                          if (shard_of(from) || node.raft().membership().contains(from))
+                            respond(frontend::answer_peer(words, settings, services, node.now()));
+                        });
+}
 
 void PeerQuestions::ask(Clients& clients, replica::RequestKey key,
                         const frontend::AskPeers& question) {
-  std::string bytes;
-  Writer out(bytes);
-  kv::put_command(question.words, out);
-  const wire::Question message{++last_number_, Payload(std::move(bytes))};
-  std::vector<replica::Outgoing> messages;
-  messages.reserve(question.nodes.size());
-  for (const NodeId peer : question.nodes) messages.push_back({peer, message});
-  node_.send_later(std::move(messages));
-  Open open{.clients = &clients,
-            .key = key,
-            .awaited = {question.nodes.begin(), question.nodes.end()},
-            .replies = {},
-            .combine = question.combine,
-            .deadline = node_.now() + node_.options.replica.request_timeout};
+  Open& open = open_.emplace_back(Open{&clients, key, question.nodes.size(), {}, question.combine});
   if (question.own_reply) open.replies.push_back(*question.own_reply);
-  open_.emplace(message.number, std::move(open));
-}
-
-void PeerQuestions::receive(NodeId from, const wire::Question& question) {
-  Reader in(question.words.view());
-  std::vector<std::string_view> words;
-  kv::get_command(in, words);
-  if (!in.finished() || words.empty() || !node_.raft().membership().contains(from)) return;
-  std::string bytes;
-  Writer out(bytes);
-  kv::encode(frontend::answer_peer(words, settings_, services_, node_.now()), out);
-  node_.send_later({{from, wire::Answer{question.number, Payload(std::move(bytes))}}});
-}
-
-void PeerQuestions::receive(NodeId from, const wire::Answer& answer) {
-  const auto open = open_.find(answer.number);
-  if (open == open_.end() || open->second.awaited.erase(from) == 0) return;
-  Reader in(answer.reply.view());
-  kv::Reply reply = kv::decode_reply(in);
-  if (in.finished()) open->second.replies.push_back(std::move(reply));
+  const auto answered = [&open](std::optional<AnswerMessage> answer) {
+    --open.awaited;
+    if (answer) open.replies.push_back(std::move(answer->reply));
+  };
+  for (const NodeId peer : question.nodes) {
+    questions_.ask(peer, Questions::Kind::kForNode, question.words,
+                   node_.options.replica.request_timeout, answered);
+  }
+  node_.has_work = true;
 }
 
 void PeerQuestions::end_turn(Instant now) {
   for (auto at = open_.begin(); at != open_.end();) {
-    std::erase_if(at->second.awaited, [&](NodeId peer) { return !node_.is_up(peer); });
-    if (!at->second.awaited.empty() && now < at->second.deadline) {
+    if (at->awaited > 0) {
       ++at;
       continue;
     }
-    Open done = std::move(at->second);
+    Open done = std::move(*at);
     at = open_.erase(at);
     // The client may ask its next question within this call.
     done.clients->complete(now, {done.key, done.combine(std::move(done.replies))});

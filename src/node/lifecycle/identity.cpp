@@ -183,7 +183,7 @@ void Identity::end_as_contradicted() {
       "the "
       "disk of another node was put back to an earlier state. {} has these writes. It is set "
       "aside, "
-      "and this node joins the cluster again. See docs/operating.md, \"A disk that was put back\"",
+      "and this node joins the cluster again. See docs/disasters.md, \"A disk that was put back\"",
       node_.raft().leader().value(), node_.options.data);
   end_to_rejoin(true);
 }

@@ -28,7 +28,8 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
   const storage::WalOptions log{.identity = folder->identity(),
                                 .segment_bytes = options.segment_bytes,
                                 .reserve_bytes = options.disk_reserve_bytes,
-                                .memory_bytes = options.replica.raft.log_memory_bytes};
+                                .memory_bytes = options.replica.raft.log_memory_bytes,
+                                .reuses_segments = true};
   auto stored = replica::open_persistent_state(disk, options.data, log, options.replica.limits);
   if (!stored) return refuse(stored.error());
   // An earlier version leaves this file behind when it sets the data aside.

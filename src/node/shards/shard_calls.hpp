@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 
+#include "node/channel/questions.hpp"
 #include "node/shards/shard_links.hpp"
 
 namespace holdfast::node {
@@ -29,34 +30,28 @@ class ShardCalls {
     std::uint64_t catalog_version = 0;  // of that shard, after the command
   };
   using Done = std::function<void(Result)>;
+  using Answer = std::function<void(const kv::Reply&)>;
+  using Handler = std::function<void(kv::Args words, Answer)>;
 
-  ShardCalls(Context& node, const ShardLinks& links);
+  ShardCalls(Context& node, const ShardLinks& links, Questions& questions);
 
-  // Calls `done` in a later turn, at the latest after `patience`.
+  // Calls `done` after this call, at the latest after `patience`.
   void call(NodeId peer, kv::Args words, Duration patience, Done done);
-  void receive(NodeId from, const wire::Question& question);
-  void receive(NodeId from, const wire::Answer& answer);
-  // The peer may be a new process, whose clock was set back.
-  void introduced(NodeId peer) { last_questions_.erase(peer); }
-  void end_turn(Instant now);
-  Instant next_deadline() const;
+  // Writes with this name go to the handler instead of the log. It may answer in a later turn, but
+  // the words are valid only during the call.
+  void serve(std::string_view name, Handler handler) {
+    handlers_.emplace(name, std::move(handler));
+  }
 
  private:
-  struct Open {
-    NodeId peer;
-    Instant deadline;
-    Done done;
-  };
-
+  void execute(NodeId from, kv::Args words, const Questions::Respond& respond);
   kv::Reply missing_scripts(kv::Args words) const;
-  void answer(NodeId to, std::uint64_t number, const kv::Reply& reply);
 
   Context& node_;
   const ShardLinks& links_;
+  Questions& questions_;
   OwnWrites::TopicId topic_;
-  std::map<std::uint64_t, Open> open_;  // by number
-  std::uint64_t last_number_;           // begins above the numbers of earlier processes
-  std::map<NodeId, std::uint64_t> last_questions_;
+  std::map<std::string, Handler, std::less<>> handlers_;
 };
 
 }  // namespace holdfast::node

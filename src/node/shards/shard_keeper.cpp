@@ -1,10 +1,12 @@
 #include "node/shards/shard_keeper.hpp"
 
 #include "base/planted.hpp"
-#include "kv/request/move_commands.hpp"
-#include "kv/request/shard_commands.hpp"
+#include "kv/shard_commands/move_commands.hpp"
+#include "kv/shard_commands/recovery_commands.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/store/keyspace.hpp"
+#include "kv/store/moving_keys.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -13,6 +15,12 @@ namespace {
 
 constexpr Duration kKeeperPause = std::chrono::milliseconds(250);
 constexpr Duration kKeeperPatience = std::chrono::seconds(3);
+
+// Whether the source has accepted a loss since the step began, so that its log may end before the
+// step. The two clocks differed by at most a second at the step's beginning.
+bool has_forgotten(const ShardReport& source, const kv::Incoming& step) {
+  return step.heard_ms + 1000 < source.standing.generation;
+}
 
 }  // namespace
 
@@ -34,12 +42,13 @@ void ShardKeeper::end_turn(Instant now) {
     // The users must be in place before this shard serves a slot.
     is_in_step_ = (state().catalog_version > 0 && learn_slots(*report)) ||
                   copy_catalog(peer, *report) ||
-                  (state().catalog_version > 0 &&
-                   (copy_scripts(peer, *report) ||
+                  (state().catalog_version > 0 && is_serving() &&
+                   (copy_scripts(peer, *report) || note_mark(shard) ||
                     (report->standing.leads && note_members(shard, report->group))));
     if (is_in_step_) return;
   }
-  is_in_step_ = state().catalog_version > 0 && (drop_aborted_step() || sweep());
+  // A shard that is stopped, or may be in a moment, deletes nothing.
+  is_in_step_ = state().catalog_version > 0 && is_serving() && (drop_aborted_step() || sweep());
 }
 
 Instant ShardKeeper::next_deadline() const {
@@ -52,25 +61,53 @@ bool ShardKeeper::drop_aborted_step() {
   if (!step) return false;
   const ShardReport* source = links_.report_of(links_.contact_of(step->from));
   const bool is_over =
-      source == nullptr
-          ? !state().groups.contains(step->from) || planted(Bug::kSealedKeysTimeOut)
-          : source->group.cluster != step->cluster ||
-                (source->applied >= step->step && source->moves.outgoing_step != step->step);
+      source == nullptr ? !state().groups.contains(step->from) || planted(Bug::kSealedKeysTimeOut)
+                        : source->group.cluster != step->cluster ||
+                              ((source->applied >= step->step || has_forgotten(*source, *step)) &&
+                               source->moves.outgoing_step != step->step);
   if (!is_over) return false;
-  write({std::string(kv::kDropMove), std::to_string(step->from.value()),
-         std::to_string(step->step.value())});
+  write(kv::move_words(kv::DropMove{step->from, step->step}));
+  return true;
+}
+
+// The log keeps a mark for the case that all shards restart. Each such entry moves this shard's own
+// mark, so a few entries are not worth a note. Otherwise an idle store would never come to rest.
+bool ShardKeeper::note_mark(ShardId shard) {
+  constexpr std::uint64_t kEntriesMin = 2 * kShardsMax;
+  const kv::CommitMark noted = state().recovery.mark_of(shard);
+  const kv::CommitMark mark = links_.testimonies().mark_of(state(), shard);
+  if (!kv::has(node_.rules(), kv::feature::kShardRecovery) || !mark.supersedes(noted)) return false;
+  const bool is_same_term = mark.cluster == noted.cluster && mark.term == noted.term &&
+                            mark.generation == noted.generation;
+  if (is_same_term &&
+      (node_.now() < marks_due_[shard] || mark.index.value() < noted.index.value() + kEntriesMin))
+    return false;
+  marks_due_[shard] = node_.now() + std::chrono::minutes(1);
+  std::string bytes;
+  Writer out(bytes);
+  mark.encode(out);
+  write({std::string(kv::kNoteMark), bytes});
   return true;
 }
 
 bool ShardKeeper::sweep() {
-  if (node_.replica.machine().keyspace(0).leftovers() == 0 || planted(Bug::kOldKeysRemain))
+  if (kv::count_leftovers(node_.replica.machine().keyspace(0)) == 0 || planted(Bug::kOldKeysRemain))
     return false;
-  write({std::string(kv::kSweepKeys)});
+  write(kv::move_words(kv::SweepKeys{}));
   return true;
 }
 
 bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
-  if (!state().has_copy_of_catalog() || report.standing.catalog_version <= state().catalog_version)
+  // A home shard that was put back may have given a new version to its old users.
+  if (shard_of(peer) == kHomeShard && report.standing.is_asking) return false;
+  // A copy that was made during an upgrade may lack the settings of the new rules.
+  const bool lacks_settings = shard_of(peer) == kHomeShard &&
+                              kv::has(node_.rules(), kv::feature::kStoreScope) &&
+                              report.standing.rules == node_.rules() &&
+                              report.standing.catalog_version == state().catalog_version &&
+                              report.settings != node_.replica.machine().digest_of_settings();
+  if (!state().has_copy_of_catalog() ||
+      (report.standing.catalog_version <= state().catalog_version && !lacks_settings))
     return false;
   calls_.call(peer, std::array{ShardCalls::kCatalog}, kKeeperPatience, [this](const auto& result) {
     if (result.reply.is_error()) return end_step(result.reply);

@@ -25,10 +25,12 @@ class ShardKeeper {
   bool learn_slots(const ShardReport& report);
   bool drop_aborted_step();
   bool sweep();
+  bool note_mark(ShardId shard);
   bool note_members(ShardId shard, const kv::ShardGroup& group);
   bool copy_scripts(NodeId peer, const ShardReport& report);
   void write(const std::vector<std::string>& words);
   void end_step(const kv::Reply& reply);
+  bool is_serving() const { return !node_.is_asking_shards && !node_.shard_refusal; }
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
 
   Context& node_;
@@ -37,6 +39,7 @@ class ShardKeeper {
   OwnWrites::TopicId topic_;
   bool has_news_ = false;
   bool is_in_step_ = false;
+  std::map<ShardId, Instant> marks_due_;
   Instant paused_until_;  // after a step has failed
   // For each shard, the digests of its loaded scripts and of this shard's when it had no others.
   std::map<ShardId, std::pair<std::uint64_t, std::uint64_t>> scripts_compared_;

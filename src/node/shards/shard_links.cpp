@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
-#include "config/memory_limit.hpp"
-#include "kv/state/eviction.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/store/keyspace.hpp"
+#include "kv/store/moving_keys.hpp"
+#include "node/exchange/move_status.hpp"
+#include "storage/restore.hpp"
 
 namespace holdfast::node {
 
@@ -18,6 +19,8 @@ constexpr Duration kShardReportInterval = std::chrono::milliseconds(500);
 wire::Hello ShardLinks::hello_to(NodeId peer) const {
   wire::Hello hello = node_.peers.hello_to(peer, node_.unix_ms());
   hello.from = far_node(state().own ? state().own : ShardId(node_.options.shard), hello.from);
+  if (state().is_sharded() && is_listed())
+    hello.testimony = testimonies_.about(state(), peer).encoded();
   return hello;
 }
 
@@ -26,14 +29,16 @@ bool ShardLinks::is_listed() const {
   return state().find_group(state().own)->cluster == node_.raft().membership().cluster;
 }
 
-std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) const {
+std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) {
+  const NodeId self = hello_to(hello.from).from;
+  if (hello.to == self)
+    testimonies_.hear(hello.from, {hello.cluster, Testimony::decode(hello.testimony)});
   const ShardId shard = shard_of(hello.from);
   const kv::ShardGroup* known = state().find_group(shard);
   if (known == nullptr || known->cluster == 0 || !is_listed())
     return fmt::format("this node does not know a shard {} yet", shard.value());
   if (known->cluster != hello.cluster || shard == state().own)
     return fmt::format("it says that it is shard {}, which is another cluster", shard.value());
-  const NodeId self = far_node(state().own, node_.options.id);
   if (hello.to == self) return std::nullopt;
   return fmt::format("it reached node {} at the address that it has for node {}", peer_name(self),
                      peer_name(hello.to));
@@ -42,6 +47,7 @@ std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) co
 // The peer may be a new process, whose reports begin again with the number one.
 void ShardLinks::introduced(const wire::Hello& hello) {
   FarNode& far = nodes_[hello.from];
+  if (std::exchange(clusters_[hello.from], hello.cluster) != hello.cluster) far = {};
   if (far.report) far.report->number = 0;
   const auto address = Address::parse(hello.peer_address);
   if (address && !address->is_wildcard()) far.address = address;
@@ -52,15 +58,40 @@ void ShardLinks::lost(NodeId peer) {
   if (!node_.environment.is_connected(peer)) nodes_.erase(peer);
 }
 
+bool ShardLinks::accepts(NodeId peer) const {
+  const kv::ShardGroup* known = state().find_group(shard_of(peer));
+  const auto cluster = clusters_.find(peer);
+  return known != nullptr && cluster != clusters_.end() && cluster->second == known->cluster;
+}
+
+std::uint64_t ShardLinks::history_of(ShardId shard) const {
+  const kv::ShardGroup* known = state().find_group(shard);
+  if (known == nullptr) return 0;
+  const auto generation = generations_.find(known->cluster);
+  return known->cluster + (generation == generations_.end() ? 0 : generation->second);
+}
+
+kv::CommitMark ShardLinks::own_mark() const {
+  const raft::Core& core = node_.raft();
+  if (!core.is_leader() || !kv::has(node_.rules(), kv::feature::kShardRecovery) ||
+      core.log().term_at(core.commit_index()) != core.term())
+    return {};
+  return {core.membership().cluster, state().recovery.generation, core.term(), core.commit_index(),
+          process_};
+}
+
 const ShardReport* ShardLinks::receive(NodeId from, std::string_view encoded) {
   auto report = ShardReport::decode(encoded);
-  // The connection may be older than the catalog's word that another cluster is that shard.
   const kv::ShardGroup* known = state().find_group(shard_of(from));
   if (!report || known == nullptr || known->cluster != report->group.cluster) return nullptr;
   FarNode& far = nodes_[from];
   if (far.report && report->number <= far.report->number) return nullptr;
   if (!far.report || agrees(*report)) far.agreed_at = node_.now();
-  far.clock_ahead_ms = static_cast<std::int64_t>(report->unix_ms - node_.unix_ms());
+  far.clock.add(node_.now(), static_cast<std::int64_t>(report->unix_ms - node_.unix_ms()));
+  testimonies_.hear(from, {known->cluster, report->testimony});
+  testimonies_.note_mark(state(), shard_of(from), report->mark);
+  std::uint64_t& generation = generations_[known->cluster];
+  generation = std::max(generation, report->standing.generation);
   far.report = std::move(report);
   far.heard_at = node_.now();
   if (far.report->standing.leads && contact_of(shard_of(from)) == from)
@@ -75,7 +106,13 @@ ShardReport::Standing ShardLinks::standing() const {
           .is_cut_off = node_.link == frontend::Link::kCutOff,
           .catalog_version = state().catalog_version,
           .script_flushes = state().script_flushes,
-          .loaded_scripts = node_.replica.machine().kept_scripts().digest_of_loaded()};
+          .loaded_scripts = node_.replica.machine().kept_scripts().digest_of_loaded(),
+          .rules = node_.rules(),
+          .uses_relays = node_.uses_relays,
+          .is_ready = node_.replica.is_ready(),
+          .is_asking = node_.is_asking_shards,
+          .stop = node_.shard_stop,
+          .generation = state().recovery.generation};
 }
 
 ShardReport ShardLinks::own_report() const {
@@ -85,14 +122,15 @@ ShardReport ShardLinks::own_report() const {
           .slots = state().slots,
           .group = own_group(),
           .published = state().published,
-          .keys = machine.keyspace(0).size() - machine.keyspace(0).hidden_size(),
+          .keys = machine.keyspace(0).size() - kv::hidden_size(machine.keyspace(0)),
           .memory_bytes = node_.environment.allocated_bytes(),
           .applied = machine.applied_index(),
           .unix_ms = node_.unix_ms(),
-          .moves = move_status(),
+          .moves = move_status(node_),
           .process = process_,
           .learners = own_members(false),
-          .unready = unready_members()};
+          .unready = unready_members(),
+          .settings = machine.digest_of_settings()};
 }
 
 std::set<NodeId> ShardLinks::unready_members() const {
@@ -101,30 +139,6 @@ std::set<NodeId> ShardLinks::unready_members() const {
     if (!node_.can_serve(member.id)) unready.insert(member.id);
   }
   return unready;
-}
-
-// A tenth of the memory is left for the clients' own writes. A shard that evicts makes room.
-kv::MoveStatus ShardLinks::move_status() const {
-  const kv::Moves& moves = state().moves;
-  const std::uint64_t limit = config::memory_limits(node_.options).maxmemory / 10 * 9;
-  const bool has_limit = limit != 0 && !node_.replica.machine().eviction().settings().has_policy();
-  const std::uint64_t used = node_.environment.allocated_bytes();
-  const auto troubled =
-      std::chrono::duration_cast<std::chrono::milliseconds>(node_.now() - trouble_since_);
-  return {.outgoing_step = moves.outgoing ? moves.outgoing->step : Index(),
-          .is_receiving = moves.incoming.has_value(),
-          .lost_slots = moves.lost.size(),
-          .stays = moves.stays,
-          .data_bytes = node_.replica.machine().keyspace(0).memory(),
-          .room_bytes = has_limit ? limit - std::min(limit, used) : UINT64_MAX,
-          .sent_bytes = sent_bytes_,
-          .trouble = trouble_,
-          .trouble_ms = trouble_.empty() ? 0 : static_cast<std::uint64_t>(troubled.count())};
-}
-
-void ShardLinks::note_trouble(std::string trouble) {
-  if (trouble_.empty()) trouble_since_ = node_.now();
-  trouble_ = std::move(trouble);
 }
 
 bool ShardLinks::has_news() const {
@@ -211,7 +225,18 @@ void ShardLinks::end_turn(Instant now) {
   report_due_ = now + kShardReportInterval;
   connect();
   told_ = own_report();
-  send_to_all({.shard = Payload(told_.encoded())});
+  told_.health = node_.shard_health;
+  if (!node_.is_asking_shards && !node_.shard_refusal) told_.mark = own_mark();
+  for (const NodeId peer : node_.far_peers | std::views::keys) {
+    told_.testimony = testimonies_.about(state(), peer);
+    const Payload encoded(told_.encoded());
+    // A replaced node has no working channel, and must still learn why.
+    if (channels_.reaches(peer) && accepts(peer)) {
+      channels_.announce(peer, ShardReportMessage{encoded.view()});
+    } else {
+      node_.outbox.push_back({peer, wire::Report{.shard = encoded}});
+    }
+  }
 }
 
 void ShardLinks::send_to_all(const wire::Report& report) {
@@ -223,7 +248,7 @@ const ShardReport* ShardLinks::report_of(NodeId peer) const {
   const auto found = nodes_.find(peer);
   const bool is_up = found != nodes_.end() && found->second.report &&
                      node_.now() - found->second.heard_at < config::down_after(node_.options) &&
-                     node_.environment.is_connected(peer);
+                     node_.environment.is_connected(peer) && accepts(peer);
   return is_up ? &*found->second.report : nullptr;
 }
 
@@ -242,7 +267,9 @@ NodeId ShardLinks::contact_of(ShardId shard) const {
   for (const NodeId peer : nodes_up(shard)) {
     const ShardReport::Standing& standing = nodes_.at(peer).report->standing;
     const std::pair rank(standing.term, standing.leads);
-    if (standing.is_cut_off || (best && rank <= best_rank)) continue;
+    if (standing.is_cut_off || standing.stop != kv::StopReason::kNone ||
+        (best && rank <= best_rank))
+      continue;
     best = peer;
     best_rank = rank;
   }
@@ -259,10 +286,14 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     status.moves = report.moves;
     status.learners = report.learners;
     status.unready = report.unready;
+    status.stop = report.standing.stop;
+    status.catalog_version = report.standing.catalog_version;
+    status.generation = report.standing.generation;
   };
   if (!state().is_sharded() || shard == state().own) {
     take(own_report());
     status.group = own_group();
+    status.backup_tag = storage::backup_tag_of(node_.peers.hello_to(NodeId(), 0).directory);
     status.leader = node_.raft().leader();
     if (node_.link != frontend::Link::kCutOff)
       status.contact = status.leader ? status.leader : node_.options.id;
@@ -279,16 +310,20 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
   const NodeId contact = contact_of(shard);
   status.contact = node_in_shard(contact);
   status.agrees = static_cast<bool>(contact);
+  status.has_answered = status.group.cluster != 0 && testimonies_.has_heard(status.group.cluster);
   for (const NodeId peer : nodes_up(shard)) {
     const ShardReport& report = *nodes_.at(peer).report;
     status.up.insert(node_in_shard(peer));
+    if (!contact) status.stop = std::max(status.stop, report.standing.stop);
+    if (peer == contact || !contact) status.health = report.health;
+    status.has_older_nodes |= report.standing.rules == 0;
     if (peer == contact) {
       take(report);
       // A follower would redirect again, and phpredis 5 crashes at a second MOVED to a new node.
       if (std::ranges::count(status.group.nodes, report.standing.leader, &kv::ShardNode::id) > 0)
         status.contact = report.standing.leader;
       status.disagrees_for = node_.now() - nodes_.at(peer).agreed_at;
-      status.clock_ahead_ms = nodes_.at(peer).clock_ahead_ms;
+      status.clock_ahead_ms = nodes_.at(peer).clock.ahead_ms();
     }
     if (peer == contact && report.standing.leads) status.leader = status.contact;
     if (!report.standing.is_cut_off) status.agrees &= agrees(report);

@@ -3,23 +3,34 @@
 #include <map>
 #include <ranges>
 
-#include "node/core/context.hpp"
+#include "node/channel/channels.hpp"
+#include "node/shards/clock_offset.hpp"
 #include "node/shards/shard_report.hpp"
 
 namespace holdfast::node {
+
+struct ShardReportMessage {
+  static constexpr MessageType kType = MessageType::kShardReport;
+  std::string_view encoded;  // a ShardReport
+
+  static auto fields(auto& m) { return std::tie(m.encoded); }
+};
 
 // This node's connections to the nodes of the other shards, and what it knows of these nodes. They
 // use the peer port, with its secret or certificates. The catalog says which cluster is which
 // shard, so a node of another store, or of an empty cluster with a known number, is refused.
 class ShardLinks {
  public:
-  ShardLinks(Context& node, std::uint64_t process) : node_(node), process_(process) {}
+  ShardLinks(Context& node, Channels& channels, std::uint64_t process)
+      : node_(node), channels_(channels), process_(process) {}
 
   // See PeerEvents. REQUIRES: the peer is a far_node().
   wire::Hello hello_to(NodeId peer) const;
-  std::optional<std::string> objection_to(const wire::Hello& hello) const;
+  std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
   void lost(NodeId peer);
+  // A connection may be older than the catalog's word that another cluster is that shard.
+  bool accepts(NodeId peer) const;
   // Returns null if the report is malformed, or older than the last one.
   const ShardReport* receive(NodeId from, std::string_view encoded);
 
@@ -33,15 +44,16 @@ class ShardLinks {
   // The peers of which report_of() is not null, in all other shards or in one.
   std::vector<NodeId> nodes_up(ShardId shard = {}) const;
   // The node that takes requests for this shard: its leader, or during an election another one.
-  // Zero if the shard is down.
+  // Zero if the shard is down or stopped.
   NodeId contact_of(ShardId shard) const;
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
+  // Is empty unless this node leads, and has committed an entry of its term.
+  kv::CommitMark own_mark() const;
+  const Testimonies& testimonies() const { return testimonies_; }
+  // Changes when the shard's log goes back, because it was replaced or has accepted a loss.
+  std::uint64_t history_of(ShardId shard) const;
   std::uint64_t process() const { return process_; }  // see ShardReport
-
-  // For the reports; see kv::MoveStatus. An empty text ends the trouble.
-  void note_sent(std::size_t bytes) { sent_bytes_ += bytes; }
-  void note_trouble(std::string trouble);
 
  private:
   struct FarNode {
@@ -49,7 +61,7 @@ class ShardLinks {
     std::optional<ShardReport> report = {};
     Instant heard_at = {};
     Instant agreed_at = {};
-    std::int64_t clock_ahead_ms = 0;
+    ClockOffset clock = {};
   };
 
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
@@ -57,22 +69,23 @@ class ShardLinks {
   ShardReport own_report() const;
   std::vector<kv::ShardNode> own_members(bool voters) const;  // or else the learners
   std::set<NodeId> unready_members() const;
-  kv::MoveStatus move_status() const;
   bool has_news() const;
   bool agrees(const ShardReport& report) const;
   bool is_listed() const;  // this cluster is in the catalog
   void connect();
 
   Context& node_;
+  Channels& channels_;
   const std::uint64_t process_;
   std::map<NodeId, FarNode> nodes_;
   std::map<ShardId, kv::ShardGroup> groups_;  // as their leaders have reported them last
   kv::ShardGroups listed_;                    // as the catalog had them at the last connect()
+  std::map<NodeId, std::uint64_t> clusters_;  // from the peers' last accepted hellos
+  std::map<std::uint64_t, std::uint64_t>
+      generations_;  // the highest that each cluster has reported
+  Testimonies testimonies_;
   ShardReport told_;
   Instant report_due_;
-  std::uint64_t sent_bytes_ = 0;
-  std::string trouble_;
-  Instant trouble_since_;
 };
 
 }  // namespace holdfast::node

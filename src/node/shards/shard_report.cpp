@@ -30,6 +30,17 @@ std::string ShardReport::encoded() const {
   }
   out.put(static_cast<std::uint32_t>(unready.size()));
   for (const NodeId node : unready) out.put(node);
+  out.put(standing.rules);
+  out.put(std::uint8_t{standing.uses_relays});
+  moves.encode_details(out);
+  out.put(std::uint8_t{standing.is_ready});
+  out.put(std::uint8_t{standing.is_asking});
+  out.put(static_cast<std::uint8_t>(standing.stop));
+  out.put(standing.generation);
+  mark.encode(out);
+  out.put_bytes(testimony.encoded());
+  out.put(settings);
+  out.put_bytes(health);
   return bytes;
 }
 
@@ -54,6 +65,17 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
     }
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
       report.unready.insert(in.id<NodeId>());
+    report.standing.rules = in.u32();
+    report.standing.uses_relays = in.u8() != 0;
+    report.moves.decode_details(in);
+    report.standing.is_ready = in.u8() != 0;
+    report.standing.is_asking = in.u8() != 0;
+    report.standing.stop = kv::decode_stop_reason(in);
+    report.standing.generation = in.u64();
+    report.mark = kv::CommitMark::decode(in);
+    report.testimony = Testimony::decode(in.bytes());
+    report.settings = in.u64();
+    report.health = in.bytes();
   }
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }

@@ -5,7 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/state/shard_state.hpp"
+#include "kv/shards/shard_state.hpp"
+#include "node/shards/testimony.hpp"
 
 namespace holdfast::node {
 
@@ -22,6 +23,13 @@ struct ShardReport {
     std::uint64_t script_flushes = 0;
     std::uint64_t loaded_scripts = 0;  // their digest
 
+    // Release 0.4.0 does not send these.
+    std::uint32_t rules = 0;  // in force
+    bool uses_relays = true;  // see Context::uses_relays
+    bool is_ready = true;     // it has replayed its log
+    bool is_asking = false;   // see ShardGate
+    kv::StopReason stop = kv::StopReason::kNone;
+    std::uint64_t generation = 0;  // see kv::ShardRecovery
     bool operator==(const Standing&) const = default;
   };
 
@@ -39,6 +47,10 @@ struct ShardReport {
   // See frontend::ShardStatus. Release 0.4.0 does not send these.
   std::vector<kv::ShardNode> learners = {};  // without their peer addresses
   std::set<NodeId> unready = {};
+  std::uint64_t settings = 0;  // the digest of the replicated ones
+  std::string health = {};     // an encoded health::ShardHealth
+  kv::CommitMark mark = {};    // only from a leader that serves
+  Testimony testimony = {};    // about the receiver
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "frontend/text.hpp"
+#include "frontend/core/text.hpp"
 #include "kv/core/text.hpp"
-#include "kv/request/shard_commands.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -13,6 +13,26 @@ namespace {
 
 // A script or a session waits this long for a shard that seems to be up.
 constexpr Duration kPassingOnTime = std::chrono::seconds(2);
+
+// Adds another shard's reply to SESSION CLOSE or INFO. Most shards may not know the session.
+void add_session_reply(kv::Reply& whole, const kv::Reply& part) {
+  if (part.is_error()) return;
+  auto* fields = std::get_if<kv::Reply::Map>(&whole.value);
+  const auto* others = std::get_if<kv::Reply::Map>(&part.value);
+  if (fields == nullptr || others == nullptr) {
+    whole = part;
+    return;
+  }
+  for (std::size_t at = 1; at < std::min(fields->items.size(), others->items.size()); at += 2) {
+    auto* number = std::get_if<std::int64_t>(&fields->items[at].value);
+    const auto* other = std::get_if<std::int64_t>(&others->items[at].value);
+    if (number == nullptr || other == nullptr) continue;
+    const std::string name = bytes_in(fields->items[at - 1]);
+    if (name == "lowest-awaited") *number = std::max(*number, *other);
+    if (name == "idle-ms") *number = std::min(*number, *other);
+    if (name == "replies" || name == "reply-bytes") *number += *other;
+  }
+}
 
 }  // namespace
 
@@ -25,13 +45,22 @@ bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
   const bool is_shared_session = reach == kv::Reach::kSessions &&
                                  (kv::same_word(call.args[1], "close") ||
                                   (kv::same_word(call.args[1], "open") && call.args.size() == 2));
-  if (reach != kv::Reach::kCatalog && reach != kv::Reach::kScripts && !is_shared_session)
+  const bool asks_all = reach == kv::Reach::kSessions && !kv::same_word(call.args[1], "open") &&
+                        !call.limits.is_for_shard &&
+                        kv::has(node_.rules(), kv::feature::kStoreScope);
+  if (reach != kv::Reach::kCatalog && reach != kv::Reach::kScripts && !is_shared_session &&
+      !asks_all)
     return false;
   // A client that disconnects gets no completion, so the deadline also frees its request.
   const Instant deadline = node_.now() + node_.work_time_max();
   const bool has_argument = reach != kv::Reach::kCatalog && call.args.size() > 2;
-  open_.emplace(Key(key.client, key.request),
-                Open{reach, std::string(has_argument ? call.args[2] : ""), deadline});
+  Open open{reach, std::string(has_argument ? call.args[2] : ""), deadline};
+  if (is_shared_session) open.own_slots = sharing_.own_slots();
+  if (asks_all) {
+    const kv::LoggedWords logged({.words = call.words, .sender = call.sender});
+    open.words.assign(logged.words().begin(), logged.words().end());
+  }
+  open_.emplace(Key(key.client, key.request), std::move(open));
   if (reach != kv::Reach::kCatalog || !state().has_copy_of_catalog()) return false;
   send_home({key.client, key.request}, call);
   return true;
@@ -70,7 +99,9 @@ void ShardRequests::take_completions(std::span<replica::Completion> completions)
     completion = {{}, kv::Reply::null()};
     open.deadline = node_.now() + node_.options.replica.request_timeout;
     node_.has_work = true;
-    if (!open.completion->reply.is_error()) pass_on(found->first, open);
+    const kv::Reply& reply = open.completion->reply;
+    if (!reply.is_error() || (!open.words.empty() && reply.is_error(resp::ErrorCode::kNoSession)))
+      pass_on(found->first, open);
   }
 }
 
@@ -79,26 +110,36 @@ void ShardRequests::pass_on(Key key, Open& open) {
     open.catalog_version = state().catalog_version;
     return;
   }
-  const auto words_for = [&](ShardId shard) -> std::vector<std::string> {
+  if (const auto* session = std::get_if<std::int64_t>(&open.completion->reply.value)) {
+    open.calls = 1;
+    open.deadline = Instant::max();
+    return sharing_.share(*session, open.own_slots, [&open](kv::Reply reply) {
+      open.completion->reply = std::move(reply);
+      open.calls = 0;
+    });
+  }
+  const auto words = [&]() -> std::vector<std::string> {
+    if (!open.words.empty()) return open.words;
     if (open.reach == kv::Reach::kScripts)
       return {std::string(kv::kLoadScripts), std::to_string(state().script_flushes), open.argument};
-    const auto* id = std::get_if<std::int64_t>(&open.completion->reply.value);
-    if (id == nullptr) return {std::string(kv::kEndSession), open.argument};
-    return {std::string(kv::kShareSession), std::to_string(*id),
-            std::to_string(state().slots.digest_of(shard))};
+    return {std::string(kv::kEndSession), open.argument};
   };
-  open.calls = call_all(words_for, [this, key] {
-    if (const auto found = open_.find(key); found != open_.end()) --found->second.calls;
+  open.calls = call_all(words(), [this, key](const kv::Reply& reply) {
+    const auto found = open_.find(key);
+    if (found == open_.end()) return;
+    --found->second.calls;
+    if (!found->second.words.empty()) add_session_reply(found->second.completion->reply, reply);
   });
 }
 
-std::size_t ShardRequests::call_all(const WordsFor& words_for, const std::function<void()>& done) {
+std::size_t ShardRequests::call_all(const std::vector<std::string>& words,
+                                    const std::function<void(const kv::Reply&)>& done) {
   std::size_t calls = 0;
   for (const ShardId shard : state().groups | std::views::keys) {
     const NodeId peer = links_.contact_of(shard);
     if (!peer) continue;
-    calls_.call(peer, frontend::views(words_for(shard)), kPassingOnTime,
-                [done](const ShardCalls::Result&) { done(); });
+    calls_.call(peer, frontend::views(words), kPassingOnTime,
+                [done](const ShardCalls::Result& result) { done(result.reply); });
     ++calls;
   }
   return calls;
@@ -119,6 +160,7 @@ ShardId ShardRequests::find_shard_below(std::uint64_t version) const {
 
 void ShardRequests::end_turn(Instant now) {
   keep_sessions_alive(now);
+  sharing_.end_turn(now);
   std::vector<replica::Completion> done;
   for (auto at = open_.begin(); at != open_.end();) {
     Open& open = at->second;
@@ -149,11 +191,11 @@ void ShardRequests::keep_sessions_alive(Instant now) {
   std::vector<std::string> words{std::string(kv::kTouchSessions)};
   for (const std::uint64_t id : std::exchange(used_sessions_, {}))
     words.push_back(std::to_string(id));
-  call_all([&](ShardId) { return words; }, [] {});
+  call_all(words, [](const kv::Reply&) {});
 }
 
 Instant ShardRequests::next_deadline() const {
-  Instant next = Instant::max();
+  Instant next = sharing_.next_deadline();
   for (const auto& [key, open] : open_) next = std::min(next, open.deadline);
   return next;
 }

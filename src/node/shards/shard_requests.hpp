@@ -3,6 +3,7 @@
 #include <set>
 
 #include "node/clients/clients.hpp"
+#include "node/shards/session_sharing.hpp"
 #include "node/shards/shard_calls.hpp"
 
 namespace holdfast::node {
@@ -12,11 +13,16 @@ namespace holdfast::node {
 // A change of the catalog is executed by the home shard. Its reply waits until all shards have that
 // version, and is UNKNOWN otherwise. A script or a session is made at this shard, and then passed
 // on to the others that are up. A shard that is down must not make these fail: it copies the script
-// later, and never knows the session.
+// later, and never knows the session. SESSION INFO and CLOSE also find a session that only other
+// shards have.
 class ShardRequests {
  public:
   ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)
-      : node_(node), clients_(clients), links_(links), calls_(calls) {}
+      : node_(node),
+        clients_(clients),
+        links_(links),
+        calls_(calls),
+        sharing_(node, links, calls) {}
 
   // Returns true if the write has gone to the home shard. Otherwise the caller submits it here.
   bool take_write(replica::RequestKey key, const kv::Call& call);
@@ -32,15 +38,17 @@ class ShardRequests {
     std::string argument;  // the script, or the session that is closed
     Instant deadline;
     std::optional<replica::Completion> completion = {};
-    std::uint64_t catalog_version = 0;  // that all shards must have
-    std::size_t calls = 0;              // that are not answered yet
+    std::uint64_t catalog_version = 0;    // that all shards must have
+    std::size_t calls = 0;                // that are not answered yet
+    std::vector<std::string> words = {};  // of a SESSION command that all shards answer
+    std::uint64_t own_slots = 0;          // see SessionSharing::share()
   };
-  using WordsFor = std::function<std::vector<std::string>(ShardId)>;
 
   void send_home(Key key, const kv::Call& call);
   void pass_on(Key key, Open& open);
   // Returns the number of calls.
-  std::size_t call_all(const WordsFor& words_for, const std::function<void()>& done);
+  std::size_t call_all(const std::vector<std::string>& words,
+                       const std::function<void(const kv::Reply&)>& done);
   // Returns a shard that is not known to have this version of the catalog, or zero.
   ShardId find_shard_below(std::uint64_t version) const;
   void keep_sessions_alive(Instant now);
@@ -50,6 +58,7 @@ class ShardRequests {
   Clients& clients_;
   const ShardLinks& links_;
   ShardCalls& calls_;
+  SessionSharing sharing_;
   std::map<Key, Open> open_;
   std::set<std::uint64_t> used_sessions_;  // since the other shards were told
   Instant sessions_due_;

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "frontend/login.hpp"
+#include "frontend/core/login.hpp"
 #include "frontend/node.hpp"
 #include "kv/request/transaction.hpp"
 
@@ -25,8 +25,7 @@ std::string no_command(const std::string& name, const std::string& user = "ann")
 // What the replica reports with the reply to this command.
 replica::Timings timings_of(const Words& command) {
   replica::Timings timings;
-  Writer out(timings.command);
-  kv::put_command(std::vector<std::string_view>(command.begin(), command.end()), out);
+  timings.command.assign(std::vector<std::string_view>(command.begin(), command.end()));
   return timings;
 }
 
@@ -382,7 +381,7 @@ TEST_F(Acl, Cat_ListsTheAdministratorsCommands) {
     EXPECT_THAT(admin, HasSubstr(name));
   }
   EXPECT_EQ(send("ACL CAT nosuch"), "-ERR Unknown category 'nosuch'\r\n");
-  EXPECT_THAT(send("ACL CAT"), StartsWith("*21\r\n$8\r\nkeyspace\r\n"));
+  EXPECT_THAT(send("ACL CAT"), StartsWith("*24\r\n$8\r\nkeyspace\r\n"));
 }
 
 TEST_F(Acl, GenPass_ReturnsAsManyBitsAsAskedFor) {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "frontend/node.hpp"
 #include "resp/errors.hpp"
 

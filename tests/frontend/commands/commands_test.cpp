@@ -98,6 +98,16 @@ TEST(Password, OnlyTheRightOne_Authenticates) {
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
 }
 
+TEST(Password, NodeIsLoading_AnUnknownOneIsNotCalledWrongButCounts) {
+  Client client(with_password());
+  EXPECT_EQ(client.call({"AUTH", "newcomer", "secret"}), "");
+  EXPECT_THAT(client.complete(kv::Reply::error(resp::ErrorCode::kLoading, {"not yet"})),
+              StartsWith("-LOADING "));
+  EXPECT_EQ(client.node.wrong_passwords.size(), 1U);
+  EXPECT_THAT(client.call({"PING"}), StartsWith("-NOAUTH "));
+  EXPECT_THAT(try_password(client, {"AUTH", "newcomer", "secret"}), StartsWith("-WRONGPASS "));
+}
+
 TEST(Password, ManyWrongOnes_AreReportedAndCloseTheConnection) {
   Client client(with_password());
   for (int i = 0; i < client.settings.wrong_passwords_max; ++i) {
@@ -312,8 +322,20 @@ TEST(Help, EveryContainer_ListsItsSubcommands) {
             "-ERR wrong number of arguments for 'latency|help' command\r\n");
 }
 
-TEST(Module, List_IsEmpty) {
-  EXPECT_EQ(Client().call({"MODULE", "LIST"}), "*0\r\n");
+TEST(Module, IsNamed_OnlyWhenAllNodesHaveItsCommands) {
+  for (const bool is_upgraded : {false, true}) {
+    Client client;
+    client.node.fake_status.rules_for_writes =
+        kv::feature::kDocuments.since - (is_upgraded ? 0 : 1);
+    for (const std::string& reply : {client.call({"MODULE", "LIST"}), client.call({"HELLO"}),
+                                     client.call({"INFO", "modules"})}) {
+      for (const char* word : {"ReJSON", "bf", "search", "80000"})
+        EXPECT_EQ(reply.contains(word), is_upgraded) << word << " in " << reply;
+    }
+    EXPECT_EQ(client.call({"COMMAND", "INFO", "json.get"}).contains("@json"), is_upgraded);
+    EXPECT_EQ(client.call({"COMMAND", "LIST", "FILTERBY", "MODULE", "bf"}).contains("bf.add"),
+              is_upgraded);
+  }
 }
 
 TEST(Config, OptionWithoutEffect_AcceptsAndShowsEveryValidValue) {

@@ -1,0 +1,84 @@
+#include "frontend/commands/shard_move_commands.hpp"
+
+#include <ranges>
+
+#include "frontend/core/cluster_view.hpp"
+#include "kv/state/eviction.hpp"
+#include "kv/store/moving_keys.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+void add_rooms(const kv::MoveStatus& moves, Fields& fields) {
+  const auto shown = [](const kv::Room& room) {
+    return std::min<std::uint64_t>(room.bytes, INT64_MAX);
+  };
+  fields.add("room_bytes", shown(moves.room));
+  if (!moves.decides_room) return;
+  fields.add("room_limit", moves.room.limit_text());
+  fields.add("evicting_room_bytes", shown(moves.room_by_eviction));
+  fields.add("evicting_room_limit", moves.room_by_eviction.limit_text());
+}
+
+Reply describe_moves(const LocalCall& call, ShardId shard) {
+  const kv::ShardState& state = call.services.machine.shards();
+  const kv::MovePlan& plan = state.moves.plan;
+  const kv::MoveStatus moves = call.services.cluster.shard_status(shard).moves;
+  Reply::Array stays;
+  for (const auto& [slot, key] : moves.pinned)
+    stays.push_back(Reply::array_of(Reply::integer(slot), Reply::bulk_of(key)));
+  Fields fields;
+  fields.add("shard", shard.value());
+  fields.add("plan", plan.id);
+  fields.add("coming", Reply::array(slot_bounds(plan.coming(shard, state.slots.slots_of(shard)))));
+  fields.add("sending", moves.outgoing_step ? 1 : 0);
+  fields.add("sent_bytes", moves.sending.sent_bytes);
+  add_rooms(moves, fields);
+  fields.add("lost_slots", moves.lost_slots);
+  fields.add("trouble", moves.sending.trouble);
+  fields.add("stays", Reply::array(std::move(stays)));
+  if (shard == state.own) {
+    const auto& step = state.moves.outgoing;
+    fields.add("handing_over", step && step->phase != kv::Outgoing::Phase::kCopying ? 1 : 0);
+  }
+  fields.add("stopped", moves.sending.has_stopped(plan) ? 1 : 0);
+  fields.add("left_bytes", moves.sending.left_bytes);
+  fields.add("left_ms", moves.sending.left_ms);
+  return fields.take();
+}
+
+}  // namespace
+
+Reply do_shard_moves(LocalCall& call) {
+  Reply::Array shards;
+  for (const ShardId shard : call.services.machine.shards().groups | std::views::keys)
+    shards.push_back(describe_moves(call, shard));
+  return Reply::array(std::move(shards));
+}
+
+// In "slot_bytes", each slot that has keys is followed by their memory.
+Reply do_shard_sizes(LocalCall& call) {
+  const kv::StateMachine& machine = call.services.machine;
+  const kv::Keyspace& keyspace = machine.keyspace(0);
+  Reply::Array slots;
+  for (std::uint16_t slot = 0; slot < kSlotCount && keyspace.size() > 0; ++slot) {
+    const std::uint64_t bytes = kv::memory_of_slot(keyspace, slot);
+    if (bytes == 0 || keyspace.is_hidden(slot)) continue;
+    slots.push_back(Reply::integer(slot));
+    slots.push_back(Reply::integer(static_cast<std::int64_t>(bytes)));
+  }
+  std::uint64_t others = 0, evictable = 0;
+  for (const kv::DatabaseCounts& database : machine.databases())
+    others += database.number == 0 ? 0 : machine.keyspace(database.number).memory();
+  for (const kv::Cache& cache : machine.eviction().caches()) evictable += cache.bytes;
+  Fields fields;
+  fields.add("slot_bytes", Reply::array(std::move(slots)));
+  fields.add("other_databases_bytes", others);
+  fields.add("hidden_bytes", kv::hidden_memory(keyspace));
+  fields.add("evictable_bytes", evictable);
+  add_rooms(call.services.cluster.shard_status(own_shard(call.services, call.settings)).moves,
+            fields);
+  return fields.take();
+}
+
+}  // namespace holdfast::frontend

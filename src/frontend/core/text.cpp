@@ -1,0 +1,58 @@
+#include "frontend/core/text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/escape.hpp"
+#include "kv/core/text.hpp"
+
+namespace holdfast::frontend {
+
+std::string lower(std::string_view text) {
+  return kv::lower_case(text);
+}
+
+std::string shown_name(std::string_view name) {
+  std::string shown(name);
+  for (char& c : shown) {
+    if (c == '|') c = ' ';
+    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+  }
+  return shown;
+}
+
+bool same_word(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b, {}, kv::lower, kv::lower);
+}
+
+std::string in_quotes(std::string_view bytes) {
+  return "'" + kv::printable(bytes, 128) + "'";
+}
+
+bool is_plain_name(std::string_view name) {
+  return std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
+                         std::string_view sender, std::span<const std::string_view> words) {
+  constexpr std::uint64_t kMicrosPerSecond = 1'000'000;
+  std::string line = fmt::format("{}.{:06} [{} {}]", unix_time_us / kMicrosPerSecond,
+                                 unix_time_us % kMicrosPerSecond, database, sender);
+  for (const std::string_view word : words) {
+    line += " \"" + with_escapes(word, "\n\r\t\a\b\"\\") + '"';
+  }
+  return line;
+}
+
+std::optional<double> parse_seconds(std::string_view text) {
+  double value = 0;
+  const char* end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, value, std::chars_format::fixed);
+  // The negated comparison is also true for NaN, which must be rejected.
+  if (error != std::errc() || stop != end || !(value >= 0 && value <= 3600)) return std::nullopt;
+  return value;
+}
+
+}  // namespace holdfast::frontend

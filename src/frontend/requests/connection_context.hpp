@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "frontend/core/local_command.hpp"
+#include "frontend/replies/output.hpp"
+#include "frontend/requests/executor.hpp"
+#include "resp/request_parser.hpp"
+
+namespace holdfast::frontend {
+
+// The event that a parsed command must wait for before it may run.
+enum class Hold : std::uint8_t {
+  kNone,
+  kUntilReadsAnswered,
+  kUntilAllAnswered,
+  kUntilAdmitted,    // see Executor
+  kUntilWaitersTry,  // see Producer
+  kUntilPauseEnds,
+  kUntilLoginMayBeTried,
+  kUntilElectionEnds,
+};
+
+// The state of a connection that all of its parts use, and the steps that most commands share. A
+// function that returns a Hold other than kNone has done nothing, and is called again later.
+struct ConnectionContext {
+  using Path = ReplyQueue::Path;
+
+  // The command that the parser has found last.
+  ClientCall parsed_call() {
+    return services.is_sentinel() ? resolve_at_sentinel(parser.args()) : resolve(parser.args());
+  }
+  // Appends the reply to a command that is complete.
+  void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
+  // Counts the command as rejected and appends the reply.
+  void reject(std::string_view name, kv::Reply reply);
+  // Replies with this error, and closes the connection.
+  void fail(const std::string& protocol_error);
+  // Adds a message that no request has asked for.
+  void send(const std::string& message);
+  void write_replies() { out.replies.write_to(out.bytes, output_bytes_max()); }
+  std::size_t output_bytes_max() const { return settings.output_bytes_pause + out.allowance; }
+  ReplyQueue::Form next_form();
+
+  // Notes that the command begins, and reserves the place of its reply.
+  std::uint64_t expect(Path path, ReplyQueue::Form form, const kv::Command& row, kv::Args words);
+  void note_command(const kv::Command& row) {
+    client.last_command = row.name;
+    client.is_operator |= row.group == &kv::group::kRaft;
+    is_caching_announced = false;
+  }
+  // Sends a read whose reply only tells that this node has applied all acknowledged writes.
+  void read_anything(std::uint64_t request);
+  Hold hold_for_log();
+  void note_work(const kv::Call& call);
+  // Notes the keys that a client with its own cache reads; see CLIENT TRACKING.
+  void note_read_keys(std::uint64_t request, const kv::Call& call);
+  replica::ReplyEncoder long_read_encoder() const;
+  // A read that follows a pending WATCH must not return older data than the version WATCH records.
+  Duration max_stale() const { return pending_watches == 0 ? client.max_stale : Duration(); }
+
+  kv::Reply run_now(const LocalCommand& command, kv::Args args);
+  // Like run_now(), and tells the statistics and the logs.
+  kv::Reply execute_local(const LocalCommand& command, kv::Args args);
+  void submit_local(const LocalCommand& command, kv::Args args);
+  void apply_limits();
+  ConnectionLoad load() const;
+
+  const Settings& settings;
+  NodeServices& services;
+  Instant now;
+  ClientState client = {};
+  resp::RequestParser parser = resp::RequestParser();
+  Output out = {};
+  Hold hold = Hold::kNone;
+  std::size_t backlog_bytes = 0;  // see Connection::set_backlog()
+  std::uint64_t work_in_log = 0;  // see hold_for_log()
+  std::size_t pending_watches = 0;
+  std::unique_ptr<Executor> executor = {};
+  Duration waited_elsewhere = {};     // by the last request, before it came here
+  bool is_blocked = false;            // see BlockedCommand
+  bool has_pipelined = false;         // several requests were pending at once
+  bool changes_context = false;       // a pending request may select a database or subscribe
+  bool awaits_shards = false;         // the last request may wait for other shards
+  bool is_caching_announced = false;  // the last command was CLIENT CACHING
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,23 @@
+#pragma once
+
+#include "frontend/requests/connection_context.hpp"
+
+namespace holdfast::frontend {
+
+// MULTI and EXEC. Commands after MULTI are checked and queued in ClientState::transaction. EXEC
+// combines them into a single command, which the replicas execute as a whole. A command that this
+// node answers without the log, such as PING, runs at EXEC; its reply takes its place in the
+// transaction. SUBSCRIBE and its relatives run when the transaction is answered.
+
+inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
+  return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
+}
+void queue(ConnectionContext& c, const ClientCall& call);
+// Runs EXEC, or `ONCE … EXEC`.
+Hold run_exec(ConnectionContext& c, const ClientCall& call);
+// Answers an EXEC that was refused. As in Redis, this ends the transaction.
+Hold abort_exec(ConnectionContext& c, const kv::Reply& refusal);
+// Takes the versions of the keys from the reply, and returns the reply to WATCH.
+kv::Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, kv::Reply reply);
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,76 @@
+#include "frontend/requests/producer.hpp"
+
+#include <algorithm>
+
+#include "frontend/core/text.hpp"
+#include "kv/request/transaction.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+// A transaction from another shard arrives as one call. The result is empty for all other calls.
+kv::Transaction forwarded_transaction(const kv::Call& call) {
+  if (!call.has(kv::flag::kTransaction)) return {};
+  return kv::parse_transaction(call.args).value_or(kv::Transaction());
+}
+
+// Whether the condition holds for the call, or for a command of the transaction that it executes.
+bool is_any_command(const ClientCall& call, const Transaction& transaction, const auto& condition) {
+  if (call.has(kv::flag::kTransaction)) {
+    return std::ranges::any_of(forwarded_transaction(call).commands, [&](kv::Args words) {
+      const kv::Call part = kv::parse_logged_call(words);
+      return part.is_valid() && condition(*part.row, part.args);
+    });
+  }
+  if (call.row != nullptr) return call.is_valid() && condition(*call.row, call.args);
+  return std::ranges::any_of(transaction.commands(), [&](const Transaction::Queued& queued) {
+    return queued.row != nullptr && condition(*queued.row, views(queued.words));
+  });
+}
+
+bool needs_waiters_served(const Waiters& waiters, const kv::Command& row, kv::Args args) {
+  bool needs = row.reach == kv::Reach::kAllKeys || row.names_database_from != nullptr;
+  kv::for_each_key(row.keys, args, [&](std::size_t at) {
+    needs = needs || (waiters.has_takers(args[at]) && !is_addition(row, at));
+  });
+  return needs;
+}
+
+}  // namespace
+
+// Returns false if that is not possible yet.
+bool Producer::let_waiters_go_first(const ClientCall& call) {
+  const Waiters& waiters = c_.services.shared.waiters;
+  if (waiters.expects_elements() && has_writes()) c_.services.clients.let_waiters_try(c_.now);
+  return !has_opaque_write() ||
+         !is_any_command(call, c_.client.transaction, [&](const kv::Command& row, kv::Args args) {
+           return needs_waiters_served(waiters, row, args);
+         });
+}
+
+bool Producer::may_add_unseen(const ClientCall& call) const {
+  const Waiters& waiters = c_.services.shared.waiters;
+  const bool may_be_skipped = call.row == nullptr ? !c_.client.transaction.watches().empty()
+                                                  : !forwarded_transaction(call).watches.empty();
+  return is_any_command(call, c_.client.transaction, [&](const kv::Command& row, kv::Args args) {
+    if (!row.is_write()) return false;
+    if (row.has(kv::flag::kRunsScript) || row.names_database_from != nullptr) return true;
+    if (!row.has(kv::flag::kDenyOom | kv::flag::kMovesValue)) return false;
+    bool is_opaque = false;
+    kv::for_each_key(row.keys, args, [&](std::size_t at) {
+      if (kv::traits_of(row.keys.use_at(at)).takes_out || !waiters.has_takers(args[at])) return;
+      is_opaque = is_opaque || may_be_skipped || !is_push(row) || waiters.is_in_doubt(args[at]);
+    });
+    return is_opaque;
+  });
+}
+
+void Producer::note_submitted(bool is_opaque) {
+  if (is_opaque && has_writes()) {
+    opaque_ = Opaque::kUnderWay;
+  } else if (opaque_ == Opaque::kApplied) {
+    opaque_ = Opaque::kNone;
+  }
+}
+
+}  // namespace holdfast::frontend

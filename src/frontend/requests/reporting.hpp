@@ -1,0 +1,19 @@
+#pragma once
+
+#include "frontend/requests/connection_context.hpp"
+
+namespace holdfast::frontend {
+
+// How a connection reports its commands to the statistics, the slow log, MONITOR and the node's
+// log.
+
+// A request that was submitted is answered.
+void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
+                   const replica::Timings& timings);
+// Tells the slow log and LATENCY how long a request took. They only keep those that took long.
+void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
+               const TimeSpent& spent);
+void tell_monitors(const ConnectionContext& c, const ClientCall& call);
+void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args args);
+
+}  // namespace holdfast::frontend

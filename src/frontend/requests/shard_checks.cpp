@@ -1,0 +1,112 @@
+#include "frontend/requests/shard_checks.hpp"
+
+#include <algorithm>
+
+#include "frontend/core/cluster_view.hpp"
+#include "frontend/core/text.hpp"
+#include "kv/request/slot_guard.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+std::string not_added(ShardId shard) {
+  return "shard " + std::to_string(shard.value()) +
+         " serves no data until `holdfast shard add` has added it to its store";
+}
+
+// Until a shard has the catalog, it does not know the store's users.
+std::optional<kv::Reply> refuse_until_added(const ConnectionContext& c) {
+  const kv::ShardState& shards = c.services.machine.shards();
+  if (shards.catalog_version > 0) return std::nullopt;
+  return kv::Reply::error(resp::ErrorCode::kClusterDown,
+                          {not_added(own_shard(c.services, c.settings))});
+}
+
+// `is_splittable` says whether `cross-slot-commands split` would serve the request.
+kv::Reply cross_slot_advice(bool is_splittable) {
+  kv::Reply reply = kv::Reply::error(resp::ErrorCode::kCrossSlot);
+  std::string& text = std::get<kv::Reply::Error>(reply.value).text;
+  text += ". Nothing was executed. ";
+  text += is_splittable ? "CONFIG SET cross-slot-commands split would serve this request, but "
+                          "atomically only for each slot. Or give"
+                        : "This request must be atomic, so cross-slot-commands does not help. Give";
+  text +=
+      " the keys one hash tag, as in {user:1}:cart and {user:1}:orders, or use another database "
+      "than 0, which stays whole";
+  return reply;
+}
+
+std::optional<kv::Reply> refuse_foreign(const ConnectionContext& c, const kv::Command& command,
+                                        kv::Args args, std::uint32_t database,
+                                        bool is_splittable = false) {
+  const kv::ShardState& shards = c.services.machine.shards();
+  kv::SlotGuard guard =
+      is_routed(c) ? kv::SlotGuard::without_owners(shards) : kv::SlotGuard(shards);
+  if (guard.admits(command, args, database)) return std::nullopt;
+  std::optional<kv::Reply> refusal = guard.refusal();
+  if (kv::moving_slot(*refusal)) return std::nullopt;  // the node holds it; see node::HeldRequests
+  if (is_splittable && is_routed(c) && refusal->is_error(resp::ErrorCode::kCrossSlot))
+    return cross_slot_advice(true);
+  complete_refusal(c, *refusal);
+  return refusal;
+}
+
+}  // namespace
+
+std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call) {
+  if (!is_routed(c) || !covers_all_shards(call, c.client.database)) return std::nullopt;
+  return kv::Reply::error(
+      "ERR " + shown_name(call.row->name) +
+      " covers all shards, so it can't be in a transaction or in ONCE. Send it alone" +
+      (kv::reads_indexes(*call.row) ? "" : ", or use another database than 0"));
+}
+
+std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
+                                               bool checks_slot) {
+  if (auto refusal = refuse_until_added(c)) return refusal;
+  const kv::Command& row = *call.row;
+  // Some shard still has the rules of release 0.4.0.
+  if (kv::is_of_indexes(row) && c.executor->kind() != Executor::Kind::kSharded)
+    return kv::not_in_force(call.args[0]);
+  if (row.reach == kv::Reach::kOneShard && is_routed(c) && !c.client.is_own_client) {
+    return kv::Reply::error(
+        "ERR " + shown_name(row.name) +
+        " would reach only one shard. Use `holdfast import`, or send it to each shard's port");
+  }
+  const bool is_part = call.once || c.client.transaction.is_open();
+  if (auto refusal = is_part && checks_slot ? refuse_as_part(c, call) : std::nullopt)
+    return refusal;
+  // This node sends a change of the catalog to the home shard, unless it is a part of something.
+  if (!checks_slot || (row.reach == kv::Reach::kCatalog && !is_part)) return std::nullopt;
+  return refuse_foreign(c, row, call.args, c.client.database,
+                        row.has(kv::flag::kSplits) && !is_part);
+}
+
+std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c,
+                                                const ClientCall& call) {
+  const kv::Command& spec = call.local->spec;
+  if (spec.reach != kv::Reach::kChannels || c.client.is_guest) return std::nullopt;
+  if (auto refusal = refuse_until_added(c)) return refusal;
+  return is_routed(c) ? std::nullopt : refuse_foreign(c, spec, call.args, 0);
+}
+
+bool involves_other_shards(const ConnectionContext& c, const ClientCall& call) {
+  const kv::Command* spec = call.spec();
+  return spec != nullptr && c.services.machine.shards().is_sharded() &&
+         (spec->reach == kv::Reach::kCatalog || spec->reach == kv::Reach::kScripts ||
+          spec->reach == kv::Reach::kSessions);
+}
+
+void complete_refusal(const ConnectionContext& c, kv::Reply& reply) {
+  if (c.client.is_guest) return;
+  if (reply.is_error(resp::ErrorCode::kCrossSlot) && !c.client.takes_one_shard())
+    reply = cross_slot_advice(false);
+  const auto moved = kv::moved_slot(reply);
+  if (!moved) return;
+  const std::vector<ClusterNode> nodes = view_far_shard(moved->owner, c.services).nodes;
+  reply = nodes.empty() ? kv::Reply::error(resp::ErrorCode::kClusterDown, {not_added(moved->owner)})
+                        : redirect_to(nodes[0].address, moved->slot, c.client);
+}
+
+}  // namespace holdfast::frontend

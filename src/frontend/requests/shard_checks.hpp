@@ -1,0 +1,50 @@
+#pragma once
+
+#include <optional>
+
+#include "frontend/requests/connection_context.hpp"
+#include "kv/request/slot_guard.hpp"
+
+// What a connection checks besides, in a store with several shards; see docs/shards.md.
+
+namespace holdfast::frontend {
+
+// Whether the functions below have anything to check.
+inline bool is_of_shards(const ConnectionContext& c) {
+  return c.settings.shard > 1 || c.services.machine.shards().has_several();
+}
+
+// Whether this node forwards the client's requests for other shards.
+inline bool is_routed(const ConnectionContext& c) {
+  return c.services.machine.shards().has_several() && c.services.router != nullptr &&
+         !c.client.takes_one_shard() && !c.client.is_guest;
+}
+// A search covers the store for a client of one shard too, because no library merges results.
+inline bool is_routed(const ConnectionContext& c, const kv::Call& call) {
+  return is_routed(c) || (call.is_valid() && !call.once && kv::is_of_indexes(*call.row) &&
+                          kv::covers_all_shards(*call.row, call.database) &&
+                          c.services.machine.shards().has_several() &&
+                          c.executor->kind() == Executor::Kind::kSharded);
+}
+// Cluster clients go on to the shard ports. A connection that stays at --listen after a look at the
+// nodes may belong to any client's pool, so it keeps the whole store.
+inline void leave_cluster_mode(ConnectionContext& c) {
+  if (c.client.cluster_aware && is_routed(c)) c.client.cluster_aware = false;
+}
+inline bool covers_all_shards(const kv::Call& call, std::uint32_t database) {
+  return kv::covers_all_shards(*call.row, database);
+}
+
+// For a command in a transaction or in ONCE, which one shard must execute.
+std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call);
+// `checks_slot`: the call's database is known, so this node can tell which shard has its keys.
+std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
+                                               bool checks_slot);
+std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c, const ClientCall& call);
+// Whether other shards take part in the command, so that it must not overlap with others.
+bool involves_other_shards(const ConnectionContext& c, const ClientCall& call);
+// Completes a MOVED of kv::SlotGuard with an address, and its CROSSSLOT with advice for a client
+// that knows no slots. Leaves all other replies as they are.
+void complete_refusal(const ConnectionContext& c, kv::Reply& reply);
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "frontend/requests/connection_context.hpp"
+#include "frontend/requests/subscription_changes.hpp"
+
+namespace holdfast::frontend {
+
+// The messages that no request has asked for: those of channels (SUBSCRIBE) and those for the
+// client's own cache (CLIENT TRACKING).
+class Subscriber {
+ public:
+  explicit Subscriber(ConnectionContext& context) : c_(context) {}
+
+  // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
+  void run(const LocalCommand& command, kv::Args args);
+  static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
+  // These answer a request by messages, instead of its reply.
+  void finish(const ReplyQueue::Subscribe& subscribe, const kv::Reply& reply);
+  void finish(const ReplyQueue::Exec& exec, kv::Reply reply);
+  // See Connection::subscription_changes().
+  const SubscriptionChanges* changes() const { return changes_.get(); }
+  void forget_changes() { changes_.reset(); }
+
+  // See Connection for these four.
+  void leave_shard_channel(std::string_view channel);
+  void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
+  void redirect_broke();
+  void remember_keys(const kv::KeyNames& keys);
+  // Replaces each kv::Reply::Receivers by their number. As in Redis Cluster, a client in cluster
+  // mode is told about those at this node only.
+  void count_receivers(kv::Reply& reply) const;
+
+ private:
+  // Executes the command, and returns the confirmations. `position` is that in the transaction, if
+  // changes_ is set.
+  std::string change_subscriptions(const LocalCommand& command, kv::Args args,
+                                   std::size_t position = 0);
+  void confirm(const LocalCommand& command, std::optional<std::string_view> name,
+               std::string& out) const;
+
+  ConnectionContext& c_;
+  std::unique_ptr<SubscriptionChanges> changes_;
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,77 @@
+#include "frontend/shards/route.hpp"
+
+#include <algorithm>
+
+#include "base/planted.hpp"
+#include "frontend/core/text.hpp"
+#include "frontend/requests/blocked_command.hpp"
+#include "frontend/requests/shard_checks.hpp"
+#include "kv/request/slot_guard.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+Route::Ordering ordering_if(bool hands_over, const ConnectionContext& c) {
+  const bool is_ordered =
+      hands_over && c.settings.orders_pipelines_across_shards && !planted(Bug::kJobOvertakesData);
+  return is_ordered ? Route::Ordering::kAfterWrites : Route::Ordering::kBySlot;
+}
+
+bool may_be_split(const ConnectionContext& c, const kv::Call& call) {
+  return call.has(kv::flag::kSplits) && !call.once &&
+         c.executor->kind() == Executor::Kind::kSharded &&
+         c.services.machine.splits_cross_slot_commands();
+}
+
+}  // namespace
+
+bool hands_work_over(const kv::Command& row) {
+  using namespace kv::flag;
+  constexpr kv::Categories kAwaitable =
+      kv::categories({"list", "sortedset", "geo", "stream", "keyspace"});
+  if (row.has(kRunsScript | kTransaction)) return true;
+  if (!row.is_write()) return false;
+  if (row.has(kPubsub | kMovesValue) || row.names_database_from != nullptr) return true;
+  // XGROUP SETID adds nothing, but offers entries again.
+  return (row.has(kDenyOom) || row.is_subcommand()) && (kv::categories_of(row) & kAwaitable) != 0;
+}
+
+// A request that is refused at any shard stays here, and so does a change of the catalog, which
+// this node sends home. A script without keys shows its slot only when it runs.
+Route route_of(const ConnectionContext& c, const kv::Call& call) {
+  using enum Route::Ordering;
+  if (!is_routed(c, call) || !call.is_valid()) return {};
+  if (covers_all_shards(call, call.database))
+    return {.ordering = kAlone, .parts = Route::Parts::kByShard};
+  if (call.row->reach == kv::Reach::kCatalog && !call.once) return {};
+  auto guard = kv::SlotGuard::without_owners(c.services.machine.shards());
+  if (!guard.admits(call))
+    return may_be_split(c, call) ? Route{.ordering = kBySlot, .parts = Route::Parts::kBySlot}
+                                 : Route();
+  const bool is_script = call.has(kv::flag::kRunsScript);
+  if (const auto slot = guard.any_slot())
+    return {slot,
+            BlockedCommand::may_wait(call) ? kAlone : ordering_if(hands_work_over(*call.row), c)};
+  // Only one shard may record the reply, wherever the client repeats the request.
+  if (call.once || (is_script && call.database != 0)) return {kHomeSlot, kAlone};
+  return {.ordering = is_script ? kAlone : kAfterWrites};
+}
+
+// A local command may be SELECT, which changes the slots of the later ones.
+Route route_of(const ConnectionContext& c, const Transaction& transaction) {
+  for (const Transaction::Queued& queued : transaction.commands()) {
+    if (queued.row == nullptr) break;
+    const auto words = views(queued.words);
+    const kv::Call call{
+        .words = words, .row = queued.row, .args = words, .database = c.client.database};
+    if (const auto slot = route_of(c, call).slot) return {slot, ordering_if(true, c)};
+  }
+  return {.ordering = Route::Ordering::kAlone};
+}
+
+ShardId shard_for(const ConnectionContext& c, std::optional<std::uint16_t> slot) {
+  if (!slot) return c.services.machine.shards().own;
+  return slot == kHomeSlot ? kHomeShard : c.services.router->owners().range_of(*slot).owner;
+}
+
+}  // namespace holdfast::frontend

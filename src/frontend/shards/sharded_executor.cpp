@@ -1,0 +1,311 @@
+#include "frontend/shards/sharded_executor.hpp"
+
+#include "frontend/requests/data_checks.hpp"
+#include "frontend/requests/shard_checks.hpp"
+#include "kv/request/routed_request.hpp"
+#include "kv/request/slot_guard.hpp"
+#include "kv/request/transaction.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::frontend {
+namespace {
+
+ShardSet only(ShardId shard) {
+  return ShardSet().set(shard.value());
+}
+
+// Remembers the sources in the call. Returns true if it names a script by its hash.
+bool note_scripts(const ConnectionContext& c, const kv::Call& call) {
+  if (call.has(kv::flag::kTransaction)) {
+    const auto transaction = kv::parse_transaction(call.args).value_or(kv::Transaction());
+    bool has_hash = false;
+    for (const kv::Args words : transaction.commands)
+      has_hash |= note_scripts(c, kv::parse_logged_call(words));
+    return has_hash;
+  }
+  if (!call.has(kv::flag::kRunsScript)) return false;
+  if (const auto source = kv::script_source_in(call)) {
+    c.services.shared.script_sources.note_flushes(c.services.machine.shards().script_flushes);
+    c.services.shared.script_sources.remember(*source, {}, c.settings.maxmemory);
+  }
+  return kv::names_script_by_hash(call);
+}
+
+// EVALSHA works at any shard for a script whose source this node has.
+void add_known_scripts(const ConnectionContext& c, replica::Completion& completion) {
+  auto* found = std::get_if<kv::Reply::Array>(&completion.reply.value);
+  const auto words = kv::decoded_command(completion.timings.command.view());
+  if (found == nullptr || words.size() < found->size()) return;
+  for (std::size_t at = 0; const std::string_view hash : kv::Args(words).last(found->size())) {
+    if (find_script(c, hash) != nullptr) (*found)[at] = kv::Reply::integer(1);
+    ++at;
+  }
+}
+
+void show_known_script(const ConnectionContext& c, replica::Completion& completion) {
+  const auto words = kv::decoded_command(completion.timings.command.view());
+  const std::string* source = words.empty() ? nullptr : find_script(c, words.back());
+  if (source != nullptr) completion.reply = kv::Reply::bulk_of(*source);
+}
+
+}  // namespace
+
+// A blocked command is the last request, and follows its slot by itself.
+ShardedExecutor::ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked)
+    : Executor(context, Kind::kSharded),
+      blocked_(blocked),
+      inherited_(c_.out.replies.unanswered() - (blocked.exists() ? 1 : 0)),
+      first_request_(blocked.exists() ? blocked.request() : c_.out.replies.next_number()) {}
+
+bool ShardedExecutor::reads_through_log() const {
+  return router().must_read_through_log() && c_.max_stale() == Duration();
+}
+
+bool ShardedExecutor::admits(const ClientCall& call) {
+  const bool is_exec = call.is(LocalCommand::Kind::kExec) || call.is_exec_in_once();
+  route_.reset();
+  if (is_exec || !call.is_on_data()) {
+    // CacheOrder puts invalidations before the unsent output, which must be whole replies in RESP3.
+    if (call.local->is_mirrored) return c_.out.replies.empty() && c_.out.untaken() == 0;
+    if (!subscriptions_.admits(call)) return false;
+    if (!is_exec) return true;
+  }
+  if (!is_routed(c_)) {
+    if (!is_routed(c_, call)) return dispatcher_.empty();
+    if (!c_.out.replies.empty()) return false;  // the dispatcher does not know these requests
+  }
+  route_ = is_exec ? route_of(c_, c_.client.transaction) : route_of(c_, call);
+  return is_released();
+}
+
+bool ShardedExecutor::is_released() const {
+  if (!route_) return c_.out.replies.empty() && !subscriptions_.is_waiting();
+  return inherited_ == 0 && !merging_ && !dispatcher_.has_done() && dispatcher_.may_add(*route_) &&
+         !(router().is_starting() && is_far(*route_));
+}
+
+// The owner judges its own memory.
+std::optional<kv::Reply> ShardedExecutor::refuse(const ClientCall& call) const {
+  const Route route = route_.value_or(Route());
+  const bool is_split = route.parts == Route::Parts::kBySlot;
+  if (auto refusal = refuse_data(c_, call, !route.slot && !is_split)) return refusal;
+  if (is_split && !SplitRequest::is_complete(call)) return kv::wrong_arity(call.row->name);
+  return is_far(route) ? std::nullopt : refuse_for_memory(call, c_);
+}
+
+Dispatch ShardedExecutor::dispatch_of(std::uint64_t request, const kv::Call& call,
+                                      const Route& route, bool may_write) const {
+  const ReplyQueue& replies = c_.out.replies;
+  const bool is_read = replies.path_of(request) == ReplyQueue::Path::kRead;
+  FarRequest how{.kind = is_read ? FarRequest::Kind::kRead : FarRequest::Kind::kLog,
+                 .may_write = may_write,
+                 .max_stale = c_.max_stale(),
+                 .is_no_touch = c_.client.is_no_touch,
+                 .is_cached = replies.cached_keys_of(request) != nullptr};
+  if (c_.long_read_encoder() != nullptr) how.long_read_protocol = replies.protocol_of(request);
+  return {.id = {request},
+          .route = route,
+          .how = how,
+          .since = c_.now,
+          .has_scripts = note_scripts(c_, call)};
+}
+
+kv::Call ShardedExecutor::as_logged(kv::Call call) const {
+  call.sender = sender_of(c_.client, c_.services.machine.rules());
+  return call;
+}
+
+bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write) {
+  if (!route_ || BlockedCommand::may_wait(call)) return false;
+  Route route = *route_;
+  if (call.has(kv::flag::kTransaction)) route.slot = route_of(c_, call).slot;
+  Dispatch dispatch = dispatch_of(request, call, route, may_write);
+  if (!is_far(route) && !dispatcher_.follows_doubt(route)) {
+    routing_ = dispatcher_.add_submitted(std::move(dispatch));
+    call.routing = routing_;
+    return false;
+  }
+
+  kv::Call logged = as_logged(call);
+  // A command such as FLUSHALL is the same in all databases, but only 0 is everywhere.
+  if (route.parts == Route::Parts::kByShard) {
+    logged.database = 0;
+    logged.search_form.is_part = kv::reads_indexes(*call.row);
+  }
+  dispatch.command = kv::encoded_command(kv::LoggedWords(logged).words());
+  bool has_room = false;
+  if (route.parts == Route::Parts::kOne) {
+    has_room = dispatcher_.has_room(shard_for(c_, route.slot));
+    if (has_room) dispatcher_.add(std::move(dispatch));
+  } else {
+    has_room = gathering_.begin(std::move(dispatch), logged);
+    if (has_room) cache_.begin_parts(request);
+  }
+  if (!has_room) {
+    reply_later(
+        request,
+        kv::Reply::error(resp::ErrorCode::kTryAgain,
+                         {"too many requests wait for that shard; the command was not executed"}));
+  } else if (may_write) {
+    c_.services.shared.waiters.expect(call);
+  }
+  send_due();
+  return true;
+}
+
+void ShardedExecutor::reply_later(std::uint64_t request, kv::Reply reply) {
+  replies_.push_back({{c_.client.id, request}, std::move(reply)});
+  router().wake_at(c_.client.id, c_.now);
+}
+
+void ShardedExecutor::send_due() {
+  if (inherited_ > 0) return;
+  const bool had_done = dispatcher_.has_done();
+  dispatcher_.send_due();
+  if (!had_done && dispatcher_.has_done()) router().wake_at(c_.client.id, c_.now);
+}
+
+bool ShardedExecutor::take_back(replica::Completion& completion) {
+  if (completion.key.request == merging_) merging_.reset();
+  if (dispatcher_.receive(completion)) return true;
+  if (completion.key.request < first_request_) {
+    --inherited_;
+    if (take_over(completion)) return true;
+  }
+  note_reply(completion, only(own()));
+  return false;
+}
+
+// Goes on with a request from before the second shard, if its slot has moved.
+bool ShardedExecutor::take_over(replica::Completion& completion) {
+  refuse_if_partial(c_, completion);
+  const auto words = kv::decoded_command(completion.timings.command.view());
+  if (!kv::moved_slot(completion.reply) || words.empty() || !is_routed(c_)) return false;
+  const kv::Call call = kv::parse_logged_call(words);
+  Dispatch dispatch =
+      dispatch_of(completion.key.request, call, route_of(c_, call), call.outer()->is_write());
+  dispatch.command = completion.timings.command.view();
+  dispatcher_.add(std::move(dispatch));
+  return true;
+}
+
+void ShardedExecutor::answered(replica::Completion&& completion, std::optional<FarWait>&& wait) {
+  if (dispatcher_.receive(completion) && wait) blocked_.note_far_wait(std::move(*wait));
+}
+
+std::optional<replica::Completion> ShardedExecutor::next_reply() {
+  while (auto done = dispatcher_.take_done()) {
+    if (done->dispatch.id.part == 0) {
+      if (blocked_.exists())
+        waits_at_ = done->completion.reply.is_null() ? done->dispatch.shard : ShardId();
+      note_reply(done->completion, only(done->dispatch.shard));
+      return std::move(done->completion);
+    }
+    if (auto whole = gathering_.add(std::move(*done))) {
+      note_reply(whole->completion, whole->shards);
+      cache_.end_parts(whole->completion);
+      if (!whole->long_merge) return std::move(whole->completion);
+      replica::LongRead job{
+          std::move(whole->long_merge), nullptr, std::move(whole->completion), {}};
+      merging_ = job.completion.key.request;
+      c_.services.replica.submit(job.completion.key, LongMerge{job});
+    }
+  }
+  if (replies_.empty()) return std::nullopt;
+  std::optional<replica::Completion> completion = std::move(replies_.back());
+  replies_.pop_back();
+  return completion;
+}
+
+void ShardedExecutor::note_reply(replica::Completion& completion, ShardSet from) {
+  const ReplyQueue& replies = c_.out.replies;
+  const std::uint64_t request = completion.key.request;
+  if (!is_routed(c_) || completion.reply.is_error(resp::ErrorCode::kClusterDown)) return;
+  if (replies.row_of(request).name == "script|exists") add_known_scripts(c_, completion);
+  if (replies.row_of(request).name == "script|show" && completion.reply.is_error())
+    show_known_script(c_, completion);
+  cache_.note_output(from, replies.cached_keys_of(request) != nullptr);
+}
+
+void ShardedExecutor::go_on() {
+  cache_.go_on();
+  subscriptions_.go_on();
+  send_due();
+}
+
+void ShardedExecutor::end_turn() {
+  cache_.end_turn();
+  if (c_.out.replies.empty() && c_.hold == Hold::kNone &&
+      c_.backlog_bytes + c_.parser.unread_bytes() == 0)
+    dispatcher_.end_pipeline();
+}
+
+bool ShardedExecutor::forwards_tries() const {
+  return !c_.client.takes_one_shard();
+}
+
+// This node may know of a slot's return before its own replica does, and would then go in circles.
+void ShardedExecutor::forward_try(std::uint64_t request, const kv::Call& call,
+                                  FarRequest::Kind kind, std::uint64_t place) {
+  const bool may_write = kind != FarRequest::Kind::kWait && call.outer()->is_write();
+  Dispatch dispatch = dispatch_of(request, call, route_of(c_, call), may_write);
+  dispatch.how.kind = kind;
+  dispatch.how.place = place;
+  dispatch.command = kv::encoded_command(kv::LoggedWords(as_logged(call)).words());
+  const ShardId owner = shard_for(c_, dispatch.route.slot);
+  if (owner == own()) dispatcher_.pause(c_.now);
+  if (waits_at_ && waits_at_ != owner) router().end_wait(c_.client.id);
+  waits_at_ = owner;
+  dispatcher_.add(std::move(dispatch));
+  send_due();
+  if (may_write) c_.services.shared.waiters.expect(call);
+}
+
+bool ShardedExecutor::withdraw(std::uint64_t request) {
+  waits_at_ = {};
+  router().end_wait(c_.client.id);
+  std::erase_if(replies_, [&](const auto& reply) { return reply.key.request == request; });
+  return dispatcher_.withdraw({request});
+}
+
+// A waiting client follows its slot at once, so that it is there before this node's later clients.
+void ShardedExecutor::wake() {
+  dispatcher_.wake();
+  if (!blocked_.has_found_nothing() || !route_) return;
+  const ShardId owner = shard_for(c_, route_->slot);
+  if (waits_at_ && waits_at_ != owner) blocked_.wake({WakeUp::Kind::kWaitAgain});
+  if (!waits_at_ && owner != own()) blocked_.end(kv::moved_to({0, owner}));
+}
+
+void ShardedExecutor::woken(std::uint64_t request, WakeUp&& wake_up) {
+  if (!blocked_.exists() || blocked_.request() != request) return;
+  if (auto reply = blocked_.wake(std::move(wake_up))) {
+    replies_.push_back({{c_.client.id, request}, std::move(*reply)});
+    note_reply(replies_.back(), only(waits_at_));
+  }
+}
+
+void ShardedExecutor::listening_changed(const LocalCommand& command, kv::Args /*args*/,
+                                        kv::Args names) {
+  if (command.is_mirrored) cache_.tracking_changed();
+  router().subscriptions_changed(c_.client.id, command.topic, names);
+}
+
+bool ShardedExecutor::admits_message(ShardId from) {
+  if (!subscriptions_.admits_message(from)) return false;
+  cache_.note_output(only(from ? from : own()), false);
+  return true;
+}
+
+void ShardedExecutor::shard_lost(ShardId shard) {
+  cache_.shard_lost(shard);
+  subscriptions_.shard_lost(shard);
+  if (shard == waits_at_) blocked_.wake({WakeUp::Kind::kWaitAgain});
+}
+
+void ShardedExecutor::shard_is_back(ShardId shard) {
+  cache_.shard_is_back(shard);
+  subscriptions_.shard_is_back(shard);
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,59 @@
+#include "frontend/shards/subscription_start.hpp"
+
+#include "frontend/core/text.hpp"
+#include "frontend/requests/shard_checks.hpp"
+#include "frontend/requests/subscriber.hpp"
+#include "frontend/shards/cache_order.hpp"
+
+namespace holdfast::frontend {
+
+bool SubscriptionStart::is_waiting() const {
+  return barrier_ != 0 && !c_.services.router->has_passed(barrier_, all_shards(c_));
+}
+
+bool SubscriptionStart::admits(const ClientCall& call) {
+  std::vector<std::pair<Subscriptions::Kind, std::vector<std::string_view>>> wanted;
+  const auto note = [&](const LocalCommand& command, kv::Args args) {
+    if (command.kind != LocalCommand::Kind::kSubscribe ||
+        command.spec.channels == kv::Channels::kNone)
+      return;
+    if (command.topic == Subscriptions::Kind::kShardChannel && !is_routed(c_)) return;
+    if (Subscriber::refuse_long_pattern(command, args) ||
+        !c_.services.shared.subscriptions.has_room_for(command.topic, args.subspan(1),
+                                                       c_.settings.client_bytes_max()))
+      return;
+    wanted.emplace_back(command.topic, std::vector(args.begin() + 1, args.end()));
+  };
+  note(*call.local, call.args);
+  for (const Transaction::Queued& queued : c_.client.transaction.commands()) {
+    if (queued.local != nullptr && call.is(LocalCommand::Kind::kExec))
+      note(*queued.local, views(queued.words));
+  }
+  if (wanted.empty()) return true;
+  if (barrier_ == 0) {
+    if (c_.services.router->is_starting() || !c_.out.replies.empty()) return false;
+    for (const auto& [kind, names] : wanted)
+      c_.services.router->announce(c_.client.id, kind, names);
+    barrier_ = c_.services.router->begin_barrier(c_.client.id, all_shards(c_));
+    held_ = c_.out.replies.next_number();
+  }
+  return !is_waiting();
+}
+
+void SubscriptionStart::go_on() {
+  if (barrier_ == 0 || c_.out.replies.next_number() == held_ || c_.changes_context) return;
+  barrier_ = 0;
+  c_.services.router->settle_subscriptions(c_.client.id);
+}
+
+// Until its command has run, the client gets only the messages of its earlier subscriptions.
+bool SubscriptionStart::admits_message(ShardId from) {
+  if (!unconfirmed_[from.value()] || is_waiting()) return true;
+  c_.services.audit.report_closed_client(
+      c_.client.address,
+      "it has subscribed while shard " + std::to_string(from.value()) + " was out of reach");
+  c_.client.closing = true;
+  return false;
+}
+
+}  // namespace holdfast::frontend

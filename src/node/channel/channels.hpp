@@ -1,0 +1,104 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "node/channel/session.hpp"
+#include "node/core/context.hpp"
+
+namespace holdfast::node {
+
+// Carries typed messages of any size between this process and its peers, once and in order; see
+// codec.hpp and docs/internals/channel.md. Messages belong to a session. When that is reset, only
+// a prefix of each direction has arrived, and the next message begins a new session.
+class Channels {
+ public:
+  // REQUIRES: `seed` differs at each start.
+  Channels(Context& node, std::uint64_t seed);
+
+  // Whether both nodes run a version that has channels.
+  bool reaches(NodeId peer) const;
+  // The message is delivered, or a reset follows. May be called at any time, and calls nobody.
+  template <class M>
+  void send(NodeId peer, const M& message) {
+    session_with(peer).send(message);
+    due_ = Instant();
+  }
+  // Sends a small message outside the session, for a state that is told again and again. It waits
+  // for no other message, and may be lost, repeated or late. It leaves with Context::outbox.
+  // REQUIRES: reaches(peer).
+  template <class M>
+  void announce(NodeId peer, const M& message) {
+    std::string bytes;
+    append_message(message, bytes);
+    node_.outbox.push_back({peer, wire::ChannelFrame{.bytes = Payload(std::move(bytes))}});
+  }
+  // Sets the only handler of this type. Views in a message are valid until the handler returns.
+  template <class M>
+  void on(std::function<void(NodeId from, M&& message)> handler) {
+    add_handler(M::kType, [handle = std::move(handler)](NodeId from, std::string_view fields) {
+      std::optional<M> message = decode_fields<M>(fields);
+      if (!message) return false;
+      handle(from, std::move(*message));
+      return true;
+    });
+  }
+  // Listeners learn of a reset before any message of a later session. They may send.
+  void on_reset(std::function<void(NodeId peer)> listener) {
+    listeners_.push_back(std::move(listener));
+  }
+  // Ends the session and frees its messages. The listeners are called by the next flush(). Until
+  // then, send() drops messages to this peer, because their senders still count on the old session.
+  void reset(NodeId peer);
+
+  // The time since the peer was last heard, without the time in which this process was stalled.
+  Duration silence(NodeId peer) const;
+  // The time for which frames of the peer have arrived, but have confirmed none of the messages
+  // that wait. The link then fails in one direction, or loses large frames.
+  Duration stuck_for(NodeId peer) const;
+  // A sender of much data must pause by this. Up to 64 KiB are confirmed only after 200 ms.
+  std::size_t unconfirmed_bytes(NodeId peer) const;
+
+  // See PeerEvents. Each message of a peer shows that it is alive, so receive() wants all of them.
+  void introduced(const wire::Hello& hello);
+  void receive(NodeId from, const wire::PeerMessage& message);
+  void heard(NodeId peer);
+  void link_reset(NodeId peer);
+  void lost(NodeId peer);
+
+  // Reports resets, and sends the frames that are due. Must be called in each turn.
+  void flush(Instant now);
+  Instant next_deadline() const { return due_; }
+
+ private:
+  using Handler = std::function<bool(NodeId from, std::string_view fields)>;  // false: malformed
+  struct Peer {
+    bool has_channels = false;
+    Instant heard_at;
+    Instant usable_at;  // when its session last had a connection, or began
+  };
+
+  // All times but `flushed_at_` and `due_` are on this clock, which stops while the process stalls.
+  Instant running_time() const;
+  void add_handler(MessageType type, Handler handler);
+  ChannelSession& session_with(NodeId peer);
+  void receive_in_session(NodeId from, const wire::ChannelFrame& frame);
+  void deliver(NodeId from, MessageType type, std::string_view fields);
+  bool is_hopeless(NodeId peer, const ChannelSession& session, Instant time);
+  void report_resets();
+
+  Context& node_;
+  std::uint64_t last_id_;
+  std::map<MessageType, Handler> handlers_;
+  std::vector<std::function<void(NodeId)>> listeners_;
+  std::map<NodeId, Peer> peers_;
+  std::map<NodeId, ChannelSession> sessions_;
+  std::vector<replica::Outgoing> frames_;  // for the next flush()
+  Instant flushed_at_;
+  Duration stalled_ = {};
+  Instant check_at_;
+  Instant due_ = Instant::max();
+};
+
+}  // namespace holdfast::node

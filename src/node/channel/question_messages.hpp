@@ -1,0 +1,31 @@
+#pragma once
+
+#include "node/channel/codec.hpp"
+
+namespace holdfast::node {
+
+struct QuestionMessage {
+  static constexpr MessageType kType = MessageType::kQuestion;
+  enum class Kind : std::uint8_t {
+    kForNode,   // see PeerQuestions
+    kForShard,  // see ShardCalls
+  };
+
+  std::uint64_t number = 0;
+  Kind kind = Kind::kForNode;
+  std::vector<std::string_view> words;
+
+  static auto fields(auto& m) { return std::tie(m.number, m.kind, m.words); }
+};
+
+struct AnswerMessage {
+  static constexpr MessageType kType = MessageType::kAnswer;
+
+  std::uint64_t number = 0;  // of the question
+  kv::Reply reply;
+  std::uint64_t catalog_version = 0;  // of the answering node, after the command
+
+  static auto fields(auto& m) { return std::tie(m.number, m.reply, m.catalog_version); }
+};
+
+}  // namespace holdfast::node

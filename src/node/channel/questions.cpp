@@ -1,0 +1,80 @@
+#include "node/channel/questions.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "kv/shards/shard_state.hpp"
+
+namespace holdfast::node {
+
+Questions::Questions(Context& node, Channels& channels)
+    : node_(node), channels_(channels), last_number_(node.unix_ms() << 16) {
+  channels.on<QuestionMessage>(std::bind_front(&Questions::take_question, this));
+  channels.on<AnswerMessage>(std::bind_front(&Questions::take_answer, this));
+  channels.on_reset([this](NodeId peer) {
+    for (Open& open : open_ | std::views::values) {
+      if (open.peer == peer) open.deadline = Instant();
+    }
+  });
+}
+
+void Questions::ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done) {
+  const QuestionMessage question{++last_number_, kind, {words.begin(), words.end()}};
+  if (channels_.reaches(peer)) {
+    channels_.send(peer, question);
+  } else if (auto older = OlderQuestions::encode(peer, question)) {
+    node_.send_later({{peer, std::move(*older)}});
+  } else {
+    patience = {};
+  }
+  open_.emplace(question.number, Open{peer, node_.now() + patience, std::move(done)});
+}
+
+void Questions::receive_older(NodeId from, const wire::PeerMessage& message) {
+  if (const auto* question = std::get_if<wire::Question>(&message)) {
+    if (const auto decoded = older_.decode(from, *question)) take_question(from, *decoded);
+  } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
+    if (auto decoded = OlderQuestions::decode(from, *answer))
+      take_answer(from, std::move(*decoded));
+  }
+}
+
+void Questions::take_question(NodeId from, const QuestionMessage& question) {
+  const auto responder = responders_.find(question.kind);
+  if (responder == responders_.end() || question.words.empty()) return;
+  responder->second(from, question.words, [this, from, number = question.number](kv::Reply reply) {
+    const AnswerMessage answer{number, std::move(reply),
+                               node_.replica.machine().shards().catalog_version};
+    if (channels_.reaches(from)) return channels_.send(from, answer);
+    node_.send_later({{from, OlderQuestions::encode(from, answer)}});
+  });
+}
+
+void Questions::take_answer(NodeId from, AnswerMessage answer) {
+  const auto open = open_.find(answer.number);
+  if (open != open_.end() && open->second.peer == from)
+    open_.extract(open).mapped().done(std::move(answer));
+}
+
+bool Questions::is_down(NodeId peer) const {
+  return !node_.environment.is_connected(peer) ||
+         channels_.silence(peer) > config::down_after(node_.options);
+}
+
+// A callback may ask again. That question ends in a later turn, even if the peer is down.
+void Questions::end_turn(Instant now) {
+  const std::uint64_t last = last_number_;
+  for (auto at = open_.begin(); at != open_.end() && at->first <= last;) {
+    const auto open = at++;
+    if (now >= open->second.deadline || is_down(open->second.peer))
+      open_.extract(open).mapped().done(std::nullopt);
+  }
+}
+
+Instant Questions::next_deadline() const {
+  Instant next = Instant::max();
+  for (const Open& open : open_ | std::views::values) next = std::min(next, open.deadline);
+  return next;
+}
+
+}  // namespace holdfast::node

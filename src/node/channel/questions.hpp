@@ -1,0 +1,51 @@
+#pragma once
+
+#include "node/channel/channels.hpp"
+#include "node/channel/older_questions.hpp"
+
+namespace holdfast::node {
+
+// Has a peer of this or another shard execute a command at most once, and waits for its answer.
+class Questions {
+ public:
+  using Kind = QuestionMessage::Kind;
+  // Without an answer, the command may have been executed, or may still be.
+  using Done = std::function<void(std::optional<AnswerMessage>)>;
+  using Respond = std::function<void(kv::Reply)>;
+  // `words` is not empty, and is valid during the call. `respond` may be kept and called later.
+  using Responder = std::function<void(NodeId from, kv::Args words, const Respond& respond)>;
+
+  Questions(Context& node, Channels& channels);
+
+  // Calls `done` once, but not within this call: when the answer arrives, when the peer is down,
+  // or after `patience`.
+  void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done);
+  void answer_with(Kind kind, Responder responder) { responders_[kind] = std::move(responder); }
+
+  // These two are for peers without channels.
+  void introduced(NodeId peer) { older_.introduced(peer); }
+  void receive_older(NodeId from, const wire::PeerMessage& message);
+
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  struct Open {
+    NodeId peer;
+    Instant deadline;
+    Done done;
+  };
+
+  void take_question(NodeId from, const QuestionMessage& question);
+  void take_answer(NodeId from, AnswerMessage answer);
+  bool is_down(NodeId peer) const;
+
+  Context& node_;
+  Channels& channels_;
+  OlderQuestions older_;
+  std::map<Kind, Responder> responders_;
+  std::map<std::uint64_t, Open> open_;  // by number
+  std::uint64_t last_number_;           // begins above the numbers of earlier processes
+};
+
+}  // namespace holdfast::node

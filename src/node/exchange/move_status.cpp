@@ -1,0 +1,117 @@
+#include "node/exchange/move_status.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "config/memory_limit.hpp"
+#include "kv/state/eviction.hpp"
+#include "kv/store/moving_keys.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+// A disk holds up to two snapshots, and the log since the older one.
+constexpr std::uint64_t kDiskBytesPerDataByte = 4;
+
+std::uint64_t bytes_beyond(std::uint64_t bytes, std::uint64_t used) {
+  return bytes - std::min(bytes, used);
+}
+
+// The room of one member, at a moment at which it had `data_bytes`.
+struct MemberRoom {
+  kv::Room room;
+  std::uint64_t data_bytes = 0;
+
+  // Reports are a little old, but all members get the same data.
+  void narrow_to(MemberRoom peer) {
+    if (peer.room.is_limited() && peer.room.bytes > 0)
+      peer.room.bytes = bytes_beyond(peer.room.bytes + peer.data_bytes, data_bytes);
+    room.narrow_to(peer.room);
+  }
+};
+
+// The node's own files count as space, so that the room does not jump with each snapshot.
+std::uint64_t room_on_disk(const Context& node) {
+  const health::Host host = node.environment.host();
+  if (host.disk.size_bytes == 0) return UINT64_MAX;
+  const std::uint64_t space = host.disk.free_bytes + host.folder_bytes;
+  const std::uint64_t spare = std::min(node.options.disk_reserve_bytes, host.disk.size_bytes / 16) +
+                              std::min(2 * node.options.segment_bytes, space / 4);
+  const std::uint64_t data_max = bytes_beyond(space, spare) / kDiskBytesPerDataByte;
+  return std::min(bytes_beyond(data_max, node.replica.machine().state_bytes()),
+                  bytes_beyond(host.disk.free_bytes, spare));
+}
+
+// Hidden keys are never evicted.
+std::uint64_t evictable_memory(const Context& node) {
+  const kv::StateMachine& machine = node.replica.machine();
+  if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
+  return std::min(machine.eviction().caches().back().bytes,
+                  bytes_beyond(machine.memory(), kv::hidden_memory(machine.keyspace(0))));
+}
+
+// Returns the room without eviction, and that with it. A tenth of each limit of memory is left for
+// the clients' own writes. See replica::DataLimit for what the limits apply to.
+std::array<MemberRoom, 2> own_rooms(const Context& node) {
+  using Limit = kv::Room::Limit;
+  const kv::StateMachine& machine = node.replica.machine();
+  const replica::MemoryLimits limits = config::memory_limits(node.options);
+  const std::uint64_t data = machine.memory();
+  const std::uint64_t heap = std::max<std::uint64_t>(node.environment.allocated_bytes(), data);
+  const bool has_policy = machine.eviction().settings().has_policy();
+  const kv::Room disk{room_on_disk(node), node.options.id, Limit::kDisk};
+  const auto without = [&](std::uint64_t evicted) {
+    kv::Room room = disk;
+    const auto keep_below = [&](Limit limit, std::uint64_t bytes, std::uint64_t used) {
+      if (bytes == 0) return;
+      room.narrow_to({bytes_beyond(bytes - bytes / 10, used - evicted), node.options.id, limit});
+    };
+    keep_below(Limit::kMaxmemory, limits.maxmemory, has_policy ? data : heap);
+    keep_below(Limit::kMemoryLimit, limits.heap_bytes_max, heap);
+    return MemberRoom{room, data - evicted};
+  };
+  return {without(0), without(evictable_memory(node))};
+}
+
+}  // namespace
+
+Payload own_move_report(const Context& node) {
+  std::string bytes;
+  Writer out(bytes);
+  for (const MemberRoom& own : own_rooms(node)) {
+    own.room.encode(out);
+    out.put(own.data_bytes);
+  }
+  node.sending.encode(out);
+  return Payload(std::move(bytes));
+}
+
+kv::MoveStatus move_status(const Context& node) {
+  auto [room, by_eviction] = own_rooms(node);
+  kv::Sending sending = node.sending;
+  for (const auto& [peer, report] : node.reports) {
+    Reader in(report.moves.view());
+    const MemberRoom told{kv::Room::decode(in), in.u64()};
+    const MemberRoom told_by_eviction{kv::Room::decode(in), in.u64()};
+    kv::Sending told_sending = kv::Sending::decode(in);
+    if (!in.ok() || !node.raft().membership().contains(peer)) continue;
+    room.narrow_to(told);
+    by_eviction.narrow_to(told_by_eviction);
+    if (peer == node.raft().leader()) sending = std::move(told_sending);
+  }
+  const kv::Moves& moves = node.replica.machine().shards().moves;
+  const kv::Keyspace& keyspace = node.replica.machine().keyspace(0);
+  return {.outgoing_step = moves.outgoing ? moves.outgoing->step : Index(),
+          .is_receiving = moves.incoming.has_value(),
+          .lost_slots = moves.lost.size(),
+          .pinned = moves.pinned,
+          .data_bytes = keyspace.memory(),
+          .room = room.room,
+          .sending = std::move(sending),
+          .room_by_eviction = by_eviction.room,
+          .is_sweeping = kv::count_leftovers(keyspace) > 0,
+          .decides_room = kv::has(node.rules(), kv::feature::kMoveRoom)};
+}
+
+}  // namespace holdfast::node

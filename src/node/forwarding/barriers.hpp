@@ -1,0 +1,50 @@
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "node/clients/clients.hpp"
+#include "node/core/context.hpp"
+#include "node/forwarding/downstream.hpp"
+
+namespace holdfast::node {
+
+// A barrier at a shard is a linearizable read, which this client of a stream makes. The stream is
+// frontend::kFirstFarClient for the node's own barriers.
+inline constexpr std::uint64_t kBarrierClient = Downstream::kClientsMax - 1;
+void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier);
+
+// The barriers for which this node's clients wait; see frontend::Router::begin_barrier(). All that
+// begin in one turn have the same number. A shard is lost when its stream ends or a barrier takes
+// too long, and is back when a later barrier has passed.
+class Barriers {
+ public:
+  Barriers(Context& node, Clients& clients) : node_(node), clients_(clients) {}
+
+  std::uint64_t begin(std::uint64_t client, frontend::ShardSet shards);
+  bool has_passed(std::uint64_t barrier, frontend::ShardSet shards) const;
+
+  void note_passed(ShardId shard, std::uint64_t barrier);
+  void note_lost(ShardId shard);
+  void give_up_overdue(Instant now);
+  // Calls ask() for the barriers that are due. It returns false if the shard can't be asked now.
+  void flush(Instant now, const std::function<bool(ShardId, std::uint64_t barrier)>& ask);
+
+ private:
+  struct Shard {
+    std::set<std::pair<std::uint64_t, std::uint64_t>> waiting;  // barriers, with their clients
+    std::uint64_t asked = 0;
+    std::uint64_t passed = 0;
+    std::uint64_t given_up = 0;
+    Instant asked_at;
+    Instant waits_since;
+    bool is_lost = false;
+  };
+
+  Context& node_;
+  Clients& clients_;
+  std::map<ShardId, Shard> shards_;
+  std::uint64_t next_ = 1;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "node/channel/channels.hpp"
+#include "node/forwarding/messages.hpp"
+
+namespace holdfast::node {
+
+// The host's end of the stream to one node of another shard.
+//
+// The id of a far client is that of its stream plus its number at its own node. Results for an
+// ended stream therefore find no receiver.
+class Downstream {
+ public:
+  static constexpr std::uint64_t kClientsMax = std::uint64_t{1} << 40;
+  static constexpr std::uint64_t id_of(std::uint64_t client) { return client - number_of(client); }
+  static constexpr std::uint64_t number_of(std::uint64_t client) { return client % kClientsMax; }
+
+  Downstream(NodeId peer, const forwarded::Attach& attach)
+      : peer_(peer), stream_(attach.stream), told_{attach.received} {}
+
+  void add(forwarded::Result result);
+  void add_if_new(forwarded::Published message);
+  void note_barrier(std::uint64_t number) { barrier_ = std::max(barrier_, number); }
+  // All messages up to this position were added. The node is told if it waits for a barrier.
+  void note_progress(forwarded::Position at, bool is_due);
+
+  void flush(Instant now, Channels& channels, const kv::Forwarders& forwarders);
+  void note_taken(std::uint64_t bytes) { untaken_bytes_ -= std::min(bytes, untaken_bytes_); }
+
+  NodeId peer() const { return peer_; }
+  std::uint64_t stream() const { return stream_; }
+  std::size_t unsent_bytes() const { return unsent_bytes_; }
+  Duration stuck_for(Instant now) const { return unsent_.empty() ? Duration() : now - moved_at_; }
+
+ private:
+  NodeId peer_;
+  std::uint64_t stream_;
+  forwarded::Progress told_;
+  std::uint64_t barrier_ = 0;
+  std::deque<std::pair<forwarded::Result, std::size_t>> unsent_;  // with their bytes
+  std::size_t unsent_bytes_ = 0;
+  std::uint64_t untaken_bytes_ = 0;
+  Instant moved_at_;
+};
+
+using Downstreams = std::map<std::uint64_t, Downstream>;  // by id
+
+// Does nothing if the client's stream has ended.
+void send_to(Downstreams& streams, std::uint64_t client, forwarded::Result result);
+
+// Returns the ids of one stream's clients among the keys of a map.
+std::vector<std::uint64_t> clients_of(std::uint64_t stream, const auto& by_client) {
+  std::vector<std::uint64_t> clients;
+  for (auto at = by_client.lower_bound(stream);
+       at != by_client.end() && Downstream::id_of(at->first) == stream; ++at)
+    clients.push_back(at->first);
+  return clients;
+}
+
+}  // namespace holdfast::node

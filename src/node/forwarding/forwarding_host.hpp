@@ -1,0 +1,66 @@
+#pragma once
+
+#include "node/clients/clients.hpp"
+#include "node/forwarding/hosted_requests.hpp"
+#include "node/forwarding/hosted_waits.hpp"
+#include "node/forwarding/shard_results.hpp"
+
+namespace holdfast::node {
+
+// Serves the nodes of other shards that forward their clients' requests to this one. It begins and
+// ends their streams, and keeps their unsent results within a limit.
+class ForwardingHost final : public FarClients {
+ public:
+  ForwardingHost(Context& node, Channels& channels, Clients& clients, frontend::SharedState& shared,
+                 ShardResults& results);
+
+  bool has_client(std::uint64_t id) const override {
+    return streams_.contains(Downstream::id_of(id));
+  }
+  void complete(replica::Completion&& completion) override;
+  void wake(std::uint64_t id) override { waits_.wake(id); }
+  void end_wait(std::uint64_t id) override { waits_.send_back(id); }
+  void note(const replica::Notice& notice) override;
+  void add_interest(kv::ApplyEvents::Interest& interest) const override;
+  bool is_idle() const override;
+  bool may_publish() override { return results_.may_publish(state().own, state().slots); }
+
+  // These two must be called before the replica's results are delivered, and after all of them.
+  void begin_results();
+  void end_results(Instant now);
+  void flush(Instant now);
+  // Whether the replica must make no further results until the other nodes have taken some.
+  bool is_congested() const;
+  Instant next_deadline() const { return waits_.next_deadline(); }
+
+ private:
+  const kv::ShardState& state() const { return node_.replica.machine().shards(); }
+  bool serves() const { return !node_.is_asking_shards && !node_.shard_refusal; }
+  template <class M>
+  void on(auto handler);
+  void attach(NodeId peer, const forwarded::Attach& attach);
+  void receive(std::uint64_t stream, const forwarded::Request& request);
+  void count(const replica::Completion& completion);
+  void drop(std::uint64_t stream);
+  void forget(NodeId peer);
+  bool is_hopeless(Instant now, std::uint64_t id, const Downstream& stream) const;
+  std::size_t unsent_bytes() const;
+
+  Context& node_;
+  Channels& channels_;
+  Clients& clients_;
+  ShardResults& results_;
+  Downstreams streams_;
+  std::map<NodeId, std::uint64_t> ids_;  // of the streams
+  std::uint64_t attached_ = 0;           // since the start
+  HostedListeners listeners_;
+  HostedRequests requests_{streams_, listeners_, clients_.settings(), clients_.services()};
+  HostedWaits waits_{node_, streams_, listeners_, clients_.services()};
+  frontend::ConnectionContext counted_{
+      clients_.settings(), clients_.services(), {}};  // see count()
+  kv::SlotMap begun_, passed_;                        // see forwarded::NewSlots
+  Instant progress_due_;
+  std::vector<std::string_view> words_;  // is reused
+};
+
+}  // namespace holdfast::node

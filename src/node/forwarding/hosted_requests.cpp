@@ -1,0 +1,114 @@
+#include "node/forwarding/hosted_requests.hpp"
+
+#include "frontend/replies/reply_writer.hpp"
+#include "frontend/requests/data_checks.hpp"
+#include "frontend/shards/whole_store.hpp"
+
+namespace holdfast::node {
+namespace {
+
+constexpr std::size_t kSharedPortionBytes = 8 << 20;
+
+std::size_t shared_bytes_of(const kv::Reply& reply) {
+  if (const auto* bulk = std::get_if<kv::Reply::Bulk>(&reply.value))
+    return bulk->bytes.own_bytes() == 0 ? bulk->bytes.view().size() : 0;
+  std::size_t bytes = 0;
+  if (const auto* items = std::get_if<kv::Reply::Array>(&reply.value)) {
+    for (const kv::Reply& item : *items) bytes += shared_bytes_of(item);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+forwarded::Answer answer_of(replica::Completion&& completion) {
+  forwarded::Answer answer{.id = completion.key.request,
+                           .reply = std::move(completion.reply),
+                           .keys_read = {completion.keys_read.begin(), completion.keys_read.end()},
+                           .execution = completion.timings.execution};
+  if (completion.encoded) completion.encoded->take(completion.encoded->size(), answer.encoded);
+  return answer;
+}
+
+void HostedRequests::receive(replica::RequestKey key, const frontend::FarRequest& how,
+                             const kv::Call& call) {
+  auto refusal = frontend::refuse_for_slots(services_.machine.shards(), how.slots);
+  if (!refusal) refusal = frontend::refuse_for_memory(call, settings_, services_);
+  if (refusal)
+    return send_to(streams_, key.client, forwarded::Answer{key.request, std::move(*refusal)});
+  Client& client = clients_[key.client];
+  client.only_reads &= how.kind == frontend::FarRequest::Kind::kRead && how.slots == 0;
+  if (how.slots != 0 || how.is_cached) client.special.emplace(key.request, how);
+  if (client.held.empty() && try_submit(client, key, how, call)) return;
+  client.held.push_back({key.request, how, kv::encoded_command(kv::LoggedWords(call).words())});
+}
+
+bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
+                                const frontend::FarRequest& how, kv::Call call) {
+  const kv::StateMachine& machine = services_.machine;
+  if (client.under_way == 0) {
+    client.work_in_log = 0;
+    client.has_long_read = false;
+  }
+  bool is_read = how.kind == frontend::FarRequest::Kind::kRead;
+  if (!is_read) {
+    const std::uint64_t work = client.work_in_log + machine.estimate_work(call);
+    const bool is_long_read = !how.may_write && call.is_valid() && call.row->work.may_be_long() &&
+                              work >= kv::kShortReadWorkMax;
+    if (client.under_way > 0 &&
+        (is_long_read || client.has_long_read || client.work_in_log > kv::kWorkAtOnce))
+      return false;
+    // The log refuses the read if it has refused an earlier write of the client.
+    is_read = client.has_long_read =
+        is_long_read && !machine.shards().forwarders.check(
+                            kv::Routing::decode(call.routing).value_or(kv::Routing()));
+    client.work_in_log =
+        call.has(kv::flag::kMovesValue) ? std::max(work, kv::kShortReadWorkMax) : work;
+  }
+
+  ++client.under_way;
+  call.is_no_touch = how.is_no_touch;
+  if (call.has(kv::flag::kRunsScript))
+    call.limits.memory_is_full = frontend::is_over_maxmemory(settings_, services_);
+  if (is_read) {
+    const auto encode =
+        how.long_read_protocol ? frontend::encoder_for(*how.long_read_protocol) : nullptr;
+    services_.replica.submit(key, frontend::Read{call, how.max_stale, encode});
+  } else {
+    services_.replica.submit(key, frontend::Write{call});
+  }
+  return true;
+}
+
+void HostedRequests::complete(replica::Completion&& completion) {
+  const replica::RequestKey key = completion.key;
+  const auto found = clients_.find(key.client);
+  if (found == clients_.end()) return;
+  Client& client = found->second;
+  if (const auto how = client.special.extract(key.request)) {
+    if (how.mapped().is_cached) listeners_.remember_keys(completion);
+    auto refusal = frontend::refuse_for_slots(services_.machine.shards(), how.mapped().slots);
+    if (refusal && !completion.reply.is_error()) completion.reply = std::move(*refusal);
+  }
+  if (const std::size_t bytes = client.only_reads ? shared_bytes_of(completion.reply) : 0) {
+    if (client.shared_bytes >= kSharedPortionBytes)
+      completion.reply = kv::Reply::refused({kv::Refusal::Kind::kOutOfOrder});
+    client.shared_bytes += bytes;
+  }
+  send_to(streams_, key.client, answer_of(std::move(completion)));
+  if (--client.under_way > 0) return;
+  for (; !client.held.empty(); client.held.pop_front()) {
+    const Held& next = client.held.front();
+    const auto words = kv::decoded_command(next.command);
+    if (!try_submit(client, {key.client, next.id}, next.how, kv::parse_logged_call(words))) break;
+  }
+  if (client.under_way == 0) clients_.erase(found);
+}
+
+std::vector<std::uint64_t> HostedRequests::detach(std::uint64_t stream) {
+  std::vector<std::uint64_t> clients = clients_of(stream, clients_);
+  for (const std::uint64_t client : clients) clients_.erase(client);
+  return clients;
+}
+
+}  // namespace holdfast::node

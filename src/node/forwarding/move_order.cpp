@@ -1,0 +1,46 @@
+#include "node/forwarding/move_order.hpp"
+
+#include "base/planted.hpp"
+
+namespace holdfast::node {
+namespace {
+
+// Whether `other` may own a slot of `owner` in an earlier epoch after its map `passed`. If it has
+// not heard of two changes, it may be the owner in between.
+bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,
+                 const kv::SlotMap& slots) {
+  for (const kv::SlotRange& range : slots.ranges()) {
+    for (std::size_t slot = range.first; range.owner == owner && slot <= range.last;) {
+      const kv::SlotRange& known = passed.range_of(static_cast<std::uint16_t>(slot));
+      if (known.epoch + (known.owner == other ? 0 : 1) < range.epoch) return true;
+      slot = known.last + 1U;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+void MoveOrder::note_passed(ShardId shard, const kv::SlotMap& slots) {
+  std::optional<kv::SlotMap>& passed = shards_[shard].passed;
+  passed = passed ? passed->merged_with(slots) : slots;
+  shards_[shard].lost_at = Instant::max();
+}
+
+MoveOrder::Verdict MoveOrder::judge(Instant now, ShardId shard, const kv::SlotMap& slots) {
+  Shard& own = shards_[shard];
+  if (own.cleared == slots || planted(Bug::kEventsOvertakeInMove)) return Verdict::kDeliver;
+  Verdict verdict = Verdict::kDeliver;
+  for (auto& [id, other] : shards_) {
+    if (id == shard || !other.passed || !may_precede(id, *other.passed, shard, slots)) continue;
+    own.waits_since = own.waits_since.value_or(now);
+    if (now - std::min(*own.waits_since, other.lost_at) < kPatience) return Verdict::kWait;
+    other.passed = other.passed->merged_with(slots);
+    verdict = Verdict::kMissed;
+  }
+  own.cleared = slots;
+  own.waits_since.reset();
+  return verdict;
+}
+
+}  // namespace holdfast::node

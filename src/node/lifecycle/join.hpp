@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "client/leader_call.hpp"
+#include "node/core/environment.hpp"
+#include "node/lifecycle/recovery.hpp"
+
+namespace holdfast::node {
+
+using JoinError = client::LeaderCall::Error;
+
+// The nodes of all shards have the same ids. So a node that asked another shard to add it could
+// take the place of a member there. After this function, `call` keeps to the cluster that it has
+// found.
+[[nodiscard]] std::expected<Address, JoinError> find_own_leader(client::LeaderCall& call,
+                                                                const Options& options);
+
+// Asks the members named by --join to add this node. The node becomes a learner, and then a voter
+// when it has caught up, unless --join-as learner is given.
+//
+// If the node has lost its disk, it may have given votes and acknowledged entries that it no longer
+// knows of. These steps keep it from voting twice in a term, and from electing a leader without
+// those entries:
+//
+//  1. The other members commit that the member with the old data folder is no voter any more, and
+//     then that it is a learner with the new folder. The node takes part in nothing before that.
+//  2. The node starts in the term of the leader that committed this, with its vote given to that
+//     leader. So no other candidate of this term, or of an earlier one, gets its vote.
+//  3. The node never votes for a candidate whose log ends before the addition
+//     (HardState::votes_from), because such a log may lack entries that the node had acknowledged.
+class Joiner final : public ClusterToJoin {
+ public:
+  using Log = std::function<void(LogLevel, const std::string&)>;
+
+  // Each call fails if `access` is an error. `has_met_member` says that a member has told this node
+  // to join again. REQUIRES: `environment` and `options` outlive this object.
+  Joiner(client::Environment& environment, const Options& options,
+         std::expected<client::Access, std::string> access, Log log, bool has_met_member)
+      : environment_(environment),
+        options_(options),
+        access_(std::move(access)),
+        log_(std::move(log)),
+        has_met_member_(has_met_member) {}
+
+  std::expected<void, std::string> find() override;
+  std::expected<raft::HardState, std::string> add(const Address& peer_address,
+                                                  std::uint64_t directory) override;
+  // Whether a call has failed because no leader answered in time, so that a later one may succeed.
+  bool has_timed_out() const { return has_timed_out_; }
+
+ private:
+  client::LeaderCall begin_call() const;
+  std::expected<void, std::string> wait_for_leader();
+  std::unexpected<std::string> fail(const JoinError& error);
+
+  client::Environment& environment_;
+  const Options& options_;
+  std::expected<client::Access, std::string> access_;
+  Log log_;
+  bool has_met_member_;
+  bool has_timed_out_ = false;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,107 @@
+#include "node/moves/step_chooser.hpp"
+
+#include "health/text.hpp"
+#include "kv/store/keyspace.hpp"
+#include "kv/store/moving_keys.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr std::uint64_t kStepBytesMax = 256 << 20;
+// Memory that was just freed, or a limit that was just raised, takes a moment to show in reports.
+constexpr Duration kFullTargetPatience = std::chrono::seconds(2);
+// Reports do not show the room in a cache. So a refused step is tried again after this time, or
+// when the settings may have changed.
+constexpr Duration kRefusedStepPause = std::chrono::minutes(1);
+
+}  // namespace
+
+void StepChooser::begin_plan() {
+  targets_.clear();
+  done_with_.reset();
+  widen();
+}
+
+std::optional<StepChooser::Choice> StepChooser::next(Instant now) {
+  const kv::Moves& moves = shards().moves;
+  std::optional<Obstacle> worst;
+  for (auto [to, slots] : moves.plan.slots) {
+    slots.remove(shards().hidden_slots());
+    for (const std::uint16_t slot : moves.pinned | std::views::keys) slots.remove({slot, slot});
+    if (to == shards().own || slots.empty()) continue;
+    const auto span = choose(now, slots.spans().front(), to);
+    if (span) return Choice{*span, to};
+    if (!worst || worst->text.empty() || span.error().is_lasting) worst = span.error();
+  }
+  if (!worst) {
+    meter_.note_trouble({});
+    if (moves.lost.empty()) done_with_ = shards().slots;
+  } else if (worst->is_lasting) {
+    meter_.note_stop(worst->text);
+  } else if (!worst->text.empty()) {
+    meter_.note_trouble(worst->text);
+  }
+  return std::nullopt;
+}
+
+std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, SlotSpan wanted,
+                                                                   ShardId to) {
+  const kv::MovePlan& plan = shards().moves.plan;
+  const ShardReport* report = links_.report_of(links_.contact_of(to));
+  if (report == nullptr)
+    return std::unexpected(Obstacle{fmt::format("shard {} is down", to.value())});
+  Target& target = targets_[to];
+  const Instant full_since = std::exchange(target.full_since, {}).value_or(now);
+  const kv::MoveStatus& status = report->moves;
+  if (status.is_receiving || report->standing.catalog_version < plan.id)
+    return std::unexpected(Obstacle{""});
+  const kv::Room& room = status.room_for(plan);
+  const std::uint64_t bytes = kv::memory_of_slot(node_.replica.machine().keyspace(0), wanted.first);
+  if (bytes <= room.bytes) {
+    if (target.refusals > 1 && now < target.refused_at + kRefusedStepPause &&
+        target.tried_catalog == report->standing.catalog_version)
+      return std::unexpected(Obstacle{target.refusal, true});
+    target.tried_catalog = report->standing.catalog_version;
+    return first_part(wanted, std::min(room.bytes - room.bytes / 4, kStepBytesMax));
+  }
+  if (status.is_sweeping || status.outgoing_step) return std::unexpected(Obstacle{""});
+  target.full_since = full_since;
+  const bool is_lasting = now - full_since >= kFullTargetPatience;
+  // The reports now show the lack of room, so they will also show when it ends.
+  if (is_lasting) target.refusals = 0;
+  return std::unexpected(
+      Obstacle{fmt::format("shard {} has no room for slot {} with {}: {} leaves {}", to.value(),
+                           wanted.first, health::size_text(bytes), room.limit_text(),
+                           health::size_text(room.bytes)),
+               is_lasting});
+}
+
+SlotSpan StepChooser::first_part(SlotSpan wanted, std::uint64_t bytes_max) const {
+  const kv::Keyspace& keyspace = node_.replica.machine().keyspace(0);
+  SlotSpan span{wanted.first, wanted.first};
+  std::uint64_t bytes = kv::memory_of_slot(keyspace, span.first);
+  for (std::size_t filled = 1; span.last < wanted.last && filled < slots_max_; ++span.last) {
+    const std::uint64_t more =
+        kv::memory_of_slot(keyspace, static_cast<std::uint16_t>(span.last + 1));
+    if (more == 0) continue;
+    bytes += more;
+    if (bytes > bytes_max) break;
+    ++filled;
+  }
+  return span;
+}
+
+void StepChooser::step_refused(ShardId to, std::string reason) {
+  ++targets_[to].refusals;
+  targets_[to].refusal = std::move(reason);
+  targets_[to].refused_at = node_.now();
+}
+
+bool StepChooser::narrow(SlotSpan span) {
+  if (slots_max_ == 1) return false;
+  slots_max_ = std::max<std::size_t>(std::min(slots_max_, span.size()) / 4, 1);
+  return true;
+}
+
+}  // namespace holdfast::node

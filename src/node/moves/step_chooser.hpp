@@ -1,0 +1,58 @@
+#pragma once
+
+#include "node/moves/move_meter.hpp"
+#include "node/shards/shard_links.hpp"
+
+namespace holdfast::node {
+
+// Chooses the slots of the next step of a move, so that they fit into the room that the target has
+// reported. If there is no such step, it tells the meter why.
+class StepChooser {
+ public:
+  struct Choice {
+    SlotSpan span;
+    ShardId to;
+  };
+
+  StepChooser(const Context& node, const ShardLinks& links, MoveMeter& meter)
+      : node_(node), links_(links), meter_(meter) {}
+
+  void begin_plan();
+  std::optional<Choice> next(Instant now);
+  bool is_plan_done() const { return done_with_ == shards().slots; }
+
+  void step_moved(ShardId to) { targets_.erase(to); }
+  // The target has refused a chunk for lack of room. After the second time it gets no further step.
+  void step_refused(ShardId to, std::string reason);
+  // Makes the next steps smaller than this one. Returns false if they have one slot already.
+  bool narrow(SlotSpan span);
+  void widen() { slots_max_ = kSlotsMax; }
+
+ private:
+  static constexpr std::size_t kSlotsMax = 1024;
+
+  struct Obstacle {
+    std::string text;  // empty: the target is only busy
+    bool is_lasting = false;
+  };
+  struct Target {
+    std::optional<Instant> full_since = {};
+    std::size_t refusals = 0;
+    std::string refusal = {};
+    Instant refused_at = {};
+    std::uint64_t tried_catalog = 0;  // the target's version of it when the last step began
+  };
+
+  std::expected<SlotSpan, Obstacle> choose(Instant now, SlotSpan wanted, ShardId to);
+  SlotSpan first_part(SlotSpan wanted, std::uint64_t bytes_max) const;
+  const kv::ShardState& shards() const { return node_.replica.machine().shards(); }
+
+  const Context& node_;
+  const ShardLinks& links_;
+  MoveMeter& meter_;
+  std::map<ShardId, Target> targets_;
+  std::optional<kv::SlotMap> done_with_;  // the plan asks for nothing while the slots are these
+  std::size_t slots_max_ = kSlotsMax;     // with keys, in one step
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,134 @@
+#include "node/shards.hpp"
+
+#include <algorithm>
+
+#include "kv/request/slot_guard.hpp"
+
+namespace holdfast::node {
+
+Shards::Shards(Context& node, Clients& clients, frontend::SharedState& shared, Channels& channels,
+               Questions& questions, const Start& start)
+    : node_(node),
+      clients_(clients),
+      channels_(channels),
+      questions_(questions),
+      links_(node, channels, start.seed),
+      forwarder_(node, channels, clients, shared.waiters, links_),
+      host_(node, channels, clients, shared, forwarder_.results()) {
+  channels.on<ShardReportMessage>([this](NodeId from, const ShardReportMessage& message) {
+    receive_report(from, message.encoded);
+  });
+}
+
+void Shards::introduced(const wire::Hello& hello) {
+  links_.introduced(hello);
+  relays_.introduced(hello);
+}
+
+void Shards::receive(NodeId from, const wire::PeerMessage& message) {
+  if (!links_.accepts(from)) return;
+  channels_.receive(from, message);
+  questions_.receive_older(from, message);
+  const auto* report = std::get_if<wire::Report>(&message);
+  if (report == nullptr) return;
+  relays_.receive(from, *report);
+  if (report->shard) receive_report(from, report->shard->view());
+}
+
+void Shards::receive_report(NodeId from, std::string_view encoded) {
+  const ShardReport* news = links_.receive(from, encoded);
+  if (news == nullptr) return;
+  keeper_.report_arrived();
+  forwarder_.note_report(from, *news);
+  relays_.note_report(from, *news);
+}
+
+void Shards::lost(NodeId peer) {
+  links_.lost(peer);
+  relays_.lost(peer);
+}
+
+void Shards::flush(Instant now) {
+  if (node_.exit || !is_sharded()) return;
+  forwarder_.flush(now);
+  host_.flush(now);
+  relays_.flush(now);
+}
+
+void Shards::forget_client(std::uint64_t client) {
+  forwarder_.forget_client(client);
+  relays_.tunnels().forget_client(client);
+}
+
+void Shards::take_output(replica::Output& output) {
+  requests_.take_completions(output.completions);
+  if (!is_sharded()) return;
+  forwarder_.note_own_state();
+  host_.begin_results();
+  const auto is_of_client = [this](const replica::Completion& done) {
+    return clients_.has_client(done.key.client);
+  };
+  if (!output.notices.empty() || std::ranges::any_of(output.completions, is_of_client))
+    maybe_empty_caches();
+  relays_.note(output.notices);
+  held_.take_completions(output.completions);
+}
+
+void Shards::end_turn(Instant now, bool clients_are_behind) {
+  if (node_.exit) return;
+  gate_.end_turn(now);
+  spans_.end_turn(now);
+  if (is_sharded()) {
+    if (!clients_are_behind) {
+      follow_own_slots(now);
+      host_.end_results(now);
+    }
+    links_.end_turn(now);
+    keeper_.end_turn(now);
+    if (!node_.is_asking_shards && !node_.shard_refusal) mover_.end_turn(now);
+    held_.end_turn(now);
+    forwarder_.end_turn(now);
+    relays_.end_turn(now);
+  }
+  requests_.end_turn(now);
+}
+
+// The results of a turn may have replies from before a slot has left, and from after it. So this is
+// called before and after them.
+void Shards::maybe_empty_caches() {
+  const kv::ShardState& state = node_.replica.machine().shards();
+  if (state.slots == slots_) return;
+  // A slot may also have left and come back between two turns.
+  SlotSet stayed = state.slots.slots_of(state.own);
+  stayed.remove(state.slots.gained_since(slots_, state.own));
+  if (stayed == slots_.slots_of(state.own)) return;
+  clients_.invalidate(node_.now(), std::array{replica::Notice::Changed()});
+  host_.note({.what = replica::Notice::Changed()});
+}
+
+// Nothing will happen here to the keys and channels of slots that were given away. Clients drop
+// their caches at once, and those that wait are sent on when the new owner serves.
+void Shards::follow_own_slots(Instant now) {
+  const kv::ShardState& state = node_.replica.machine().shards();
+  const kv::Moves& moves = state.moves;
+  const std::pair steps(moves.outgoing ? moves.outgoing->step : Index(),
+                        moves.incoming ? moves.incoming->step : Index());
+  if (std::exchange(steps_, steps) == steps && state.slots == slots_) return;
+  maybe_empty_caches();
+  clients_.services().shared.waiters.key_changed(std::nullopt);  // keys may have arrived
+  node_.has_work = true;
+  slots_ = state.slots;
+  clients_.send_away(now,
+                     [&](std::string_view key) { return kv::redirection(state, key_slot(key)); });
+}
+
+Instant Shards::next_deadline() const {
+  if (!is_sharded()) return gate_.next_deadline();
+  return std::min({links_.next_deadline(), keeper_.next_deadline(),
+                   node_.is_asking_shards || node_.shard_refusal ? gate_.next_deadline()
+                                                                 : mover_.next_deadline(),
+                   held_.next_deadline(), requests_.next_deadline(), forwarder_.next_deadline(),
+                   host_.next_deadline(), relays_.next_deadline()});
+}
+
+}  // namespace holdfast::node

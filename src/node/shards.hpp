@@ -1,0 +1,86 @@
+#pragma once
+
+#include "node/compat/relays.hpp"
+#include "node/forwarding/forwarder.hpp"
+#include "node/forwarding/forwarding_host.hpp"
+#include "node/moves/held_requests.hpp"
+#include "node/moves/move_gate.hpp"
+#include "node/moves/mover.hpp"
+#include "node/shards/shard_gate.hpp"
+#include "node/shards/shard_keeper.hpp"
+#include "node/shards/shard_requests.hpp"
+#include "node/shards/span_watch.hpp"
+
+namespace holdfast::node {
+
+// A node's part in a store with several shards; see docs/internals/shards.md. It does nothing while
+// the store has none.
+class Shards {
+ public:
+  Shards(Context& node, Clients& clients, frontend::SharedState& shared, Channels& channels,
+         Questions& questions, const Start& start);
+
+  // These are for a far_node(); see PeerEvents.
+  std::optional<std::string> objection_to(const wire::Hello& hello) {
+    return links_.objection_to(hello);
+  }
+  void introduced(const wire::Hello& hello);
+  void receive(NodeId from, const wire::PeerMessage& message);
+  void lost(NodeId peer);
+
+  // Returns true if the write is taken care of. Otherwise the caller submits it. The store may have
+  // got shards of which this node does not know yet, but only if the node has a shard port.
+  bool take_write(replica::RequestKey key, const kv::Call& call) {
+    if (!node_.options.shard_listen && !is_sharded()) return false;
+    note_read(call);
+    return requests_.take_write(key, call) || held_.take_write(key, call);
+  }
+  void note_read(const kv::Call& call) {
+    if (node_.options.shard_listen && !node_.replica.machine().shards().has_several())
+      spans_.note(call);
+  }
+  bool cancel_write(replica::RequestKey key) {
+    return gate_.cancel_write(key) || held_.cancel_write(key);
+  }
+  // Must be called before the clients get the output.
+  void take_output(replica::Output& output);
+  // `clients_are_behind`: some results of the applied entries have not reached them yet.
+  void end_turn(Instant now, bool clients_are_behind);
+  // Must be called after the clients were flushed.
+  void flush(Instant now);
+  void forget_client(std::uint64_t client);
+  bool is_congested() const { return host_.is_congested(); }
+  Instant next_deadline() const;
+
+  frontend::Router& router() { return forwarder_; }
+  frontend::Tunnels& tunnels() { return relays_.tunnels(); }
+  ShardGate& gate() { return gate_; }
+  const ShardLinks& links() const { return links_; }
+
+ private:
+  bool is_sharded() const { return node_.replica.machine().shards().is_sharded(); }
+  void maybe_empty_caches();
+  void follow_own_slots(Instant now);
+  void receive_report(NodeId from, std::string_view encoded);
+
+  Context& node_;
+  Clients& clients_;
+  Channels& channels_;
+  Questions& questions_;
+  ShardLinks links_;
+  ShardGate gate_{node_, clients_, links_};
+  ShardCalls calls_{node_, links_, questions_};
+  ShardKeeper keeper_{node_, links_, calls_};
+  ShardRequests requests_{node_, clients_, links_, calls_};
+  Mover mover_{node_, links_, calls_};
+  MoveGate move_gate_{node_, calls_};
+  HeldRequests held_{node_, clients_};
+  SpanWatch spans_{node_};
+  Forwarder forwarder_;
+  ForwardingHost host_;
+  Relays relays_{node_, clients_, links_};
+  kv::SlotMap slots_;              // as of the last turn
+  std::pair<Index, Index> steps_;  // the same for the outgoing and the incoming step
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,103 @@
+#include "node/shards/session_sharing.hpp"
+
+#include <algorithm>
+
+#include "frontend/core/text.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Duration kSharingPatience = std::chrono::seconds(2);
+constexpr Duration kSharingPauseMax = std::chrono::milliseconds(100);
+
+std::string session_id_in(const kv::Reply& reply) {
+  return std::to_string(std::get<std::int64_t>(reply.value));
+}
+
+}  // namespace
+
+SessionSharing::SessionSharing(Context& node, const ShardLinks& links, ShardCalls& calls)
+    : node_(node),
+      links_(links),
+      calls_(calls),
+      topic_(node.own_writes.add({.needs = kv::feature::kMovedChanges})) {}
+
+void SessionSharing::share(std::int64_t id, std::uint64_t slots, Done done) {
+  const bool may_replace = kv::has(node_.rules(), kv::feature::kMovedChanges);
+  const Instant last_try_at =
+      may_replace ? node_.now() + node_.options.replica.request_timeout : Instant::min();
+  openings_.push_back({kv::Reply::integer(id), std::move(done), last_try_at});
+  pass_on(openings_.back(), slots);
+}
+
+std::vector<NodeId> SessionSharing::contacts() const {
+  std::vector<NodeId> peers;
+  for (const ShardId shard : state().groups | std::views::keys) {
+    if (const NodeId peer = links_.contact_of(shard)) peers.push_back(peer);
+  }
+  return peers;
+}
+
+void SessionSharing::pass_on(Opening& opening, std::uint64_t slots) {
+  kv::SlotMap map = state().slots;
+  for (const NodeId peer : contacts()) {
+    if (const ShardReport* report = links_.report_of(peer)) map = map.merged_with(report->slots);
+  }
+  opening.has_met_move = map.digest_of(state().own) != slots || state().moves.is_frozen();
+  opening.pause = std::min(2 * opening.pause, kSharingPauseMax);
+  opening.next_try_at = node_.now() + opening.pause;
+  for (const NodeId peer : contacts()) {
+    const std::vector words{std::string(kv::kShareSession), session_id_in(opening.reply),
+                            std::to_string(map.digest_of(shard_of(peer)))};
+    ++opening.calls;
+    calls_.call(peer, frontend::views(words), kSharingPatience,
+                [this, &opening](const ShardCalls::Result& result) {
+                  --opening.calls;
+                  opening.has_met_move |= result.reply == kv::Reply::integer(0);
+                  node_.has_work = true;
+                });
+  }
+}
+
+void SessionSharing::replace(Opening& opening) {
+  const std::string id = session_id_in(opening.reply);
+  for (const NodeId peer : contacts()) {
+    calls_.call(peer, std::array<std::string_view, 2>{kv::kEndSession, id}, kSharingPatience,
+                [](const ShardCalls::Result&) {});
+  }
+  opening.has_met_move = false;
+  ++opening.calls;
+  node_.own_writes.submit(topic_, {std::string(kv::kReplaceSession), id},
+                          [this, &opening, slots = own_slots()](const kv::Reply& reply) {
+                            --opening.calls;
+                            opening.reply = reply;
+                            if (!reply.is_error()) pass_on(opening, slots);
+                            node_.has_work = true;
+                          });
+}
+
+// Slots that stay between two owners for long count as those of a shard that is down.
+void SessionSharing::end_turn(Instant now) {
+  for (auto next = openings_.begin(); next != openings_.end();) {
+    const auto opening = next++;
+    if (opening->calls > 0) continue;
+    if (!opening->has_met_move || now >= opening->last_try_at) {
+      opening->done(std::move(opening->reply));
+      openings_.erase(opening);
+    } else if (now >= opening->next_try_at) {
+      replace(*opening);
+    }
+  }
+}
+
+Instant SessionSharing::next_deadline() const {
+  Instant next = Instant::max();
+  for (const Opening& opening : openings_) {
+    if (opening.calls == 0) next = std::min(next, opening.next_try_at);
+  }
+  return next;
+}
+
+}  // namespace holdfast::node

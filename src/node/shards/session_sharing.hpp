@@ -1,0 +1,51 @@
+#pragma once
+
+#include <functional>
+#include <list>
+
+#include "node/shards/shard_calls.hpp"
+
+namespace holdfast::node {
+
+// Passes a new session on to the other shards that are up, before its client learns the id.
+//
+// The session is valid for all slots if the shards took it under one map, and none had frozen
+// slots: each later seal then carries it. If a move has come in between, the session is replaced by
+// a new one. It is never sent twice, because a late copy could open it again without its replies.
+class SessionSharing {
+ public:
+  using Done = std::function<void(kv::Reply)>;
+
+  SessionSharing(Context& node, const ShardLinks& links, ShardCalls& calls);
+
+  std::uint64_t own_slots() const { return state().slots.digest_of(state().own); }
+  // `slots` is own_slots() from before the session was opened here. A later end_turn() calls `done`
+  // with the reply for the client.
+  void share(std::int64_t id, std::uint64_t slots, Done done);
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  struct Opening {
+    kv::Reply reply;  // the id of the present session, or an error
+    Done done;
+    Instant last_try_at;
+    Duration pause = std::chrono::milliseconds(5);
+    Instant next_try_at = {};
+    std::size_t calls = 0;  // that are not answered yet
+    bool has_met_move = false;
+  };
+
+  void pass_on(Opening& opening, std::uint64_t slots);
+  void replace(Opening& opening);
+  std::vector<NodeId> contacts() const;
+  const kv::ShardState& state() const { return node_.replica.machine().shards(); }
+
+  Context& node_;
+  const ShardLinks& links_;
+  ShardCalls& calls_;
+  OwnWrites::TopicId topic_;
+  std::list<Opening> openings_;  // each stays until its calls are answered
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,122 @@
+#include "node/shards/shard_judge.hpp"
+
+#include <utility>
+
+#include "base/checksum.hpp"
+#include "base/planted.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::node {
+
+namespace {
+
+std::string_view explain_stop(kv::StopReason reason) {
+  switch (reason) {
+    case kv::StopReason::kNone:
+      break;
+    case kv::StopReason::kReplaced:
+      return "another cluster has replaced it. Stop these nodes for good, and take them out of "
+             "the clients' lists";
+    case kv::StopReason::kUnlisted:
+      return "it is empty or restored, and the other shards expect the cluster that was shard 1 "
+             "before. Start that one, or run `holdfast shard replace` with the --endpoints of "
+             "another shard";
+    case kv::StopReason::kPutBack:
+      return "its disks were put back to an earlier state, so acknowledged writes may be lost. "
+             "Start it with its newest disks, or run `holdfast shard replace --accept-loss`";
+  }
+  return "";
+}
+
+}  // namespace
+
+ShardJudge::ShardJudge(Context& node, const ShardLinks& links)
+    : node_(node),
+      links_(links),
+      topic_(node.own_writes.add({.needs = kv::feature::kShardRecovery, .write_missing = [this] {
+                                    if (suspicion_)
+                                      node_.own_writes.submit(topic_, suspicion_->command());
+                                  }})) {}
+
+// A node that replays its log may come across a stop that has ended since.
+void ShardJudge::end_turn() {
+  const bool has_replayed = node_.replica.is_ready() || node_.replica.is_current();
+  if (!has_replayed || node_.replica.is_receiving_snapshot()) return;
+  const std::pair basis(links_.testimonies().count(), links_.own_mark().term);
+  if (std::exchange(judged_, basis) != basis || suspicion_) suspicion_ = find_suspicion();
+  // Only a leader that may have been deposed must wait for the log's decision.
+  const bool is_proven = suspicion_ && (suspicion_->reason != kv::StopReason::kPutBack ||
+                                        planted(Bug::kDeposedLeaderStops));
+  set_stop(is_proven ? suspicion_->reason : state().recovery.stop);
+}
+
+std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
+  const kv::StopReason stop = state().recovery.stop;
+  if (stop == kv::StopReason::kReplaced) return std::nullopt;
+  const Index next = node_.raft().commit_index().next();
+  for (const auto& [peer, heard] : links_.testimonies().heard()) {
+    const Testimony& testimony = heard.testimony;
+    if (testimony.catalog_version == 0 || testimony.cluster == 0) continue;
+    const kv::Suspicion suspicion = testimony.cluster == node_.raft().membership().cluster
+                                        ? weigh_own_past(testimony)
+                                        : weigh_other_cluster(shard_of(peer), heard);
+    if (suspicion.reason != stop && suspicion.holds(state(), next)) return suspicion;
+  }
+  return std::nullopt;
+}
+
+// Addresses get reused, so the witness may be of another store. Its catalog counts only if this
+// shard's catalog lists it.
+kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness, const Testimonies::Heard& heard) {
+  if (state().is_listed()) {
+    const kv::ShardGroup* known = state().find_group(witness);
+    if (known == nullptr || known->cluster != heard.witness || planted(Bug::kReplacedShardServes))
+      return {};
+    return {kv::StopReason::kReplaced, heard.testimony.catalog_version};
+  }
+  if (!has_address_in(heard.testimony)) return {};
+  if (own() == kHomeShard) return {kv::StopReason::kUnlisted};
+  if (!std::exchange(has_warned_, true)) {
+    node_.log(LogLevel::kWarning,
+              "the store expects another cluster as shard {} at this address. This one serves no "
+              "data until `holdfast shard replace` has put it in that one's place",
+              own().value());
+  }
+  return {};
+}
+
+kv::Suspicion ShardJudge::weigh_own_past(const Testimony& testimony) const {
+  const kv::CommitMark own_mark = links_.own_mark();
+  if (own_mark.cluster == 0 && !planted(Bug::kDeposedLeaderStops)) return {};
+  const kv::CommitMark& mark = testimony.mark;
+  const bool is_certain =
+      mark.cluster == own_mark.cluster && mark.generation == own_mark.generation &&
+      contradicts(own_mark,
+                  mark.term < own_mark.term ? node_.raft().terms_until(own_mark.index)
+                                            : std::vector<raft::TermRun>(),
+                  mark);
+  return {.reason = kv::StopReason::kPutBack,
+          .catalog_version = own() == kHomeShard ? testimony.catalog_version : 0,
+          .generation = mark.generation,
+          .committed = is_certain ? Index(UINT64_MAX) : mark.index};
+}
+
+bool ShardJudge::has_address_in(const Testimony& testimony) const {
+  const raft::Member* self = node_.raft().membership().find(node_.options.id);
+  return testimony.address == checksum(node_.peers.hello_to(NodeId(), 0).peer_address) ||
+         (self != nullptr && testimony.address == checksum(self->address));
+}
+
+void ShardJudge::set_stop(kv::StopReason reason) {
+  if (std::exchange(node_.shard_stop, reason) == reason) return;
+  if (reason == kv::StopReason::kNone) {
+    node_.shard_refusal.reset();
+    return node_.log(LogLevel::kInfo, "shard {} serves again", own().value());
+  }
+  const std::string text = fmt::format("this cluster has stopped serving as shard {}, because {}",
+                                       own().value(), explain_stop(reason));
+  node_.shard_refusal = kv::Reply::error(resp::ErrorCode::kClusterDown, {text});
+  node_.log(LogLevel::kError, "{}. No data is deleted", text);
+}
+
+}  // namespace holdfast::node
