@@ -1,4 +1,4 @@
-# Alerts for Prometheus. docs/monitoring.md says what each one means, and what to do.
+# Alerts for Prometheus. docs/alerts.md says what each one means, and what to do.
 #
 # Scrape all nodes of a store in one job, at least every 15 seconds.
 groups:
@@ -16,6 +16,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.of }} of {{ $labels.job }} is down, and with it its slots."
+      - alert: HoldfastUnscrapedShardFails
+        expr: >
+          max by (job, namespace, of, check) (holdfast_shard_problems{severity="critical"}) > 0
+          unless on (job, namespace, of) label_replace(holdfast_raft_voters, "of", "$1", "shard", "(.+)")
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.of }} of {{ $labels.job }} is not scraped, and reports {{ $labels.check }}."
       - alert: HoldfastNodeDown
         expr: >
           max by (job, namespace, shard, peer) (holdfast_peer_up) == 0
@@ -69,7 +77,10 @@ groups:
           summary: "Prometheus has the alerts for Holdfast, but scrapes no node."
       - alert: HoldfastNodeNotScraped
         expr: >
-          count by (job, namespace) (holdfast_starting) < max by (job, namespace) (holdfast_raft_voters)
+          count by (job, namespace) (holdfast_starting) < (
+            sum by (job, namespace) (max by (job, namespace, of) (holdfast_shard_voters))
+            or sum by (job, namespace) (max by (job, namespace, shard) (holdfast_raft_voters))
+          )
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -88,7 +99,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes."
       - alert: HoldfastWritesBlocked
-        expr: max by (job, namespace, shard, check) (holdfast_problems{check=~"import_stalled|paused"}) > 0
+        expr: >
+          max by (job, namespace, shard, check) (holdfast_problems{check=~"import_stalled|paused|shard_stopped"}) > 0
+          or max by (job, namespace, check) (holdfast_problems{check="slots_unserved"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -180,9 +193,9 @@ groups:
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, shard, check)
-          (holdfast_problems{check=~"lost_writes|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
+          (holdfast_problems{check=~"lost_writes|index_memory|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
           or max by (job, namespace, check)
-          (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|slots_unserved|uneven"}) > 0
+          (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|shard_not_added|shared_machine|uneven"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

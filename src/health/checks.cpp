@@ -11,6 +11,7 @@
 #include "health/service_checks.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
+#include "health/verdict.hpp"
 
 namespace holdfast::health {
 
@@ -81,7 +82,7 @@ class Examination {
     std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
     builds();
     std::ranges::move(examine_service(view_), std::back_inserter(problems_));
-    std::ranges::move(examine_store(view_), std::back_inserter(problems_));
+    std::ranges::move(examine_machines(view_), std::back_inserter(problems_));
     std::ranges::stable_sort(problems_, {}, &Problem::severity);
     return std::move(problems_);
   }
@@ -143,7 +144,7 @@ class Examination {
                     "with CLUSTERDOWN; no acknowledged write is lost.",
                     voters.up(), voters.all),
         fmt::format("Start {}, or repair the network. If they are gone for good, see \"When a "
-                    "majority is gone for good\" in docs/operating.md.",
+                    "majority is gone for good\" in docs/disasters.md.",
                     nodes_text(voters.down)));
   }
 
@@ -358,6 +359,10 @@ class Examination {
 }  // namespace
 
 std::vector<Problem> examine(const View& view) {
+  return judge(view).problems;
+}
+
+std::vector<Problem> examine_cluster(const View& view) {
   return Examination(view).run();
 }
 
@@ -436,7 +441,11 @@ std::vector<Condition> readiness(const View& view) {
   const Facts& own = view.own();
   const char* no_majority = view.cluster == 0 ? "this node belongs to no cluster yet"
                                               : "this node can't reach a majority with a leader";
-  return {{"running", own.is_stopping ? "this node is stopping" : ""},
+  std::string standstill = own.obstacles.shard_refusal;
+  if (own.obstacles.asks_shards)
+    standstill = "this node asks the other shards whether it may serve";
+  if (own.is_stopping) standstill = "this node is stopping";
+  return {{"running", standstill},
           {"majority", own.raft.has_majority ? "" : no_majority},
           {"caught_up", own.raft.is_caught_up ? "" : behind_text(own.raft)},
           {"disk", own.disk.is_full ? "the disk is full" : ""}};

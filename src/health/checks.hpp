@@ -19,7 +19,7 @@ inline constexpr std::uint64_t kBehindMsMax = 5000;
 // An import writes every second while it hears its source.
 inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
 
-// Programs rely on these names. docs/monitoring.md explains each.
+// Programs rely on these names. docs/doctor.md explains each.
 inline constexpr auto kCheckNames = std::to_array<std::string_view>(
     {"no_cluster",      "no_majority",    "cut_off",         "node_down",  "node_frozen",
      "broken_link",     "behind",         "snapshot_failed", "disk_full",  "disk_low",
@@ -27,24 +27,12 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "open_port",       "settings",       "builds",          "import",     "import_stalled",
      "paused",          "address",        "backup",          "archive",    "shard_down",
      "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
-     "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script"});
+     "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script",
+     "shard_stopped",   "index_memory"});
 
-struct Problem {
-  // Critical: clients are affected, or a voter is missing.
-  enum class Severity : std::uint8_t { kCritical, kWarning };
-
-  std::string_view check;
-  Severity severity = Severity::kWarning;
-  NodeId node;         // zero if it is about the whole cluster
-  std::string text;    // what is wrong, in whole sentences
-  std::string advice;  // what to do
-
-  std::string_view severity_name() const {
-    return severity == Severity::kCritical ? "critical" : "warning";
-  }
-};
-
-// Returns the problems, the critical ones first.
+// Returns the problems of the view's own cluster, the critical ones first. See also judge().
+std::vector<Problem> examine_cluster(const View& view);
+// Returns the problems of the whole store.
 std::vector<Problem> examine(const View& view);
 // Returns the members' Drift of one kind. Equal ones of several members are combined.
 std::vector<Problem> drift_in(const View& view, bool is_problem);

@@ -140,6 +140,9 @@ std::string encode(const View& view) {
     out.put(member.silent_ms);
     out.put_bytes(member.facts ? encode(*member.facts) : "");
   }
+  if (view.other_shards.empty()) return bytes;
+  out.put(static_cast<std::uint32_t>(view.other_shards.size()));
+  for (const ShardHealth& shard : view.other_shards) out.put_bytes(encode(shard));
   return bytes;
 }
 
@@ -154,6 +157,10 @@ std::optional<View> decode_view(std::string_view bytes) {
     member.silent_ms = in.u64();
     member.facts = decode_facts(in.bytes());
     view.members.push_back(std::move(member));
+  }
+  for (std::uint32_t left = in.at_end() ? 0 : in.u32(); left > 0 && in.ok(); --left) {
+    if (auto shard = decode_shard_health(in.bytes()))
+      view.other_shards.push_back(std::move(*shard));
   }
   const Member* observer = view.find(view.observer);
   if (!in.ok() || !view.observer || observer == nullptr || !observer->facts) return std::nullopt;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "health/shard_health.hpp"
 
 namespace holdfast::health {
 
@@ -50,6 +51,8 @@ struct MemoryFacts {
       0;  // of keys that maxmemory-policy evicts before a write is refused
   std::uint64_t buffer_bytes =
       0;  // all but the data, if maxmemory-policy is set; no write is refused for it
+  std::uint64_t machine_id = 0;   // is equal for nodes that share `machine_bytes`
+  std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
 
   double fragmentation() const {
     return used_bytes == 0 ? 0
@@ -62,6 +65,17 @@ struct CacheFacts {
   std::uint64_t bytes = 0;
   std::uint64_t budget_bytes = 0;
   std::uint64_t evicted_keys = 0;  // since the node was started
+};
+
+// These are sums over the search indexes. Each text names one index, or is empty.
+struct IndexFacts {
+  std::uint64_t count = 0;
+  std::uint64_t documents = 0;
+  std::uint64_t failures = 0;  // documents that could not be indexed
+  std::uint64_t bytes = 0;
+  std::uint64_t percent = 100;  // of the building that has come least far
+  std::string most_failures = {};
+  std::string without_memory = {};
 };
 
 // The rates and times are those of about the last second. Each command that is no write is a read.
@@ -91,6 +105,9 @@ struct ObstacleFacts {
   std::uint64_t import_silent_ms = 0;  // since this node has applied the last step of the import
   std::uint64_t paused_ms = 0;         // until CLIENT PAUSE ends
   bool pauses_reads = false;
+  bool asks_shards = false;  // the node has just started, and waits for their answers
+  std::string shard_refusal =
+      {};  // the error for clients if the other shards have stopped this one
 };
 
 // The newest backup and archive that any member knows of. A time of zero means that there is none,
@@ -109,6 +126,7 @@ struct BackupFacts {
 struct PortFacts {
   std::string sentinel = {};
   std::string replica = {};
+  std::string shard = {};
 };
 
 // A shard of the node's store, as the node sees it.
@@ -149,7 +167,8 @@ void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
 struct SpanFacts {
   bool is_counted = false;
   std::uint64_t requests = 0;
-  std::string examples = {};
+  std::string examples = {};  // see kv::SpanningExamples
+  std::string splittable_examples = {};
 };
 
 // A script that a node has stopped at a limit lately. The names are those of kv::Runaways.
@@ -161,9 +180,18 @@ struct ScriptFacts {
 // Adds the script to the list, or keeps the longer throttling if it is there already.
 void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all);
 
-using Settings = std::map<std::string, std::string>;
 // For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
 using LinkFailures = std::map<std::string, std::string>;
+
+// The slots of a store, and their moves.
+struct MoveFacts {
+  // These two have ranges of slots, such as "7,10-99", for the numbers of shards.
+  std::map<std::string, std::string> owned = {};
+  std::map<std::string, std::string> coming = {};
+  std::uint64_t slots = 0;  // that are still to move
+  std::uint64_t left_bytes = 0;
+  std::uint64_t left_seconds = 0;  // zero if it is not known
+};
 
 // A difference between a node's settings and the state of its cluster.
 struct Drift {
@@ -198,6 +226,8 @@ struct Facts {
   SpanFacts spans = {};
   std::vector<ScriptFacts> stopped_scripts = {};
   std::string busy = {};  // see Busy::text(); empty unless further requests wait
+  MoveFacts moves = {};
+  IndexFacts indexes = {};
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -274,6 +304,24 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("lost_writes", facts.disk.lost_writes);
   visit("stopped_scripts", facts.stopped_scripts);
   visit("busy", facts.busy);
+  visit("shard_address", facts.ports.shard);
+  visit("machine_id", facts.memory.machine_id);
+  visit("memory_limit_bytes", facts.memory.limit_bytes);
+  visit("asks_shards", facts.obstacles.asks_shards);
+  visit("shard_refusal", facts.obstacles.shard_refusal);
+  visit("splittable_examples", facts.spans.splittable_examples);
+  visit("slots_owned", facts.moves.owned);
+  visit("slots_coming", facts.moves.coming);
+  visit("moving_slots", facts.moves.slots);
+  visit("move_remaining_bytes", facts.moves.left_bytes);
+  visit("move_remaining_seconds", facts.moves.left_seconds);
+  visit("indexes", facts.indexes.count);
+  visit("index_documents", facts.indexes.documents);
+  visit("index_failures", facts.indexes.failures);
+  visit("index_bytes", facts.indexes.bytes);
+  visit("index_percent", facts.indexes.percent);
+  visit("index_with_most_failures", facts.indexes.most_failures);
+  visit("index_without_memory", facts.indexes.without_memory);
 }
 
 struct Member {
@@ -297,6 +345,7 @@ struct View {
   NodeId observer;            // is among the members, with its facts; zero after merge()
   std::uint64_t cluster = 0;  // zero: the observer belongs to none yet
   std::vector<Member> members = {};
+  std::vector<ShardHealth> other_shards = {};  // release 0.4.0 tells none
 
   const Member* find(NodeId id) const;
   // REQUIRES: `observer` is not zero.

@@ -8,6 +8,7 @@
 
 #include "health/checks.hpp"
 #include "health/text.hpp"
+#include "health/verdict.hpp"
 
 namespace holdfast::health {
 
@@ -84,11 +85,6 @@ void write_state(Exposition& out, const Sample& sample) {
           1);
   out.one("spare_voters", "How many further voters may fail without an outage.",
           spare_voters(view));
-  out.begin("problems", "Problems that this node sees in the cluster, as holdfast doctor does.");
-  const std::vector<Problem> problems = examine(view);
-  for (const std::string_view check : kCheckNames) {
-    out.add(label("check", check), std::ranges::count(problems, check, &Problem::check));
-  }
   out.one("clock_offset_seconds", "This node's wall clock minus the median of the members' clocks.",
           seconds_of_ms(own.clock_ahead_ms));
   out.begin("certificate_expiry_timestamp_seconds",
@@ -96,6 +92,30 @@ void write_state(Exposition& out, const Sample& sample) {
   for (std::size_t depth = 0; const CertificateEnd& end : sample.host.certificates) {
     out.add(fmt::format("depth=\"{}\",{}", depth++, label("name", end.name)), end.unix_seconds);
   }
+}
+
+// The problems of other shards have a metric of their own, so that no alert fires for each shard.
+void write_verdict(Exposition& out, const View& view) {
+  const Verdict verdict = judge(view);
+  std::map<std::string_view, int> here;
+  std::map<std::string, int> by_shard;
+  for (const Problem& problem : verdict.problems) {
+    if (problem.shard == 0 || problem.shard == view.own().shard) ++here[problem.check];
+    if (problem.shard == 0) continue;
+    ++by_shard[fmt::format(R"(of="{}",check="{}",severity="{}")", problem.shard, problem.check,
+                           problem.severity_name())];
+  }
+  out.begin("problems", "Problems that this node sees in its cluster, and between the shards.");
+  for (const std::string_view check : kCheckNames) out.add(label("check", check), here[check]);
+  out.one("store_problems", "Problems in the whole store, as in /status.", verdict.problems.size());
+  out.one("store_serves", "1 if all keys of the store can be used.", verdict.serves);
+  out.one("store_spare_voters", "How many further voters the weakest shard may lose.",
+          verdict.spare_voters);
+  out.begin("shard_problems", "The problems of each shard's members.");
+  for (const auto& [labels, count] : by_shard) out.add(labels, count);
+  out.begin("shard_voters", "The number of voters of each shard.");
+  for (const ShardFacts& shard : view.own().shards)
+    out.add(label("of", std::to_string(shard.shard)), shard.nodes);
 }
 
 void write_raft(Exposition& out, const Sample& sample) {
@@ -148,7 +168,7 @@ void write_peers(Exposition& out, const View& view) {
        });
 }
 
-void write_shards(Exposition& out, const std::vector<ShardFacts>& shards) {
+void write_shards(Exposition& out, const std::vector<ShardFacts>& shards, const MoveFacts& moves) {
   if (shards.empty()) return;
   const auto each = [&](const char* name, const char* help, auto ShardFacts::*field) {
     out.begin(name, help);
@@ -158,13 +178,20 @@ void write_shards(Exposition& out, const std::vector<ShardFacts>& shards) {
   each("shard_up", "1 if this node reaches a working majority of that shard.", &ShardFacts::is_up);
   each("shard_slots", "The number of slots that the shard owns.", &ShardFacts::slots);
   each("shard_keys", "The shard's keys in database 0.", &ShardFacts::keys);
+  each("shard_moving_slots", "The slots that the shard is still to give away.",
+       &ShardFacts::moving_slots);
+  out.one("move_remaining_bytes", "The memory of the keys that are still to move in the store.",
+          moves.left_bytes);
+  out.one("move_remaining_seconds", "The estimated time until all moves end; 0 if it is not known.",
+          moves.left_seconds);
 }
 
 void write_storage(Exposition& out, const Sample& sample) {
   const Facts& own = sample.view.own();
   if (own.disk.size_bytes != 0) {
     out.one("disk_size_bytes", "The size of the data folder's file system.", own.disk.size_bytes);
-    out.one("disk_free_bytes", "The free space of that file system.", own.disk.free_bytes);
+    out.one("disk_free_bytes", "The free space of that file system, and that of temporary files.",
+            own.disk.free_bytes);
   }
   out.one("disk_full", "1 if this node refuses writes for lack of space.", own.disk.is_full);
   out.one("log_bytes", "The size of the entries in the log.", sample.log.bytes);
@@ -230,6 +257,22 @@ void write_caches(Exposition& out, const Sample& sample) {
   each("cache_budget_bytes", "The budget of each cache; 0 means none.", &CacheSample::budget_bytes);
 }
 
+void write_indexes(Exposition& out, const Sample& sample) {
+  const auto each = [&](const char* name, const char* help, const auto& value_of) {
+    out.begin(name, help);
+    for (const IndexSample& index : sample.indexes) {
+      out.add(fmt::format("db=\"{}\",{}", index.database, label("index", index.name)),
+              std::invoke(value_of, index));
+    }
+  };
+  each("index_documents", "The documents in each search index.", &IndexSample::documents);
+  each("index_failed_documents", "The documents that could not be indexed.",
+       &IndexSample::failures);
+  each("index_bytes", "The estimated memory of each index.", &IndexSample::bytes);
+  each("index_built_ratio", "How much of each index is built. Searches need 1.",
+       [](const IndexSample& index) { return static_cast<double>(index.percent) / 100; });
+}
+
 std::string script_labels(const auto& named) {
   return label("script", named.script) + "," + label("user", named.user);
 }
@@ -278,13 +321,15 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
   if (const std::uint64_t shard = sample->view.own().shard; shard != 0)
     out.label_the_rest(label("shard", std::to_string(shard)));
   write_state(out, *sample);
-  write_shards(out, sample->view.own().shards);
+  write_verdict(out, sample->view);
+  write_shards(out, sample->view.own().shards, sample->view.own().moves);
   write_raft(out, *sample);
   write_peers(out, sample->view);
   write_storage(out, *sample);
   write_backups(out, sample->view.own().backups);
   write_memory(out, *sample);
   write_caches(out, *sample);
+  write_indexes(out, *sample);
   write_scripts(out, *sample);
   write_traffic(out, sample->traffic, sample->view.own().load);
   return out.take();

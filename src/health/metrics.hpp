@@ -50,6 +50,8 @@ struct Host {
   std::vector<CertificateEnd> certificates = {};  // the node's own, then its authorities
   LinkFailures link_failures = {};
   std::optional<Busy> busy = {};
+  std::uint64_t machine_id = 0;    // see MemoryFacts
+  std::uint64_t folder_bytes = 0;  // of the log and the snapshots
 };
 
 // The events that a node has seen since its start.
@@ -91,6 +93,17 @@ struct CacheSample {
   std::uint64_t budget_bytes = 0;
 };
 
+// See kv::IndexStatus.
+struct IndexSample {
+  std::uint32_t database = 0;
+  std::string name;
+  std::uint64_t documents = 0;
+  std::uint64_t failures = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t percent = 0;
+  bool lacks_memory = false;
+};
+
 struct ScriptSample {
   std::string script;
   std::string user;
@@ -107,6 +120,7 @@ struct Sample {
   Duration work_patience = {};  // see replica::Replica::work_patience()
   std::vector<CacheSample> caches = {};
   std::vector<ScriptSample> scripts = {};
+  std::vector<IndexSample> indexes = {};
 };
 
 // Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`

@@ -6,6 +6,7 @@
 
 #include "base/address.hpp"
 #include "health/busy.hpp"
+#include "health/indexes.hpp"
 #include "health/lost_writes.hpp"
 #include "health/text.hpp"
 
@@ -16,6 +17,17 @@ namespace {
 using Problems = std::vector<Problem>;
 
 // A node that lags or is cut off has an old state, so only the others count.
+Problem restore_problem(const ObstacleFacts& facts) {
+  return {
+      "import",
+      Problem::Severity::kCritical,
+      {},
+      fmt::format("A backup is being restored, and clients get LOADING. Its last part came {} ago.",
+                  time_text(facts.import_silent_ms)),
+      "Wait for `holdfast restore`, and repeat it if it has ended. Or run `holdfast restore "
+      "--abort`, which leaves the store empty."};
+}
+
 void check_import(const View& view, Problems& found) {
   const ObstacleFacts* newest = nullptr;
   for (const Member& member : view.members) {
@@ -26,6 +38,8 @@ void check_import(const View& view, Problems& found) {
     if (newest == nullptr || own.import_silent_ms < newest->import_silent_ms) newest = &own;
   }
   if (newest == nullptr) return;
+  if (newest->import_source.starts_with("backup://"))
+    return found.push_back(restore_problem(*newest));
   const std::string text = fmt::format(
       "The cluster follows {}, and refuses all other writes with READONLY.", newest->import_source);
   if (newest->import_silent_ms < kImportSilentMsMax) {
@@ -46,6 +60,18 @@ void check_import(const View& view, Problems& found) {
                    text, time_text(newest->import_silent_ms)),
        "Read the output of `holdfast import --follow`, and start it again if it has ended. Or run "
        "`holdfast import --end` to accept writes, without those that the source has had since."});
+}
+
+void check_shard_refusal(const View& view, Problems& found) {
+  for (const Member& member : view.members) {
+    if (member.current() == nullptr || member.facts->obstacles.shard_refusal.empty()) continue;
+    found.push_back({"shard_stopped",
+                     Problem::Severity::kCritical,
+                     {},
+                     "All requests are refused: " + member.facts->obstacles.shard_refusal,
+                     "Keep the data folders, and see docs/disasters.md."});
+    return;
+  }
 }
 
 void check_pause(const Member& member, Problems& found) {
@@ -150,6 +176,7 @@ BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
 
 std::vector<Problem> examine_service(const View& view) {
   Problems found;
+  check_shard_refusal(view, found);
   check_import(view, found);
   for (const Member& member : view.members) {
     if (member.current() != nullptr) check_pause(member, found);
@@ -159,6 +186,7 @@ std::vector<Problem> examine_service(const View& view) {
     if (member.current() == nullptr || member.facts->disk.lost_writes.empty()) continue;
     found.push_back(lost_writes_at(member.id, member.facts->disk.lost_writes));
   }
+  check_indexes(view, found);
   check_addresses(view, found);
   if (serves(view)) check_backups(view, found);  // otherwise no backup can be made
   return found;

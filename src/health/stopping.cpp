@@ -6,6 +6,28 @@
 
 namespace holdfast::health {
 
+namespace {
+
+// Shard 1 never waits for the others, so a store that is stopped as a whole ends with it.
+bool is_needed_by_store(const Facts& own) {
+  const auto shard = std::ranges::find(own.shards, own.shard, &ShardFacts::shard);
+  return own.shard > 1 && shard != own.shards.end() && shard->slots > 0 &&
+         own.shards.front().is_up && own.obstacles.shard_refusal.empty();
+}
+
+// If the StatefulSet of a further shard is deleted and made again, it creates no pod while one with
+// a lower number is still there. So the lowest id stops first in these shards, unless a member runs
+// release 0.4.0, which has the other order and tells no shard port.
+bool stops_earlier(const View& view, NodeId other) {
+  const auto is_old = [](const Member& member) {
+    return member.current() != nullptr && member.facts->ports.shard.empty();
+  };
+  const bool ascends = view.own().shard > 1 && std::ranges::none_of(view.members, is_old);
+  return ascends ? other < view.observer : other > view.observer;
+}
+
+}  // namespace
+
 std::vector<NodeId> awaited_before_stop(const View& view) {
   const auto wants_to_run = [](const Member& member) {
     const Facts* facts = member.current();
@@ -13,7 +35,7 @@ std::vector<NodeId> awaited_before_stop(const View& view) {
   };
   if (!view.find(view.observer)->is_voter() || !serves(view) ||
       std::ranges::count_if(view.members, &Member::is_voter) < 3 ||
-      std::ranges::none_of(view.members, wants_to_run)) {
+      (std::ranges::none_of(view.members, wants_to_run) && !is_needed_by_store(view.own()))) {
     return {};
   }
   // If writes are refused for full disks already, a restart may be what enlarges them.
@@ -24,7 +46,8 @@ std::vector<NodeId> awaited_before_stop(const View& view) {
     if (member.id == view.observer || !member.is_up) return false;
     const Facts* facts = member.current();
     if (facts == nullptr) return false;  // it has only just connected
-    if (facts->is_stopping || (facts->waits_to_stop && member.id > view.observer)) return false;
+    if (facts->is_stopping || (facts->waits_to_stop && stops_earlier(view, member.id)))
+      return false;
     return facts->raft.is_caught_up && !(accepts_writes && facts->disk.is_full);
   };
   if (beyond_majority(view, remains) >= 0) return {};

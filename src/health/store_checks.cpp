@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <ranges>
 
 #include "base/address.hpp"
+#include "health/moves.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -14,16 +14,17 @@ namespace holdfast::health {
 namespace {
 
 constexpr std::uint64_t kSecondsToConnect = 5;
-constexpr std::int64_t kShardClockMsMax = 5000;
 constexpr std::uint64_t kUnevenBytesMin = 1 << 30;
 
 Problem not_added(std::uint64_t shard, Problem::Severity severity) {
-  return {"shard_not_added",
-          severity,
-          {},
-          fmt::format("Shard {} serves no data, because it was not added to its store.", shard),
-          "Run `holdfast shard add` with the address of one of its nodes, and with nodes of shard "
-          "1 in --endpoints."};
+  return {
+      "shard_not_added",
+      severity,
+      {},
+      fmt::format("Shard {} serves no data, because it was not added to its store, or was removed.",
+                  shard),
+      "Run `holdfast shard add` with the address of one of its nodes, and with nodes of shard "
+      "1 in --endpoints."};
 }
 
 void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
@@ -34,9 +35,8 @@ void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
                      fmt::format("Shard {} is down or can't be reached, and with it {} slots. {} "
                                  "of its {} nodes answer.",
                                  shard.shard, shard.slots, shard.nodes_up, shard.nodes),
-                     fmt::format("Run `holdfast doctor --endpoints {}`. If it is well, check the "
-                                 "network between the shards' peer ports.",
-                                 as_text(shard.address))});
+                     "Start or repair its nodes. If `holdfast doctor` finds them well, check the "
+                     "network between the shards' peer ports."});
   } else if (shard.behind_ms >= kBehindMsMax) {
     found.push_back({"catalog_behind",
                      Problem::Severity::kWarning,
@@ -47,19 +47,9 @@ void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
                      "Read the logs of both leaders. The shard that is behind may have a full "
                      "disk, or a clock that is behind."});
   }
-  if (!shard.is_up || std::abs(shard.clock_ahead_ms) < kShardClockMsMax) return;
-  found.push_back(
-      {"shard_clock",
-       Problem::Severity::kWarning,
-       {},
-       fmt::format(
-           "The clock of shard {} is {} {} this one's, so a moment of the archive is that inexact.",
-           shard.shard, time_text(static_cast<std::uint64_t>(std::abs(shard.clock_ahead_ms))),
-           shard.clock_ahead_ms > 0 ? "ahead of" : "behind"),
-       "Check NTP on the machines of both shards."});
 }
 
-void examine_moves(const ShardFacts& shard, std::vector<Problem>& found) {
+void examine_lost_slots(const ShardFacts& shard, std::vector<Problem>& found) {
   if (shard.lost_slots > 0) {
     found.push_back(
         {"slots_unserved",
@@ -70,13 +60,6 @@ void examine_moves(const ShardFacts& shard, std::vector<Problem>& found) {
          "Restore all shards to one moment, or give these keys up with `holdfast shard replace "
          "--accept-loss`."});
   }
-  if (shard.move_trouble.empty()) return;
-  found.push_back({"move_stuck",
-                   Problem::Severity::kWarning,
-                   {},
-                   fmt::format("Shard {} can't give {} slots away: {}.", shard.shard,
-                               shard.moving_slots, shard.move_trouble),
-                   "Remove the cause, and the move goes on. `holdfast shard cancel` ends it."});
 }
 
 // A store is full when its fullest shard is. A shard without slots was left empty on purpose.
@@ -95,13 +78,21 @@ void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>
        fmt::format("Shard {} uses {} of memory for {} slots, and shard {} only {} for {}.",
                    most.shard, size_text(most.memory_bytes), most.slots, least.shard,
                    size_text(least.memory_bytes), least.slots),
-       "Run `holdfast shard rebalance`. If the numbers of slots are equal already, "
-       "give some of the fuller shard's away with `holdfast shard move`."});
+       "Run `holdfast shard rebalance --by memory`."});
+}
+
+}  // namespace
+
+bool is_in_store(const Facts& facts) {
+  return facts.shard <= 1 || std::ranges::count(facts.shards, facts.shard, &ShardFacts::shard) > 0;
 }
 
 // Nodes of different shards may share a machine, so it is easy to put two of one shard there, too.
 // Nodes on loopback are a trial.
-void examine_machines(const View& view, std::uint64_t shard, std::vector<Problem>& found) {
+std::vector<Problem> examine_machines(const View& view) {
+  std::vector<Problem> found;
+  const Facts* own = witness_of_store(view);
+  if (own == nullptr || own->shards.empty()) return found;
   const auto host_of = [](const Member& member) {
     const auto address = Address::parse(member.address);
     return member.is_voter() && address && !address->is_loopback() ? address->host : "";
@@ -116,35 +107,53 @@ void examine_machines(const View& view, std::uint64_t shard, std::vector<Problem
          Problem::Severity::kWarning,
          {},
          fmt::format("{} voters of shard {} are at {}, so the shard fails with that host.", voters,
-                     shard, as_text(host)),
+                     own->shard, as_text(host)),
          "Give each voter of a shard its own machine, with `holdfast member replace`."});
-    return;
+    break;
   }
+  return found;
 }
 
-}  // namespace
+std::string spanning_advice(std::string_view splittable, std::string_view atomic) {
+  std::string text;
+  if (!splittable.empty()) {
+    text =
+        "`CONFIG SET cross-slot-commands split` would serve these, but atomically only for each "
+        "slot: " +
+        as_text(splittable) + ".";
+  }
+  if (atomic.empty()) return text;
+  return text + (text.empty() ? "" : " ") +
+         "These need one hash tag for the keys of a request, or another database than 0, which "
+         "stays whole: " +
+         as_text(atomic) + ".";
+}
 
 std::string spanning_requests(const View& view) {
-  SpanFacts all;
+  std::uint64_t requests = 0;
+  std::string_view splittable, atomic;  // the longest lists
   for (const Member& member : view.members) {
     if (!member.facts) continue;
-    all.requests += member.facts->spans.requests;
-    if (member.facts->spans.examples.size() > all.examples.size())
-      all.examples = member.facts->spans.examples;
+    const SpanFacts& spans = member.facts->spans;
+    requests += spans.requests;
+    if (spans.examples.size() > atomic.size()) atomic = spans.examples;
+    if (spans.splittable_examples.size() > splittable.size())
+      splittable = spans.splittable_examples;
   }
-  if (all.requests == 0) return {};
-  return fmt::format(
-      "{} requests have spanned slots, and would fail on several shards: {}. Give the keys of a "
-      "request one hash tag, or move the application to another database than 0.",
-      all.requests, as_text(all.examples));
+  if (requests == 0) return {};
+  return fmt::format("{} requests have spanned slots, and would fail on several shards. {}",
+                     requests, spanning_advice(splittable, atomic));
 }
 
 const Facts* witness_of_store(const View& view) {
+  const auto rank = [](const Facts& facts) {
+    return std::pair(facts.raft.is_caught_up, facts.raft.role == "leader");
+  };
   const Facts* best = nullptr;
   for (const Member& member : view.members) {
     const Facts* facts = member.current();
-    if (facts == nullptr || !facts->raft.is_caught_up) continue;
-    if (best == nullptr || facts->raft.role == "leader") best = facts;
+    if (facts == nullptr || (!facts->raft.is_caught_up && facts->shards.empty())) continue;
+    if (best == nullptr || rank(*facts) > rank(*best)) best = facts;
   }
   return best;
 }
@@ -152,7 +161,7 @@ const Facts* witness_of_store(const View& view) {
 std::vector<Problem> examine_store(const View& view) {
   const Facts* own = witness_of_store(view);
   if (own == nullptr || own->shard == 0) return {};
-  if (own->shards.empty()) return {not_added(own->shard, Problem::Severity::kWarning)};
+  if (!is_in_store(*own)) return {not_added(own->shard, Problem::Severity::kWarning)};
   std::vector<Problem> found;
   for (const ShardFacts& shard : own->shards) {
     if (shard.nodes == 0) {
@@ -160,10 +169,10 @@ std::vector<Problem> examine_store(const View& view) {
     } else if (shard.shard != own->shard && own->uptime_seconds >= kSecondsToConnect) {
       examine_shard(shard, found);
     }
-    examine_moves(shard, found);
+    examine_lost_slots(shard, found);
   }
+  std::ranges::move(examine_moves(*own), std::back_inserter(found));
   examine_balance(own->shards, found);
-  examine_machines(view, own->shard, found);
   return found;
 }
 

@@ -4,15 +4,22 @@
 
 namespace holdfast::health {
 
-// The part of examine() about the other shards of the cluster's store.
+// Returns false for a shard that waits for `holdfast shard add`, or was removed.
+bool is_in_store(const Facts& facts);
+
+// The part of examine_cluster() that only a shard needs.
+std::vector<Problem> examine_machines(const View& view);
+// The part of judge() about the links between the shards, and their slots.
 std::vector<Problem> examine_store(const View& view);
 
 // Tells in whole sentences of the requests that a store with several shards would refuse. Empty if
 // there were none.
 std::string spanning_requests(const View& view);
+// Returns sentences with the remedy for each list of kv::SpanningExamples that is not empty.
+std::string spanning_advice(std::string_view splittable, std::string_view atomic);
 
-// The facts of the member that knows the store best: the leader, or else one that is caught up.
-// Null if there is none.
+// The facts of the member that knows the store best: the leader, or else one that is caught up, or
+// else any that knows of shards. Null if there is none.
 const Facts* witness_of_store(const View& view);
 
 }  // namespace holdfast::health

@@ -71,6 +71,20 @@ std::string nodes_text(const std::vector<NodeId>& nodes) {
   return text;
 }
 
+std::string shards_text(const std::vector<std::uint64_t>& shards) {
+  std::string text = shards.size() == 1 ? "shard " : "shards ";
+  for (std::size_t first = 0; first < shards.size();) {
+    std::size_t end = first + 1;
+    while (end < shards.size() && shards[end] == shards[end - 1] + 1) ++end;
+    if (end - first <= 3) end = first + 1;
+    if (first > 0) text += end == shards.size() ? " and " : ", ";
+    text += std::to_string(shards[first]);
+    if (end - first > 1) text += " to " + std::to_string(shards[end - 1]);
+    first = end;
+  }
+  return text;
+}
+
 std::string for_the_shell(const std::string& word) {
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || std::string_view("/._-+:@").contains(static_cast<char>(c));

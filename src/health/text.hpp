@@ -16,6 +16,8 @@ std::string size_text(std::uint64_t bytes);  // for example "1.5 GiB"
 std::string time_text(std::uint64_t ms);     // for example "3 hours"
 // Returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
 std::string nodes_text(const std::vector<NodeId>& nodes);
+// Returns "shard 1", "shards 1 and 2" or "shards 1 to 9 and 12". REQUIRES: the numbers ascend.
+std::string shards_text(const std::vector<std::uint64_t>& shards);
 // Quotes a word of a command that the operator is to run, if a shell needs that.
 std::string for_the_shell(const std::string& word);
 

@@ -42,11 +42,12 @@ std::optional<std::string> own_cgroup(const Controller& controller, const std::s
 }
 
 // Version 2 has a limit in each folder, or the word "max". Version 1 reports the lowest limit of
-// the group and its parents, even of those that a container can't see.
+// the group and its parents, even of those that a container can't see. Above memory.high the
+// kernel stalls a process, which is no better for a node than its end.
 std::uint64_t memory_limit_in(const std::string& folder) {
   std::uint64_t lowest = kNoLimit;
   std::uint64_t bytes = 0;
-  for (const char* name : {"/memory.max", "/memory.limit_in_bytes"}) {
+  for (const char* name : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
     if (std::ifstream(folder + name) >> bytes) lowest = std::min(lowest, bytes);
   }
   std::ifstream statistics(folder + "/memory.stat");

@@ -42,7 +42,7 @@ void name_fatal_entry(std::uint64_t entry, std::string_view cause) {
   const auto written = fmt::format_to_n(
       line.data(), line.size(),
       "holdfast: the process ends ({:.200}) while it executes log entry {}. If that happens again, "
-      "see docs/operating.md, \"An entry that ends every node\"\n",
+      "see docs/failures.md, \"An entry that ends every node\"\n",
       cause, entry);
   ::alarm(2);  // ends the process if nobody reads standard error
   [[maybe_unused]] const ssize_t ignored = ::write(STDERR_FILENO, line.data(), written.size);

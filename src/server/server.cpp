@@ -206,13 +206,13 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
 std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
                                                          node::Options& options, bool joins_again) {
   for (;;) {
-    Members members(options, joins_again);
+    node::Joiner members = make_joiner(options, joins_again);
     auto recovered = node::recover(disk, options, random_number(), members,
                                    [](const std::string& line) { spdlog::info("{}", line); });
     if (recovered || !joins_again || !members.has_timed_out()) return recovered;
     spdlog::error(
         "{}. This node keeps trying. It needs a majority of the voters that have their data: start "
-        "them, or see docs/operating.md, \"When a majority is gone for good\"",
+        "them, or see docs/disasters.md, \"When a majority is gone for good\"",
         recovered.error().message);
     // The members that this node has heard from may be down. Others will connect to it.
     if (!options.cluster.empty()) options.join.clear();
@@ -297,8 +297,9 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
     options.join.insert(options.join.end(), given.begin(), given.end());
     if (rejoin->removed_directory != 0) {
       const Address address = node::advertised_peer_address(options, options.peer_listen);
-      if (const auto added = join_cluster(options, address, rejoin->removed_directory); !added) {
-        spdlog::critical("can't join the cluster: {}", added.error().text);
+      const auto added = make_joiner(options, true).add(address, rejoin->removed_directory);
+      if (!added) {
+        spdlog::critical("can't join the cluster: {}", added.error());
         return code;
       }
     }

@@ -58,6 +58,7 @@ auto beside(const ShardFacts& other) {
     facts.raft.role = "leader";
     facts.shard = 1;
     facts.shards = {other};
+    if (other.is_up) facts.shards[0].nodes_up = other.nodes;
   };
 }
 
@@ -134,6 +135,8 @@ std::vector<Fault> faults_of_one_node() {
          f.stopped_scripts = {{"once", "ann", 0}, {"any script", "a\x1b", 9000}};
        },
        R"(any script of the user 'a\x1b' is throttled for another 9 s)"},
+      {"index_memory", [](Member&, Facts& f) { f.indexes.without_memory = "'i' of database 0"; },
+       "'i' of database 0 does not fit"},
       {"paused", [](Member&, Facts& f) { f.obstacles.paused_ms = 5000; }, "all writes"},
       {"address", [](Member& m, Facts&) { m.address = "localhost:1"; }, "loopback"},
       {"address", [](Member& m, Facts&) { m.address = "node1:1"; }, "for nodes 1 and 3"},
@@ -171,9 +174,11 @@ std::vector<Fault> faults_of_one_node() {
                                                                                                f);
          f.shards.push_back(
              {.shard = 1, .slots = 5, .memory_bytes = kGiB, .nodes = 3, .is_up = true});
-         f.shards.push_back({.shard = 3, .nodes = 3, .is_up = true});
+         f.shards.push_back({.shard = 3, .nodes = 3, .nodes_up = 3, .is_up = true});
        },
        "for 9 slots, and shard 1 only 1"},
+      {"shard_stopped", [](Member&, Facts& f) { f.obstacles.shard_refusal = "it was replaced"; },
+       "it was replaced"},
       {"lost_writes", [](Member&, Facts& f) { f.disk.lost_writes = "/data/damaged-2"; },
        "Node 3 has set them aside in /data/damaged-2"},
       {"shared_machine",

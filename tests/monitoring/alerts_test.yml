@@ -332,3 +332,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: store}
             exp_annotations: {summary: "store has never served a backup."}
+  - name: ShardIsNotScraped_TheOthersTellOfItsVotersAndProblems
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_starting{job="store", instance="a"}', values: 0x35}
+      - {series: 'holdfast_raft_voters{job="store", instance="a", shard="1"}', values: 1x35}
+      - {series: 'holdfast_shard_voters{job="store", shard="1", of="1"}', values: 1x35}
+      - {series: 'holdfast_shard_voters{job="store", shard="1", of="2"}', values: 3x35}
+      - {series: 'holdfast_shard_problems{job="store", of="1", check="paused", severity="critical"}', values: 1x35}
+      - {series: 'holdfast_shard_problems{job="store", of="2", check="node_down", severity="critical"}', values: 1x35}
+    alert_rule_test:
+      - alertname: HoldfastUnscrapedShardFails
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: store, of: "2", check: node_down}
+            exp_annotations: {summary: "Shard 2 of store is not scraped, and reports node_down."}
+      - alertname: HoldfastNodeNotScraped
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: store}
+            exp_annotations: {summary: "Some voters of store are not scraped."}

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from harness import HOST, ROOT, free_port, wait_until
-from harness.marks import WITH_SHARDS, fails_in, not_in, shapeless, started_with
+from harness.marks import not_in, shapeless, started_with
 from monitoring.doctor import await_doctor, await_problem, bystander, doctor, keeper, needs_peers, problems
 from monitoring.watching import ALERTS, Browser, Prometheus, await_readyz, get, url
 
@@ -25,7 +25,7 @@ class Files:
         assert done.returncode == 0, done.stdout + done.stderr
         alerts = set(re.findall(r"alert: (\w+)", ALERTS.read_text()))
         assert set(re.findall(r"- alertname: (\w+)", tests.read_text())) == alerts
-        assert set(re.findall(r"(?m)^\*\*(Holdfast\w+)", (ROOT / "docs/monitoring.md").read_text())) == alerts
+        assert set(re.findall(r"(?m)^\*\*(Holdfast\w+)", (ROOT / "docs/alerts.md").read_text())) == alerts
 
 
 class Failures:
@@ -72,13 +72,12 @@ class Failures:
         assert used - offered == (set() if shape.has_shards else {"holdfast_shard_up"})
 
     @needs_peers
-    @fails_in(*WITH_SHARDS, reason="/status has no problem for a node that is down in another shard")
     def test_NodeKilled_IsAProblemInTheStatusOfAnyNode(self, shape):
         node = bystander(shape)
         node.kill()
         await_problem(shape, "node_down", node.address)
-        wait_until("the entry knows it", lambda: re.search('node_down|"nodes_up":2', get(shape.entry, "/status")[1]))
-        assert "critical" in [problem["severity"] for problem in json.loads(get(shape.entry, "/status")[1])["problems"]]
+        for other in set(shape.nodes) - {node}:
+            wait_until(f"{other} knows it", lambda: f"({node.address}) is down" in get(other, "/status")[1])
 
     @needs_peers
     def test_DifferentSettings_AreAWarningOfTheDoctor(self, shape):

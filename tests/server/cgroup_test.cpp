@@ -33,6 +33,8 @@ TEST_F(Cgroup, Version2_TheLowestLimitOfTheGroupAndItsParentsCounts) {
   EXPECT_EQ(cgroup_memory_limit(root_), 5000);
   write("/cg/a/b:c/memory.max", "4000");
   EXPECT_EQ(cgroup_memory_limit(root_), 4000);
+  write("/cg/a/memory.high", "3000");
+  EXPECT_EQ(cgroup_memory_limit(root_), 3000);
 }
 
 TEST_F(Cgroup, Version2InAContainer_TheLimitIsAtTheTop) {

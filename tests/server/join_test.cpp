@@ -101,9 +101,10 @@ TEST(JoinCluster, Reply_IsTheStateThatTheNodeStartsWith) {
   const Member follower(1, {"follower", 6, 10});
   const Member leader(2, {"leader", 7, 30});
   const Options options = joining({follower.address(), leader.address()});
-  ASSERT_TRUE(wait_for_leader(options));
-  const auto state = join_cluster(options, kOwnAddress, 4711);
-  ASSERT_TRUE(state) << state.error().text;
+  node::Joiner joiner = make_joiner(options, false);
+  ASSERT_TRUE(joiner.find());
+  const auto state = joiner.add(kOwnAddress, 4711);
+  ASSERT_TRUE(state) << state.error();
   EXPECT_EQ(state->term, Term(7));
   EXPECT_EQ(state->voted_for, NodeId(2));
   EXPECT_EQ(state->votes_from, (raft::Position{Index(30), Term(7)}));

@@ -78,7 +78,25 @@ json::object problem_json(const health::Problem& problem) {
   object["severity"] = problem.severity_name();
   object["node"] = node_json(problem.node);
   object["text"] = as_text(problem.text);
-  object["advice"] = problem.advice;
+  object["advice"] = as_text(problem.advice);
+  object["shard"] = nullptr;
+  if (problem.shard != 0) object["shard"] = problem.shard;
+  return object;
+}
+
+json::object shard_json(const health::ShardHealth& shard) {
+  json::object object;
+  object["shard"] = shard.shard;
+  object["state"] = health::Verdict{.serves = shard.serves, .problems = shard.problems}.state();
+  object["summary"] = as_text(shard.summary);
+  object["spare_voters"] = shard.spare_voters;
+  json::array& nodes = object["nodes"].emplace_array();
+  for (const health::ShardHealth::Node& node : shard.nodes) {
+    json::object& shown = nodes.emplace_back(nullptr).emplace_object();
+    shown["id"] = node_json(node.id);
+    shown["address"] = as_text(node.address);
+    shown["up"] = node.is_up;
+  }
   return object;
 }
 
@@ -120,17 +138,19 @@ json::array ranking_json(const std::vector<KeyReport::Key>& keys) {
 
 }  // namespace
 
-std::string status_json(const health::View& view, const std::vector<health::Problem>& problems) {
+std::string status_json(const health::View& view, const health::Verdict& verdict) {
   json::object object;
-  object["state"] = !health::serves(view) ? "down" : problems.empty() ? "ok" : "degraded";
-  object["summary"] = view.members.empty() ? "No node answers." : health::survival(view);
-  object["spare_voters"] = health::spare_voters(view);
+  object["state"] = verdict.state();
+  object["summary"] = verdict.summary;
+  object["spare_voters"] = verdict.spare_voters;
   object["cluster"] = fmt::format("{:016x}", view.cluster);
   object["seen_by"] = node_json(view.observer);
   json::array& found = object["problems"].emplace_array();
-  for (const health::Problem& problem : problems) found.emplace_back(problem_json(problem));
+  for (const health::Problem& problem : verdict.problems) found.emplace_back(problem_json(problem));
   json::array& members = object["members"].emplace_array();
   for (const health::Member& member : view.members) members.emplace_back(member_json(member));
+  json::array& shards = object["shards"].emplace_array();
+  for (const health::ShardHealth& shard : verdict.shards) shards.emplace_back(shard_json(shard));
   return json::serialize(object) + "\n";
 }
 

@@ -6,7 +6,7 @@
 
 #include "base/time.hpp"
 #include "frontend/shared/slowlog.hpp"
-#include "health/checks.hpp"
+#include "health/verdict.hpp"
 
 // The JSON texts of the HTTP port, of `holdfast doctor` and of the log. Each is one line.
 namespace holdfast::server {
@@ -14,7 +14,7 @@ namespace holdfast::server {
 class History;
 struct KeyReport;
 
-std::string status_json(const health::View& view, const std::vector<health::Problem>& problems);
+std::string status_json(const health::View& view, const health::Verdict& verdict);
 std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries);
 std::string history_json(const History& history, Instant now);
 std::string events_json(const History& history, Instant now);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "health/store_checks.hpp"
 #include "node/node.hpp"
 #include "server/monitoring/documents.hpp"
 #include "server/net/listener.hpp"
@@ -143,6 +144,10 @@ HttpResponse HttpPort::readyz() const {
 HttpResponse HttpPort::servez() const {
   std::vector<health::Condition> conditions = readiness();
   std::erase_if(conditions, [](const health::Condition& one) { return one.name == "disk"; });
+  // A load balancer may lead to all shards. /readyz must succeed before `holdfast shard add`.
+  const health::Sample* sample = sampler_.newest();
+  if (sample != nullptr && !health::is_in_store(sample->view.own()))
+    conditions.push_back({"store", "this shard was not added to its store, or was removed"});
   return probe_response(conditions);
 }
 
@@ -157,7 +162,7 @@ HttpResponse HttpPort::status() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
   if (sample == nullptr || busy >= std::chrono::seconds(2)) return {503, silence_text() + "\n"};
-  return {200, status_json(sample->view, health::examine(sample->view)), kJsonType};
+  return {200, status_json(sample->view, health::judge(sample->view)), kJsonType};
 }
 
 HttpResponse HttpPort::history() const {

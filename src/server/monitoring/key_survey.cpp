@@ -4,7 +4,8 @@
 #include <functional>
 #include <utility>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
+#include "kv/store/key_scan.hpp"
 #include "kv/store/keyspace.hpp"
 
 namespace holdfast::server {
@@ -96,7 +97,7 @@ void KeySurvey::advance(const kv::StateMachine& machine) {
     const kv::Keyspace& keyspace = machine.keyspace(database.number);
     if (keyspace.size_of_slot(cursor_.slot) > 0 && !keyspace.is_hidden(cursor_.slot)) {
       keys.clear();
-      const auto step = keyspace.add_keys(cursor_.slot, cursor_.position, kVisitsMax, keys);
+      const auto step = kv::add_keys(keyspace, cursor_.slot, cursor_.position, kVisitsMax, keys);
       for (const kv::PositionedKey& key : keys) visit(database, *keyspace.find(key.key));
       keys_visited_ += step.count;
       visits += step.count;

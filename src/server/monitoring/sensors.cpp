@@ -1,5 +1,6 @@
 #include "server/monitoring/sensors.hpp"
 
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -26,6 +27,37 @@ constexpr Duration kRecentSyncsTime = std::chrono::minutes(1);
 
 std::uint64_t bytes_of_pages(long pages) {
   return static_cast<std::uint64_t>(std::max(pages, 0L) * ::sysconf(_SC_PAGESIZE));
+}
+
+// Processes under a limit share it only within one control group. All containers call their group
+// "/", but they have different host names. The result is exact as a number in JavaScript.
+std::uint64_t machine_id(bool has_limit) {
+  const auto text_of = [](const char* path) {
+    std::string text;
+    std::getline(std::ifstream(path), text, '\0');
+    return text;
+  };
+  std::string name = text_of("/proc/sys/kernel/random/boot_id");
+  if (has_limit) name += text_of("/proc/self/cgroup") + text_of("/proc/sys/kernel/hostname");
+  return static_cast<std::uint32_t>(std::hash<std::string>()(name));
+}
+
+struct FolderSpace {
+  std::uint64_t lasting = 0;
+  std::uint64_t temporary = 0;  // of the log's spare files, and of an unfinished snapshot
+};
+
+// Files may be deleted meanwhile.
+void add_files_in(const std::string& folder, FolderSpace& space) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(folder, error);
+       !error && file != std::filesystem::directory_iterator(); file.increment(error)) {
+    struct stat status {};
+    if (::stat(file->path().c_str(), &status) != 0) continue;
+    const bool is_temporary = file->path().native().ends_with(storage::kTemporarySuffix);
+    std::uint64_t& bytes = is_temporary ? space.temporary : space.lasting;
+    bytes += static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE;
+  }
 }
 
 }  // namespace
@@ -55,6 +87,7 @@ Sensors::Sensors(std::string data_folder, std::optional<std::uint64_t> memory_li
     : data_folder_(std::move(data_folder)) {
   host_.memory_bytes =
       std::min(bytes_of_pages(::sysconf(_SC_PHYS_PAGES)), memory_limit.value_or(UINT64_MAX));
+  host_.machine_id = machine_id(memory_limit.has_value());
   host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
   std::getline(std::ifstream(data_folder_ + kBackupRecordFile), backup_record_);
   thread_ = std::jthread([this](const std::stop_token& stop) {
@@ -82,6 +115,9 @@ void Sensors::measure() {
   const storage::Disk::Space space =
       has_status ? storage::space_of(status) : storage::Disk::Space();
   const bool is_known = space.size != UINT64_MAX;
+  FolderSpace files;
+  add_files_in(data_folder_ + "/log", files);
+  add_files_in(data_folder_ + "/snapshot", files);
   long pages = 0;
   long resident_pages = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident_pages;
@@ -94,7 +130,9 @@ void Sensors::measure() {
   const std::lock_guard lock(mutex_);
   host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
-  host_.disk.free_bytes = is_known ? space.free : 0;
+  // The free space must hold the next snapshot, so it does not fall while that is written.
+  host_.disk.free_bytes = is_known ? std::min(space.size, space.free + files.temporary) : 0;
+  host_.folder_bytes = files.lasting;
   host_.resident_bytes = bytes_of_pages(resident_pages);
   host_.processor_us = std::max(host_.processor_us, processor_us);
 }

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "frontend/client_state.hpp"
+#include "frontend/core/client_state.hpp"
 #include "resp/errors.hpp"
 #include "resp/reply_writer.hpp"
 

@@ -12,9 +12,9 @@ namespace holdfast::server {
 
 namespace {
 
-// A peer needs two connections. There may be more for a while, if the peer has given up earlier
-// ones but this node has not noticed that yet.
-constexpr std::size_t kInboxesMax = 256;
+// Each peer has room for two connections. These further ones are for nodes that join, and for
+// connections that a peer has given up before this node has noticed.
+constexpr std::size_t kSpareInboxes = 256;
 
 bool is_bulk(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return true;
@@ -23,6 +23,7 @@ bool is_bulk(const wire::PeerMessage& message) {
   const auto* report = older != nullptr ? &older->report : std::get_if<wire::Report>(&message);
   if (report != nullptr) return report->waiters.has_value();
   if (std::holds_alternative<wire::Answer>(message)) return true;
+  if (std::holds_alternative<wire::ChannelFrame>(message)) return true;
   const auto* raft = std::get_if<raft::Message>(&message);
   const auto* append = raft != nullptr ? std::get_if<raft::AppendRequest>(raft) : nullptr;
   return append != nullptr && !append->entries.empty();
@@ -93,7 +94,7 @@ void PeerNetwork::send(std::vector<replica::Outgoing> messages) {
 
 void PeerNetwork::send_to_all(const wire::Alive& alive) {
   for (const auto& [id, peer] : peers_) {
-    if (shard_of(id) || cut_.contains(id) || peer.control->is_sending()) continue;
+    if (cut_.contains(id) || peer.control->is_sending()) continue;
     peer.control->send(alive);
     peer.control->flush();
   }
@@ -152,13 +153,14 @@ void PeerNetwork::accepted(Channel channel) {
 
 // If there are too many connections, closes the oldest one that has not introduced itself,
 // otherwise the oldest one of a non-member, otherwise the oldest. So non-members can't keep members
-// from connecting.
+// or other shards from connecting.
 void PeerNetwork::make_room_for_inbox() {
-  if (inboxes_.size() < kInboxesMax) return;
+  if (inboxes_.size() < 2 * peers_.size() + kSpareInboxes) return;
   auto victim = std::ranges::find_if(inboxes_, [](const auto& inbox) { return !inbox->peer(); });
   if (victim == inboxes_.end()) {
-    victim = std::ranges::find_if(
-        inboxes_, [&](const auto& inbox) { return !node_.is_member(inbox->peer()); });
+    victim = std::ranges::find_if(inboxes_, [&](const auto& inbox) {
+      return !shard_of(inbox->peer()) && !node_.is_member(inbox->peer());
+    });
   }
   const auto inbox = victim == inboxes_.end() ? inboxes_.front() : *victim;
   inbox->close("too many connections");

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/slot.hpp"
 #include "server/net/peer_node.hpp"
 
 namespace holdfast::server {
@@ -30,6 +31,14 @@ class TestNode final : private Loop, public PeerNode {
   void peer_message(NodeId from, wire::PeerMessage message) override {
     received.insert(
         {from.value(), std::get<raft::TimeoutNow>(std::get<raft::Message>(message)).term});
+  }
+  std::optional<std::string> objection_to(const wire::Hello& hello,
+                                          const wire::Hello* connected) override {
+    const bool is_far = shard_of(hello.from) && node_in_shard(hello.from);
+    return is_far ? std::nullopt : PeerNode::objection_to(hello, connected);
+  }
+  void peer_introduced(const wire::Hello& hello) override {
+    if (!shard_of(hello.from)) PeerNode::peer_introduced(hello);
   }
   void peer_lost(NodeId peer) override {
     lost.push_back(peer.value());
@@ -282,6 +291,29 @@ TEST_F(PeerNetworkTest, ManyConnectionsOfANonMember_DoNotCloseThoseOfMembers) {
   for (int i = 0; i < 300; ++i) settle(callers.emplace_back(node(1), 9, "127.0.0.1:1"), 9);
   EXPECT_THAT(node(1).lost, Not(Contains(2u)));
   EXPECT_THAT(node(2).lost, IsEmpty());
+}
+
+TEST_F(PeerNetworkTest, AllNodesOfTheLargestStore_StayConnected) {
+  start_cluster(1);
+  const SilentPeer elsewhere;
+  std::map<NodeId, std::vector<Address>> far_nodes;
+  for (std::uint64_t shard = 2; shard <= kShardsMax; ++shard) {
+    for (std::uint64_t id = 1; id <= 9; ++id)
+      far_nodes[far_node(ShardId(shard), NodeId(id))] = {elsewhere.address()};
+  }
+  node(1).network->connect_to(far_nodes);
+  // The sockets share one event loop, so that the test stays within 1,024 open files.
+  std::list<tcp::socket> sockets;
+  for (const auto& far : far_nodes) {
+    wire::Hello hello;
+    hello.from = far.first;
+    tcp::socket& socket = sockets.emplace_back(node(1).io.executor());
+    socket.connect({asio::ip::address_v4::loopback(), node(1).address.port});
+    const std::string bytes = wire::encode(hello) + wire::encode(numbered(1)).flatten();
+    asio::write(socket, asio::buffer(bytes));
+    ASSERT_TRUE(reaches([&] { return node(1).has_received(hello.from.value(), 1); }));
+  }
+  EXPECT_THAT(node(1).lost, IsEmpty());
 }
 
 TEST_F(PeerNetworkTest, InvalidHello_IsAnsweredAndRefused) {

@@ -1,10 +1,11 @@
 /* global element, fill, withCode, count, size, time, Chart, memberCard, Login, slowPart, keysPart,
-   Events, backupParts, showShards, kRateScale, kTimeScale */
+   Events, backupParts, showShards, showSlots, shardNote, kRateScale, kTimeScale */
 /* exported ask */
 "use strict";
 
 const kPauseMs = 1000;
 const kTimeoutMs = 4000;
+const kProblemsShown = 6;
 const kMarkedEvents = ["election", "majority", "member"];
 const kMarks = {ok: "✓", degraded: "!", down: "✕", lost: "?", unknown: "…"};
 
@@ -15,6 +16,7 @@ const latency = new Chart(byId("latency"), time, kTimeScale);
 const login = new Login([slowPart, keysPart]);
 const events = new Events();
 let hasHistory = false;
+let showsAllProblems = false;
 let last = null;  // the last status, and when it came
 
 // The code is zero if there is no answer. Without credentials of its own, the browser shows no
@@ -29,11 +31,11 @@ async function ask(path, headers = {}) {
   }
 }
 
-function showVerdict(state, summary, detail) {
+function showVerdict(state, summary, detail, note = "") {
   document.body.dataset.state = state;
   document.title = `${kMarks[state]} Holdfast`;
   fill(byId("mark"), kMarks[state]);
-  fill(byId("summary"), summary);
+  fill(byId("summary"), summary, note);
   fill(byId("detail"), ...withCode(detail));
   const colour = getComputedStyle(byId("mark")).backgroundColor;
   const icon = "data:image/svg+xml," + encodeURIComponent(
@@ -48,17 +50,27 @@ function problemItem(problem) {
   return item;
 }
 
+// The loss of one machine is a problem in each shard.
+function showProblems(problems) {
+  fill(byId("problems"), ...problems.slice(0, showsAllProblems ? Infinity : kProblemsShown).map(problemItem));
+  byId("more-problems").hidden = problems.length <= kProblemsShown;
+  fill(byId("more-problems"), showsAllProblems ? "Show fewer" : `Show all ${problems.length} problems`);
+}
+
 function show(status) {
   const own = status.members.find((member) => member.id === status.seen_by).facts;
   const problems = status.problems.length;
   showVerdict(status.state, status.summary,
-      problems ? `${problems} ${problems === 1 ? "problem needs" : "problems need"} attention.` : "No problem was found.");
-  fill(byId("observer"), `as node ${status.seen_by} sees it · ${own.build} · term ${own.term} · ` +
+      problems ? `${problems} ${problems === 1 ? "problem needs" : "problems need"} attention.` : "No problem was found.",
+      shardNote(own, status));
+  fill(byId("observer"), `as node ${status.seen_by}${own.shard ? ` of shard ${own.shard}` : ""} sees it · ` +
+      `${own.build} · term ${own.term} · ` +
       `${count(own.keys)} ${own.keys === 1 ? "key" : "keys"}, ${size(own.data_bytes)}`);
   for (const label of document.querySelectorAll(".of-node")) fill(label, `of node ${status.seen_by}`);
-  showShards(own);
+  showShards(own, status);
+  showSlots(own);
   fill(byId("backups"), ...backupParts(status));
-  fill(byId("problems"), ...status.problems.map(problemItem));
+  showProblems(status.problems);
   fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));
   const all = (name) => status.members.map((member) => member.facts?.[name] ?? 0);
   const sum = (name) => all(name).reduce((a, b) => a + b);
@@ -93,7 +105,7 @@ function showSilence(reason) {
   const age = last ? `The values below are ${time(Math.max(Date.now() - last.at, 1000) * 1000)} old. ` : "";
   showVerdict(last ? "lost" : "unknown", reason ? `${name} can't tell its state: ${reason}.` : `${name} does not answer.`,
       `${age}Open the page of another member, or run \`holdfast doctor\`.`);
-  fill(byId("problems"));
+  showProblems([]);
 }
 
 async function update() {
@@ -114,6 +126,10 @@ async function update() {
   }
 }
 
+byId("more-problems").addEventListener("click", () => {
+  showsAllProblems = !showsAllProblems;
+  showProblems(last.status.problems);
+});
 byId("span").addEventListener("change", (event) => {
   for (const chart of [throughput, latency]) chart.change({spanMax: Number(event.target.value)});
 });

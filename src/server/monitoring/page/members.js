@@ -36,6 +36,13 @@ function cacheParts(facts) {
     bar(facts.cache_bytes / budget)];
 }
 
+function indexParts(facts) {
+  if (facts.index_without_memory) return [`no memory for ${facts.index_without_memory}`];
+  if (facts.index_percent < 100) return [`building, ${facts.index_percent} %`, bar(facts.index_percent / 100)];
+  const failed = facts.index_failures ? `; ${count(facts.index_failures)} not indexed` : "";
+  return [`${count(facts.indexes)}, with ${count(facts.index_documents)} documents in ${size(facts.index_bytes)}${failed}`];
+}
+
 function syncText(facts) {
   if (facts.syncing_ms >= 1000) return `running for ${time(facts.syncing_ms * 1000)}`;
   return facts.sync_us ? time(facts.sync_us) : "idle";
@@ -51,6 +58,7 @@ function factList(facts, severity) {
       ...row("Disk", ["disk_full", "disk_low"], ...diskParts(facts)),
       ...row("Memory", ["memory"], ...memoryParts(facts)),
       ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
+      ...facts.indexes ? row("Indexes", ["index_memory"], ...indexParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
       ...row("Clients", ["clients"], count(facts.clients)),
       ...row("Running for", [], facts.uptime_seconds ? time(facts.uptime_seconds * 1e6) : "0 s"),

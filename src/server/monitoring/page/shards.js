@@ -1,24 +1,40 @@
 /* global element, fill, count, size */
-/* exported showShards */
+/* exported showShards, shardNote */
 "use strict";
 
-function shardRow(shard, own) {
-  const state = shard.up ? "up" : shard.nodes ? "down" : "not added";
-  const whileUp = (text) => element("td", "number", shard.up ? text : "–");
+function shardTag(shard, row) {
+  if (shard.state === "down") return element("span", "tag critical", row.nodes ? "down" : "not added");
+  if (row.lost_slots) return element("span", "tag critical", "lost slots");
+  return element("span", shard.state === "ok" ? "tag" : "tag warning", shard.state);
+}
+
+function shardRow(row, own, status) {
+  const shard = status.shards.find((one) => one.shard === row.shard);
+  if (!shard) return "";
+  const whileUp = (text, wide = "wide") => element("td", `number ${wide}`, shard.state === "down" ? "–" : text);
   return element("tr", "",
-      element("td", "", `Shard ${shard.shard}`, shard.shard === own ? element("span", "muted", " · this one") : ""),
-      element("td", "", element("span", shard.up ? "tag" : "tag critical", state)),
-      element("td", "number", `${shard.nodes_up} of ${shard.nodes}`),
-      element("td", "number", count(shard.slots)),
-      whileUp(count(shard.keys)),
-      whileUp(size(shard.memory_used_bytes)),
-      element("td", "client", shard.address));
+      element("td", "", String(row.shard), row.shard === own ? element("span", "muted", " · here") : ""),
+      element("td", "", shardTag(shard, row)),
+      element("td", "number", `${shard.nodes.filter((node) => node.up).length} of ${shard.nodes.length}`),
+      whileUp(String(shard.spare_voters), ""),
+      element("td", "number wide", count(row.slots)),
+      whileUp(count(row.keys)),
+      whileUp(size(row.memory_used_bytes)),
+      element("td", "client wide", row.address));
+}
+
+// Quotes the verdict of the first shard that is down or has a critical problem, or else of this node's.
+function shardNote(facts, status) {
+  const troubled = status.problems.find((problem) => problem.shard && problem.severity === "critical");
+  const shard = status.shards.find((one) => one.state === "down") ??
+      status.shards.find((one) => one.shard === (troubled ?? facts).shard);
+  return shard ? element("small", "", ` Shard ${shard.shard}: ${shard.summary}`) : "";
 }
 
 // `facts` are those of the node that serves the page.
-function showShards(facts) {
+function showShards(facts, status) {
   const section = document.getElementById("shards");
-  const shards = facts.shards ?? [];
-  section.hidden = shards.length === 0;
-  fill(section.querySelector("tbody"), ...shards.map((shard) => shardRow(shard, facts.shard)));
+  section.hidden = status.shards.length === 0;
+  fill(section.querySelector("tbody"), ...facts.shards.map((row) => shardRow(row, facts.shard, status)));
+  for (const label of document.querySelectorAll(".of-shard")) fill(label, facts.shard ? `of shard ${facts.shard}` : "");
 }

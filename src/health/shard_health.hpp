@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+
+namespace holdfast::health {
+
+using Settings = std::map<std::string, std::string>;
+
+struct Problem {
+  // Critical: clients are affected, or a voter is missing.
+  enum class Severity : std::uint8_t { kCritical, kWarning };
+
+  std::string_view check;
+  Severity severity = Severity::kWarning;
+  NodeId node;              // zero if it is about the whole cluster
+  std::string text;         // what is wrong, in whole sentences
+  std::string advice;       // what to do
+  std::uint64_t shard = 0;  // whose members have the problem; zero if it is about the whole store
+
+  std::string_view severity_name() const {
+    return severity == Severity::kCritical ? "critical" : "warning";
+  }
+};
+
+// A node's judgement of its own shard, which it tells the nodes of the other shards.
+struct ShardHealth {
+  struct Node {
+    NodeId id;
+    std::string address = {};  // for clients
+    std::string shard_address = {};
+    bool is_up = false;
+    // See MemoryFacts.
+    std::uint64_t machine_id = 0;
+    std::uint64_t machine_bytes = 0;
+    std::uint64_t limit_bytes = 0;
+  };
+
+  std::uint64_t shard = 0;
+  std::uint64_t cluster = 0;  // zero if it is not known
+  bool serves = false;
+  int spare_voters = 0;
+  std::string summary = {};
+  std::vector<Problem> problems = {};
+  // These two leave out the values in which the members differ.
+  std::string build = {};
+  Settings settings = {};
+  std::vector<Node> nodes = {};
+};
+
+std::string encode(const ShardHealth& shard);
+// Returns nullopt if the bytes are malformed. Skips fields of later versions at the end.
+std::optional<ShardHealth> decode_shard_health(std::string_view bytes);
+
+}  // namespace holdfast::health
