@@ -14,7 +14,7 @@
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/settings.hpp"
-#include "frontend/settings.hpp"
+#include "frontend/core/settings.hpp"
 #include "server/monitoring/documents.hpp"
 #include "tools/admin/admin.hpp"
 #include "tools/admin/shard_choice.hpp"
@@ -35,9 +35,11 @@ std::shared_ptr<bool> add_switch(CLI::App& command, const std::string& name,
   return is_set;
 }
 
-// Like add_cluster_tool(), for a tool that acts on the members of one shard.
-void add_members_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
-                      OfSeveral of_several, ClusterTool tool) {
+using ShardsTool = std::function<int(Environment&, const std::vector<Cluster*>&, Duration)>;
+
+// Like add_cluster_tool(), for a tool that acts on the members of some shards.
+void add_shards_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
+                     tools::ShardChoice choice, ShardsTool tool) {
   const auto shard = std::make_shared<std::uint64_t>(0);
   as_number(command.add_option("--shard", *shard,
                                "Act on this shard of the store, instead of the one\n"
@@ -47,9 +49,22 @@ void add_members_tool(CLI::App& command, int& exit_code, const TimeoutOption& ti
   add_cluster_tool(
       command, exit_code, timeout_option,
       [=, tool = std::move(tool)](Environment& environment, Cluster& entry, Duration timeout) {
-        return tools::run_on_shard(
-            environment, entry, {of_several, ShardId(*shard)}, timeout,
-            [&](Cluster& cluster, Duration left) { return tool(environment, cluster, left); });
+        tools::ShardChoice chosen = choice;
+        chosen.named = ShardId(*shard);
+        return tools::run_on_shards(environment, entry, chosen, timeout,
+                                    [&](const std::vector<Cluster*>& shards, Duration left) {
+                                      return tool(environment, shards, left);
+                                    });
+      });
+}
+
+// The same for a tool that acts on one shard.
+void add_members_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
+                      OfSeveral of_several, ClusterTool tool) {
+  add_shards_tool(
+      command, exit_code, timeout_option, {.of_several = of_several},
+      [tool = std::move(tool)](Environment& environment, const auto& shards, Duration timeout) {
+        return tool(environment, *shards.front(), timeout);
       });
 }
 
@@ -99,7 +114,7 @@ void save_report(Environment& environment, const Endpoints& endpoints,
   std::string text =
       fmt::format("# Report of holdfast {} ({}) at Unix time {}\n\n{}\n## As JSON\n\n{}{}",
                   version_number(), commit(), environment.unix_ms() / 1000, diagnosis.text(),
-                  server::status_json(diagnosis.view, diagnosis.problems),
+                  server::status_json(diagnosis.view, diagnosis.verdict),
                   tools::describe_members(environment, endpoints, diagnosis.view));
   for (const auto& [there, view] : diagnosis.other_shards)
     text += tools::describe_members(environment, there, view);
@@ -136,7 +151,7 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
     read_and_warn(options->settings);
     const tools::Diagnosis diagnosis =
         tools::diagnose(environment, *endpoints, options->sentinel_password);
-    environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.problems)
+    environment.print(*is_json ? server::status_json(diagnosis.view, diagnosis.verdict)
                                : diagnosis.text());
     if (!options->report.empty()) save_report(environment, *endpoints, diagnosis, options->report);
     return diagnosis.exit_code();
@@ -146,9 +161,9 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
 void add_status_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("status",
                                          "Show the role, term and log indexes of each node\n"
-                                         "in --endpoints.\n"
-                                         "Exit code 1: a node does not answer, or none knows\n"
-                                         "a leader");
+                                         "in --endpoints, and the verdict on all shards.\n"
+                                         "Exit code 1: a node does not answer, none knows a\n"
+                                         "leader, or some slots are not served");
   const auto endpoints = add_endpoints(*command);
   const auto json = add_switch(*command, "--json", "One JSON array, for programs");
   const auto digest = add_switch(*command, "--digest",
@@ -179,22 +194,23 @@ void add_transfer_command(CLI::App& app, int& exit_code) {
 void add_wait_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("wait",
                                          "Wait until the cluster can lose a node: more than a\n"
-                                         "majority is up and has applied the log.\n"
+                                         "majority is up and has applied the log. This holds\n"
+                                         "for each shard in --endpoints.\n"
                                          "Exit code 1: that was not so before --timeout");
   const auto for_all = add_switch(*command, "--all", "Wait until every member is ready");
-  add_members_tool(*command, exit_code, {600}, OfSeveral::kEach,
-                   [for_all](Environment& environment, Cluster& cluster, Duration timeout) {
-                     return tools::wait_for_members(environment, cluster, *for_all, timeout);
-                   });
+  add_shards_tool(*command, exit_code, {600}, {.of_several = OfSeveral::kEach},
+                  [for_all](Environment& environment, const auto& shards, Duration timeout) {
+                    return tools::wait_for_members(environment, shards, *for_all, timeout);
+                  });
 }
 
 void add_snapshot_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("snapshot",
                                          "Make each node in --endpoints write a snapshot of\n"
                                          "its data now, so that it can drop old log entries");
-  add_cluster_tool(*command, exit_code,
-                   {600, "Time to wait for each node: seconds, or with a unit"},
-                   tools::make_snapshots);
+  add_shards_tool(*command, exit_code, {600, "Time to wait for each node: seconds, or with a unit"},
+                  {.of_several = OfSeveral::kEach, .prefers_endpoints = true},
+                  tools::make_snapshots);
 }
 
 // Long enough for a new node to receive all data before it becomes a voter.

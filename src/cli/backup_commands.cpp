@@ -4,18 +4,23 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <utility>
 
+#include "base/integer.hpp"
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/instance.hpp"
 #include "cli/settings/node_file.hpp"
+#include "cli/settings/sources.hpp"
 #include "cli/settings/values.hpp"
 #include "config/setting.hpp"
 #include "kv/core/call.hpp"
 #include "server/entry_monitor.hpp"
 #include "server/service_manager.hpp"
 #include "tools/backup/backup.hpp"
+#include "tools/restore/restore.hpp"
 
 namespace holdfast::cli {
 
@@ -88,33 +93,86 @@ void add_target_options(CLI::App& command, tools::ReplayOptions& target,
     if (text.empty()) throw BadValue("the value is empty");
     target.until = text;
   })->type_name("INDEX|TIME");
-  command.add_flag(
-      "--stop-at-damage", target.stops_at_damage,
-      "If the archive is damaged or cut off, go up to its\nlast sound entry instead of failing");
+  command.add_flag("--stop-at-damage", target.stops_at_damage,
+                   "If the archive is damaged or cut off, or a shard has\na gap, go up to the last "
+                   "sound entry before that");
 }
 
-// Flags take precedence over the file of --config.
+// Flags take precedence over the file of --config. Another shard than the file's has the folder
+// that `holdfast server --instance` uses.
 void complete_node(const CLI::App& command, node::Options& options) {
   std::optional<NodeFile> file;
-  if (!options.config_file.empty()) file.emplace(options.config_file);
+  if (command.count("--config") > 0)
+    file.emplace(command.get_option("--config")->as<std::string>());
   for (const char* name : {"data", "id"}) {
     const std::string flag = std::string("--") + name;
     if (command.count(flag) > 0) continue;
     if (!file) throw CLI::RequiredError(flag);
     config::find_setting(name)->copy(file->read({name}), options);
   }
-  if (command.count("--shard") == 0) options.shard = file ? file->read({"shard"}).shard : 0;
+  const std::uint64_t in_file = file ? file->read({"shard"}).shard : 0;
+  const char* flag = command.count("--shard") > 0 ? "--shard" : "--instance";
+  options.shard = command.count(flag) > 0 ? command.get_option(flag)->as<std::uint64_t>() : in_file;
+  if (command.count("--data") > 0 || options.shard == in_file) return;
+  if (in_file != 1)
+    throw CLI::ValidationError("the file is of shard " + std::to_string(in_file) +
+                               "; name the folder with --data");
+  node::Options instance = options;
+  become_instance(options.shard, instance);
+  options.data = instance.data;
+}
+
+constexpr std::array kFolderFlags{"--data", "--id", "--shard", "--cluster", "--cluster-name"};
+
+// A store that nobody has named is never filled.
+bool restores_into_store(const CLI::App& command) {
+  const auto is_given = [&](const char* flag) { return command.count(flag) > 0; };
+  if (is_given("--endpoints") || is_given("--abort")) return true;
+  return !is_given("--config") && std::ranges::none_of(kFolderFlags, is_given) &&
+         setting_variables().contains("endpoints");
+}
+
+void complete_folder(const CLI::App& command, node::Options& server,
+                     tools::RestoreOptions& settings) {
+  if (command.count("--data") + command.count("--id") + command.count("--config") == 0)
+    throw CLI::RequiredError("--endpoints or --data");
+  complete_node(command, server);
+  settings.shard = ShardId(std::exchange(server.shard, 1));
+  if (const auto error = node::check(server)) throw CLI::ValidationError(*error);
+  settings.data = server.data;
+  settings.id = server.id;
+}
+
+SlotSet read_slot_list(std::string text) {
+  std::ranges::replace(text, ' ', ',');
+  SlotSet slots;
+  for (const auto part : std::views::split(text, ',')) {
+    const std::string_view range(part.begin(), part.end());
+    const auto first = parse_unsigned<std::uint16_t>(range.substr(0, range.find('-')));
+    const auto last = parse_unsigned<std::uint16_t>(range.substr(range.find('-') + 1));
+    if (!first || !last || *first > *last || *last >= kSlotCount)
+      throw BadValue("write slots from 0 to 16383, such as 0-99,200");
+    slots.add({*first, *last});
+  }
+  if (slots.empty()) throw BadValue("the value is empty");
+  return slots;
 }
 
 void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                          node::Options& options) {
-  add_required(command, "FILE", settings.file,
-               "The backup, - for stdin, or the folder of an\narchive");
+  command.add_option("FILE", settings.file,
+                     "The backup, - for stdin, or the folder of an\narchive");
   add_target_options(command, settings.replay,
                      "For an archive: leave out this log entry and all\n"
                      "later ones, or those from this time on, such as\n"
                      "'2026-03-01 14:05' (local), 2026-03-01T13:05:09Z,\n"
-                     "14:05, '10m ago' or @UNIXTIME");
+                     "14:05, '10m ago' or @UNIXTIME. With shards, an\nentry is SHARD/INDEX");
+  command.add_flag("--partial", settings.is_partial, "Accept a backup or moment that lacks shards");
+  command.add_flag_callback(
+      "--no-room-check", [&settings] { settings.checks_room = false; },
+      "Begin although the running store seems too small");
+  command.add_flag("--abort")->description(
+      "Drop what an unfinished restore has loaded into a\nrunning store, and let it serve again");
   as_path(command.add_option("--data", options.data,
                              "The data folder to create. It must be empty if it\nexists"))
       ->type_name("DIR");
@@ -124,16 +182,13 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
             1, node::kNodeIdMax)
       ->type_name("N");
   as_number(command.add_option("--shard", options.shard,
-                               "For a store with several shards: the node's shard"),
+                               "Give the folder only this shard of the backup.\nWithout it, all "
+                               "shards become one cluster"),
             1, kShardsMax)
       ->type_name("N");
   command.add_flag("--long-numbers", settings.long_numbers,
                    "Give new revisions 15 digits or more, so that they\n"
                    "are above those of any earlier restore. Use it for\nall nodes or for none");
-  as_path(command.add_option(
-              "--config", options.config_file,
-              "The node's configuration file. Without it, --data\nand --id are required"))
-      ->type_name("FILE");
   add_cluster_option(command, options,
                      "The list that `holdfast server` will get. This\ncommand only checks it, and "
                      "does not store it");
@@ -148,6 +203,13 @@ void add_export_options(CLI::App& command, tools::ExportOptions& options) {
   as_number(command.add_option("--database", options.database, "Only the keys of this database"), 0,
             kv::kDatabasesMax - 1)
       ->type_name("N");
+  add_value(command, "--slots",
+            "For one master of a Redis Cluster: only the keys of\nthese slots, such as 0-99,200, "
+            "and into database 0",
+            [&options](const std::string& text, Remarks&) { options.slots = read_slot_list(text); })
+      ->type_name("SLOTS");
+  command.add_flag("--partial", options.is_partial,
+                   "Export the rest if shards are down or missing");
   command
       .add_option_function<std::string>(
           "--format", [&options](const std::string& name) { options.is_rdb = name == "rdb"; },
@@ -202,6 +264,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
                  "Add each committed log entry to an archive, with a\nnew base backup from time to "
                  "time, until stopped")
       ->excludes("--data");
+  command
+      ->add_flag("--partial", settings->is_partial,
+                 "Leave out the shards that are down. The backup\nsays what it lacks")
+      ->excludes("--follow");
   add_archive_options(*command, *archive);
   command->callback([follows, settings, archive, endpoints, &exit_code] {
     const auto save = [&](tools::Environment& environment) {
@@ -234,22 +300,31 @@ void add_verify_command(CLI::App& app, int& exit_code) {
 
 void add_restore_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("restore",
-                                         "Create the data folder of a node of a new cluster\n"
-                                         "from a backup, or from a moment in an archive. Run\n"
-                                         "this for each node of the new cluster, with the\n"
-                                         "same backup.\n"
-                                         "Exit code 3: the backup is damaged");
+                                         "Load a backup, or a moment in an archive, into the\n"
+                                         "running, empty store at --endpoints, which may have\n"
+                                         "any number of shards. With --data and --id, or only\n"
+                                         "--config, create the folder of a new node instead.\n"
+                                         "Exit code 3: the backup is damaged\n"
+                                         "Exit code 4: it is unfinished; repeat the command");
   const auto settings = std::make_shared<tools::RestoreOptions>();
   const auto server = std::make_shared<node::Options>();
   add_restore_options(*command, *settings, *server);
-  command->callback([command, settings, server, &exit_code] {
-    complete_node(*command, *server);
-    settings->shard = ShardId(std::exchange(server->shard, 1));
-    if (const auto error = node::check(*server)) throw CLI::ValidationError(*error);
-    settings->data = server->data;
-    settings->id = server->id;
+  const auto endpoints =
+      add_endpoints(*command, [command] { return restores_into_store(*command); });
+  command->callback([command, settings, server, endpoints, &exit_code] {
+    const bool aborts = command->count("--abort") > 0;
+    const bool is_live = restores_into_store(*command);
+    if (!aborts && settings->file.empty()) throw CLI::RequiredError("FILE");
+    for (const char* flag : kFolderFlags) {
+      if (is_live && command->count(flag) > 0)
+        throw CLI::ValidationError(std::string(flag) +
+                                   " is for a data folder, not for a running store");
+    }
+    if (!is_live) complete_folder(*command, *server, *settings);
     exit_code = run_replaying(settings->replay, [&](tools::Environment& environment) {
-      return tools::restore(environment, *settings);
+      if (aborts) return tools::abort_restore(environment, *endpoints);
+      return is_live ? tools::restore_to_store(environment, *endpoints, *settings)
+                     : tools::restore(environment, *settings);
     });
   });
 }
@@ -296,12 +371,17 @@ void add_log_command(CLI::App& app, int& exit_code) {
       *command, "--key", "KEY", settings->keys,
       "Find the writes to this key, or to those that match\nthis pattern. May be repeated");
   command
-      ->add_option(
-          "--from", settings->from,
-          "The first entry to print: its index, or a time such\nas '2026-03-01 14:05' or '10m ago'")
+      ->add_option("--from", settings->from,
+                   "The first entry to print: INDEX, SHARD/INDEX, or a\ntime such as '2026-03-01 "
+                   "14:05' or '10m ago'")
       ->type_name("INDEX|TIME");
   command->add_option("--until", settings->until, "Leave out this entry and all later ones")
       ->type_name("INDEX|TIME");
+  const auto set_shard = [settings](std::uint64_t shard) { settings->shard = ShardId(shard); };
+  as_number(command->add_option_function<std::uint64_t>("--shard", set_shard,
+                                                        "Search only this shard of an archive"),
+            1, kShardsMax)
+      ->type_name("N");
   as_number(command->add_option("--limit", settings->limit, "Print at most this many entries"), 0,
             INT64_MAX)
       ->type_name("N");

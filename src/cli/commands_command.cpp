@@ -4,9 +4,9 @@
 #include <iostream>
 #include <map>
 
-#include "frontend/local_command.hpp"
-#include "frontend/redis_commands.hpp"
-#include "frontend/text.hpp"
+#include "frontend/core/local_command.hpp"
+#include "frontend/core/redis_commands.hpp"
+#include "frontend/core/text.hpp"
 
 namespace holdfast::cli {
 
@@ -20,7 +20,7 @@ constexpr const char* kIntroduction =
     "\n"
     "The parentheses have the version of Redis, Valkey or Holdfast that introduced the command.\n"
     "One marked `w` may write, and goes through the log; one marked `r` is a linearizable read.\n"
-    "The client's node answers all others by itself. See the [limits](guarantees.md#limits).\n";
+    "The client's node answers all others by itself. See the [limits](limits.md).\n";
 
 constexpr const char* kMissing =
     "\n"
@@ -57,9 +57,10 @@ std::string_view why_missing(std::string_view name) {
     return std::ranges::any_of(beginnings, [&](auto start) { return name.starts_with(start); });
   };
   if (name.contains('.') || is_one_of({"module", "v"})) {
-    return "These belong to modules: RedisBloom, RediSearch, RedisJSON, RedisTimeSeries and vector "
-           "sets. Modules can't be loaded, because nothing makes sure that they do the same on all "
-           "nodes.";
+    return "These belong to modules, of which Holdfast has [documents, Bloom "
+           "filters](documents.md) "
+           "and [search](search.md). Modules can't be loaded, because nothing makes sure that they "
+           "do the same on all nodes.";
   }
   if (is_one_of({"cluster", "migrate", "restore-asking", "trimslots"})) {
     return "`holdfast shard` moves slots, `holdfast member` changes the nodes, and "
@@ -77,13 +78,20 @@ std::string_view why_missing(std::string_view name) {
          "`LATENCY`, `MONITOR` and `INFO`.";
 }
 
-// `JSON.*` stands for all names that begin so, and a missing container for its subcommands.
+bool has_commands_with(std::string_view prefix) {
+  return std::ranges::any_of(frontend::all_specs(), [&](const kv::Command* spec) {
+    return spec->name.starts_with(prefix);
+  });
+}
+
+// `TS.*` stands for all names that begin so, and a missing container for its subcommands.
 std::string missing_commands() {
   std::map<std::string_view, std::string> by_reason;
   for (const std::string_view name : frontend::missing_redis_commands()) {
     const std::string_view container = name.substr(0, name.find('|'));
     if (container != name && frontend::find_spec(container) == nullptr) continue;
-    const auto dot = name.find('.');
+    auto dot = name.find('.');
+    if (has_commands_with(name.substr(0, dot + 1))) dot = std::string_view::npos;
     const std::string shown = " `" + frontend::shown_name(name.substr(0, dot)) +
                               (dot == std::string_view::npos ? "`" : ".*`");
     std::string& names = by_reason[why_missing(name)];

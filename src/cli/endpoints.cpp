@@ -9,6 +9,7 @@
 
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/instance.hpp"
 #include "cli/settings/node_file.hpp"
 #include "cli/settings/settings.hpp"
 #include "node/core/options.hpp"
@@ -27,6 +28,7 @@ struct ClientSettings {
   bool uses_tls = false;
   tls::Files files = {};
   std::string config = {};
+  std::uint64_t instance = 0;
 
   bool asks_for_tls() const {
     return uses_tls || servers.uses_tls || !files.authorities.empty() || !files.certificate.empty();
@@ -77,7 +79,7 @@ void take_node_file(const std::string& path, bool was_found, ClientSettings& cli
     const Address usual = config::Options().listen;
     const Address local = address_of_node(node, false);
     const bool is_elsewhere = local != usual && local != Address{"localhost", usual.port};
-    if (was_found && is_elsewhere && server::is_in_use(usual)) {
+    if (was_found && client.instance == 0 && is_elsewhere && server::is_in_use(usual)) {
       std::cerr << "holdfast: using " << usual.to_string() << ". For the node of " << path
                 << ", give that file with --config\n";
       return;
@@ -119,6 +121,18 @@ void find_node_file(ClientSettings& client, Endpoints& endpoints) {
   }
 }
 
+void turn_to_instance(const ClientSettings& client, Endpoints& endpoints) {
+  if (!client.servers.addresses.empty()) {
+    throw CLI::ValidationError(
+        "--instance names a node of this machine, so it excludes --endpoints and "
+        "HOLDFAST_ENDPOINTS");
+  }
+  config::Options node;
+  node.listen = endpoints.addresses.front();
+  become_instance(client.instance, node);
+  endpoints.addresses = {node.listen};
+}
+
 void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
   Settings& settings = client.settings;
   read_and_warn(settings);
@@ -128,6 +142,7 @@ void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
              {access.user, settings.source_of("user")},
              {access.password, settings.source_of("password")});
   find_node_file(client, endpoints);
+  if (client.instance != 0) turn_to_instance(client, endpoints);
   if (!client.asks_for_tls()) return;
   auto context = tls::Context::from_files(client.files, tls::Demand::kRequired);
   if (!context) throw CLI::ValidationError(context.error());
@@ -136,7 +151,7 @@ void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
 
 }  // namespace
 
-std::shared_ptr<Endpoints> add_endpoints(CLI::App& command) {
+std::shared_ptr<Endpoints> add_endpoints(CLI::App& command, std::function<bool()> is_needed) {
   auto endpoints = std::make_shared<Endpoints>();
   const auto client = std::make_shared<ClientSettings>(ClientSettings{Settings(command)});
   Settings& settings = client->settings;
@@ -160,7 +175,14 @@ std::shared_ptr<Endpoints> add_endpoints(CLI::App& command) {
                              "HOLDFAST_CONFIG, or " +
                                  std::string(kFileOfPackage)))
       ->type_name("FILE");
-  command.parse_complete_callback([client, endpoints] { read_endpoints(*client, *endpoints); });
+  as_number(command.add_option("--instance", client->instance,
+                               "Connect to the node that runs with that file and\n"
+                               "`server --instance N`"),
+            1, kShardsMax)
+      ->type_name("N");
+  command.parse_complete_callback([client, endpoints, is_needed = std::move(is_needed)] {
+    if (!is_needed || is_needed()) read_endpoints(*client, *endpoints);
+  });
   return endpoints;
 }
 

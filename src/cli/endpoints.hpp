@@ -14,8 +14,9 @@ namespace holdfast::cli {
 
 using client::Endpoints;
 
-// Adds --endpoints, and the options for the user, the password, TLS and --config, to a command.
-std::shared_ptr<Endpoints> add_endpoints(CLI::App& command);
+// Adds --endpoints, and the options for the user, the password, TLS, --config and --instance, to a
+// command. They are not read if `is_needed` returns false.
+std::shared_ptr<Endpoints> add_endpoints(CLI::App& command, std::function<bool()> is_needed = {});
 
 // Makes the command run a tool.
 void set_tool(CLI::App& command, int& exit_code, std::function<int(tools::Environment&)> tool,

@@ -216,7 +216,7 @@ void add_import_command(CLI::App& app, int& exit_code) {
   command->add_flag("--allow-truncated", options.allows_truncated,
                     "Import a file that is cut off, up to the cut");
   command->add_flag("--skip-unsupported", options.skips_unsupported,
-                    "Skip and list what Holdfast can't store, such as the\ndata of modules");
+                    "Skip and list what Holdfast can't store, such as\ntime series");
   command->add_flag(
       "--only-missing", options.only_missing,
       "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a server");

@@ -16,8 +16,10 @@
 #include "cli/cli.hpp"
 #include "cli/commands.hpp"
 #include "cli/settings/arguments.hpp"
+#include "cli/settings/instance.hpp"
 #include "cli/settings/rows.hpp"
 #include "config/memory_limit.hpp"
+#include "server/cgroup.hpp"
 #include "server/monitoring/hangup_thread.hpp"
 #include "server/monitoring/log_format.hpp"
 #include "storage/data_folder.hpp"
@@ -114,31 +116,6 @@ void guard_against_empty_store(Settings& settings, const Options& options) {
   }
 }
 
-// Lets the nodes of several shards on one machine share a configuration file.
-void become_instance(std::uint64_t shard, Options& options) {
-  constexpr std::uint64_t kPortDistance = 10;
-  options.shard = shard;
-  if (shard == 1) return;
-  const auto shift = [&](Address& address) {
-    if (address.port != 0)
-      address.port = static_cast<std::uint16_t>(address.port + kPortDistance * (shard - 1));
-  };
-  shift(options.listen);
-  shift(options.peer_listen);
-  for (auto* address :
-       {&options.advertise, &options.advertise_peer, &options.sentinel_listen,
-        &options.advertise_sentinel, &options.replica_listen, &options.advertise_replica,
-        &options.shard_listen, &options.advertise_shard, &options.http_listen}) {
-    if (*address) shift(**address);
-  }
-  for (auto& [id, address] : options.cluster) shift(address);
-  for (Address& address : options.join) shift(address);
-  for (std::string* path : {&options.data, &options.unix_socket}) {
-    while (path->ends_with('/')) path->pop_back();
-    if (!path->empty()) *path += "-" + std::to_string(shard);
-  }
-}
-
 // The log is written by a thread of its own. If nobody reads it, the oldest waiting lines are lost,
 // and the server goes on.
 void start_logging(const Options& options) {
@@ -200,6 +177,13 @@ void ServerSettings::read_values() {
   });
   take_members(members_, settings_, options_);
   if (instance_ != 0) become_instance(instance_, options_);
+  if (instance_ > 1 && !server::cgroup_memory_limit() &&
+      options_.memory_limit > server::usable_memory() / 2) {
+    settings_.warn(
+        "--memory-limit gives this node more than half of the machine's memory, and each other "
+        "--instance takes as much. Set it to one node's share, or the kernel may kill a node "
+        "before it refuses a write");
+  }
   keep_openness_of_first_release(settings_, options_);
   const std::uint64_t client_bytes = options_.client_bytes_max();
   if (client_bytes != 0 && client_bytes < 2 * options_.value_bytes_max) {

@@ -21,6 +21,7 @@ Examples:
   holdfast shard add 10.0.0.4:6379       # after `holdfast server --shard 2 …`
   holdfast shard status
   holdfast shard move 0-99 --to 2
+  holdfast shard rebalance --by memory --dry-run
   holdfast shard remove 2
 
 Slots move while they are in use. The shards keep the plan, so a move goes on if
@@ -28,9 +29,9 @@ its command is ended. Each command may be repeated.
 
 Exit codes:
   0  done
-  1  failed
+  1  refused without a change, or a move was cancelled for lack of room
   2  wrong command line
-  4  no progress within --timeout, but it may still be carried out
+  4  the change is not complete, for example after --timeout, and may go on
 )";
 
 SlotSpan read_slots(std::string_view text) {
@@ -46,7 +47,7 @@ using MovingTool =
 
 void add_moving_tool(CLI::App& command, int& exit_code, MovingTool tool) {
   const auto options = std::make_shared<tools::MoveOptions>();
-  add_value(command, "--max-pause", "Writes to moving slots wait at most this long",
+  add_value(command, "--max-pause", "Time for which writes to moving slots should wait",
             [options](const std::string& text, Remarks& remarks) {
               options->pause_max = tools::read_time(text, tools::BareTime::kRefused, remarks);
               if (options->pause_max < std::chrono::milliseconds(1) ||
@@ -55,26 +56,46 @@ void add_moving_tool(CLI::App& command, int& exit_code, MovingTool tool) {
             })
       ->type_name("TIME")
       ->default_str(tools::time_as_text(options->pause_max));
-  add_value(command, "--max-rate", "Bytes that a shard copies in a second",
-            [options](const std::string& text, Remarks& remarks) {
-              options->bytes_per_second = tools::read_size(text, remarks);
-              if (options->bytes_per_second < 100 << 10) throw BadValue("write at least 100kb");
-            })
+  add_value(
+      command, "--max-rate",
+      "Bytes that a shard copies in a second at most.\nIt copies fewer while clients are active",
+      [options](const std::string& text, Remarks& remarks) {
+        options->bytes_per_second = tools::read_size(text, remarks);
+        if (options->bytes_per_second < 100 << 10) throw BadValue("write at least 100kb");
+      })
       ->type_name("SIZE")
       ->default_str(tools::size_as_text(options->bytes_per_second));
+  command.add_flag("--allow-eviction", options->may_evict,
+                   "Let a shard evict cached keys to make room");
+  command.add_flag("--dry-run", options->is_dry_run,
+                   "Only show and check the plan, with each shard's\nbytes before and after it");
   add_cluster_tool(
       command, exit_code, {kShardTimeoutSeconds, "Give up after this time without progress"},
       [options, tool = std::move(tool)](auto& environment, auto& store, Duration timeout) {
         options->timeout = timeout;
-        return tool(environment, store, *options);
-      });
+        try {
+          return tool(environment, store, *options);
+        } catch (const client::Interrupted&) {
+          throw client::Failure(
+              "it was interrupted. A move that has begun goes on: `holdfast shard status` shows "
+              "it, and `holdfast shard cancel` ends it",
+              client::Failure::Kind::kUnknown);
+        }
+      },
+      tools::Signals::kInterrupt);
 }
 
-void add_new_address(CLI::App& command, const std::shared_ptr<tools::Addition>& addition) {
-  add_value(command, "ADDRESS", "HOST:PORT at which a node of the new cluster\nserves clients",
-            [addition](const std::string& text, Remarks&) {
-              addition->addresses = read_servers(text).addresses;
-            })
+template <class Options>
+void add_new_address(CLI::App& command, const std::shared_ptr<Options>& options) {
+  add_value(
+      command, "ADDRESS",
+      "HOST:PORT at which a node of the new cluster\nserves clients. If it needs another "
+      "login:\nredis://USER:PASSWORD@HOST:PORT",
+      [options](const std::string& text, Remarks&) {
+        const ServerList servers = read_servers(text);
+        options->addresses = servers.addresses;
+        options->login = {servers.user, servers.password.empty() ? servers.name : servers.password};
+      })
       ->required()
       ->type_name("");
 }
@@ -88,7 +109,8 @@ void add_shard_add(CLI::App& shard, int& exit_code) {
   command->add_flag_callback(
       "--no-rebalance", [addition] { addition->rebalances = false; }, "Give it no slots");
   command->add_flag("--force", addition->is_forced,
-                    "Add a second shard although requests have\nspanned slots");
+                    "Add a second shard although requests have\nspanned slots, or join shards of "
+                    "different backups");
   add_moving_tool(*command, exit_code,
                   [addition](auto& environment, auto& store, const auto& options) {
                     return tools::add_shard(environment, store, *addition, options);
@@ -97,16 +119,16 @@ void add_shard_add(CLI::App& shard, int& exit_code) {
 
 void add_shard_replace(CLI::App& shard, int& exit_code) {
   CLI::App* command = shard.add_subcommand("replace",
-                                           "Put a cluster that was restored from a backup in\n"
-                                           "the place of a shard that is lost for good");
-  const auto addition = std::make_shared<tools::Addition>();
-  const auto accepts_loss = std::make_shared<bool>(false);
-  add_new_address(*command, addition);
-  command->add_flag("--accept-loss", *accepts_loss, "Also serve the slots whose keys it lacks");
+                                           "Put a cluster that is restored, empty or put back\n"
+                                           "in the place of a shard that is lost for good");
+  const auto options = std::make_shared<tools::Replacement>();
+  add_new_address(*command, options);
+  command->add_flag("--accept-loss", options->accepts_loss,
+                    "Also serve the slots whose keys or last writes\nit lacks");
+  command->add_flag("--force", options->is_forced, "Go on although further shards are lost");
   add_cluster_tool(*command, exit_code, {kShardTimeoutSeconds},
-                   [addition, accepts_loss](auto& environment, auto& store, Duration timeout) {
-                     return tools::replace_shard(environment, store, addition->addresses,
-                                                 *accepts_loss, timeout);
+                   [options](auto& environment, auto& store, Duration timeout) {
+                     return tools::replace_shard(environment, store, *options, timeout);
                    });
 }
 
@@ -123,6 +145,24 @@ void add_shard_move(CLI::App& shard, int& exit_code) {
   add_moving_tool(*command, exit_code,
                   [span, to](auto& environment, auto& store, const auto& options) {
                     return tools::move_slots(environment, store, *span, ShardId(*to), options);
+                  });
+}
+
+void add_shard_rebalance(CLI::App& shard, int& exit_code) {
+  CLI::App* command =
+      shard.add_subcommand("rebalance", "Even out the shards' slots, or their memory");
+  const auto is_by_memory = std::make_shared<bool>(false);
+  add_value(*command, "--by", "slots, or memory, which also counts the other\ndatabases of shard 1",
+            [is_by_memory](const std::string& text, Remarks&) {
+              if (text != "slots" && text != "memory") throw BadValue("write slots or memory");
+              *is_by_memory = text == "memory";
+            })
+      ->type_name("WHAT")
+      ->default_str("slots");
+  add_moving_tool(*command, exit_code,
+                  [is_by_memory](auto& environment, auto& store, tools::MoveOptions options) {
+                    options.is_by_memory = *is_by_memory;
+                    return tools::rebalance_shards(environment, store, options);
                   });
 }
 
@@ -146,7 +186,7 @@ void add_shard_command(CLI::App& app, int& exit_code) {
   shard->require_subcommand(1)->footer(kShardExamples);
   CLI::App* status = shard->add_subcommand("status",
                                            "Show each shard's slots, leader and size.\n"
-                                           "Exit code 1: a shard has no leader");
+                                           "Exit code 1: a shard or some slots are down");
   const auto json = std::make_shared<bool>(false);
   status->add_flag("--json", *json, "One JSON array, for programs");
   add_cluster_tool(*status, exit_code, {10},
@@ -155,8 +195,7 @@ void add_shard_command(CLI::App& app, int& exit_code) {
                    });
   add_shard_add(*shard, exit_code);
   add_shard_remove(*shard, exit_code);
-  add_moving_tool(*shard->add_subcommand("rebalance", "Give all shards equally many slots"),
-                  exit_code, tools::rebalance_shards);
+  add_shard_rebalance(*shard, exit_code);
   add_shard_move(*shard, exit_code);
   add_cluster_tool(
       *shard->add_subcommand("cancel", "End all moves. Slots that have moved stay there"),

@@ -4,7 +4,7 @@ import contextlib
 import json
 import shutil
 
-from harness import Error, repeating, wait_until
+from harness import HOST, Error, repeating, wait_until
 from harness.marks import not_in
 
 needs_others = not_in("single", reason="it needs the other members")
@@ -50,6 +50,17 @@ def damage_log(node):
         with path.open("r+b") as file:
             file.seek(150)
             file.write(b"damage")
+
+
+def await_value_after_loss(shape, node, value):
+    """A shard stops serving if the others have heard of the lost write. Then this accepts the loss."""
+    def has_it():
+        reply = node.ask("GET", "k")
+        if shape.has_shards and "put back" in str(reply):
+            shape.store.tool.must("shard", "replace", f"{HOST}:{node.port}", "--accept-loss")
+        return reply == value
+
+    wait_until(f"{node} has {value!r}", has_it)
 
 
 def copy_disk(node):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from admin.chores import (await_equal_replicas, await_standing, await_value, copy_disk, damage_log, expect, joining,
-                          needs_others, put_disk_back, standing_of)
+from admin.chores import (await_equal_replicas, await_standing, await_value, await_value_after_loss, copy_disk,
+                          damage_log, expect, joining, needs_others, put_disk_back, standing_of)
 from harness import Cluster
 from harness.marks import PLAIN, not_in, started_with
 
@@ -189,6 +189,8 @@ def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, 
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
+    for _ in range(50):  # Raft can't tell two terms with one number apart, unless the lost one has more entries
+        witness.ask("SET", "k", "acknowledged")
     await_equal_replicas(shape)
     term = witness.status()["term"]
     witness.suspend()
@@ -198,9 +200,9 @@ def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, 
         forgetful.kill()
         absent.kill()
         cluster.launch()
-        await_value(forgetful, "v")
+        await_value_after_loss(shape, forgetful, "v")
     witness.resume()
-    await_value(witness, "v")
+    await_value_after_loss(shape, witness, "v")
     witness.await_log("acknowledged writes are lost")
     expect(holdfast.run("backup", tmp_path / "backup", "--data", witness.data / "damaged-1"), 0, "1 keys")
     expect(holdfast.run("export", tmp_path / "backup"), 0, "acknowledged")

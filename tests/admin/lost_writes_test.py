@@ -7,7 +7,8 @@ import shutil
 
 import pytest
 
-from admin.chores import await_equal_replicas, await_value, copy_disk, needs_others, put_disk_back
+from admin.chores import (await_equal_replicas, await_value, await_value_after_loss, copy_disk, needs_others,
+                          put_disk_back)
 from harness import wait_until
 from harness.marks import not_in, started_with
 
@@ -30,6 +31,8 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
+    for _ in range(50):  # Raft can't tell two terms with one number apart, unless the lost one has more entries
+        witness.ask("SET", "k", "acknowledged")
     await_value(witness, "acknowledged")
     before = witness.status()
     forgetful.kill()
@@ -39,7 +42,7 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
         cluster.kill()
         forgetful.start()
         absent.start()
-        await_value(forgetful, "v")
+        await_value_after_loss(shape, forgetful, "v")
     while leader_sends == "snapshot" and min(
             node.status()["first_index"] for node in cluster.running()) < before["last_index"] + 5:
         for _ in range(10):
@@ -48,7 +51,7 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
             node.ask("RAFT", "SNAPSHOT")
 
     witness.start()
-    await_value(witness, "v")
+    await_value_after_loss(shape, witness, "v")
     (loss,) = wait_until("the doctor reports the loss", lambda: losses(shape))
     witness.await_log(loss["advice"])
     listed, _, exported = (holdfast.must(*shlex.split(command), cwd=tmp_path)

@@ -10,7 +10,7 @@ from pathlib import Path
 from backup.commands import do, shard_option
 from backup.load import Load, assert_has_each_once
 from harness import wait_until
-from harness.marks import WITH_SHARDS, fails_in, shapeless, started_with
+from harness.marks import WITH_SHARDS, not_in, shapeless, started_with
 
 
 def write_three_blocks(archive):
@@ -35,9 +35,6 @@ class Archives:
                 archive.follow()
             archive.end_moves()
             before = load.acknowledged()
-            if shape.has_shards:  # their moments are times, and each shard has its own entry for the flush
-                del before[5, "list3"]
-                load.go_on()
             flusher = shape.cluster.leader_first()[-1]
             flusher.await_answer("FLUSHALL")
             load.go_on()
@@ -46,9 +43,9 @@ class Archives:
         found = archive.find("--command", "flushall")
         assert re.search(rf'\d\d:\d\d:\d\d\.\d{{3}} \S+  entry \d+  node {flusher.id} #\d+: "FLUSHALL"', found)
         index = re.search(rf"holdfast restore {archive.part} --until (\d+) --id 1", found)[1]
-        folders = [Path("archive"), *Path("archive").glob("shard-*")]
-        logs = [tool.run("log", folder).stdout.decode() for folder in folders if folder != archive.part]
-        logged = re.findall(r'"RPUSH" "(\w+)" "(\d+)"', archive.find("--until", index) + "".join(logs))
+        log = tool.run("log", "archive").stdout.decode()
+        earlier = [line for line in log.splitlines() if f"entry {archive.moment_of('')}" not in line]
+        logged = re.findall(r'"RPUSH" "(\w+)" "(\d+)"', archive.find("--until", index) + "".join(earlier))
         restored = tool.restored(shape, "archive", "--until", archive.moment_of(index))
         for (_, key), numbers in assert_has_each_once(restored, before).items():
             assert numbers <= {int(number) for name, number in logged if name == key}
@@ -69,7 +66,6 @@ class Archives:
         archive.stop()
         assert_has_each_once(tool.restored(shape, "archive", "--until", moment_ms), before)
 
-    @fails_in(*WITH_SHARDS, reason="`holdfast log` searches only the log of shard 1")
     def test_SearchOfTheWholeArchive_GivesAMomentThatIsAccepted(self, tool, archive):
         archive.begin()
         write_three_blocks(archive)
@@ -185,6 +181,7 @@ class Archives:
         assert span["from_ms"] <= span["to_ms"] - 2000
         archive.keys_before(span["from_index"] + 1)
 
+    @not_in(*WITH_SHARDS, reason="the other shards stop one that is set back")
     @started_with(steady=False)
     def test_ClusterIsSetBackToAnOldFolder_IsRefused(self, tool, shape, archive, cleanup):
         def restart_after(change):

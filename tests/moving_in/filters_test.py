@@ -13,7 +13,7 @@ class Filters:
         module = b"\7" + string(b"document") + module_id("ReJSON-RL") + b"\0"
         client.must_all(["SET live 1"])
         target.load(snapshot(GREETING, b"\xfe\2\0\1a\1v\xfe\x3f", module) + encoded(
-            "SET other 1", "BF.ADD filter x", "SWAPDB 0 1", "SELECT 2", "COPY a copy DB 0", "COPY a b", "MOVE a 0",
+            "SET other 1", "CF.ADD filter x", "SWAPDB 0 1", "SELECT 2", "COPY a copy DB 0", "COPY a b", "MOVE a 0",
             "SELECT 0", "FLUSHDB", "MULTI", "SET other 2", "SELECT 2", "SET c 1", "EXEC"), "--source-database=2")
         assert [target.keys(number) for number in range(3)] == [[b"live"], [], [b"b", b"c"]]
         target.load(encoded("FLUSHALL"), "--source-database=2")

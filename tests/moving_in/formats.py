@@ -18,11 +18,11 @@ def snapshot(*parts, header=b"REDIS0014"):
     return header + b"".join(parts) + b"\xff" + bytes(8)
 
 
-def module_id(name):
+def module_id(name, version=0):
     number = 0
     for letter in name:
         number = number << 6 | "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".index(letter)
-    return b"\x81" + struct.pack(">Q", number << 10)
+    return b"\x81" + struct.pack(">Q", number << 10 | version)
 
 
 def zstd_frame(data):

@@ -73,9 +73,9 @@ class Formats:
     def test_WhatHoldfastLacks_IsRefusedByNameOrSkippedAndListed(self, target, client):
         data = snapshot(b"\xf7" + module_id("searching") + b"\2\1\0",
                         b"\7" + string(b"document") + module_id("ReJSON-RL") + b"\5\2{}\4" + bytes(8) + b"\0",
-                        b"\x1c" + string(b"vector") + b"\1\0\0\0\1x", GREETING) + encoded("BF.ADD filter x", "INCR n")
+                        b"\x1c" + string(b"vector") + b"\1\0\0\0\1x", GREETING) + encoded("CF.ADD filter x", "INCR n")
         for output in (target.refused(data), target.load(data, "--skip-unsupported")):
-            for name in ("searching", "ReJSON-RL", "'document'", "array in the key 'vector'", "'BF.ADD' for 'filter'"):
+            for name in ("searching", "ReJSON-RL", "'document'", "array in the key 'vector'", "'CF.ADD' for 'filter'"):
                 assert name in output
         assert sorted(client.do("KEYS", "*")) == [b"greeting", b"n"]
 

@@ -189,6 +189,18 @@ class IntoShards:
         output_of(store[2].tool, "import", "--end")
         assert (phases_of(store), strings_of(store)) == (["none", "none"], {a: "1"})
 
+    def test_RequestsThatSpanSlots_AreNamedWithTheirRemedies(self, source, store):
+        follower = follow(store, source)
+        source.client.must_all(["MSET {t}a 1 {t}b 2", "SELECT 1", "MSET x 1 y 2", "SELECT 0", "MSET a 1 b 2",
+                                "MULTI", "INCR c", "INCR d", "EXEC", "MGET a b"])
+        follower.await_log("MULTI 'c' 'd'")
+        store[1][1].connect().must("SAVE")
+        restart(store[1][1])
+        store[1][1].await_ready()
+        output = switch_over(store.tool, source)
+        for advice in ("each slot: MSET 'a' 'b'.", "stays whole: MULTI 'c' 'd'.", "each slot: MGET."):
+            assert advice in output
+
     def test_KilledAfterTheHomeShardWasOpened_TheRepetitionOpensTheOthers(self, source, store, keys):
         source.client.must_all([["SET", key, 1] for key in keys])
         follower = follow(store, source)

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "health/checks.hpp"
+#include "health/verdict.hpp"
 #include "tools/common/environment.hpp"
 
 // The commands that show and change the nodes of a cluster. Each prints its result, and returns its
@@ -27,20 +27,19 @@ int list_members(Environment& environment, Cluster& cluster, bool json, Duration
 // Makes `target` the leader, or any other node if it is zero.
 int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
                         Duration timeout);
-// Waits until the cluster can lose a voter, or with `for_all` until every member is ready.
-int wait_for_members(Environment& environment, Cluster& cluster, bool for_all, Duration timeout);
+// Waits until all these shards can lose a voter at the same time, or with `for_all` until every
+// member is ready.
+int wait_for_members(Environment& environment, const std::vector<Cluster*>& shards, bool for_all,
+                     Duration timeout);
 
 // These two ask only the nodes that the user has named. Here `timeout` is for each node.
-int make_snapshots(Environment& environment, Cluster& cluster, Duration timeout);
+int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards, Duration timeout);
 int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
 
 struct Diagnosis {
-  health::View view;  // has no members if no node has answered
-  std::vector<health::Problem> problems;
-  std::vector<std::string> notes;  // about what may be intended, or could not be examined
-  // In a store with shards, `view` is of the one that the user has named. The problems and the
-  // notes are of all, and this has a line for each.
-  std::string shards = {};
+  health::View view;  // of the first shard in the endpoints; has no members if no node has answered
+  health::Verdict verdict = {};
+  std::vector<std::string> notes = {};  // about what may be intended, or could not be examined
   std::vector<std::pair<Endpoints, health::View>> other_shards = {};
 
   std::string text() const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tools/admin/admin.hpp"
+#include "tools/admin/shard_choice.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -150,21 +151,26 @@ int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_
   return 0;
 }
 
-int make_snapshots(Environment& environment, Cluster& cluster, Duration timeout) {
+int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards,
+                   Duration timeout) {
   int exit_code = 0;
-  for (const Address& address : cluster.group().addresses()) {
-    try {
-      Link link = cluster.open(address).link;
-      link.demand({"RAFT", "SNAPSHOT"}, timeout);
-      const Fields status = Fields::of_pairs(link.demand({"RAFT", "STATUS"}));
-      const std::uint64_t index = status.number("snapshot_index");
-      environment.print(
-          fmt::format("node {}: {}\n", status.number("id"),
-                      index == 0 ? "no snapshot was made: it has not applied any log entry yet"
-                                 : fmt::format("has a snapshot of the first {} entries", index)));
-    } catch (const Failure& failure) {
-      environment.notice(failure.what());
-      exit_code = 1;
+  for (Cluster* cluster : shards) {
+    for (const Address& address : cluster->group().addresses()) {
+      try {
+        Link link = cluster->open(address).link;
+        link.demand({"RAFT", "SNAPSHOT"}, timeout);
+        const Fields status = Fields::of_pairs(link.demand({"RAFT", "STATUS"}));
+        const std::uint64_t index = status.number("snapshot_index");
+        environment.print(
+            fmt::format("{}node {}: {}\n", shard_label(shards, *cluster), status.number("id"),
+                        index == 0 ? "no snapshot was made: it has not applied any log entry yet"
+                                   : fmt::format("has a snapshot of the first {} entries", index)));
+      } catch (const HasShards&) {
+        throw;
+      } catch (const Failure& failure) {
+        environment.notice(failure.what());
+        exit_code = 1;
+      }
     }
   }
   return exit_code;

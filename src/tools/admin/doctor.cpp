@@ -5,7 +5,10 @@
 #include <sstream>
 
 #include "health/busy.hpp"
+#include "health/indexes.hpp"
+#include "health/moves.hpp"
 #include "health/service_checks.hpp"
+#include "health/shard_comparison.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
 #include "tools/admin/visit.hpp"
@@ -18,19 +21,40 @@ using health::Problem;
 
 constexpr int kHasOnlyWarnings = 3;
 
+// The cluster that the doctor is to examine.
+struct Patient {
+  Endpoints endpoints;
+  std::string sentinel_password;
+  std::uint64_t cluster = 0;  // zero: the endpoints decide
+};
+
+using AddressesByShard = std::map<std::uint64_t, std::vector<Address>>;
+
+// Release 0.4.0 does not tell the cluster ids of other shards, and a starting node has none.
+bool is_node_of(const health::ShardHealth& shard, const Address& address, const Testimony& view) {
+  const auto has = [&](const std::string& text) {
+    return std::ranges::count(shard.nodes, text, &health::ShardHealth::Node::address) > 0;
+  };
+  if (!view || view->cluster == 0) return has(address.to_string());
+  if (shard.cluster != 0) return shard.cluster == view->cluster;
+  return view->own().shard == shard.shard &&
+         std::ranges::any_of(view->members, has, &health::Member::address);
+}
+
 // One round of questions: to the endpoints, and then to the other members that those know. Then
 // all members are visited.
 class Round {
  public:
-  Round(Environment& environment, const Endpoints& endpoints, const std::string& sentinel_password)
-      : endpoints_(endpoints), group_(endpoints.addresses) {
+  Round(Environment& environment, const Patient& patient)
+      : endpoints_(patient.endpoints), group_(endpoints_.addresses) {
+    group_.pin(patient.cluster);
     ask(environment, group_.addresses());
     if (views_.empty()) return;
     const health::View first = health::merge(views_);
     group_.pin(first.cluster);
     std::vector<Address> others;
     for (const health::Member& member : first.members) {
-      const auto address = dialed_address(member.address, endpoints);
+      const auto address = dialed_address(member.address, endpoints_);
       if (!address || has_answered(member.id) || group_.is_given(*address)) continue;
       group_.learn_member(member.id.value(), address->to_string());
       others.push_back(*address);
@@ -40,7 +64,7 @@ class Round {
     // While a node is busy, the visits would only time out.
     const auto is_busy = [](const auto& failure) { return !failure.second.busy.empty(); };
     if (view_.cluster != 0 && std::ranges::none_of(failures_, is_busy))
-      findings_ = visit_members(environment, group_, endpoints, view_, sentinel_password);
+      findings_ = visit_members(environment, group_, endpoints_, view_, patient.sentinel_password);
   }
 
   // Has no members if no node has answered.
@@ -54,10 +78,12 @@ class Round {
            std::ranges::any_of(failures_, [](const auto& one) { return one.second.is_silent; });
   }
   const Findings& findings() const { return findings_; }
+  // The endpoints that belong to other shards of the same store.
+  const AddressesByShard& elsewhere() const { return elsewhere_; }
 
   std::vector<Problem> problems() const {
     std::vector<Problem> found;
-    if (!views_.empty()) found = health::examine(view_);
+    if (!views_.empty()) found = health::examine_cluster(view_);
     for (const Address& endpoint : endpoints_.addresses) {
       const std::string address = endpoint.to_string();
       const bool is_explained = std::ranges::any_of(view_.members, [&](const auto& one) {
@@ -78,12 +104,13 @@ class Round {
     found.insert(found.end(), findings_.problems.begin(), findings_.problems.end());
     for (const health::View& view : views_) {
       if (!is_foreign(view)) continue;
-      found.push_back({.check = "other_cluster",
-                       .node = {},
-                       .text = fmt::format("The node at {} belongs to another cluster.",
-                                           view.find(view.observer)->address),
-                       .advice = "Name the nodes of one cluster in --endpoints. If it should be a "
-                                 "member, check its --cluster and its data folder."});
+      found.push_back(
+          {.check = "other_cluster",
+           .node = {},
+           .text = fmt::format("The node at {} belongs to another cluster.",
+                               view.find(view.observer)->address),
+           .advice = "Name the nodes of one store in --endpoints. If it should be a member, check "
+                     "its --cluster and its data folder. A new shard needs `holdfast shard add`."});
     }
     std::ranges::stable_sort(found, {}, &Problem::severity);
     return found;
@@ -121,9 +148,19 @@ class Round {
         answers[i].error().busy = ask_whether_busy(own, cluster, addresses[i]);
       });
     }
+    for (const auto& task : tasks) task->join();
+    std::vector<health::ShardHealth> others;
+    for (const Testimony& answer : answers) {
+      if (answer && others.empty() && group_.cluster() == 0)
+        others = health::other_shards_of(*answer);
+    }
     for (std::size_t i = 0; i < addresses.size(); ++i) {
-      tasks[i]->join();
-      if (answers[i]) {
+      const auto shard = std::ranges::find_if(others, [&](const health::ShardHealth& one) {
+        return is_node_of(one, addresses[i], answers[i]);
+      });
+      if (shard != others.end()) {
+        elsewhere_[shard->shard].push_back(addresses[i]);
+      } else if (answers[i]) {
         views_.push_back(std::move(*answers[i]));
       } else {
         failures_[addresses[i].to_string()] = answers[i].error();
@@ -137,13 +174,13 @@ class Round {
   std::map<std::string, NoView> failures_;  // by address
   health::View view_;
   Findings findings_;
+  AddressesByShard elsewhere_;
 };
 
 // Nodes that have only just started need a moment to elect a leader and to catch up. And while one
 // round waits for a frozen node, the others notice that it is silent. An election may also spoil a
 // visit, and a long request may have ended just before its node was asked about it.
-std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& endpoints,
-                                     const std::string& sentinel_password) {
+std::unique_ptr<Round> settled_round(Environment& environment, const Patient& patient) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
     const health::Facts* facts = member.current();
@@ -153,7 +190,7 @@ std::unique_ptr<Round> settled_round(Environment& environment, const Endpoints& 
   };
   const auto end = environment.now() + kTimeToSettle;
   for (bool is_first = true;; is_first = false) {
-    auto round = std::make_unique<Round>(environment, endpoints, sentinel_password);
+    auto round = std::make_unique<Round>(environment, patient);
     if (std::ranges::count(round->problems(), std::string_view("busy"), &Problem::check) > 0)
       return round;
     const bool is_in_doubt =
@@ -214,9 +251,10 @@ void note_spanning_requests(const health::View& view, std::vector<std::string>& 
   };
   if (view.members.empty() || !std::ranges::all_of(view.members, counts)) return;
   const std::string spanning = health::spanning_requests(view);
-  notes.push_back(spanning.empty() ? "No request has spanned slots within a day, or since the "
-                                     "nodes' start. So the store can get further shards."
-                                   : spanning);
+  notes.push_back(spanning.empty()
+                      ? "No request that shards would refuse has come within a day, or since the "
+                        "nodes' start. So the store can get further shards."
+                      : spanning);
 }
 
 // Returns the text in lines of at most 100 columns, with a label before the first one.
@@ -233,87 +271,130 @@ std::string labelled(std::string_view label, const std::string& text) {
   return lines + line + "\n";
 }
 
-std::string verdict_on(const health::View& view) {
-  return view.members.empty() ? "No node answers." : health::survival(view);
-}
+// The doctor's findings in one cluster.
+struct Checkup {
+  health::View view = {};
+  health::ShardHealth judgement = {};
+  std::vector<std::string> notes = {};
+  AddressesByShard elsewhere = {};
+};
 
-Diagnosis diagnose_cluster(Environment& environment, const Endpoints& endpoints,
-                           const std::string& sentinel_password) {
-  const auto round = settled_round(environment, endpoints, sentinel_password);
-  Diagnosis diagnosis{round->view(), round->problems(), round->findings().notes};
-  for (const Problem& remark : health::drift_in(diagnosis.view, false)) {
-    diagnosis.notes.push_back(remark.text + " " + remark.advice);
+Checkup check_cluster(Environment& environment, const Patient& patient) {
+  const auto round = settled_round(environment, patient);
+  const health::View& view = round->view();
+  Checkup found{view, health::judge_cluster(view), round->findings().notes, round->elsewhere()};
+  found.judgement.problems = round->problems();
+  for (const Problem& remark : health::drift_in(view, false)) {
+    found.notes.push_back(remark.text + " " + remark.advice);
   }
-  for (const health::ScriptFacts& one : health::stopped_scripts(diagnosis.view)) {
+  for (const health::ScriptFacts& one : health::stopped_scripts(view)) {
     if (one.throttled_ms > 0) continue;
-    diagnosis.notes.push_back("In the last ten minutes, a limit has stopped " +
-                              health::script_text(one.script, one.user) + ".");
+    found.notes.push_back("In the last ten minutes, a limit has stopped " +
+                          health::script_text(one.script, one.user) + ".");
   }
-  note_learners(diagnosis.view, diagnosis.notes);
-  note_spanning_requests(diagnosis.view, diagnosis.notes);
-  note_fragmentation(diagnosis.view, diagnosis.notes);
-  const bool is_told = std::ranges::any_of(diagnosis.problems, [](const Problem& problem) {
+  health::note_indexes(view, found.notes);
+  note_learners(view, found.notes);
+  note_spanning_requests(view, found.notes);
+  note_fragmentation(view, found.notes);
+  const bool is_told = std::ranges::any_of(found.judgement.problems, [](const Problem& problem) {
     return problem.check == "backup" || problem.check == "archive";
   });
-  if (!is_told && health::serves(diagnosis.view))
-    diagnosis.notes.push_back(backup_note(diagnosis.view));
-  return diagnosis;
+  if (!is_told && health::serves(view)) found.notes.push_back(backup_note(view));
+  return found;
 }
 
-// All shards see the same problems of the store, so only those of the named one are kept.
-void add_to_store(Diagnosis part, std::uint64_t shard, bool is_named, Diagnosis& all) {
-  const std::string name = fmt::format("Shard {}: ", shard);
-  all.shards += name + verdict_on(part.view) + "\n";
-  const std::vector<Problem> of_store = health::examine_store(part.view);
-  for (Problem& problem : part.problems) {
-    const bool is_of_store = std::ranges::count(of_store, problem.check, &Problem::check) > 0;
-    if (is_of_store && !is_named) continue;
-    if (!is_of_store) problem.text.insert(0, name);
-    if (!is_named) problem.node = {};
-    all.problems.push_back(std::move(problem));
+// The user's addresses come first, because the advertised ones may not work here.
+std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
+                                      std::vector<Address> given) {
+  const bool is_any_up = std::ranges::any_of(shard.nodes, &health::ShardHealth::Node::is_up);
+  for (const health::ShardHealth::Node& node : shard.nodes) {
+    const auto address = Address::parse(node.address);
+    if (!address || address->is_wildcard() || (is_any_up && !node.is_up)) continue;
+    if (std::ranges::count(given, *address) == 0) given.push_back(*address);
   }
-  for (const std::string& note : part.notes) all.notes.push_back(name + note);
+  return given;
+}
+
+// A shard that the doctor can't reach may serve all the same, so its own report stays in force.
+void take_checkup(Checkup& found, health::ShardHealth& shard) {
+  found.judgement.shard = shard.shard;
+  if (!found.view.members.empty()) {
+    shard = std::move(found.judgement);
+    return;
+  }
+  for (Problem& problem : found.judgement.problems) {
+    if (shard.serves && problem.check == "no_answer")
+      problem.severity = Problem::Severity::kWarning;
+    shard.problems.push_back(std::move(problem));
+  }
+}
+
+// All shards are examined at once, so that the nodes of a frozen machine cost one timeout together.
+void check_other_shards(Environment& environment, const Patient& first, Checkup& own,
+                        Diagnosis& all) {
+  std::vector<health::ShardHealth>& shards = all.view.other_shards;
+  std::vector<Patient> patients(shards.size(), first);
+  std::vector<Checkup> found(shards.size());
+  std::vector<std::unique_ptr<Task>> tasks;
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    patients[i].cluster = shards[i].cluster;
+    patients[i].endpoints.addresses = addresses_to_ask(shards[i], own.elsewhere[shards[i].shard]);
+    if (patients[i].endpoints.addresses.empty()) continue;
+    tasks.push_back(environment.spawn(
+        [&, i](Environment& its) { found[i] = check_cluster(its, patients[i]); }));
+  }
+  for (const auto& task : tasks) task->join();
+  std::map<std::string, std::vector<std::uint64_t>> notes;
+  for (const std::string& note : own.notes) notes[note].push_back(own.judgement.shard);
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    if (patients[i].endpoints.addresses.empty()) continue;
+    take_checkup(found[i], shards[i]);
+    all.other_shards.emplace_back(patients[i].endpoints, found[i].view);
+    for (const std::string& note : found[i].notes) notes[note].push_back(shards[i].shard);
+  }
+  all.notes.clear();
+  for (auto& [note, numbers] : notes) {
+    std::ranges::sort(numbers);
+    all.notes.push_back(fmt::format("S{}: {}", health::shards_text(numbers).substr(1), note));
+  }
 }
 
 }  // namespace
 
 std::string Diagnosis::text() const {
-  std::string all = shards.empty() ? verdict_on(view) + "\n" : shards;
-  for (const Problem& problem : problems) {
+  std::string all;
+  for (const health::ShardHealth& shard : verdict.shards)
+    all += fmt::format("Shard {}: {}\n", shard.shard, health::as_text(shard.summary));
+  all += verdict.summary + "\n";
+  for (const Problem& problem : verdict.problems) {
     all +=
         "\n" + labelled(problem.severity_name(), problem.text) + labelled("to do", problem.advice);
   }
   for (const std::string& note : notes) all += "\n" + labelled("note", note);
-  if (!problems.empty()) return all;
+  if (!verdict.problems.empty()) return all;
   return all + (notes.empty() ? "" : "\n") +
          "No problem was found in replication, disks, memory, clocks, certificates, ports, "
          "settings or builds.\n";
 }
 
 int Diagnosis::exit_code() const {
-  if (problems.empty()) return 0;
-  return problems.front().severity == Problem::Severity::kCritical ? 1 : kHasOnlyWarnings;
+  if (verdict.problems.empty()) return 0;
+  return verdict.problems.front().severity == Problem::Severity::kCritical ? 1 : kHasOnlyWarnings;
 }
 
 Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
                    const std::string& sentinel_password) {
-  Diagnosis all = diagnose_cluster(environment, endpoints, sentinel_password);
+  const Patient first{endpoints, sentinel_password};
+  Checkup own = check_cluster(environment, first);
+  Diagnosis all{.view = own.view, .notes = own.notes};
+  all.view.other_shards = health::other_shards_of(own.view);
+  if (!all.view.other_shards.empty()) check_other_shards(environment, first, own, all);
+  all.verdict = health::judge(all.view, std::move(own.judgement));
+  std::ranges::copy(health::tolerated_differences(all.verdict.shards),
+                    std::back_inserter(all.notes));
   const health::Facts* witness = health::witness_of_store(all.view);
-  if (witness == nullptr || witness->shards.empty()) return all;
-  const Diagnosis named = std::exchange(all, {all.view, {}, {}});
-  for (const health::ShardFacts& shard : health::witness_of_store(named.view)->shards) {
-    const auto address = Address::parse(shard.address);
-    const bool is_named = shard.shard == health::witness_of_store(named.view)->shard;
-    if (is_named || !address) {
-      add_to_store(is_named ? named : Diagnosis(), shard.shard, is_named, all);
-    } else {
-      const Endpoints there{{*address}, endpoints.access};
-      const Diagnosis part = diagnose_cluster(environment, there, sentinel_password);
-      all.other_shards.emplace_back(there, part.view);
-      add_to_store(part, shard.shard, false, all);
-    }
-  }
-  std::ranges::stable_sort(all.problems, {}, &Problem::severity);
+  const std::string moves = witness == nullptr ? "" : health::moves_text(witness->moves);
+  if (!moves.empty()) all.notes.insert(all.notes.begin(), moves);
   return all;
 }
 

@@ -4,8 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <ranges>
+#include <set>
 
 namespace holdfast::tools {
 namespace {
@@ -27,25 +29,30 @@ ShardId ask_for_shard(Environment& environment, const Endpoints& node,
   }
 }
 
-// The map knows nodes that are down, but neither learners nor other names of an address.
-EndpointsByShard sort_endpoints(Environment& environment, Cluster& entry,
+// The map knows nodes that are down, but neither learners nor other names of an address. The
+// addresses of no known shard are listed under zero.
+EndpointsByShard sort_endpoints(Environment& environment, Cluster& entry, ShardId first,
                                 const client::ShardMap& map) {
   EndpointsByShard sorted;
   for (const Address& address : entry.group().addresses()) {
-    if (!entry.group().is_given(address) || address == entry.group().target()) continue;
+    if (!entry.group().is_given(address)) continue;
+    if (address == entry.group().target()) {
+      sorted[first].push_back(address);
+      continue;
+    }
     const client::ShardMap::Shard* listed = map.shard_at(address);
     const ShardId shard = listed != nullptr
                               ? listed->id
                               : ask_for_shard(environment, {{address}, entry.access()}, map);
-    if (shard) sorted[shard].push_back(address);
+    sorted[shard].push_back(address);
   }
   return sorted;
 }
 
-client::Group group_of_shard(ShardId shard, std::vector<Address> addresses,
+client::Group group_of_shard(ShardId shard, std::vector<Address> addresses, bool prefers_endpoints,
                              const client::ShardMap& map) {
   const client::ShardMap::Shard* listed = map.find(shard);
-  if (listed != nullptr)
+  if (listed != nullptr && (addresses.empty() || !prefers_endpoints))
     std::ranges::copy(listed->client_addresses(), std::back_inserter(addresses));
   if (addresses.empty()) {
     throw Failure(listed == nullptr && !map.shards.empty()
@@ -58,14 +65,22 @@ client::Group group_of_shard(ShardId shard, std::vector<Address> addresses,
   return group;
 }
 
-std::vector<ShardId> choose_shards(ShardChoice choice, ShardId first,
-                                   const EndpointsByShard& endpoints) {
+std::set<ShardId> choose_shards(ShardChoice choice, ShardId first,
+                                const EndpointsByShard& endpoints, const client::ShardMap& map) {
   if (choice.named) return {choice.named};
-  std::vector<ShardId> shards{first};
+  std::set<ShardId> shards{first};
   if (choice.of_several == ShardChoice::OfSeveral::kFirst) return shards;
-  std::ranges::remove_copy(endpoints | std::views::keys, std::back_inserter(shards), first);
-  if (shards.size() == 1 || choice.of_several == ShardChoice::OfSeveral::kEach) return shards;
-  std::ranges::sort(shards);
+  for (const ShardId shard : endpoints | std::views::keys) shards.insert(shard);
+  const bool has_unknown = shards.erase(ShardId()) > 0;
+  const bool takes_each = choice.of_several == ShardChoice::OfSeveral::kEach;
+  // An address that does not answer may be another name of any node that is down.
+  const auto is_down = [](const Fields& node) { return node.number("connected") == 0; };
+  if (has_unknown && takes_each && !choice.prefers_endpoints) {
+    for (const client::ShardMap::Shard& shard : map.shards) {
+      if (std::ranges::any_of(shard.nodes, is_down)) shards.insert(shard.id);
+    }
+  }
+  if (shards.size() == 1 || takes_each) return shards;
   throw Failure(fmt::format("--endpoints leads to the shards {}, and each numbers its own nodes. "
                             "Say with --shard which one is meant",
                             fmt::join(shards | std::views::transform(&ShardId::value), ", ")),
@@ -74,14 +89,14 @@ std::vector<ShardId> choose_shards(ShardChoice choice, ShardId first,
 
 }  // namespace
 
-int run_on_shard(Environment& environment, Cluster& entry, ShardChoice choice, Duration timeout,
-                 const std::function<int(Cluster&, Duration)>& command) {
+int run_on_shards(Environment& environment, Cluster& entry, ShardChoice choice, Duration timeout,
+                  const std::function<int(const std::vector<Cluster*>&, Duration)>& command) {
   const auto time_left = [&environment, end = environment.now() + timeout] {
     return std::max(end - environment.now(), Duration());
   };
   try {
     entry.accept_shards(false);
-    if (!choice.named) return command(entry, timeout);
+    if (!choice.named) return command({&entry}, timeout);
   } catch (const HasShards&) {
     entry.while_waiting({});
   }
@@ -90,15 +105,25 @@ int run_on_shard(Environment& environment, Cluster& entry, ShardChoice choice, D
   const auto map =
       client::ShardMap::of(entry.call({"SHARD", "STATUS"}, {Choice::kAny, time_left()}));
   const ShardId first = entry.shard_of(entry.take_node().value());
-  EndpointsByShard endpoints = sort_endpoints(environment, entry, map);
-  for (const ShardId shard : choose_shards(choice, first, endpoints)) {
-    Cluster cluster(environment,
-                    shard == first ? entry.group() : group_of_shard(shard, endpoints[shard], map),
-                    entry.access());
+  EndpointsByShard endpoints = sort_endpoints(environment, entry, first, map);
+  const std::set<ShardId> chosen = choose_shards(choice, first, endpoints, map);
+  if (!choice.named) std::ranges::copy(endpoints[ShardId()], std::back_inserter(endpoints[first]));
+  std::deque<Cluster> clusters;
+  std::vector<Cluster*> shards;
+  for (const ShardId shard : chosen) {
+    client::Group group =
+        shard == first && !choice.prefers_endpoints
+            ? entry.group()
+            : group_of_shard(shard, endpoints[shard], choice.prefers_endpoints, map);
+    if (chosen.size() > 1) group.shard = shard;
+    shards.push_back(&clusters.emplace_back(environment, std::move(group), entry.access()));
     environment.notice(fmt::format("this concerns shard {}", shard.value()));
-    if (const int code = command(cluster, time_left()); code != 0) return code;
   }
-  return 0;
+  return command(shards, time_left());
+}
+
+std::string shard_label(const std::vector<Cluster*>& shards, const Cluster& shard) {
+  return shards.size() == 1 ? "" : fmt::format("shard {}: ", shard.shard().value());
 }
 
 }  // namespace holdfast::tools

@@ -8,6 +8,27 @@
 
 namespace holdfast::tools {
 
+bool is_serving(const ListedShard& shard) {
+  return shard.fields.number("leader") != 0 && !is_stopped(shard);
+}
+
+bool has_connected_node(const ListedShard& shard) {
+  return std::ranges::any_of(shard.nodes,
+                             [](const Fields& node) { return node.number("connected") != 0; });
+}
+
+void after_first_change(const std::function<void()>& steps) {
+  try {
+    steps();
+  } catch (const Interrupted&) {
+    throw;
+  } catch (const Failure& failure) {
+    if (failure.kind != Failure::Kind::kFailed) throw;
+    throw Failure(std::string(failure.what()) + ". The change has begun, and is not complete",
+                  Failure::Kind::kUnknown);
+  }
+}
+
 client::ShardMap ShardedStore::look(Cluster& cluster) const {
   return ShardMap::of(cluster.demand({"SHARD", "STATUS"}, attempts()));
 }
@@ -21,7 +42,33 @@ client::ShardMap ShardedStore::look_at_present(std::vector<Fields>* moves) const
   });
 }
 
+client::ShardMap ShardedStore::look_from_member(bool allows_unlisted) const {
+  const auto own_in = [this](const ShardMap& map) {
+    return std::ranges::find(map.shards, entry_.group().cluster(), &ListedShard::cluster);
+  };
+  const ShardMap first = look_when_connected(entry_);
+  const ListedShard* home = first.find(kHomeShard);
+  if (home == nullptr || home->cluster == 0)
+    throw Failure("--endpoints leads to a shard that was not added yet; name nodes of the store");
+  ShardMap map = look_at_present();
+  const auto own = own_in(map);
+  if (own == map.shards.end()) return map;
+  const bool is_unlisted = is_stopped_as(*own, kv::StopReason::kUnlisted);
+  if (is_stopped_as(*own, kv::StopReason::kReplaced) ||
+      (is_unlisted && !(allows_unlisted && own->is_restored_shard()))) {
+    throw Failure(
+        fmt::format("--endpoints leads to a cluster that is not the store's shard {}; name nodes "
+                    "of another shard",
+                    own->id.value()));
+  }
+  return map;
+}
+
+// A node that starts answers the read when it knows its shard. One that was not added yet refuses.
 client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
+  cluster.run(attempts(), [](Cluster::Node& node) {
+    return node.link.call({"SCRIPT", "EXISTS", "none"});
+  });
   const auto lacks_port = [](const Fields& node) { return node.text("shard_address").empty(); };
   for (const Instant end = environment_.now() + std::chrono::seconds(5);;) {
     ShardMap map = look(cluster);
@@ -41,35 +88,44 @@ resp::Value ShardedStore::demand(ShardId shard, const Words& words) const {
 // A new cluster needs a moment to put its newest rules in force.
 resp::Value ShardedStore::demand(Cluster& cluster, const Words& words) const {
   for (int tries = 0; tries < 100; ++tries) {
-    resp::Value reply = cluster.call(words, attempts());
+    resp::Value reply;
+    try {
+      reply = cluster.call(words, attempts());
+    } catch (LinkLost& lost) {
+      if (cluster.group().may_be_executed()) lost.kind = Failure::Kind::kUnknown;
+      throw;
+    }
     if (error_in(reply) == nullptr) return reply;
-    if (!is_error(reply, resp::ErrorCode::kNotInForce)) throw Failure(*error_in(reply));
+    if (!is_error(reply, resp::ErrorCode::kNotInForce))
+      throw Failure(*error_in(reply), *error_in(reply));
     environment_.pause(std::chrono::milliseconds(30));
   }
-  throw Failure("all nodes must run a version of Holdfast that has shards");
+  throw Failure("a node runs a version of Holdfast that is too old for this; upgrade all nodes");
 }
 
 client::ShardMap ShardedStore::await_agreement(const std::function<bool(const ShardMap&)>& is_done,
-                                               ShardId only) const {
-  for (StatusLine status(environment_);;) {
-    ShardMap map = look_at_present();
-    const auto late = std::ranges::find_if(map.shards, [only](const ShardMap::Shard& shard) {
-      return (!only || shard.id == only) && shard.cluster != 0 &&
-             shard.fields.number("agrees") == 0;
-    });
-    if (late == map.shards.end() && is_done(map)) return map;
-    const std::string waiting =
-        late == map.shards.end()
-            ? "the change has not reached all nodes"
-            : fmt::format("shard {} is down, or is not connected to the others", late->id.value());
-    if (is_overdue()) {
-      throw Failure(waiting +
-                        ". The nodes' logs tell why. All shards need the same cluster "
-                        "secret or certificates. This command may be repeated",
-                    Failure::Kind::kUnknown);
+                                               const Selection& matters) const {
+  ShardMap map;
+  await([&]() -> std::string {
+    map = look_at_present();
+    for (const ListedShard& shard : map.shards) {
+      if (shard.cluster != 0 && matters(shard) && shard.fields.number("agrees") == 0) {
+        return fmt::format(
+            "shard {} is down, or is not connected to the others. The nodes' logs tell why",
+            shard.id.value());
+      }
     }
-    if (status.is_due()) status.show("waiting: " + waiting);
-    environment_.pause(std::chrono::milliseconds(20));
+    return is_done(map) ? "" : "the change has not reached all nodes";
+  });
+  return map;
+}
+
+void ShardedStore::await(const std::function<std::string()>& obstacle) const {
+  for (StatusLine status(environment_);; environment_.pause(std::chrono::milliseconds(20))) {
+    const std::string text = obstacle();
+    if (text.empty()) return;
+    if (is_overdue()) throw Failure(text);
+    if (status.is_due()) status.show("waiting: " + text.substr(0, text.find(". ")));
   }
 }
 

@@ -3,9 +3,24 @@
 #include <functional>
 
 #include "client/shard_map.hpp"
+#include "kv/shards/shard_recovery.hpp"
 #include "tools/common/environment.hpp"
 
 namespace holdfast::tools {
+
+using ListedShard = client::ShardMap::Shard;
+
+bool is_serving(const ListedShard& shard);
+bool has_connected_node(const ListedShard& shard);
+inline bool is_stopped(const ListedShard& shard) {
+  return !shard.fields.text("stopped").empty();
+}
+inline bool is_stopped_as(const ListedShard& shard, kv::StopReason reason) {
+  return shard.fields.text("stopped") == kv::name_of(reason);
+}
+// Runs the steps that follow a command's first change of the store. Their failures have the kind
+// kUnknown, because exit code 1 promises that nothing was changed.
+void after_first_change(const std::function<void()>& steps);
 
 // The view that one command of `holdfast shard` has of the store, and its time.
 class ShardedStore {
@@ -16,25 +31,32 @@ class ShardedStore {
       : environment_(environment), entry_(entry), timeout_(timeout) {}
 
   ShardMap look() const { return look(entry_); }
+  ShardMap look(Cluster& cluster) const;
   // The same when the node has applied all earlier changes, with the rows of SHARD MOVES if asked.
   ShardMap look_at_present(std::vector<Fields>* moves = nullptr) const;
   // Nodes that have only just started need a moment to tell each other their ports.
   ShardMap look_when_connected(Cluster& cluster) const;
+
+  // Like look_at_present(), but throws unless the entry can speak for its store. A shard 1 that is
+  // not listed can only do so for a new store.
+  ShardMap look_from_member(bool allows_unlisted = false) const;
 
   // Sends a command that may be repeated to any node of the shard.
   resp::Value demand(ShardId shard, const Words& words) const;
   resp::Value demand(Cluster& cluster, const Words& words) const;
 
   // Returns when the condition holds, and all nodes that are up know the same slots and catalog.
-  // With `only`, the other shards may be down.
+  // The shards that do not matter may be down.
+  using Selection = std::function<bool(const ListedShard&)>;
   ShardMap await_agreement(const std::function<bool(const ShardMap&)>& is_done,
-                           ShardId only = {}) const;
+                           const Selection& matters) const;
+  // Returns when `obstacle` returns an empty text. Throws that text after the timeout.
+  void await(const std::function<std::string()>& obstacle) const;
 
   void note_progress() { deadline_ = environment_.now() + timeout_; }
   bool is_overdue() const { return environment_.now() >= deadline_; }
 
  private:
-  ShardMap look(Cluster& cluster) const;
   Attempts attempts() const {
     return {.patience = std::max(deadline_ - environment_.now(), Duration())};
   }

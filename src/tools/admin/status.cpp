@@ -10,6 +10,7 @@
 #include "health/text.hpp"
 #include "tools/admin/admin.hpp"
 #include "tools/admin/shards.hpp"
+#include "tools/admin/visit.hpp"
 
 namespace holdfast::tools {
 
@@ -91,8 +92,13 @@ constexpr std::array kTexts{"role",       "leader_address",   "digest",       "c
 
 void print_table(Environment& environment, const std::vector<Row>& rows, bool digest) {
   constexpr auto kLine = "{:<22} {:>3}  {:<13} {:>6} {:>6} {:>10} {:>10} {:>10}  {}\n";
+  const bool has_shards = std::ranges::any_of(rows, [](const Row& row) { return !!row.shard; });
+  const auto ending = [&](const std::string& digest_text, const std::string& shard) {
+    return has_shards ? fmt::format("{:<{}}{:>5}", digest_text, digest ? 18 : 0, shard)
+                      : digest_text;
+  };
   environment.print(fmt::format(kLine, "ADDRESS", "ID", "ROLE", "TERM", "LEADER", "LAST", "COMMIT",
-                                "APPLIED", digest ? "DIGEST" : ""));
+                                "APPLIED", ending(digest ? "DIGEST" : "", "SHARD")));
   for (const Row& row : rows) {
     const std::string address = row.address.to_string();
     if (!row.status) {
@@ -102,10 +108,11 @@ void print_table(Environment& environment, const std::vector<Row>& rows, bool di
     }
     const Fields& status = *row.status;
     const auto leader = status.number("leader");
-    environment.print(fmt::format(kLine, address, status.number("id"), status.text("role"),
-                                  status.number("term"), leader == 0 ? "-" : std::to_string(leader),
-                                  status.number("last_index"), status.number("commit_index"),
-                                  status.number("applied_index"), status.text("digest")));
+    environment.print(fmt::format(
+        kLine, address, status.number("id"), status.text("role"), status.number("term"),
+        leader == 0 ? "-" : std::to_string(leader), status.number("last_index"),
+        status.number("commit_index"), status.number("applied_index"),
+        ending(status.text("digest"), row.shard ? std::to_string(row.shard.value()) : "-")));
   }
 }
 
@@ -160,6 +167,28 @@ std::vector<Row> ask_all(Environment& environment, const Endpoints& endpoints, b
   return rows;
 }
 
+// Shows what this node knows beyond the rows, and returns the exit code. A user who may not ask for
+// the verdict gets only the table of shards.
+int show_store(Environment& environment, const Row& row, const client::Access& access, bool json,
+               Duration patience) {
+  Cluster store(environment, {{row.address}, access});
+  store.accept_shards();
+  int exit_code = 0;
+  if (row.shard && !json) {
+    environment.print("\n");
+    exit_code = show_shards(environment, store, false, patience);
+  }
+  const Testimony view = ask_for_view(store, row.address);
+  if (!view || (!row.shard && view->own().obstacles.shard_refusal.empty())) return exit_code;
+  const health::Verdict verdict = health::judge(*view);
+  std::string text = "\nVerdict: " + verdict.summary + "\n";
+  for (const health::Problem& problem : verdict.problems)
+    text += fmt::format("{:<10}{}\n", problem.severity_name(), health::as_text(problem.text));
+  if (!verdict.problems.empty()) text += "`holdfast doctor` says what to do.\n";
+  if (!json) environment.print(text);
+  return verdict.serves ? exit_code : 1;
+}
+
 }  // namespace
 
 int list_members(Environment& environment, Cluster& cluster, bool json, Duration timeout) {
@@ -200,14 +229,10 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
     clusters.insert(row.status->text("cluster"));
     shards.insert(row.shard);
   }
-  const auto in_store = std::ranges::find_if(rows, [](const Row& row) { return !!row.shard; });
-  int exit_code = 0;
-  if (in_store != rows.end() && !json) {
-    Cluster store(environment, {{in_store->address}, endpoints.access});
-    store.accept_shards();
-    environment.print("\n");
-    exit_code = show_shards(environment, store, false, kPatience);
-  }
+  const Row& witness = *std::ranges::max_element(
+      rows, {}, [&](const Row& row) { return std::pair(!!row.shard, knows_leader(row)); });
+  const int exit_code =
+      witness.status ? show_store(environment, witness, endpoints.access, json, kPatience) : 1;
   if (clusters.size() > shards.size())
     environment.notice("these nodes belong to different clusters");
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });

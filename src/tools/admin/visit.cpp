@@ -68,7 +68,9 @@ class MemberVisit {
       if (seen->observer != member_.id) return leads_elsewhere(address, seen->observer, setting);
       const health::Facts& own = seen->own();
       // Other checks name the reason if the node knows that it can't answer.
-      if (own.raft.is_caught_up && !own.obstacles.pauses_reads) try_read(link);
+      if (own.raft.is_caught_up && !own.obstacles.pauses_reads &&
+          own.obstacles.shard_refusal.empty())
+        try_read(link);
     } catch (const Failure& failure) {
       if (!add_if_busy(failure, address)) cannot_ask(address, no_view(failure, address), setting);
     }
@@ -203,6 +205,10 @@ Findings visit_member(MemberVisit visit, const Endpoints& endpoints, const healt
   if (const auto address = dialed_address(ports.replica, endpoints);
       address && ports.replica != member.address) {
     visit.try_data_port(*address, "--advertise-replica or --replica-listen");
+  }
+  if (const auto address = dialed_address(ports.shard, endpoints);
+      address && !member.facts->shards.empty()) {
+    visit.try_data_port(*address, "--advertise-shard or --shard-listen");
   }
   if (const auto address = dialed_address(ports.sentinel, endpoints))
     visit.try_sentinel(*address, sentinel_password, endpoints);

@@ -1,9 +1,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <expected>
 #include <map>
 
 #include "tools/admin/admin.hpp"
+#include "tools/admin/shard_choice.hpp"
 
 namespace holdfast::tools {
 
@@ -16,13 +18,34 @@ constexpr auto kWaitProgressPause = std::chrono::seconds(2);
 // version of the servers, and is never told about a process that has ended since.
 class Readiness {
  public:
+  Readiness(Cluster& cluster, std::string label) : cluster_(cluster), label_(std::move(label)) {}
+
+  // Returns the line for the user, or else the reason for waiting.
+  std::expected<std::string, std::string> judge(bool for_all) {
+    try {
+      const Result found = examine();
+      if (found.voters < 3 && !for_all) {
+        throw Failure(
+            fmt::format("{}a cluster needs three voters to lose one, and this one has {}. "
+                        "With --all, this command waits until all are ready",
+                        label_, found.voters));
+      }
+      if (for_all ? found.troubles.empty() : found.ready_voters > found.voters / 2 + 1) {
+        return fmt::format("{}{} of {} voters are ready{}\n", label_, found.ready_voters,
+                           found.voters, for_all ? "" : ": the cluster can lose one");
+      }
+      return std::unexpected(fmt::format("{}{}", label_, fmt::join(found.troubles, "; ")));
+    } catch (const LinkLost& lost) {
+      return std::unexpected(label_ + lost.what());
+    }
+  }
+
+ private:
   struct Result {
     std::size_t voters = 0;
     std::size_t ready_voters = 0;
     std::vector<std::string> troubles;
   };
-
-  explicit Readiness(Cluster& cluster) : cluster_(cluster) {}
 
   // Throws LinkLost if the answer must wait.
   Result examine() {
@@ -58,7 +81,6 @@ class Readiness {
     return result;
   }
 
- private:
   void ask(const Address& address) {
     try {
       Fields status = cluster_.open(address).status;
@@ -87,6 +109,7 @@ class Readiness {
   }
 
   Cluster& cluster_;
+  std::string label_;
   std::map<std::uint64_t, Fields> answers_;  // by node
   std::string last_error_;
   std::uint64_t term_ = 0;  // of the leader at the last look
@@ -95,27 +118,25 @@ class Readiness {
 
 }  // namespace
 
-int wait_for_members(Environment& environment, Cluster& cluster, bool for_all, Duration timeout) {
+int wait_for_members(Environment& environment, const std::vector<Cluster*>& shards, bool for_all,
+                     Duration timeout) {
   const Instant begin = environment.now();
-  Readiness readiness(cluster);
+  std::vector<Readiness> all;
+  all.reserve(shards.size());
+  for (Cluster* shard : shards) all.emplace_back(*shard, shard_label(shards, *shard));
   for (Instant progress_at = begin + kWaitProgressPause;; environment.pause(kWaitPause)) {
+    std::string lines;
     std::string reason;
-    try {
-      const Readiness::Result found = readiness.examine();
-      if (found.voters < 3 && !for_all) {
-        throw Failure(
-            fmt::format("a cluster needs three voters to lose one, and this one has {}. "
-                        "With --all, this command waits until all are ready",
-                        found.voters));
-      }
-      if (for_all ? found.troubles.empty() : found.ready_voters > found.voters / 2 + 1) {
-        environment.print(fmt::format("{} of {} voters are ready{}\n", found.ready_voters,
-                                      found.voters, for_all ? "" : ": the cluster can lose one"));
-        return 0;
-      }
-      reason = fmt::to_string(fmt::join(found.troubles, "; "));
-    } catch (const LinkLost& lost) {
-      reason = lost.what();
+    bool is_ready = true;
+    for (Readiness& readiness : all) {
+      const auto line = readiness.judge(for_all);
+      is_ready = is_ready && line.has_value();
+      lines += line.value_or("");
+      if (!line) reason += (reason.empty() ? "" : "; ") + line.error();
+    }
+    if (is_ready) {
+      environment.print(lines);
+      return 0;
     }
     if (environment.now() - begin >= timeout) throw Failure("not ready in time: " + reason);
     if (environment.now() < progress_at) continue;

@@ -18,8 +18,8 @@ constexpr std::uint64_t kClockErrorMaxMs = 10'000;
 
 }  // namespace
 
-Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms)
-    : disk_(&disk), dir_(std::move(dir)) {
+Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms, std::size_t archives)
+    : disk_(&disk), dir_(std::move(dir)), archives_(archives) {
   for (int loads = 1; !load() && loads < kLoadsMax;) ++loads;
   correct_ends(now_ms);
 }
@@ -44,13 +44,13 @@ bool Archive::load() {
   bool has_all = files.bases.empty() || files.bases.front().index <= head_.last;
   for (const LogFile& file : files.logs) {
     if (file.first > head_.log) break;
-    const auto opened = open_if_present(file.path, logs_.size() < kLogsHeldMax);
+    const auto opened = open_if_present(file.path, logs_.size() < kLogsHeldMax / archives_);
     if (opened) add_log(file, *opened);
     has_all = has_all && opened;
   }
   for (const BaseFile& base : files.bases) {
     if (base.index > head_.last) break;
-    const auto opened = open_if_present(base.path, bases_.size() < kBasesHeldMax);
+    const auto opened = open_if_present(base.path, bases_.size() < kBasesHeldMax / archives_);
     if (opened) bases_.push_back(base);
     has_all = has_all && opened;
   }
@@ -123,6 +123,11 @@ std::vector<ArchiveSpan> Archive::spans() const {
   return all;
 }
 
+bool Archive::contains(const Moment& moment) const {
+  return std::ranges::any_of(bases_,
+                             [&](const BaseFile& base) { return span_of(base).contains(moment); });
+}
+
 std::string Archive::describe() const {
   std::string text;
   for (const ArchiveSpan& span : spans()) {
@@ -134,6 +139,20 @@ std::string Archive::describe() const {
         fmt::format("can restore from {} to {}\n", limit(span.base.time_ms + 1, span.base.index),
                     has_end ? limit(span.until_ms, span.last) : "an unknown end");
   }
+  return text + describe_gaps();
+}
+
+std::string Archive::describe_as_part() const {
+  std::string text;
+  for (const ArchiveSpan& span : spans()) {
+    text += fmt::format("has the states after the entries {} to {}\n", span.base.index.value(),
+                        span.last.value());
+  }
+  return text + describe_gaps();
+}
+
+std::string Archive::describe_gaps() const {
+  std::string text;
   if (bases_.empty()) text += "can't restore anything yet: the first base backup is not complete\n";
   for (const ArchiveLogHeader& gap : gaps_) {
     if (gap.previous) text += "gap: " + describe_gap(gap) + "\n";
@@ -168,8 +187,10 @@ bool Archive::read_log(const Log& log, Index first, const EntryVisitor& visit) c
   if (header.cluster != head_.cluster || header.first != log.file.first) {
     throw Damage(path, 0, "the file has another name or another archive");
   }
-  std::uint64_t offset = kArchiveLogHeaderBytes;
-  for (Index next = header.first; next <= log.last;) {
+  const bool goes_on = last_read_.log == header.first && last_read_.first <= first;
+  std::uint64_t offset = goes_on ? last_read_.offset : kArchiveLogHeaderBytes;
+  for (Index next = goes_on ? last_read_.first : header.first; next <= log.last;) {
+    last_read_ = {header.first, next, offset};
     const ArchiveBlock block = read_archive_block(*file, path, offset, head_.cluster);
     const auto misplaced = [&] { return Damage(path, offset, "a block has the wrong entries"); };
     if (block.first != next) throw misplaced();

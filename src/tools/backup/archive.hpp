@@ -44,8 +44,9 @@ class Archive {
   using DamageVisitor = std::function<void(const Damage&)>;
 
   // An end of the archive that is far after `now_ms` is not believed: 0.3.0 took it from the nodes'
-  // wall clocks.
-  Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX);
+  // wall clocks. `archives` is the number of those that share this process's open files.
+  Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX,
+          std::size_t archives = 1);
 
   const std::string& dir() const { return dir_; }
   // If the head is damaged, its `last` and `complete_ms` are beyond all others.
@@ -60,8 +61,11 @@ class Archive {
   std::shared_ptr<storage::File> open(const std::string& path) const;
   ArchiveSpan span_of(const BaseFile& base) const;
   std::vector<ArchiveSpan> spans() const;  // the longest ones
+  bool contains(const Moment& moment) const;
   // Says in a line for each span and each gap what can be restored.
   std::string describe() const;
+  // The same for the log of a shard, whose moments also depend on the other shards.
+  std::string describe_as_part() const;
 
   // Visits the entries from `first` on, across gaps. After damage, the reading continues with the
   // next file, unless `damaged` throws.
@@ -75,6 +79,12 @@ class Archive {
     LogFile file;
     Index last;
   };
+  struct BlockPlace {
+    Index log;
+    Index first;
+    std::uint64_t offset = 0;
+  };
+  std::string describe_gaps() const;
   // Returns false if a file has been removed meanwhile.
   bool load();
   // Holds the file open if `holds` is set. Returns null if it does not exist.
@@ -85,12 +95,14 @@ class Archive {
 
   storage::Disk* disk_;
   std::string dir_;
+  std::size_t archives_;
   ArchiveHead head_;
   std::optional<Damage> head_damage_;
   std::vector<BaseFile> bases_;
   std::vector<Log> logs_;
   std::vector<ArchiveLogHeader> gaps_;
   std::map<std::string, std::shared_ptr<storage::File>> held_;  // by path
+  mutable BlockPlace last_read_;  // a reading that goes on need not walk through its file again
 };
 
 // Returns a sentence without a full stop. REQUIRES: the header follows a gap.

@@ -80,6 +80,7 @@ std::string encode(const ArchiveHead& head) {
         head.log.value(), head.log_bytes, head.keep_ms, head.bytes_max}) {
     Writer(bytes).put(number);
   }
+  if (head.generation != 0) Writer(bytes).put(head.generation);
   return with_checksum(std::move(bytes));
 }
 
@@ -99,7 +100,8 @@ ArchiveHead read_archive_head(storage::Disk& disk, const std::string& dir) {
           in.id<Index>(),
           in.u64(),
           in.u64(),
-          in.at_end() ? 0 : in.u64()};  // 0.3.0 does not write the last field, and ignores it
+          in.at_end() ? 0 : in.u64(),  // earlier versions ignore the last two fields
+          in.at_end() ? 0 : in.u64()};
 }
 
 std::string encode(const ArchiveLogHeader& header) {

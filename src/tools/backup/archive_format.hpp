@@ -27,6 +27,7 @@ struct ArchiveHead {
   std::uint64_t log_bytes = 0;      // of that file, up to entry `last`
   std::uint64_t keep_ms = 0;        // the setting --keep
   std::uint64_t bytes_max = 0;      // the setting --max-size; zero: no limit
+  std::uint64_t generation = 0;     // rises when a shard that was put back goes on with another log
 };
 std::string archive_head_path(const std::string& dir);
 std::string encode(const ArchiveHead& head);

@@ -11,7 +11,7 @@ namespace holdfast::tools {
 
 namespace {
 
-constexpr std::string_view kBaseDraftName = "base.part";
+constexpr std::string_view kBaseDraftSuffix = ".part";
 constexpr std::uint64_t kLogFileBytes = 64 << 20;
 // A base backup is due after a quarter of the time to keep, so the archive is at most that much
 // longer than promised. It is due after a day or much log, too, so that a restore stays short.
@@ -118,7 +118,8 @@ void ArchiveWriter::open_existing() {
     }
   }
   for (const std::string& name : files.others) {
-    const bool is_draft = name == kBaseDraftName || name.ends_with(".entries.tmp");
+    const bool is_draft =
+        name.ends_with("base" + std::string(kBaseDraftSuffix)) || name.ends_with(".entries.tmp");
     if (is_draft) or_throw(disk_.remove(dir_ + "/" + name));
   }
   if (!head_.log) return;
@@ -130,8 +131,10 @@ void ArchiveWriter::open_existing() {
   log_ = or_throw(disk_.open(path, storage::OpenMode::kWrite));
 }
 
-ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster) {
+ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster,
+                                        std::uint64_t generation) {
   head_.cluster = cluster;
+  head_.generation = std::max(head_.generation, generation);
   head_.last_checksum = 0;
   const ArchiveLogHeader gap{cluster, first, head_.last, head_.complete_ms};
   begin_log(first);
@@ -181,9 +184,9 @@ bool ArchiveWriter::needs_base() const {
          (head_.complete_ms > base_->time_ms + age_ms || log_bytes_since_base_ > log_bytes);
 }
 
-storage::SnapshotDraft ArchiveWriter::draft_base() const {
+storage::SnapshotDraft ArchiveWriter::draft_base(std::string_view name) const {
   return or_throw(
-      storage::SnapshotDraft::create(disk_, fmt::format("{}/{}", dir_, kBaseDraftName)));
+      storage::SnapshotDraft::create(disk_, fmt::format("{}/{}{}", dir_, name, kBaseDraftSuffix)));
 }
 
 void ArchiveWriter::add_base(storage::SnapshotDraft& draft, const BackupSummary& backup) {

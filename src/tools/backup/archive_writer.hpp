@@ -38,9 +38,9 @@ class ArchiveWriter {
   const std::string& dir() const { return dir_; }
   const ArchiveHead& head() const { return head_; }
 
-  // Begins the log at `first`, or continues it there after a gap. REQUIRES: first > head().last
-  // + 1.
-  ArchiveLogHeader skip_to(Index first, std::uint64_t cluster);
+  // Begins the log at `first`, or continues it there after a gap.
+  // REQUIRES: there is no log yet, or first > head().last + 1.
+  ArchiveLogHeader skip_to(Index first, std::uint64_t cluster, std::uint64_t generation = 0);
   // Adds the entries that follow head().last, as RAFT ENTRIES returns them; there may be none.
   // `complete_ms` is a time before which the cluster has no further entries, or zero.
   void append(std::string_view entries, std::uint64_t complete_ms);
@@ -49,8 +49,9 @@ class ArchiveWriter {
   bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
   // Whether a new base backup is due, because the last one is old or much log follows it.
   bool needs_base() const;
-  // Returns an empty draft for add_base(). Unlike the other functions, any thread may call it.
-  storage::SnapshotDraft draft_base() const;
+  // Returns an empty draft for add_base(). Unlike the other functions, any thread may call it. Two
+  // drafts at the same time need different names.
+  storage::SnapshotDraft draft_base(std::string_view name = "base") const;
   // REQUIRES: the backup does not reach beyond head().last.
   void add_base(storage::SnapshotDraft& draft, const BackupSummary& backup);
   // Begins a new log file, unless the newest one is empty. Only whole files can be removed.

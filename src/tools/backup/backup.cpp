@@ -2,14 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <ranges>
-
 #include "base/integer.hpp"
 #include "storage/data_folder.hpp"
 #include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/replay.hpp"
-#include "tools/backup/shard_archives.hpp"
+#include "tools/backup/store_backup.hpp"
+#include "tools/backup/store_moment.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
@@ -28,58 +27,43 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
       .save(draft, environment.random());
 }
 
-DraftedBackup save_shards(Environment& environment, const BackupOptions& options,
-                          const DraftMaker& make_draft) {
-  const ReplayOptions replay = for_all_shards(environment, options.data, options.replay);
-  const auto save = [&](ShardId shard) {
-    storage::SnapshotDraft spool = make_spool(environment, storage::parent_dir(options.file));
-    save_moment(environment, archive_of_shard(options.data, shard), replay, spool);
-    BackupSummary summary = or_throw(read_backup(spool.file(), spool.path()));
-    if (shards_in(summary).own != shard)
-      throw Failure("at that moment the store had no shards; restore it with --shard 1");
-    return DraftedBackup{{}, std::move(summary), std::move(spool)};
-  };
-  // The archive may also have shards that came later, or had left.
-  DraftedBackup home = save(kHomeShard);
-  const kv::ShardGroups shards = shards_in(home.summary).groups;
-  PartsWriter writer(make_draft(), shards.size());
-  for (const ShardId shard : shards | std::views::keys | std::views::drop(1))
-    writer.add(save(shard));
-  writer.add(std::move(home));
-  return std::move(writer).finish(fmt::format("{} shards in {}", shards.size(), options.data));
-}
-
 DraftedBackup draft_backup(Environment& environment, Cluster& cluster, const BackupOptions& options,
                            const DraftMaker& make_draft) {
+  const std::string near = options.file == "-" ? "" : storage::parent_dir(options.file);
   if (options.data.empty())
-    return fetch_store(environment, cluster, make_draft,
-                       options.file == "-" ? "" : storage::parent_dir(options.file));
-  if (shards_of_archive(environment.disk(), options.data).size() > 1)
-    return save_shards(environment, options, make_draft);
+    return fetch_store(environment, cluster, make_draft, near, options.is_partial);
+  if (is_archive(environment.disk(), options.data))
+    return save_store_moment(environment, {options.data, options.replay, near, options.is_partial},
+                             make_draft);
   storage::SnapshotDraft draft = make_draft();
-  if (is_archive(environment.disk(), options.data)) {
-    save_moment(environment, options.data, options.replay, draft);
-  } else {
-    save_stopped_node(environment, options, draft);
-  }
+  save_stopped_node(environment, options, draft);
   BackupSummary summary = or_throw(read_backup(draft.file(), draft.path()));
-  if (const std::string shard = name_of_shard(summary); !shard.empty())
-    environment.notice(
-        fmt::format("{} has only {}; each shard needs its own backup", options.data, shard));
   return {options.data, std::move(summary), std::move(draft)};
 }
 
-void report_to_store(Environment& environment, Cluster& cluster) {
+// Says what the backup lacks, and returns the shards that it has.
+std::vector<ShardId> list_saved_shards(Environment& environment, DraftedBackup& backup) {
+  const StoreBackup saved(backup.draft.file(), "the backup");
+  saved.expect_whole(environment, true);
+  std::vector<ShardId> shards;
+  shards.reserve(saved.parts().size());
+  for (const StoreBackup::Part& part : saved.parts()) shards.push_back(part.shards.own);
+  return shards;
+}
+
+void report_to_store(Environment& environment, Cluster& cluster,
+                     const std::vector<ShardId>& saved) {
   if (!cluster.shard()) return report_saved(environment, cluster);
   Store store(environment, cluster);
-  for (const client::ShardMap::Shard& shard : store.map().shards)
-    report_saved(environment, store.at(shard.id));
+  for (const ShardId shard : saved) {
+    if (store.map().find(shard) != nullptr) report_saved(environment, store.at(shard));
+  }
 }
 
 std::string describe_backup(const std::string& name, const std::string& source,
-                            const BackupSummary& summary, bool is_of_one_node) {
+                            const BackupSummary& summary, bool has_shards) {
   const auto& [file, state, bytes] = summary;
-  if (!is_of_one_node && shards_in(summary).has_several())
+  if (has_shards)
     return fmt::format("{}: {} keys, {} bytes, from {}\n", name, state.keys, bytes, source);
   return fmt::format(
       "{}: {} keys and {} sessions, {} bytes, up to log entry {} of term {}, from {}\n", name,
@@ -126,9 +110,10 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
   try {
     make_draft();  // no node needs to make a snapshot if this fails
     DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
+    const std::vector<ShardId> saved = list_saved_shards(environment, backup);
     output.deliver(backup.draft);
-    if (options.data.empty()) report_to_store(environment, cluster);
-    return describe_backup(output.name(), backup.source, backup.summary, !options.data.empty());
+    if (options.data.empty()) report_to_store(environment, cluster, saved);
+    return describe_backup(output.name(), backup.source, backup.summary, saved.size() > 1);
   } catch (const DiskFull&) {
     if (cluster.shard()) throw;
     environment.notice(
@@ -163,9 +148,10 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
   make_draft();  // a path that can't be written is found before a node makes a snapshot
   Cluster cluster(environment, endpoints);
   DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
+  const std::vector<ShardId> saved = list_saved_shards(environment, backup);
   or_throw(backup.draft.publish(path));
-  if (options.data.empty()) report_to_store(environment, cluster);
-  environment.print(describe_backup(path, backup.source, backup.summary, !options.data.empty()));
+  if (options.data.empty()) report_to_store(environment, cluster, saved);
+  environment.print(describe_backup(path, backup.source, backup.summary, saved.size() > 1));
   return 0;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/slot_set.hpp"
 #include "tools/common/environment.hpp"
 
 // The tools for backups and archives. They return their exit code, or throw Failure.
@@ -28,6 +29,7 @@ struct BackupOptions {
   bool force = false;
   std::string data = {};  // a data folder or an archive to save in place of the cluster
   ReplayOptions replay = {};
+  bool is_partial = false;  // shards may be left out
 };
 
 struct ArchiveOptions {
@@ -39,21 +41,13 @@ struct ArchiveOptions {
   std::function<void()> when_working = {};      // called when the archive has first advanced
 };
 
-struct RestoreOptions {
-  std::string file;
-  std::string data;
-  NodeId id;
-  ReplayOptions replay = {};
-  ShardId shard = {};  // is needed if the store has shards
-  bool long_numbers = false;
-};
-
 struct LogOptions {
   std::string dir;
   std::string from, until;
   std::vector<std::string> commands, keys;
   bool json = false;
   std::uint64_t limit = UINT64_MAX;  // number of entries to print
+  ShardId shard = {};                // zero: all shards of an archive
 };
 
 // These use only the environment, so the simulator can run them. It can read what they have written
@@ -70,7 +64,6 @@ int follow_cluster(Environment& environment, const Endpoints& endpoints,
                    const ArchiveOptions& options);
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
-int restore(Environment& environment, const RestoreOptions& options);
 
 // How the servers from a version on differ in the RDB files that they load.
 struct ExportServer {
@@ -93,6 +86,8 @@ struct ExportOptions {
   bool has_endpoints = false;         // on the command line
   std::vector<std::string> prefixes;  // if there are none, everything is exported
   std::optional<std::uint32_t> database;
+  std::optional<SlotSet> slots;  // those of one master of a Redis Cluster
+  bool is_partial = false;       // shards may be missing
   bool is_rdb = false;
   const ExportServer* server = nullptr;  // null: an RDB file must suit all of them
   bool drops_field_expiries = false;

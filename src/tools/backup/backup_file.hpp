@@ -2,6 +2,7 @@
 
 #include <expected>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "kv/machine/state_reader.hpp"
@@ -55,5 +56,18 @@ std::expected<BackupSummary, storage::StorageError> read_backup(
     storage::File& file, const std::string& path,
     const PairVisitor& visit = [](std::uint32_t, const kv::Pair&) {},
     const ScriptVisitor& visit_script = [](const kv::ScriptSource&) {});
+
+// Receives the contents of a backup. Each function may be empty.
+struct BackupVisitor {
+  PairVisitor pair = {};
+  ScriptVisitor script = {};
+  std::function<void(const kv::Session&)> session = {};
+  std::optional<SlotSet> slots = {};  // of database 0; by default those that the shard serves
+};
+std::expected<BackupSummary, storage::StorageError> visit_backup(storage::File& file,
+                                                                 const std::string& path,
+                                                                 const BackupVisitor& visitor);
+// Reads only the beginning of a backup, so the number of keys includes hidden ones. Throws Failure.
+BackupSummary read_backup_head(storage::File& file, const std::string& path);
 
 }  // namespace holdfast::tools

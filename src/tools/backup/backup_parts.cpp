@@ -43,41 +43,69 @@ class FileSlice final : public ReadOnlyFile {
   std::uint64_t size_;
 };
 
+// Waits through an election, because a shard that is left out can't be added to the backup later.
+std::vector<ShardId> find_serving_shards(Environment& environment, Store& store) {
+  constexpr Attempts kThroughElection{Choice::kAny, std::chrono::seconds(5)};
+  std::vector<ShardId> serving;
+  for (const client::ShardMap::Shard& shard : store.map().shards) {
+    try {
+      store.at(shard.id).demand({"DBSIZE"}, kThroughElection);
+      serving.push_back(shard.id);
+    } catch (const Interrupted&) {
+      throw;
+    } catch (const Failure& failure) {
+      environment.notice(fmt::format("shard {} is left out: {}", shard.id.value(), failure.what()));
+    }
+  }
+  if (serving.empty()) throw Failure("no shard serves, and nothing was written");
+  return serving;
+}
+
 // The home shard is the last one, so its catalog is the newest.
 std::optional<DraftedBackup> fetch_shards(Environment& environment, Store& store,
+                                          const std::vector<ShardId>& shards,
                                           const DraftMaker& make_draft, const std::string& near) {
-  const auto& shards = store.map().shards;
+  const std::size_t all = store.map().shards.size();
   PartsWriter writer(make_draft(), shards.size());
-  for (const client::ShardMap::Shard& shard : shards | std::views::reverse) {
+  for (const ShardId shard : shards | std::views::reverse) {
     try {
-      DraftedBackup part = fetch_backup(environment, store.at(shard.id),
-                                        [&] { return make_spool(environment, near); });
-      if (shard.id == kHomeShard && shards_in(part.summary).groups.size() != shards.size())
-        return std::nullopt;
+      DraftedBackup part =
+          fetch_backup(environment, store.at(shard), [&] { return make_spool(environment, near); });
+      if (shard == kHomeShard && shards_in(part.summary).groups.size() != all) return std::nullopt;
       writer.add(std::move(part));
     } catch (const Interrupted&) {
       throw;
     } catch (const Failure& failure) {
-      throw Failure(fmt::format("shard {}: {}", shard.id.value(), failure.what()), failure.kind);
+      throw Failure(fmt::format("shard {}: {}\nWhile a shard is down, --partial saves the others",
+                                shard.value(), failure.what()),
+                    failure.kind);
     }
   }
   if (!writer.is_consistent() && !planted(Bug::kBackupIgnoresMaps)) return std::nullopt;
-  return std::move(writer).finish(fmt::format("{} shards", shards.size()));
+  return std::move(writer).finish(shards.size() == all
+                                      ? fmt::format("{} shards", all)
+                                      : fmt::format("{} of {} shards", shards.size(), all));
 }
 
 // A user who may not do this gets a backup only between two steps of a move.
-SlotHold hold_moves(Environment& environment, Store& store, bool is_needed) {
+SlotHold hold_moves(Environment& environment, Store& store, const std::vector<ShardId>& shards,
+                    bool is_needed) {
   const auto is_planned = [](Fields row) {
     return !client::items_in(row.fields["coming"]).empty();
   };
-  if (!is_needed && std::ranges::none_of(
-                        Fields::of_rows(store.at(kHomeShard).call({"SHARD", "MOVES"})), is_planned))
-    return {};
-  std::vector<Cluster*> shards;
-  shards.reserve(store.map().shards.size());
-  for (const client::ShardMap::Shard& shard : store.map().shards)
-    shards.push_back(&store.at(shard.id));
-  return {environment, shards};
+  const auto has_plan = [&] {
+    try {
+      const auto moves =
+          store.at(shards.front()).call({"SHARD", "MOVES"}, {Choice::kAny, Duration()});
+      return std::ranges::any_of(Fields::of_rows(moves), is_planned);
+    } catch (const LinkLost&) {
+      return false;  // fetch_shards() names the shard that is down
+    }
+  };
+  if (!is_needed && !has_plan()) return {};
+  std::vector<Cluster*> clusters(shards.size());
+  std::ranges::transform(shards, clusters.begin(), [&](ShardId shard) { return &store.at(shard); });
+  return {environment, clusters};
 }
 
 }  // namespace
@@ -150,7 +178,7 @@ std::string name_of_shard(const BackupSummary& backup) {
 }
 
 DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
-                          const std::string& spool_near) {
+                          const std::string& spool_near, bool is_partial) {
   constexpr int kAttempts = 3;
   try {
     DraftedBackup backup = fetch_backup(environment, cluster, make_draft);
@@ -159,8 +187,14 @@ DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const Draf
   }
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     Store store(environment, cluster);
-    const auto holds = hold_moves(environment, store, attempt > 0);
-    if (auto backup = fetch_shards(environment, store, make_draft, spool_near))
+    std::vector<ShardId> shards(store.map().shards.size());
+    std::ranges::transform(store.map().shards, shards.begin(), &client::ShardMap::Shard::id);
+    if (is_partial) shards = find_serving_shards(environment, store);
+    // A step of a move to a shard that is down would never come to rest.
+    const auto holds = is_partial && attempt == 0
+                           ? SlotHold()
+                           : hold_moves(environment, store, shards, attempt > 0);
+    if (auto backup = fetch_shards(environment, store, shards, make_draft, spool_near))
       return std::move(*backup);
     environment.notice("slots have changed their shard meanwhile");
   }

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/state/shard_state.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "tools/backup/backup_fetch.hpp"
 
 // The backup of a store with several shards is one file with an ordinary backup of each; see
@@ -45,8 +45,9 @@ kv::ShardState shards_in(const BackupSummary& backup);
 std::string name_of_shard(const BackupSummary& backup);
 
 // Like fetch_backup(), but for a store with any number of shards. The parts pass through
-// temporary files, if possible in the folder `spool_near`.
+// temporary files, if possible in the folder `spool_near`. With `is_partial`, it leaves out the
+// shards that are down.
 DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
-                          const std::string& spool_near = {});
+                          const std::string& spool_near = {}, bool is_partial = false);
 
 }  // namespace holdfast::tools

@@ -150,6 +150,9 @@ std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head)
 EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& head,
                                         bool confirms) {
   Link& link = node.link;
+  // The cluster may have become a shard since this connection was opened.
+  if (confirms && !cluster_.shard())
+    cluster_.group().shard = client::shard_in(link.call({"RAFT", "ID"}, kBarrierTime));
   const Index next = head.log ? head.last.next() : Index();
   const std::uint64_t confirmed_ms = confirms && is_caught_up_ ? confirm(node, head) : 0;
   NodeEntries answer = ask_entries(link, next, head);
@@ -158,6 +161,8 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
     ask_node(link, {"DBSIZE"}, kBarrierTime);  // only a working cluster may start the archive anew
     answer = ask_entries(link, next, head);
     round_.after_gap = {.entries = {}, .skip_to = answer.commit.next(), .cluster = answer.cluster};
+    if (!head.log && from_birth_ && answer.first_in_log == Index(1))
+      round_.after_gap.skip_to = Index(1);
     if (!head.log) return round_.after_gap;
     ++round_.gaps;
     throw LinkLost(fmt::format("it has dropped entry {}", next.value()));

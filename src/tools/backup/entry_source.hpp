@@ -23,8 +23,9 @@ class EntrySource {
     std::uint64_t cluster = 0;
   };
 
-  EntrySource(Environment& environment, Cluster& cluster)
-      : environment_(environment), cluster_(cluster) {}
+  // With `from_birth`, a new archive begins with the cluster's first entry if the node has it.
+  EntrySource(Environment& environment, Cluster& cluster, bool from_birth = false)
+      : environment_(environment), cluster_(cluster), from_birth_(from_birth) {}
 
   // Asks each node at most once, and returns nothing new if all fail. With `confirms`, it also
   // tries to find out `complete_ms`. Throws Failure if further calls can't help.
@@ -48,6 +49,7 @@ class EntrySource {
 
   Environment& environment_;
   Cluster& cluster_;
+  bool from_birth_;
   Round round_;
   std::optional<Address> checked_;  // the node in use, whose log continues the archive
   bool is_caught_up_ = false;       // with that node

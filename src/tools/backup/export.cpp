@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -12,9 +14,9 @@
 #include "kv/store/feeds.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/backup/backup.hpp"
-#include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/rdb_export.hpp"
+#include "tools/backup/store_backup.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/import/rebuild_commands.hpp"
 
@@ -34,67 +36,62 @@ class Export {
 
   // The first pass finds all reasons to refuse, so nothing is written of a damaged backup.
   void run(storage::File& backup, const std::string& name) {
-    const std::vector<BackupPart> parts = parts_of(backup, name);
-    std::vector<BackupSummary> summaries;
-    summaries.reserve(parts.size());
-    for (const BackupPart& part : parts) summaries.push_back(survey(part));
-    SlotSet unserved{SlotSpan()};
-    for (const BackupSummary& summary : summaries) {
-      SlotSet served{SlotSpan()};
-      served.remove(shards_in(summary).hidden_slots());
-      unserved.remove(served);
-    }
-    if (parts.size() > 1 && !unserved.empty()) {
-      throw Failure(
-          fmt::format("in {}, no shard serves the slots {}. If they were just moving, "
-                      "take a moment that is a second later",
-                      name, unserved.text()));
-    }
+    const StoreBackup store(backup, name);
+    const std::vector<StoreBackup::Part>& parts = store.parts();
+    for (const StoreBackup::Part& part : parts) survey(part);
+    // The snapshot of one node is not meant to have the other shards.
+    store.expect_whole(environment_, options_.is_partial || !has_parts(backup));
+    feeds_ = store.feeds();
+    const kv::IndexDefinitions indexes = store.indexes();
     if (rdb_) rdb_->put_header(buffer_);
     if (!destination_.is_stream()) {
       const std::string path = destination_.name() + ".part";
       draft_.emplace(or_throw(storage::SnapshotDraft::create(environment_.disk(), path)));
     }
     total_bytes_ = std::exchange(done_bytes_, 0);
-    for (std::size_t at = 0; at < parts.size(); ++at) {
-      feeds_ = {};
-      feeds_.restore(summaries[at].state.feeds);
+    for (const StoreBackup::Part& part : parts) {
       // All shards have the same functions and loaded scripts.
-      or_throw(read_backup(
-          *parts[at].file, parts[at].name,
-          [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
-          [&](const kv::ScriptSource& script) {
-            if (at == 0) add(script);
-          }));
+      StoreBackup::read(
+          part, {.pair = [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
+                 .script =
+                     [&](const kv::ScriptSource& script) {
+                       if (&part == &store.with_catalog()) add(script);
+                     }});
     }
+    add(indexes);
     if (rdb_) {
       buffer_ += static_cast<char>(kv::rdb::kEndOfSnapshot);
       kv::put_little(kv::rdb_checksum(buffer_, checksum_), 8, buffer_);
     }
     write_buffer();
     draft_ ? destination_.deliver(*draft_) : destination_.finish();
-    name_what_is_left_out(summaries[0].state);
+    name_what_is_left_out(store.with_catalog().head.state);
     environment_.notice(parts.size() > 1
                             ? fmt::format("exported {} keys of {} shards", keys_, parts.size())
                             : fmt::format("exported {} keys, up to log entry {}", keys_,
-                                          summaries[0].file.meta.last.index.value()));
+                                          parts[0].head.file.meta.last.index.value()));
   }
 
  private:
-  BackupSummary survey(const BackupPart& part) {
-    BackupSummary summary = or_throw(
-        read_backup(*part.file, part.name, [&](std::uint32_t database, const kv::Pair& pair) {
-          show_progress("reading", pair);
-          if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(database, pair);
-        }));
-    if (!kv::Feeds().restore(summary.state.feeds)) throw Damage(part.name + " has malformed feeds");
-    if (const std::string shard = name_of_shard(summary); !part.shard && !shard.empty())
-      environment_.notice(fmt::format("{} has only the keys of {}", part.name, shard));
-    return summary;
+  void survey(const StoreBackup::Part& part) {
+    const auto note = [&](std::uint32_t database, const kv::Pair& pair) {
+      show_progress("reading", pair);
+      if (options_.slots && !options_.database && database != 0) {
+        throw Failure(
+            fmt::format("database {} has keys, but a Redis Cluster has only one database. "
+                        "Nothing was written. Choose one with --database",
+                        database));
+      }
+      if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(target_of(database), pair);
+    };
+    StoreBackup::read(part, {.pair = note});
   }
+
+  std::uint32_t target_of(std::uint32_t database) const { return options_.slots ? 0 : database; }
 
   bool is_chosen(std::uint32_t database, std::string_view key) const {
     if (options_.database.value_or(database) != database) return false;
+    if (options_.slots && !options_.slots->contains(key_slot(key))) return false;
     const auto begins_key = [&](const std::string& prefix) { return key.starts_with(prefix); };
     return options_.prefixes.empty() || std::ranges::any_of(options_.prefixes, begins_key);
   }
@@ -118,9 +115,9 @@ class Export {
     if (feed != nullptr && feed->ttl_s != 0) return say_of_feed("is temporary, and not exported");
     if (feed != nullptr && !options_.prefixes.empty()) return say_of_feed("is not exported");
     if (rdb_) {
-      rdb_->put(database, pair, buffer_);
+      rdb_->put(target_of(database), pair, buffer_);
     } else {
-      select(database);
+      select(target_of(database));
       if (!commands_.put(pair, feed != nullptr, buffer_)) {
         return say_of_feed("is not exported, because RESTORE can't take it. --format rdb has it");
       }
@@ -129,6 +126,7 @@ class Export {
       say_of_feed("becomes a plain stream. Where that feed exists, it stays as it is");
     }
     if (pair.is_complete) ++keys_;
+    types_.insert(pair.type);
     if (buffer_.size() >= kBufferBytes) write_buffer();
   }
 
@@ -151,6 +149,23 @@ class Export {
                       : resp::write_request(loaded, buffer_);
   }
 
+  // The indexes come last, so that a server without search still takes all keys before them.
+  void add(const kv::IndexDefinitions& indexes) {
+    for (const auto& name : indexes.all() | std::views::keys) {
+      const std::uint32_t database = name.first;
+      if (options_.database.value_or(options_.slots ? 0 : database) != database) continue;
+      if (rdb_ || !options_.prefixes.empty()) {
+        environment_.notice(fmt::format(
+            "warning: the search index {} of database {} is not exported {}; create it again with "
+            "its aliases",
+            in_quotes(name.second), database, rdb_ ? "to an RDB file" : "with --prefix"));
+        continue;
+      }
+      select(target_of(database));
+      for (const Words& command : indexes.commands_of(name)) resp::write_request(command, buffer_);
+    }
+  }
+
   void write_buffer() {
     if (rdb_) checksum_ = kv::rdb_checksum(buffer_, checksum_);
     draft_ ? or_throw(draft_->append(buffer_)) : destination_.write(buffer_);
@@ -169,6 +184,10 @@ class Export {
     say_if(!state.caches.is_default(), "the settings caches and maxmemory-policy are not exported");
     say_if(!options_.prefixes.empty() && (has_functions_ || has_scripts_),
            "with --prefix, functions and scripts are not exported");
+    say_if(types_.contains(kv::Type::kJson),
+           "the documents need Holdfast, or a server with a JSON module, such as Redis 8");
+    say_if(types_.contains(kv::Type::kBloom),
+           "the Bloom filters need Holdfast, or a server with RedisBloom, such as Redis 8");
     if (!rdb_) return;
     say_if(options_.prefixes.empty() && has_scripts_,
            "Redis and Valkey don't load the scripts of SCRIPT LOAD from a file; load them again");
@@ -193,6 +212,7 @@ class Export {
   std::string buffer_;
   std::uint64_t checksum_ = 0;  // of the bytes before the buffer
   std::uint64_t keys_ = 0;
+  std::set<kv::Type> types_;
   bool has_functions_ = false;
   bool has_scripts_ = false;
 };
@@ -220,9 +240,9 @@ int export_data(Environment& environment, const Endpoints& endpoints, ExportOpti
   }
   if (options.file.empty()) {
     Cluster cluster(environment, endpoints);
-    DraftedBackup fetched =
-        fetch_store(environment, cluster, [&] { return make_spool(environment); });
-    Export(environment, options, destination).run(fetched.draft.file(), fetched.draft.path());
+    DraftedBackup fetched = fetch_store(
+        environment, cluster, [&] { return make_spool(environment); }, {}, options.is_partial);
+    Export(environment, options, destination).run(fetched.draft.file(), "the export");
   } else {
     BackupInput input(environment, options.file);
     Export(environment, options, destination).run(input.file(), input.name());

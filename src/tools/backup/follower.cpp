@@ -8,7 +8,9 @@
 #include "tools/backup/backup.hpp"
 #include "tools/backup/backup_fetch.hpp"
 #include "tools/backup/entry_source.hpp"
+#include "tools/backup/replay.hpp"
 #include "tools/backup/shard_archives.hpp"
+#include "tools/backup/store_archive.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/common/values.hpp"
 
@@ -38,6 +40,7 @@ class BaseFetcher {
 
   // Returns true if it has added a base backup to the archive.
   bool step() {
+    if (!archive_.has_base() && try_add_first_state()) return true;
     if (task_ && task_->is_done()) take_result();
     if (task_) return false;
     if (fetched_) return try_add();
@@ -77,6 +80,28 @@ class BaseFetcher {
     }
   }
 
+  // A new shard gets slots before a snapshot of it can be fetched. So if the archive has its log
+  // from the first entry on, the state in which it has joined the store becomes a base backup.
+  bool try_add_first_state() {
+    storage::Disk& disk = environment_.disk();
+    if (!archive_.head().last || !exists(disk, log_file_path(archive_.dir(), Index(1))))
+      return false;
+    const Archive log(disk, archive_.dir());
+    if (!log.gaps().empty()) return false;
+    Replay replay(kv::StateMachine(), {}, archive_.dir());
+    const auto has_joined = [&] { return replay.state().shards().catalog_version > 0; };
+    const auto apply = [&](const ArchivedEntry& next) {
+      replay.apply(next.entry, nullptr);
+      return !has_joined();
+    };
+    log.read(Index(1), apply, [](const Damage& error) { throw error; });
+    if (!has_joined()) return false;
+    storage::SnapshotDraft draft = archive_.draft_base("first-base");
+    replay.save(draft, environment_.random());
+    archive_.add_base(draft, or_throw(read_backup(draft.file(), draft.path())));
+    return true;
+  }
+
   // A base backup waits until the archive's log has reached it.
   bool try_add() {
     const BackupSummary& backup = fetched_->summary;
@@ -101,35 +126,38 @@ class BaseFetcher {
   Duration retry_pause_ = kBaseRetryMin;
 };
 
+// Keeps the log of one cluster.
 class Archiver {
  public:
-  Archiver(Environment& environment, Cluster& cluster, const ArchiveOptions& options)
+  // `duty` is null unless the cluster is known to be a shard.
+  Archiver(Environment& environment, Cluster& cluster, const ArchiveOptions& options,
+           const ShardDuty* duty)
       : environment_(environment),
         cluster_(cluster),
         archive_(environment.disk(), options.dir, options.keep, options.bytes_max),
-        source_(environment, cluster_),
+        source_(environment, cluster_, duty != nullptr && duty->from_birth),
         bases_(environment, cluster_, archive_),
-        is_subfolder_(cluster.shard() > kHomeShard),
+        duty_(duty),
         stall_max_(options.stall_max),
         when_working_(options.when_working) {}
 
-  // `beside` is called between its steps. Returns the exit code after an interruption.
-  int run(const std::function<void()>& beside = [] {}) {
+  // Returns the exit code after an interruption. Without a duty, it throws HasShards as soon as the
+  // cluster is a shard.
+  int run() {
     try {
-      follow(beside);
+      follow();
     } catch (const Interrupted&) {
       environment_.forget_interruption();
     }
-    return stop();
+    return duty_ != nullptr && duty_->is_replaced ? 0 : stop();
   }
 
  private:
-  // It ends only by an exception.
-  void follow(const std::function<void()>& beside) {
+  void follow() {
     const std::uint64_t limit = archive_.head().bytes_max;
     environment_.notice(fmt::format("{} keeps the last {}{}", archive_.dir(), time_as_text(keep()),
                                     limit == 0 ? "" : ", in at most " + size_as_text(limit)));
-    for (prune();; beside()) {
+    for (prune(); duty_ == nullptr || !duty_->is_stopping;) {
       try {
         const bool has_new_base = !is_disk_full_ && bases_.step();
         if (has_new_base || archive_.needs_pruning() || environment_.now() >= prune_due_) prune();
@@ -138,6 +166,7 @@ class Archiver {
       } catch (const DiskFull& full) {
         await_room(full);
       }
+      if (duty_ == nullptr && cluster_.shard()) throw HasShards("the store has shards");
       if (stall_max_ && environment_.now() - advanced_at_ > *stall_max_) {
         throw Failure(label_of(cluster_) +
                       fmt::format("the archive has not advanced for {} (--max-stall)",
@@ -156,9 +185,9 @@ class Archiver {
       if (!copied.is_much && !(is_confirmed && archive_.has_base())) environment_.pause(kPollPause);
     }
     if (!is_confirmed) environment_.notice("the cluster may have later entries");
-    environment_.notice(
-        label_of(cluster_) + "stopped; " +
-        Archive(environment_.disk(), archive_.dir(), environment_.unix_ms()).describe());
+    const Archive kept(environment_.disk(), archive_.dir(), environment_.unix_ms());
+    environment_.notice(label_of(cluster_) + "stopped; " +
+                        (duty_ == nullptr ? kept.describe() : kept.describe_as_part()));
     return archive_.has_base() ? 0 : 1;
   }
 
@@ -167,7 +196,13 @@ class Archiver {
     bool is_confirmed = false;  // the archive has all that was acknowledged before the call
   };
 
-  enum class Warning : std::uint8_t { kDiskFull, kLimitShortensKeep, kLimitTooSmall, kWrongClock };
+  enum class Warning : std::uint8_t {
+    kDiskFull,
+    kLimitShortensKeep,
+    kLimitTooSmall,
+    kWrongClock,
+    kGone
+  };
 
   Duration keep() const { return std::chrono::milliseconds(archive_.head().keep_ms); }
 
@@ -217,12 +252,24 @@ class Archiver {
                      difference_ms / 1000, own_ms < cluster_ms ? "behind" : "ahead of"));
   }
 
+  EntrySource::Delivery poll(bool confirms) {
+    try {
+      return source_.poll(archive_.head(), confirms);
+    } catch (const Failure&) {
+      if (duty_ == nullptr || !duty_->store_answers || !cluster_.group().is_gone()) throw;
+      warn(Warning::kGone,
+           label_of(cluster_) +
+               "another cluster has its addresses; waiting for `holdfast shard replace`");
+      return {};
+    }
+  }
+
   Copied copy_entries(bool confirms) {
-    const EntrySource::Delivery delivery = source_.poll(archive_.head(), confirms);
+    const EntrySource::Delivery delivery = poll(confirms);
     if (delivery.skip_to) {
-      if (cluster_.shard() > kHomeShard && !is_subfolder_)
-        throw Failure("the archive of a store needs nodes of shard 1 in --endpoints");
-      const ArchiveLogHeader gap = archive_.skip_to(delivery.skip_to, delivery.cluster);
+      if (duty_ == nullptr && cluster_.shard()) return {};
+      const ArchiveLogHeader gap = archive_.skip_to(delivery.skip_to, delivery.cluster,
+                                                    duty_ == nullptr ? 0 : duty_->generation);
       if (!gap.previous) return {};
       environment_.notice(
           label_of(cluster_) +
@@ -251,7 +298,7 @@ class Archiver {
   ArchiveWriter archive_;
   EntrySource source_;
   BaseFetcher bases_;
-  bool is_subfolder_;  // see ShardArchivers
+  const ShardDuty* duty_;
   std::optional<Duration> stall_max_;
   std::function<void()> when_working_;
   Instant advanced_at_ = environment_.now();
@@ -268,13 +315,18 @@ int keep_archive(Environment& environment, const Endpoints& endpoints,
   if (options.dir == "-") throw BadValue("--follow needs a folder");
   Cluster cluster(environment, endpoints);
   cluster.accept_shards();
-  Archiver home(environment, cluster, options);
-  ShardArchivers others(environment, cluster, options,
-                        [](Environment& own, Cluster& shard, const ArchiveOptions& its_options) {
-                          return Archiver(own, shard, its_options).run();
-                        });
-  const int exit_code = home.run([&] { others.step(); });
-  return std::max(exit_code, others.stop());
+  storage::Disk& disk = environment.disk();
+  try {
+    if (!is_archive(disk, options.dir) || folders_of_archive(disk, options.dir).size() == 1)
+      return Archiver(environment, cluster, options, nullptr).run();
+  } catch (const HasShards&) {
+    cluster.take_node();
+  }
+  const auto keep = [](Environment& own, Cluster& shard, const ArchiveOptions& its_options,
+                       const ShardDuty& duty) {
+    return Archiver(own, shard, its_options, &duty).run();
+  };
+  return ShardArchivers(environment, endpoints, cluster.group(), options, keep).run();
 }
 
 }  // namespace holdfast::tools

@@ -134,8 +134,13 @@ std::string readable(std::string_view bytes) {
   return text;
 }
 
-std::string entry_as_json(Index index, const raft::Entry& entry) {
+std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard,
+                          const std::string& name) {
   boost::json::object json = describe(entry).json;
+  if (shard) {
+    json["shard"] = shard.value();
+    json["entry"] = name;
+  }
   json["index"] = index.value();
   json["term"] = entry.term.value();
   return boost::json::serialize(json);

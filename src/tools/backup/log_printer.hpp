@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 
+#include "base/slot.hpp"
 #include "storage/log/scan.hpp"
 
 namespace holdfast::tools {
@@ -22,7 +23,9 @@ using TextSink = std::function<void(const std::string&)>;
 
 // Returns the bytes as LogPrinter shows an argument.
 std::string readable(std::string_view bytes);
-std::string entry_as_json(Index index, const raft::Entry& entry);
+// The entry of a shard also has its `name` for --until.
+std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard = {},
+                          const std::string& name = {});
 
 // Prints the records of a log in the order in which they were written, including entries that were
 // overwritten later. Bytes that are not printable ASCII appear as \xNN; long arguments are

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "kv/index/index_commands.hpp"
 #include "kv/request/transaction.hpp"
 #include "script/sha1.hpp"
 
@@ -129,6 +130,10 @@ bool LogSearch::has_key(const kv::Call& call) const {
     return std::ranges::any_of(call.args.subspan(3), is_wanted) ||
            std::ranges::any_of(keys_, is_in_source);
   }
+  if (call.row->name == kv::kDeleteIndexed)
+    return std::ranges::any_of(call.args.subspan(2), is_wanted);
+  // IMPORT SPAN needs the same rights as a flush, but changes nothing itself.
+  if (call.row->reach == kv::Reach::kOwnSlots) return false;
   bool has_keys = false, is_found = false;
   kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {
     has_keys = true;

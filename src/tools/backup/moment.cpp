@@ -152,7 +152,7 @@ Moment read_moment_option(Environment& environment, std::string_view option,
   try {
     const Moment moment = read_moment(text, environment.unix_ms(), last_entry);
     // A large index may have been meant as Unix time.
-    if (!moment.index || moment.index.value() >= kUnixSecondsMin) {
+    if (moment.index ? moment.index.value() >= kUnixSecondsMin : text != moment.to_string()) {
       environment.notice(fmt::format("{} '{}' is read as {}", option, text, moment.to_string()));
     }
     return moment;

@@ -36,7 +36,7 @@ kv::RdbHead RdbExport::load(const kv::Pair& pair) {
   if (auto* stream = pair.piece == 0 ? nullptr : kv::find_in<collection::Stream>(part_)) {
     collection::Garbage garbage;
     if (stream->count() > 0) stream->trim(0, stream->count(), garbage);
-  } else {
+  } else if (pair.piece == 0 || !kv::is_structure(pair.type)) {
     part_ = kv::make_content(pair.type);
   }
   if (!kv::add_piece(part_, pair.value)) throw Damage("the backup has a malformed value");
@@ -49,6 +49,7 @@ kv::RdbHead RdbExport::load(const kv::Pair& pair) {
 
 void RdbExport::survey(std::uint32_t database, const kv::Pair& pair) {
   highest_database_ = std::max(highest_database_, database);
+  if (kv::is_structure(pair.type)) return;
   const bool may_differ = pair.type == kv::Type::kHash || pair.type == kv::Type::kStream;
   if (!may_differ && !is_in_pieces(pair)) return;
   kv::RdbHead part = load(pair);
@@ -111,6 +112,12 @@ void RdbExport::put(std::uint32_t database, const kv::Pair& pair, std::string& o
     return kv::put_rdb_string(pair.value, out);
   }
   kv::RdbHead head = load(pair);
+  if (kv::is_structure(pair.type)) {
+    if (!pair.is_complete) return;
+    put_key(database, pair, head.type, out);
+    kv::put_rdb_items(head, part_, out);
+    return;
+  }
   if (is_in_pieces(pair)) head = heads_.at({database, std::string(pair.key)});
   head.has_short_lengths = server_ != nullptr && server_->has_short_lengths;
   if (head.first_ms != 0 && drops_field_expiries_) {

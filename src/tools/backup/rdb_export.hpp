@@ -13,7 +13,8 @@
 namespace holdfast::tools {
 
 // Writes the keys of a backup as an RDB file. The backup is read twice: survey() gets all pairs,
-// and then put() gets them. Memory holds one pair at a time, and the groups of one stream.
+// and then put() gets them. Memory holds one pair at a time, and one document, one filter,
+// or the groups of one stream.
 class RdbExport {
  public:
   // Fields of hashes that have expired at `now_ms` are left out.

@@ -49,22 +49,6 @@ Failure log_is_too_short(const std::string& folder, Index last, Index until) {
                   folder, last.value(), until.value()));
 }
 
-// `backup --follow` is a little behind the cluster. If it seems to be running, this waits for a
-// moment that has just passed.
-void await_moment(Environment& environment, Archive& archive, const Moment& moment) {
-  constexpr std::uint64_t kRecentMs = 5'000;
-  constexpr auto kPause = std::chrono::milliseconds(100);
-  const std::uint64_t now_ms = environment.unix_ms();
-  if (moment.index || moment.unix_ms > now_ms || archive.head().complete_ms + kRecentMs < now_ms) {
-    return;
-  }
-  const auto end = environment.now() + std::chrono::milliseconds(kRecentMs);
-  while (archive.head().complete_ms < moment.unix_ms && environment.now() < end) {
-    environment.pause(kPause);
-    archive = Archive(environment.disk(), archive.dir(), now_ms);
-  }
-}
-
 // Loads the newest base backup that is sound and leads to the moment. Returns the last entry that
 // follows it without a gap, too.
 std::pair<Replay, Index> load_best_base(Environment& environment, const Archive& archive,
@@ -202,14 +186,8 @@ Replay replay_archive(Environment& environment, const Archive& archive, const Mo
   return std::move(replay);
 }
 
-void save_moment(Environment& environment, const std::string& dir, const ReplayOptions& options,
-                 storage::SnapshotDraft& draft) {
-  Archive archive(environment.disk(), dir, environment.unix_ms());
-  const Moment moment =
-      options.until.empty()
-          ? Moment{.index = archive.head().last.next()}
-          : read_moment_option(environment, "--until", options.until, archive.last_known());
-  await_moment(environment, archive, moment);
+void save_moment(Environment& environment, const Archive& archive, const Moment& moment,
+                 const ReplayOptions& options, storage::SnapshotDraft& draft) {
   Replay replay = replay_archive(environment, archive, moment, options);
   const raft::Position end = replay.end().last;
   const std::string name = fmt::format("{}-{}", end.index.value(), end.term.value());

@@ -48,9 +48,9 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
 Replay replay_archive(Environment& environment, const Archive& archive, const Moment& moment,
                       const ReplayOptions& options = {});
 
-// Writes a backup of the state at `options.until` to an empty draft. All backups of the same entry
-// have the same number, so nodes that were restored from them form one cluster.
-void save_moment(Environment& environment, const std::string& dir, const ReplayOptions& options,
-                 storage::SnapshotDraft& draft);
+// Writes a backup of that state to an empty draft. All backups of the same entry have the same
+// number, so nodes that were restored from them form one cluster.
+void save_moment(Environment& environment, const Archive& archive, const Moment& moment,
+                 const ReplayOptions& options, storage::SnapshotDraft& draft);
 
 }  // namespace holdfast::tools

@@ -3,111 +3,220 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
+#include <utility>
 
-#include "base/integer.hpp"
-#include "base/planted.hpp"
-#include "tools/backup/archive.hpp"
+#include "tools/backup/store_archive.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools {
+namespace {
 
-std::string archive_of_shard(const std::string& dir, ShardId shard) {
-  return shard == kHomeShard ? dir : fmt::format("{}/shard-{}", dir, shard.value());
+constexpr auto kStoreLookInterval = std::chrono::milliseconds(250);
+// A task may notice that its shard has another log before the store says so.
+constexpr auto kFailedTaskGrace = std::chrono::seconds(2);
+
+std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
+  return shard.fields.number("generation");
 }
 
-std::vector<ShardId> shards_of_archive(storage::Disk& disk, const std::string& dir) {
-  if (!is_archive(disk, dir)) return {};
-  const std::vector<std::string> names = list_archive(disk, dir).others;
-  std::vector<ShardId> shards{kHomeShard};
-  for (std::uint64_t number = 2; number <= kShardsMax; ++number) {
-    if (std::ranges::count(names, fmt::format("shard-{}", number)) > 0) shards.emplace_back(number);
-  }
-  return shards;
+}  // namespace
+
+// A new log gets the settings that the archive remembers.
+ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoints,
+                               client::Group known, ArchiveOptions options, Keep keep)
+    : environment_(environment),
+      endpoints_(endpoints),
+      known_(std::move(known)),
+      options_(std::move(options)),
+      keep_(std::move(keep)),
+      begun_at_(environment.now()) {
+  storage::Disk& disk = environment.disk();
+  auto lock = disk.lock(options_.dir + "/shards.lock");
+  if (!lock && lock.error().kind == storage::IoError::Kind::kLocked)
+    throw Failure("another `holdfast backup --follow` writes to " + options_.dir);
+  lock_ = or_throw(std::move(lock));
+  const std::string later_home = options_.dir + "/shard-1";
+  const ArchiveHead home =
+      read_archive_head(disk, is_archive(disk, later_home) ? later_home : options_.dir);
+  if (!options_.keep) options_.keep = std::chrono::milliseconds(home.keep_ms);
+  if (!options_.bytes_max) options_.bytes_max = home.bytes_max;
 }
 
-ReplayOptions for_all_shards(Environment& environment, const std::string& dir,
-                             ReplayOptions options) {
-  const std::string text = options.until;
-  if (text.empty()) return options;
-  const std::size_t slash = text.find('/');
-  const auto shard = parse_unsigned<std::uint64_t>(text.substr(0, slash));
-  const auto index = parse_unsigned<std::uint64_t>(text.substr(slash + 1));
-  std::uint64_t time_ms = 0;
-  if (slash != std::string::npos && shard && index) {
-    if (planted(Bug::kRestoreCutsByIndex)) return options.until = std::to_string(*index), options;
-    const Archive archive(environment.disk(), archive_of_shard(dir, ShardId(*shard)));
-    const auto note_time = [&](const ArchivedEntry& entry) {
-      if (entry.index == Index(*index)) time_ms = entry.time_ms;
-      return false;
-    };
-    archive.read(Index(*index), note_time, [](const Damage& error) { throw error; });
-    if (time_ms == 0) throw Failure(fmt::format("{} has no entry {}", archive.dir(), *index));
-  } else {
-    time_ms = read_moment(text, environment.unix_ms(), {}).unix_ms;
-  }
-  if (time_ms == 0) {
-    throw BadValue(
-        "--until: each shard has a log of its own. Name a time, or SHARD/INDEX such as 2/" + text);
-  }
-  options.until = local_time_text(time_ms);
-  return options;
-}
-
-void ShardArchivers::step() {
-  for (auto& [shard, running] : running_) {
-    if (running.task->is_done()) running.task->join();
-  }
-  if (home_.shard() > kHomeShard || (!home_.shard() && running_.empty()) ||
-      environment_.now() < search_due_)
-    return;
-  search_due_ = environment_.now() + std::chrono::seconds(1);
+int ShardArchivers::run() {
   try {
-    find_shards();
-  } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the home shard's archiver tells why
+    for (;; environment_.pause(kStoreLookInterval)) {
+      look_at_store();
+      check_tasks();
+    }
+  } catch (const Interrupted&) {
+    environment_.forget_interruption();
   }
-}
-
-void ShardArchivers::find_shards() {
-  Store store(environment_, home_, {Choice::kLeaderFirst, Duration()});
-  std::erase_if(running_, [&](const auto& running) {
-    const client::ShardMap::Shard* shard = store.map().find(running.first);
-    return shard == nullptr || shard->cluster != running.second.cluster;
-  });
-  for (const client::ShardMap::Shard& shard : store.map().shards) {
-    if (shard.id == kHomeShard || shard.cluster == 0 || running_.contains(shard.id)) continue;
-    ArchiveOptions options = options_;
-    options.dir = archive_of_shard(options_.dir, shard.id);
-    options.when_working = nullptr;
-    set_aside_if_other(options.dir, shard.cluster);
-    Running& running = running_[shard.id];
-    running.cluster = shard.cluster;
-    running.task = environment_.spawn(
-        [this, &running, options, group = store.at(shard.id).group()](Environment& own) {
-          Cluster cluster(own, group, home_.access());
-          running.exit_code = keep_(own, cluster, options);
-        });
-  }
-}
-
-// A shard may be added again after its removal, or replaced. Its log then begins anew.
-void ShardArchivers::set_aside_if_other(const std::string& dir, std::uint64_t cluster) {
-  storage::Disk& disk = environment_.disk();
-  const std::uint64_t before = is_archive(disk, dir) ? Archive(disk, dir).head().cluster : 0;
-  if (before == 0 || before == cluster) return;
-  const std::string aside = fmt::format("{}-{:016x}", dir, before);
-  or_throw(disk.rename(dir, aside));
-  or_throw(disk.sync_dir(options_.dir));
-  environment_.notice(
-      fmt::format("another cluster is that shard now; its earlier moments are in {}", aside));
-}
-
-int ShardArchivers::stop() {
-  int exit_code = 0;
-  for (auto& [shard, running] : running_) {
-    running.task.reset();
+  // A shard may have got slots since the last look.
+  if (!running_.empty()) look_at_store();
+  int exit_code = running_.empty() ? 1 : 0;
+  for (Running& running : running_ | std::views::values) running.duty.is_stopping = true;
+  for (Running& running : running_ | std::views::values) {
+    running.task->join();
     exit_code = std::max(exit_code, running.exit_code);
   }
   return exit_code;
+}
+
+void ShardArchivers::check_tasks() {
+  const Instant now = environment_.now();
+  if (running_.empty() && now - begun_at_ > options_.stall_max.value_or(Duration::max()))
+    throw Failure("the archive has not advanced (--max-stall): " + trouble_);
+  for (Running& running : running_ | std::views::values) {
+    if (!running.task->is_done()) continue;
+    if (!running.failed_at) running.failed_at = now;
+    if (now - *running.failed_at >= kFailedTaskGrace) running.task->join();
+  }
+}
+
+// Shard 1 is asked first.
+void ShardArchivers::look_at_store() {
+  for (Running& running : running_ | std::views::values) {
+    if (const auto map = ask(running.contact.value())) return follow(running.contact.value(), *map);
+  }
+  for (Running& running : running_ | std::views::values) running.duty.store_answers = false;
+  if (running_.empty()) look_at_endpoints();
+}
+
+// The addresses may lead to any shards, also to one that the archive does not know yet.
+void ShardArchivers::look_at_endpoints() {
+  const std::string reported = trouble_;
+  std::size_t foreign = 0;
+  for (const Address& address : known_.addresses()) {
+    Cluster contact(environment_, client::Group({address}), endpoints_.access);
+    contact.accept_shards();
+    contact.group().pin(expected_at(address));
+    const auto map = ask(contact);
+    if (!map && first_met_ == 0) first_met_ = contact.group().cluster();
+    if (map && is_of_archive(*map)) return follow(contact, *map);
+    if (map) ++foreign;
+  }
+  if (2 * foreign > endpoints_.addresses.size()) {
+    throw Failure(fmt::format(
+        "--endpoints leads to another store; the archive belongs to cluster {:016x}. A restored "
+        "store needs a new archive, too",
+        read_archive_head(environment_.disk(), options_.dir).cluster));
+  }
+  if (trouble_ != reported) environment_.notice("waiting for the store: " + trouble_);
+}
+
+// Returns the cluster that may get the password at this address, or zero for any. Beside the first
+// one that was met, only a shard can belong to the store.
+std::uint64_t ShardArchivers::expected_at(const Address& address) {
+  constexpr auto kAnswerTime = std::chrono::seconds(3);
+  if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
+  try {
+    Link link(environment_, {address, {.tls = endpoints_.access.tls}}, kAnswerTime);
+    const resp::Value id = link.call({"RAFT", "ID"}, kAnswerTime);
+    return client::shard_in(id) ? client::cluster_id_in(id).value_or(first_met_) : first_met_;
+  } catch (const LinkLost&) {
+    return first_met_;
+  }
+}
+
+// DBSIZE is a linearizable read, so a node that lags or is cut off gives no answer.
+std::optional<client::ShardMap> ShardArchivers::ask(Cluster& contact) {
+  try {
+    return contact.run({Choice::kAny, Duration()}, [](Cluster::Node& node) {
+      node.link.demand({"DBSIZE"}, std::chrono::seconds(3));
+      return client::ShardMap::of(node.link.demand({"SHARD", "STATUS"}));
+    });
+  } catch (const LinkLost& lost) {
+    trouble_ = lost.what();
+  } catch (const Interrupted&) {
+    throw;
+  } catch (const Failure& failure) {
+    if (running_.empty() && !contact.group().is_gone()) throw;
+    trouble_ = failure.what();
+  }
+  return std::nullopt;
+}
+
+// A restored store has forgotten the ids of all its former clusters.
+bool ShardArchivers::is_of_archive(const client::ShardMap& map) const {
+  storage::Disk& disk = environment_.disk();
+  const std::vector<ShardFolder> folders = folders_of_archive(disk, options_.dir);
+  bool is_empty = true;
+  for (const ShardFolder& folder : folders) {
+    const std::uint64_t cluster = read_archive_head(disk, folder.dir).cluster;
+    if (cluster == 0) continue;
+    if (std::ranges::count(map.shards, cluster, &client::ShardMap::Shard::cluster) > 0) return true;
+    is_empty = false;
+  }
+  return is_empty;
+}
+
+bool ShardArchivers::is_followed(const client::ShardMap::Shard& shard) const {
+  const auto found = running_.find(shard.id);
+  return found != running_.end() && found->second.cluster == shard.cluster &&
+         found->second.duty.generation >= generation_in(shard);
+}
+
+// Another shard may have an old copy of the catalog, so it can't end any log but that of shard 1.
+void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
+  const bool is_from_home = contact.shard() <= kHomeShard;
+  const bool is_new_archive =
+      running_.empty() && read_archive_head(environment_.disk(), options_.dir).cluster == 0;
+  Store store(environment_, contact, map);
+  for (const client::ShardMap::Shard& shard : map.shards) {
+    if (shard.cluster == 0 || is_followed(shard)) continue;
+    if (running_.contains(shard.id)) {
+      if (!is_from_home && shard.id != kHomeShard) continue;
+      running_.at(shard.id).duty.is_replaced = true;
+      running_.erase(shard.id);
+    }
+    start(shard, store.at(shard.id).group(), is_new_archive);
+  }
+  if (is_from_home)
+    std::erase_if(running_,
+                  [&](const auto& running) { return map.find(running.first) == nullptr; });
+  for (Running& running : running_ | std::views::values) running.duty.store_answers = true;
+}
+
+void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group group,
+                           bool is_new_archive) {
+  group.consider_those_of(known_);
+  Running& running = running_[shard.id];
+  running.cluster = shard.cluster;
+  running.duty.generation = generation_in(shard);
+  running.duty.from_birth = !is_new_archive && shard.id != kHomeShard;
+  running.contact.emplace(environment_, group, endpoints_.access);
+  ArchiveOptions options = options_;
+  options.dir = choose_folder(shard, running.duty);
+  running.task = environment_.spawn([this, &running, options, group](Environment& own) {
+    Cluster cluster(own, group, endpoints_.access);
+    running.exit_code = keep_(own, cluster, options, running.duty);
+  });
+}
+
+// A shard may be added again after its removal, or replaced. Its log then begins anew.
+std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty) {
+  storage::Disk& disk = environment_.disk();
+  std::optional<std::string> chosen;
+  for (const ShardFolder& folder : folders_of_archive(disk, options_.dir)) {
+    if (folder.shard != shard.id) continue;
+    const ArchiveHead head = read_archive_head(disk, folder.dir);
+    if (head.cluster == 0 && !chosen) chosen = folder.dir;
+    if (head.cluster != shard.cluster) continue;
+    duty.from_birth = false;
+    if (head.generation < duty.generation) continue;
+    duty.generation = head.generation;
+    chosen = folder.dir;
+  }
+  if (chosen) return *chosen;
+  std::string dir = fmt::format("{}/shard-{}", options_.dir, shard.id.value());
+  if (!is_archive(disk, dir)) return dir;
+  const std::string aside = dir + "-" + tag_of_log(read_archive_head(disk, dir));
+  or_throw(disk.rename(dir, aside));
+  or_throw(disk.sync_dir(options_.dir));
+  environment_.notice(
+      fmt::format("shard {} has a new log; the earlier one stays in {}", shard.id.value(), aside));
+  return dir;
 }
 
 }  // namespace holdfast::tools

@@ -1,54 +1,67 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <string>
-#include <vector>
 
 #include "tools/backup/backup.hpp"
 
-// The archive of a store with several shards is that of the home shard, with a subfolder `shard-N`
-// for each other one. So an archive goes on when its store gets shards.
 namespace holdfast::tools {
 
-std::string archive_of_shard(const std::string& dir, ShardId shard);
-// The shards that have an archive, in order. Returns none if `dir` is no archive.
-std::vector<ShardId> shards_of_archive(storage::Disk& disk, const std::string& dir);
-// Returns options whose `until` means the same moment in all shards' archives: a time. The user may
-// also write SHARD/INDEX for the time of that entry.
-ReplayOptions for_all_shards(Environment& environment, const std::string& dir,
-                             ReplayOptions options);
+// The task that keeps the log of one shard shares this with ShardArchivers.
+struct ShardDuty {
+  std::uint64_t generation = 0;  // see ArchiveHead
+  bool from_birth = false;       // see EntrySource
+  // While the store answers, another cluster at the shard's addresses is its coming replacement.
+  std::atomic<bool> store_answers = true;
+  std::atomic<bool> is_replaced = false;  // it has no last entries to wait for
+  std::atomic<bool> is_stopping = false;
+};
 
-// Keeps the archives of all shards but the home shard, each in a task, also of those that are added
-// later, and until they leave. The destructor stops them as Ctrl-C does.
+// Keeps a log of each shard of a store, each in a task, while shards come, go and are replaced.
 class ShardArchivers {
  public:
-  // `keep` keeps one archive until it is interrupted, and returns its exit code.
-  using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&)>;
+  // Keeps one log until it is stopped, and returns its exit code.
+  using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, const ShardDuty&)>;
 
-  ShardArchivers(Environment& environment, Cluster& home, const ArchiveOptions& options, Keep keep)
-      : environment_(environment), home_(home), options_(options), keep_(std::move(keep)) {}
+  // `known` may have further addresses than the user has named. REQUIRES: the archive exists.
+  ShardArchivers(Environment& environment, const Endpoints& endpoints, client::Group known,
+                 ArchiveOptions options, Keep keep);
 
-  // Must be called often. Throws what one of the tasks has thrown.
-  void step();
-  // Returns the highest exit code.
-  int stop();
+  // Runs until it is interrupted, and returns the highest exit code. Throws what a task has thrown.
+  int run();
 
  private:
   struct Running {
     std::uint64_t cluster = 0;
+    ShardDuty duty;
+    std::optional<Cluster> contact;  // for questions about the store
+    std::optional<Instant> failed_at;
     int exit_code = 1;
     std::unique_ptr<Task> task;
   };
 
-  void find_shards();
-  void set_aside_if_other(const std::string& dir, std::uint64_t cluster);
+  void look_at_store();
+  void look_at_endpoints();
+  std::uint64_t expected_at(const Address& address);
+  std::optional<client::ShardMap> ask(Cluster& contact);
+  bool is_of_archive(const client::ShardMap& map) const;
+  bool is_followed(const client::ShardMap::Shard& shard) const;
+  void follow(Cluster& contact, const client::ShardMap& map);
+  void start(const client::ShardMap::Shard& shard, client::Group group, bool is_new_archive);
+  std::string choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty);
+  void check_tasks();
 
   Environment& environment_;
-  Cluster& home_;
-  const ArchiveOptions& options_;
+  const Endpoints& endpoints_;
+  client::Group known_;
+  std::uint64_t first_met_ = 0;  // a cluster at the endpoints that could not describe its store
+  ArchiveOptions options_;
   Keep keep_;
-  Instant search_due_;
+  std::unique_ptr<storage::Lock> lock_;
+  Instant begun_at_;
+  std::string trouble_;  // why the last question has failed
   std::map<ShardId, Running> running_;
 };
 

@@ -8,9 +8,9 @@
 
 #include "tools/backup/archive.hpp"
 #include "tools/backup/backup.hpp"
-#include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
-#include "tools/backup/shard_archives.hpp"
+#include "tools/backup/store_backup.hpp"
+#include "tools/backup/store_history.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -32,8 +32,9 @@ std::string time_text(std::uint64_t unix_ms) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", time);
 }
 
-std::string summary_text(const std::string& path, const BackupSummary& backup, const Sums& sums) {
-  std::string lines = path + ": complete and undamaged\n";
+std::string summary_text(const std::string& path, const BackupSummary& backup, const Sums& sums,
+                         bool is_whole) {
+  std::string lines = path + (is_whole ? ": complete and undamaged\n" : ": undamaged\n");
   const auto row = [&](const char* name, const std::string& text) {
     lines += fmt::format("{:<13} {}\n", name, text);
   };
@@ -50,7 +51,8 @@ std::string summary_text(const std::string& path, const BackupSummary& backup, c
   return lines;
 }
 
-std::string summary_json(const std::string& path, const BackupSummary& backup, const Sums& sums) {
+boost::json::object summary_json(const std::string& path, const BackupSummary& backup,
+                                 const Sums& sums) {
   boost::json::object object;
   object["file"] = path;
   object["bytes"] = backup.file_bytes;
@@ -65,10 +67,10 @@ std::string summary_json(const std::string& path, const BackupSummary& backup, c
   object["value_bytes"] = sums.value_bytes;
   object["sessions"] = backup.state.sessions;
   object["cluster_time_ms"] = backup.state.cluster_time_ms;
-  return boost::json::serialize(object) + "\n";
+  return object;
 }
 
-std::string archive_json(const Archive& archive, std::uint64_t entries) {
+boost::json::object archive_json(const Archive& archive, std::uint64_t entries) {
   boost::json::array ranges, gaps;
   for (const ArchiveSpan& span : archive.spans()) {
     ranges.emplace_back(boost::json::object{{"from_index", span.base.index.value()},
@@ -89,14 +91,20 @@ std::string archive_json(const Archive& archive, std::uint64_t entries) {
   object["entries"] = entries;
   object["ranges"] = std::move(ranges);
   object["gaps"] = std::move(gaps);
-  return boost::json::serialize(object) + "\n";
+  return object;
 }
 
-// Returns the exit code, and adds the report for the user if it is zero. Adds the shards that
-// the base backups of a home shard know.
-int verify_archive(Environment& environment, const std::string& dir, bool json,
-                   std::vector<std::string>& reports, kv::ShardGroups& known) {
-  const Archive archive(environment.disk(), dir, environment.unix_ms());
+// The result in both forms. Only a store with shards has `store`.
+struct VerifyReport {
+  std::vector<std::string> paragraphs;
+  boost::json::array shards;
+  boost::json::object store;
+};
+
+// Returns the exit code, and adds to `result` if it is zero.
+int verify_archive(Environment& environment, const ShardLog& log, bool is_part,
+                   VerifyReport& result) {
+  const Archive& archive = log.archive;
   int exit_code = 0;
   const auto report = [&](const Failure& error) {
     environment.notice(error.what());
@@ -108,8 +116,6 @@ int verify_archive(Environment& environment, const std::string& dir, bool json,
     try {
       const BackupSummary backup = or_throw(read_backup(*archive.open(base.path), base.path));
       archive.check_base(base, backup.file.meta, backup.state.cluster_time_ms);
-      if (kv::ShardState shards = shards_in(backup); shards.own == kHomeShard)
-        known.merge(shards.groups);
     } catch (const Failure& error) {
       report(error);
     }
@@ -123,65 +129,92 @@ int verify_archive(Environment& environment, const std::string& dir, bool json,
   if (environment.has_terminal()) line.show("");
   if (exit_code != 0) return exit_code;
   if (archive.head_damage()) throw Damage(*archive.head_damage());
-  if (archive.bases().empty()) throw Failure(archive.dir() + " has no base backup yet");
-  reports.push_back(
-      json ? archive_json(archive, entries)
-           : fmt::format("{}: undamaged, with {} base backups and {} log entries of cluster {}\n{}",
-                         dir, archive.bases().size(), entries, hex16(archive.head().cluster),
-                         archive.describe()));
+  if (archive.bases().empty()) return 0;
+  boost::json::object json = archive_json(archive, entries);
+  if (is_part) json["shard"] = log.shard.value();
+  result.shards.emplace_back(std::move(json));
+  result.paragraphs.push_back(
+      fmt::format("{}: undamaged, with {} base backups and {} log entries of cluster {}\n{}",
+                  archive.dir(), archive.bases().size(), entries, hex16(archive.head().cluster),
+                  is_part ? archive.describe_as_part() : archive.describe()));
   return 0;
 }
 
-int verify_archives(Environment& environment, const std::string& dir, bool json,
-                    std::vector<std::string>& reports) {
-  const std::vector<ShardId> shards = shards_of_archive(environment.disk(), dir);
-  int exit_code = 0;
-  kv::ShardGroups known;
-  for (const ShardId shard : shards)
-    exit_code = std::max(
-        exit_code, verify_archive(environment, archive_of_shard(dir, shard), json, reports, known));
-  for (const ShardId shard : shards) known.erase(shard);
-  if (known.empty()) return exit_code;
-  throw Damage(fmt::format("{} is missing", archive_of_shard(dir, known.begin()->first)));
+void report_history(const StoreHistory& history, VerifyReport& result) {
+  boost::json::array ranges, gaps;
+  for (const StoreHistory::Period& period : history.periods()) {
+    boost::json::object json{{"from_ms", period.from_ms}, {"to_ms", period.to_ms}};
+    boost::json::array shards;
+    for (const ShardId shard : period.missing) shards.emplace_back(shard.value());
+    if (!shards.empty()) json["shards"] = shards;
+    (shards.empty() ? ranges : gaps).emplace_back(std::move(json));
+  }
+  if (ranges.empty())
+    throw Failure("the archive has no moment of all shards yet\n" + history.describe());
+  result.store["ranges"] = std::move(ranges);
+  result.store["gaps"] = std::move(gaps);
+  result.paragraphs.push_back("the whole store:\n" + history.describe());
 }
 
-void verify_file(Environment& environment, const std::string& path, bool json,
-                 std::vector<std::string>& reports) {
+int verify_archives(Environment& environment, const std::string& dir, VerifyReport& result) {
+  const StoreArchive archive(environment, dir);
+  const StoreHistory history(archive);
+  std::set<ShardId> absent = history.last_owners();
+  int exit_code = 0;
+  for (const ShardLog& log : archive.logs()) {
+    exit_code = std::max(exit_code, verify_archive(environment, log, history.has_shards(), result));
+    absent.erase(log.shard);
+  }
+  if (exit_code != 0) return exit_code;
+  if (result.shards.empty()) throw Failure(dir + " has no base backup yet");
+  if (!absent.empty())
+    throw Damage(fmt::format("{}/shard-{} is missing\n{}", dir, absent.begin()->value(),
+                             history.describe()));
+  if (history.has_shards()) report_history(history, result);
+  return 0;
+}
+
+void verify_file(Environment& environment, const std::string& path, VerifyReport& result) {
   BackupInput input(environment, path);
-  const std::vector<BackupPart> parts = parts_of(input.file(), input.name());
-  std::vector<ShardId> owners(kSlotCount);
-  for (const BackupPart& part : parts) {
+  const StoreBackup store(input.file(), input.name());
+  // The snapshot of one node is not meant to have the other shards.
+  const bool is_whole = store.missing().empty() || !has_parts(input.file());
+  for (const StoreBackup::Part& part : store.parts()) {
     Sums sums;
     const auto add = [&](std::uint32_t, const kv::Pair& pair) {
       if (pair.is_complete) sums.key_bytes += pair.key.size();
       sums.value_bytes += pair.value.size();
     };
-    const BackupSummary backup = or_throw(read_backup(*part.file, part.name, add));
-    reports.push_back((json ? summary_json : summary_text)(part.name, backup, sums));
-    const kv::ShardState shards = shards_in(backup);
-    for (std::uint16_t slot = 0; part.shard && slot < kSlotCount; ++slot) {
-      if (shards.slots.range_of(slot).owner == part.shard &&
-          std::exchange(owners[slot], part.shard))
-        throw Damage(fmt::format("in {}, slot {} has two owners", input.name(), slot));
-    }
+    const BackupSummary backup = StoreBackup::read(part, {.pair = add});
+    result.paragraphs.push_back(summary_text(part.stored.name, backup, sums, is_whole));
+    result.shards.emplace_back(summary_json(part.stored.name, backup, sums));
   }
+  if (store.missing().empty()) return;
+  result.paragraphs.push_back(fmt::format("{} is partial: it lacks the keys of {}\n", input.name(),
+                                          store.describe_missing()));
+  boost::json::array missing;
+  for (const auto& [shard, slots] : store.missing())
+    missing.emplace_back(
+        boost::json::object{{"shard", shard.value()}, {"slots", slots.within(SlotSpan()).text()}});
+  (is_whole ? result.shards.front().as_object() : result.store)["missing"] = std::move(missing);
 }
 
 }  // namespace
 
 int verify(Environment& environment, const std::string& path, bool json) {
-  std::vector<std::string> reports;  // one for each shard
+  VerifyReport result;
   if (!is_archive(environment.disk(), path)) {
-    verify_file(environment, path, json, reports);
-  } else if (const int exit_code = verify_archives(environment, path, json, reports);
-             exit_code != 0) {
+    verify_file(environment, path, result);
+  } else if (const int exit_code = verify_archives(environment, path, result); exit_code != 0) {
     return exit_code;
   }
-  if (!json || reports.size() == 1) {
-    environment.print(fmt::format("{}", fmt::join(reports, "\n")));
+  if (!json) {
+    environment.print(fmt::format("{}", fmt::join(result.paragraphs, "\n")));
+  } else if (result.shards.size() == 1 && result.store.empty()) {
+    environment.print(boost::json::serialize(result.shards.front()) + "\n");
   } else {
-    for (std::string& report : reports) report.pop_back();
-    environment.print(fmt::format("{{\"shards\":[{}]}}\n", fmt::join(reports, ",")));
+    result.store["shards"] = std::move(result.shards);
+    environment.print(boost::json::serialize(result.store) + "\n");
   }
   return 0;
 }

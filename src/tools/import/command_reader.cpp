@@ -4,7 +4,7 @@
 #include <new>
 #include <utility>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/command_table.hpp"
 

@@ -47,6 +47,9 @@ class Comparison {
   int run() {
     compare_databases();
     compare_functions();
+    for (const std::string& line :
+         compare_indexes(environment_, masters_.front().link, shards_.front().link, choice_))
+      report(line);
     source_.require_unmoved_slots();
     if (elsewhere_ > 0) {
       environment_.print(fmt::format(

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "base/codec.hpp"
 #include "base/integer.hpp"
+#include "json/value.hpp"
 #include "kv/commands/hyperloglog.hpp"
 #include "kv/core/import_state.hpp"
 #include "kv/rdb/dump.hpp"
@@ -102,6 +104,22 @@ bool is_same_value(const collection::Stream& one, const collection::Stream& othe
     return bytes;
   };
   return bytes_of(one) == bytes_of(other);
+}
+
+// Redis may change the order of the members when it deletes one.
+bool is_same_value(const json::Document& one, const json::Document& other) {
+  return one.text() == other.text() || json::are_equal(one.root(), other.root());
+}
+
+// The bits per item are left out, because their last digit depends on a server's logarithm.
+bool is_same_value(const collection::Bloom& one, const collection::Bloom& other) {
+  const auto facts_of = [](const collection::Bloom::Layer& layer) {
+    return std::tuple(layer.size.capacity, layer.size.error_rate, layer.size.hashes,
+                      layer.size.bits, layer.items, layer.bits.digest());
+  };
+  return one.scales() == other.scales() &&
+         (!one.scales() || one.expansion() == other.expansion()) &&
+         std::ranges::equal(one.layers(), other.layers(), {}, facts_of, facts_of);
 }
 
 std::string difference_of_values(std::string_view source, std::string_view cluster,

@@ -123,7 +123,8 @@ bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attem
   return std::ranges::all_of(shards, [&](Cluster& shard) {
     return shard.run(attempts, [&](Cluster::Node& node) {
       return !has_keys(node.link, databases.target) &&
-             (databases.target || items_in(node.link.call({"FUNCTION", "LIST"})).empty());
+             (databases.target || items_in(node.link.call({"FUNCTION", "LIST"})).empty()) &&
+             ask_for_indexes(node.link, databases.target).defined.empty();
     });
   });
 }

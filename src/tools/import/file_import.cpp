@@ -168,6 +168,14 @@ struct TrialDecoder : SnapshotSink {
   void end_key(const StoredKey& /*key*/) override {}
 };
 
+void name_indexes_left_behind(Environment& environment, const SnapshotReader& snapshot,
+                              const Options& options) {
+  if (snapshot.indexes().empty() || options.indexes) return;
+  environment.notice(snapshot.indexes() +
+                     " and their aliases are left behind. Create them again with FT.CREATE and "
+                     "FT.ALIASADD; their documents are imported");
+}
+
 // The first pass over the files.
 class Survey : Destination {
  public:
@@ -358,6 +366,7 @@ void FileImport::send_file(const InputFile& file, StoreImporter& importer, Trans
     LargestParts unused;
     SnapshotReader snapshot(input, &translator, leave_out, unused);
     read_snapshot_at(snapshot, input, file.name, options_);
+    name_indexes_left_behind(environment_, snapshot, options_);
     if (!has_commands_after(environment_, snapshot, input, false)) return;
     select_first();
   }
@@ -408,6 +417,7 @@ int FileImport::send(Cluster& cluster) {
   return importer.run([&] {
     bool is_whole = false;
     try {
+      create_indexes(options_.indexes, translator);
       for (const InputFile& file : files_) {
         is_whole = read_whole(file, true, [&] { send_file(file, importer, translator); });
       }
@@ -456,11 +466,13 @@ void check_snapshot(Environment& environment, const File& file, Link& node, cons
 
 void load_snapshot(Environment& environment, const File& file, Translator& translator,
                    const Options& options) {
+  create_indexes(options.indexes, translator);
   Pass pass(environment, file, "copying");
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   LargestParts unused;
   SnapshotReader snapshot(pass.input(), &translator, leave_out, unused);
   read_snapshot_at(snapshot, pass.input(), {}, options);
+  name_indexes_left_behind(environment, snapshot, options);
   translator.add_words({}, {"SELECT", snapshot.stream_database()});
 }
 

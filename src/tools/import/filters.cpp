@@ -1,6 +1,6 @@
 #include "tools/import/filters.hpp"
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "tools/common/terminal.hpp"
 
@@ -162,6 +162,11 @@ void OnlyMissing::add(const Place& place, Args args) {
   if (kv::same_word(args[0], "select")) {
     end_key();
     return next_.add(place, args);
+  }
+  if (name == "ft.create" || name == "ft.aliasadd") {
+    std::vector<std::string_view> words(args.begin(), args.end());
+    words[0] = name == "ft.create" ? "FT._CREATEIFNX" : "FT._ALIASADDIFNX";
+    return next_.add(place, words);
   }
   if (name == "import|restore") {
     for (std::size_t at = kFirstRestoredKey; at + 2 < args.size(); at += 3) {

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/import/indexes.hpp"
 #include "tools/import/input.hpp"
 #include "tools/import/source_routes.hpp"
 #include "tools/import/translator.hpp"
@@ -20,6 +21,7 @@ struct Options {
   std::string sentinel_master = {};  // it may be empty if the sentinel has only one
   AddressMap address_map = {};
   DatabaseChoice databases = {};
+  std::optional<kv::IndexDefinitions> indexes = {};  // of the running source of the snapshots
 };
 
 // Lists what Holdfast can't store if the user has chosen to skip it, and otherwise refuses it.
@@ -59,7 +61,7 @@ int switch_over(Environment& environment, const Server& source, Cluster& cluster
 // Ends an import whose process has died: the cluster takes writes, and its keys expire again.
 int end_import(Environment& environment, Cluster& cluster);
 
-// Compares all keys and functions, and prints the differences.
+// Compares all keys, functions and indexes, and prints the differences.
 int compare(Environment& environment, const Server& source, Cluster& cluster,
             const Options& options = {});
 

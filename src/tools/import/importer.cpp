@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
+#include "tools/import/indexes.hpp"
 #include "tools/import/users.hpp"
 
 namespace holdfast::tools::importing {
@@ -108,6 +109,10 @@ void Importer::add_command(const Place& place, Args args) {
   }
   check_database();
   const bool is_within = !open_.commands.empty();
+  if (!is_within && is_repeated_definition(call)) {
+    answered_ += place.count;
+    return;
+  }
   Pipeline::Command command{place, selected_.number.value_or(0)};
   if (call.args.size() == 1 && local == (is_within ? "exec" : "multi")) {
     command.role = is_within || call.once ? kExec : kMulti;
@@ -125,6 +130,14 @@ void Importer::add_command(const Place& place, Args args) {
   const bool ends_write = command.role == (is_within ? kExec : kPlain) || (!is_within && call.once);
   open_.add(std::move(command), args);
   if (ends_write) stop_on_failure([this] { pipeline_.add(std::exchange(open_, {})); });
+}
+
+// An import may be repeated, so an index or alias that exists is an error only if it differs.
+bool Importer::is_repeated_definition(const kv::Call& call) {
+  if (call.row == nullptr || !call.is_valid() || call.once || tied_from_) return false;
+  if (call.row->name != "ft.create" && call.row->name != "ft.aliasadd") return false;
+  flush();
+  return has_same_index(pipeline_.cluster(), selected_.number.value_or(0), call.args);
 }
 
 // No key may be written to another database because a SELECT has failed.

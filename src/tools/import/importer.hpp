@@ -36,6 +36,7 @@ class Importer : public Destination, Pipeline::Guard {
 
  private:
   void add_command(const Place& place, Args args);
+  bool is_repeated_definition(const kv::Call& call);
   void check_database();
   void open_session(Link& link);
   template <class Work>

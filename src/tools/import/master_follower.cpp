@@ -18,11 +18,15 @@ constexpr Duration kCacheCheckInterval = 5s;
 constexpr Duration kSourceSilenceUsual = 12s;
 
 // Leaves out the commands with which a server only watches its replicas, and sentinels each other.
-class WithoutPings : public Destination {
+// RedisBloom also replicates a BF.ADD that a full filter has refused. It becomes a BF.MADD, which
+// does not fail then.
+class ReplicatedWrites : public Destination {
  public:
-  explicit WithoutPings(Destination& next) : next_(next) {}
+  explicit ReplicatedWrites(Destination& next) : next_(next) {}
   void add(const Place& place, Args args) override {
     const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
+    if (is("bf.add") && args.size() == 3)
+      return next_.add_words(place, {"BF.MADD", args[1], args[2]});
     const bool is_hello = is("publish") && args.size() > 1 && args[1] == "__sentinel__:hello";
     if (!is("ping") && !is("replconf") && !is_hello) next_.add(place, args);
   }
@@ -76,6 +80,7 @@ class MasterFollower {
   SourceInfo check_source();
   Position resumable_position(const SourceInfo& about) const;
   void follow_one_connection();
+  Options with_indexes(const File& snapshot);
   bool copy(ReplicaLink& replica, const Position& position);
   [[noreturn]] void apply_stream(ReplicaLink& replica, const Position& position);
   void wait_for_source(const LinkLost& lost);
@@ -209,6 +214,16 @@ void MasterFollower::follow_one_connection() {
   apply_stream(replica, answer.position);
 }
 
+// The definitions are newer than the snapshot. The stream then repeats some changes, which does no
+// harm, because Redis sends them with conditions such as FT._CREATEIFNX.
+Options MasterFollower::with_indexes(const File& snapshot) {
+  Options options = options_;
+  Link link = source_.connect_again();
+  options.indexes = indexes_to_import(environment_, link, &snapshot, options.databases,
+                                      leave_out_if_allowed(environment_, options));
+  return options;
+}
+
 // The cluster keeps its old data until the new snapshot has been verified. Returns false if
 // another process has begun to copy meanwhile, so that this one must look at the source again.
 bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
@@ -223,8 +238,9 @@ bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
   if (!about.has_history(position.id)) throw LinkLost("the source has changed its history");
   const File snapshot = source_.receive_snapshot(replica);
   replica.start(position.offset);
+  const Options options = with_indexes(snapshot);
   shards_.home().run(kUntilItServes, [&](Cluster::Node& node) {
-    check_snapshot(environment_, snapshot, node.link, target_, options_);
+    check_snapshot(environment_, snapshot, node.link, target_, options);
   });
   const bool may_be_late = !has_begun() && await_begin(about) != Plan::kReplace;
   const ImportRecords records = read_own_records();
@@ -233,7 +249,7 @@ bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
   Translator translator(environment_, *writer_, target_,
                         leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.databases));
-  load_snapshot(environment_, snapshot, translator, options_);
+  load_snapshot(environment_, snapshot, translator, options);
   writer_->end_copy(position);
   check_caches();
   return true;
@@ -244,7 +260,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   Translator translator(environment_, *writer_, target_,
                         leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.databases, writer_->database()));
-  WithoutPings writes(translator);
+  ReplicatedWrites writes(translator);
   CommandReader commands({}, position.offset, writes);
   std::uint64_t offset = position.offset;
   const auto end_write = [&](std::uint64_t end) { writer_->end_write(offset = end); };

@@ -7,6 +7,7 @@
 #include "kv/commands/stream/stream_arguments.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_module.hpp"
 #include "kv/rdb/rdb_value.hpp"
 
 namespace holdfast::tools::importing {
@@ -68,6 +69,25 @@ class PagedValue {
     stream.entries_added = about.number("entries-added");
     for (const Fields& group : Fields::of_rows(server_.demand({"XINFO", "GROUPS", key_})))
       read_group(group, stream.groups[group.text("name")]);
+  }
+
+  void read(json::Document& document) {
+    auto parsed = json::Document::parse(text_in(server_.demand({"JSON.GET", key_})));
+    if (!parsed) fail();
+    document = std::move(*parsed);
+  }
+
+  // A layer that is added meanwhile is left out.
+  void read(collection::Bloom& filter) {
+    const auto chunk_at = [&](std::uint64_t iterator) {
+      return text_in(item(server_.demand({"BF.SCANDUMP", key_, std::to_string(iterator)}), 1));
+    };
+    filter = present(kv::read_first_chunk(chunk_at(0)));
+    for (std::uint64_t offset = 0; offset < filter.bit_bytes();) {
+      const std::string chunk = chunk_at(offset + 1);
+      if (chunk.empty() || !filter.write(offset, chunk)) fail();
+      offset += chunk.size();
+    }
   }
 
  private:
@@ -165,19 +185,15 @@ bool is_too_large(const resp::Value& reply) {
 
 std::optional<std::string> dump_in_pages(Link& server, const std::string& key,
                                          std::uint64_t now_ms) {
-  using enum kv::Type;
-  const std::string name = text_in(server.demand({"TYPE", key}));
-  if (name == kv::name_of(kString)) return kv::dump_string(text_in(server.demand({"GET", key})));
-  for (const kv::Type type : {kList, kSet, kSortedSet, kHash, kStream}) {
-    if (name != kv::name_of(type)) continue;
-    kv::Content content = kv::make_content(type);
-    kv::with_collection(content, [&](auto& value) { PagedValue(server, key, now_ms).read(value); });
-    if (type != kStream && kv::count_in(content) == 0) break;
-    std::string body;
-    kv::put_rdb_collection(content, body);
-    return kv::with_footer(std::move(body), kv::rdb::kFieldExpiryVersion);
-  }
-  return std::nullopt;
+  const auto type = kv::type_named(text_in(server.demand({"TYPE", key})));
+  if (!type) return std::nullopt;
+  if (type == kv::Type::kString) return kv::dump_string(text_in(server.demand({"GET", key})));
+  kv::Content content = kv::make_content(*type);
+  kv::with_collection(content, [&](auto& value) { PagedValue(server, key, now_ms).read(value); });
+  if (kv::is_void(content)) return std::nullopt;
+  std::string body;
+  kv::put_rdb_collection(content, body);
+  return kv::with_footer(std::move(body), kv::rdb::kFieldExpiryVersion);
 }
 
 }  // namespace holdfast::tools::importing

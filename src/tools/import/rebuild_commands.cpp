@@ -12,6 +12,7 @@
 
 #include "base/double_text.hpp"
 #include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_module.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "resp/reply_writer.hpp"
 
@@ -197,6 +198,20 @@ void rebuild(std::string_view key, const Stream& stream, std::string& out) {
   for (const auto& [name, group] : stream.groups) rebuild_group(key, name, group, out);
 }
 
+void rebuild(std::string_view key, const json::Document& document, std::string& out) {
+  put_command({"JSON.SET", key, "$", document.text()}, out);
+}
+
+void rebuild(std::string_view key, const collection::Bloom& filter, std::string& out) {
+  put_command({"BF.LOADCHUNK", key, "1", kv::first_chunk_of(filter)}, out);
+  for (std::uint64_t offset = 0; offset < filter.bit_bytes();) {
+    std::string chunk;
+    offset += filter.read(offset, kv::kFilterChunkBytes, chunk);
+    if (chunk.find_first_not_of('\0') != std::string::npos)
+      put_command({"BF.LOADCHUNK", key, std::to_string(offset + 1), chunk}, out);
+  }
+}
+
 void put_set(std::string_view key, std::string_view value, std::uint64_t expires_ms,
              std::string& out) {
   const std::string expiry = std::to_string(expires_ms);
@@ -241,14 +256,14 @@ bool RebuildCommands::put(const kv::Pair& pair, bool is_of_feed, std::string& ou
     put_set(pair.key, pair.value, pair.expires_ms, out);
     return true;
   }
-  const bool is_stream = pair.type == kv::Type::kStream;
+  const bool is_joined = kv::row_of(pair.type).makeup != kv::Makeup::kElements;
   if (pair.piece == 0 && !is_of_feed) put_command({"DEL", pair.key}, out);
-  // The pieces of a stream depend on the ones before them, so they are put together first.
-  if (pair.piece == 0 || !is_stream) part_ = kv::make_content(pair.type);
+  // The pieces of streams, documents and filters depend on earlier ones, so they are joined first.
+  if (pair.piece == 0 || !is_joined) part_ = kv::make_content(pair.type);
   if (!kv::add_piece(part_, pair.value)) {
     throw std::runtime_error("the backup has a malformed value");
   }
-  if (is_stream && !pair.is_complete) return true;
+  if (is_joined && !pair.is_complete) return true;
   if (is_of_feed) return put_stream_of_feed(pair.key, *kv::find_in<Stream>(part_), out);
   put_part(pair.key, part_, out);
   if (pair.is_complete) put_expiry(pair.key, pair.expires_ms, out);

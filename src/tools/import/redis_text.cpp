@@ -4,7 +4,7 @@
 #include <ranges>
 
 #include "base/text_file.hpp"
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "kv/core/text.hpp"
 #include "resp/inline_args.hpp"
 

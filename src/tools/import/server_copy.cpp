@@ -129,12 +129,15 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
   const Target target = examine_target(environment, node);
   StoreImporter importer(environment, cluster);
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
+  const auto indexes =
+      indexes_to_import(environment, masters.front().first, nullptr, options.databases, leave_out);
   OnlyMissing missing(importer, environment.random(), importer.has_several_shards());
   Translator translator(environment,
                         options.only_missing ? missing : static_cast<Destination&>(importer),
                         target, leave_out, OneDatabase(options.databases));
   const auto copy_all = [&] {
     try {
+      create_indexes(indexes, translator);
       for (std::size_t index = 0; auto& [from, before] : masters) {
         const SourceInfo& about = source.masters[index++].about;
         const auto databases = databases_to_copy(environment, from, about, options.databases);
@@ -185,6 +188,10 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
   source.require_unmoved_slots();
   Options for_snapshots = options;
   for_snapshots.copies_users = false;
+  Link asked = named.source.connect_again();
+  for_snapshots.indexes =
+      indexes_to_import(environment, asked, &files.front().file, options.databases,
+                        leave_out_if_allowed(environment, options));
   return import_files(environment, std::move(files), cluster, for_snapshots);
 }
 

@@ -117,6 +117,7 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial, const Doubt& doubt) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
+  is_info_partial |= text_in(info).contains(":keys=0,");  // other shards may have keys there
   if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link, doubt);
   const Fields keyspace = Fields::of_info(info);
   for (const auto& [name, counts] : keyspace.fields) {
@@ -191,6 +192,11 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
                   ", and the cluster has " + std::to_string(target.databases) +
                   ". The servers' option --databases sets how many there are");
   }
+  if (largest.has_documents &&
+      !kv::has(Fields::of_pairs(node.demand({"RAFT", "STATUS"})).number("rules"),
+               kv::feature::kDocuments))
+    throw Failure(
+        "the input has JSON documents or Bloom filters. Upgrade all nodes to 0.5.0 first");
   // A user who may not read settings has only the default of the limit.
   if (largest.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
     throw Failure(largest.place_of_longest_value + " has a value of " +

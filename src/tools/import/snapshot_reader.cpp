@@ -1,9 +1,14 @@
 #include "tools/import/snapshot_reader.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/integer.hpp"
+#include "kv/rdb/rdb_module.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "tools/common/terminal.hpp"
 
@@ -30,6 +35,32 @@ std::uint64_t expiry_of(std::int64_t ms) {
 
 std::optional<unsigned> snapshot_version(std::string_view header) {
   return parse_unsigned<unsigned>(header.substr(header.starts_with("REDIS") ? 5 : 6));
+}
+
+// The format of RediSearch keeps changing, so this only looks for the names. In all versions, an
+// index begins with its name, its flags, the number of its fields, and the name of the first one.
+std::string describe_stored_indexes(RdbInput& in) {
+  Words names;
+  std::string text;                    // the last string
+  std::vector<std::uint64_t> numbers;  // that have followed it
+  std::optional<std::uint64_t> count;
+  for (auto field = kv::read_module_field(in); field != kv::ModuleField::kEnd;
+       field = kv::read_module_field(in)) {
+    if (field != kv::ModuleField::kString) {
+      const std::uint64_t number = kv::pass_module_field(field, in);
+      if (numbers.size() < 3) numbers.push_back(number);
+      continue;
+    }
+    if (!count) count = numbers.size() == 2 ? numbers[1] : 0;
+    if (text.ends_with('\0') && numbers.size() == 2 && numbers[0] > 1 && numbers[0] <= UINT32_MAX &&
+        numbers[1] > 0)
+      names.push_back(in_quotes(text.substr(0, text.size() - 1)));
+    text = in.string();
+    numbers.clear();
+  }
+  if (!count) return {};
+  if (names.empty() || names.size() != count) return "the search indexes";
+  return fmt::format("the search indexes ({})", fmt::join(names, ", "));
 }
 
 }  // namespace
@@ -123,12 +154,9 @@ bool SnapshotReader::read_opcode(unsigned opcode) {
     case kAuxiliary:
       read_auxiliary();
       break;
-    case kModuleData: {
-      const std::string name = module_name(in_.length() >> 10, 9);
-      in_.pass_module_data();
-      leave_out("data of the module " + name + " that belongs to no key");
+    case kModuleData:
+      read_module_data();
       break;
-    }
     case kKeyMetadata:
       if (key_.version < kv::rdb::kValkeyVersion) {
         metadata_ = read_key_metadata();
@@ -164,10 +192,24 @@ void SnapshotReader::read_auxiliary() {
   if (name == "repl-stream-db" && !value.starts_with('-')) stream_database_ = value;
 }
 
+// RediSearch writes its indexes and its dictionaries also if it has none.
+void SnapshotReader::read_module_data() {
+  const std::string name = kv::ModuleId{in_.length()}.name();
+  if (name == "ft_index0") {
+    indexes_ += describe_stored_indexes(in_);
+    return;
+  }
+  const bool has_dictionaries = name == "scdtype00";
+  Words words;
+  in_.pass_module_data(has_dictionaries ? &words : nullptr);
+  if (!has_dictionaries || !words.empty())
+    leave_out("data of the module " + name + " that belongs to no key");
+}
+
 std::string SnapshotReader::read_key_metadata() {
   std::string names;
   for (std::uint64_t classes = in_.length(); classes > 0; --classes) {
-    names += " " + module_name(in_.little(4) >> 8, 4);
+    names += " " + kv::module_name(in_.little(4) >> 8, 4);
     in_.pass_module_data();
   }
   return names;
@@ -179,6 +221,7 @@ void SnapshotReader::read_value(unsigned type) {
   key_.expires_ms = 0;
   if (only_database && *only_database != database_) return metadata_.clear();
   largest_.note_key(key_.name);
+  largest_.has_documents |= outcome.is_of_module;
   if (outcome.longest > largest_.longest_value) {
     largest_.longest_value = outcome.longest;
     largest_.place_of_longest_value = key_.place.text() + ", the key " + in_quotes(key_.name);

@@ -23,6 +23,7 @@ struct LargestParts {
   std::uint64_t longest_value = 0;  // bytes of a string or an element
   std::string place_of_longest_value;
   std::uint64_t highest_database = 0;
+  bool has_documents = false;  // or Bloom filters
 
   void note_key(std::string_view key) {
     if (key.size() > longest_key.size()) longest_key = key;
@@ -64,12 +65,15 @@ class SnapshotReader {
   bool precedes_commands() const { return precedes_commands_; }
   // The database that the replication stream after the snapshot has selected.
   const std::string& stream_database() const { return stream_database_; }
+  // Describes the search indexes of the snapshot, whose definitions are not read. Empty: none.
+  const std::string& indexes() const { return indexes_; }
 
  private:
   void read_records(std::string_view file);
   // Returns false if the byte is the type of a value.
   bool read_opcode(unsigned opcode);
   void read_auxiliary();
+  void read_module_data();
   std::string read_key_metadata();
   void read_value(unsigned type);
   void give_command(std::initializer_list<std::string_view> words);
@@ -83,6 +87,7 @@ class SnapshotReader {
   ValueReader values_;
   StoredKey key_;         // the next one, as far as it is known
   std::string metadata_;  // the modules that have attached data to that key
+  std::string indexes_;
   std::uint64_t database_ = 0;
   bool has_checksum_ = false;
   bool precedes_commands_ = false;

@@ -109,6 +109,12 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
       describe_command(failed.command != nullptr ? failed.command : first) +
       (stream_.empty() ? " in the snapshot" : " after offset " + std::to_string(stored_offset())) +
       " has failed: " + with_remedy(failed.error);
+  // The source may have dropped an index before the tool asked for it, but after this change.
+  if (failed.is_executed && text.starts_with("FT.") && code == kUnknownIndex &&
+      lenient_ != confirmed + 1) {
+    lenient_ = confirmed + 1;
+    return {.halves = true};
+  }
   const bool is_skippable = failed.is_executed || (!skips_errors_ && code == kUnknownCommand);
   if (!is_skippable || lenient_ == confirmed + 1) throw Failure(text);
   if (!skips_errors_) throw Failure(text + ". --skip-unsupported goes on without it");

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::tools::importing {

@@ -7,13 +7,15 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
+#include "tools/import/indexes.hpp"
 
 namespace holdfast::tools::importing {
 
 StoreWriter::StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
                          std::size_t master, SlotSet slots, const Target& target, bool skips_errors)
     : shards_(shards),
+      spanning_(environment, shards),
       slots_(std::move(slots)),
       databases_(target.databases),
       names_snapshots_(begun.front().has_memory),
@@ -27,6 +29,7 @@ void StoreWriter::begin_copy(const Position& snapshot, const DatabaseChoice& dat
     writer.use_stream({});
     if (names_snapshots_) writer.name_snapshot(snapshot, databases);
   }
+  is_streaming_ = false;
   std::ranges::fill(first_offsets_, 0);
   database_ = databases.target_of(0);
   if (writers_.size() > 1) {
@@ -54,6 +57,7 @@ void StoreWriter::begin_stream(const Position& position) {
     if (writer.stored_offset() == position.offset) database_ = writer.database();
   }
   offset_ = position.offset;
+  is_streaming_ = true;
 }
 
 void StoreWriter::require_database(std::optional<std::uint32_t> database, std::string_view word) {
@@ -66,6 +70,7 @@ void StoreWriter::require_database(std::optional<std::uint32_t> database, std::s
 
 void StoreWriter::add(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
+  if (is_streaming_ && slots_.empty()) spanning_.add(args, database_);
   if (is("multi") || is("exec")) return;
   if (is("select") && args.size() == 2) {
     const auto database = database_named(args[1]);
@@ -92,12 +97,13 @@ void StoreWriter::add_to(std::size_t shard, const Place& place, Args args) {
   writers_[shard].add({place, shard == 0 ? database_ : 0}, args);
 }
 
-// Each master has its own copy of the functions, and clients change all of them. So only the master
-// of slot 0 counts. A master that gets a slot sends its keys, which shows the move.
+// Each master has its own copy of the functions and indexes, and clients change all of them. So
+// only the master of slot 0 counts. A master that gets a slot sends its keys, which shows the move.
 bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
-  if (is("function")) return slots_.contains(0);
+  if (is("function") || kv::same_word(args[0].substr(0, 3), "ft.")) return slots_.contains(0);
   if (is("flushall") || is("flushdb")) {
+    if (slots_.contains(0)) drop_indexes(place);
     for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
       if (slots_.contains(slot)) flush_slot(place, slot, is("flushall"));
     }
@@ -115,6 +121,15 @@ bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
                      [&](std::size_t at) { require_own_slot(key_slot(call.args[at])); });
   }
   return true;
+}
+
+void StoreWriter::drop_indexes(const Place& place) {
+  flush();
+  const ServerIndexes present = shards_.home().run(
+      {.patience = Attempts::kForever},
+      [&](Cluster::Node& node) { return ask_for_indexes(node.link, database_); });
+  for (const auto& name : present.defined.all() | std::views::keys)
+    add_to(0, place, std::vector<std::string_view>{"FT._DROPINDEXIFX", name.second});
 }
 
 void StoreWriter::require_own_slot(std::uint64_t slot) {
@@ -136,6 +151,11 @@ void StoreWriter::flush_slot(const Place& place, std::uint16_t slot, bool in_all
 }
 
 void StoreWriter::end_write(std::uint64_t offset) {
+  // The note comes first, so that a store which has this write also has the note.
+  if (spanning_.has_news()) {
+    flush();
+    spanning_.report();
+  }
   offset_ = offset;
   for (std::size_t shard = 0; shard < writers_.size(); ++shard) {
     if (offset >= first_offsets_[shard]) writers_[shard].end_write(offset, database_);

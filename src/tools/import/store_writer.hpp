@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tools/import/evidence.hpp"
+#include "tools/import/spanning_writes.hpp"
 #include "tools/import/step_writer.hpp"
 #include "tools/import/target_shards.hpp"
 
@@ -43,12 +44,15 @@ class StoreWriter : public Destination {
  private:
   // Returns false if the command is not for the shards, or was replaced.
   bool passes_from_cluster(const Place& place, Args args);
+  void drop_indexes(const Place& place);
   void require_own_slot(std::uint64_t slot);
   void flush_slot(const Place& place, std::uint16_t slot, bool in_all_databases);
   void add_to(std::size_t shard, const Place& place, Args args);
   void require_database(std::optional<std::uint32_t> database, std::string_view word);
 
   TargetShards& shards_;
+  SpanningWrites spanning_;
+  bool is_streaming_ = false;
   SlotSet slots_;
   std::uint32_t databases_;
   bool names_snapshots_;

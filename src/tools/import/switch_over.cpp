@@ -10,6 +10,7 @@
 #include "tools/import/import.hpp"
 #include "tools/import/servers.hpp"
 #include "tools/import/source.hpp"
+#include "tools/import/spanning_writes.hpp"
 #include "tools/import/step_writer.hpp"
 
 namespace holdfast::tools::importing {
@@ -215,6 +216,7 @@ int SwitchOver::give_up(const std::string& reason) {
 
 int SwitchOver::run() {
   await_small_lag();
+  warn_of_spanning_writes(environment_, shards_);
   for (Cluster& shard : shards_) EvictionCheck(environment_, shard).check();
   for (Fence& fence : fences_) fence.take_turn();
   const Positions early = positions_in(active_import(shards_).front());
@@ -348,6 +350,7 @@ int switch_over(Environment& environment, const Server& server, TargetShards& sh
     }
     if (options.copies_users) copy_users(environment, source, shards.home());
     name_differences(environment, source, shards.home());
+    warn_of_spanning_reads(environment, source, shards, options.databases);
     return SwitchOver(environment, source, shards).run();
   } catch (const ImportEnded&) {
     return confirm_switch_over(environment, server, shards, options);

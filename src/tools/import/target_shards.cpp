@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "frontend/local_command.hpp"
+#include "frontend/core/local_command.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -97,7 +97,8 @@ bool TargetShards::route(const Place& place, Args args, std::uint32_t database,
   const auto head = static_cast<std::size_t>(command.keys.first);
   const auto width = static_cast<std::size_t>(command.keys.step);
   const bool is_separable = name == "del" || name == "unlink" || name == "mset" ||
-                            name == "import|restore" || name == "import|release";
+                            name == "json.mset" || name == "import|restore" ||
+                            name == "import|release";
   if (is_separable && (args.size() - head) % width == 0)
     return split(place, args, head, width, database, take), true;
   std::optional<std::size_t> owner;

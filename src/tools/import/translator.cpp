@@ -6,11 +6,12 @@
 
 #include "base/codec.hpp"
 #include "base/integer.hpp"
-#include "frontend/local_command.hpp"
-#include "frontend/redis_commands.hpp"
+#include "frontend/core/local_command.hpp"
+#include "frontend/core/redis_commands.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "resp/request_parser.hpp"
+#include "search/definition.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/rebuild_commands.hpp"
@@ -30,7 +31,7 @@ struct Variadic {
   std::size_t head;   // words before the elements
   std::size_t width;  // words of an element
 };
-constexpr std::array<Variadic, 15> kVariadics{{{"del", 1, 1},
+constexpr std::array<Variadic, 17> kVariadics{{{"del", 1, 1},
                                                {"unlink", 1, 1},
                                                {"mset", 1, 2},
                                                {"rpush", 2, 1},
@@ -44,7 +45,9 @@ constexpr std::array<Variadic, 15> kVariadics{{{"del", 1, 1},
                                                {"hdel", 2, 1},
                                                {"zadd", 2, 2},
                                                {"zrem", 2, 1},
-                                               {"pfadd", 2, 1}}};
+                                               {"pfadd", 2, 1},
+                                               {"bf.madd", 2, 1},
+                                               {"json.mset", 1, 3}}};
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(names, [&](auto name) { return same_word(word, name); });
@@ -75,10 +78,21 @@ std::size_t Translator::part_bytes() const {
 void Translator::add(const Place& place, Args args) {
   send_keys();
   if (!database_.passes(place, args, next_)) return;
+  if (same_word(args[0].substr(0, 4), "_ft.")) {
+    Views words(args.begin(), args.end());
+    words[0].remove_prefix(1);
+    return add(place, words);
+  }
+  // Redis sends a DEL for each document that it drops with an index.
+  if (args.size() == 3 && same_word(args[0].substr(0, 3), "ft.") && args[2] == "_FORCEKEEPDOCS")
+    return next_.add_words(place, {"FT._DROPINDEXIFX", args[1]});
   const frontend::ClientCall call = frontend::resolve(args);
   if (call.row == nullptr && call.first == nullptr) return add_unknown(place, args);
   if (call.row == nullptr || !call.is_valid() || call.once) return next_.add(place, args);
   const std::string_view name = call.row->name;
+  if (name == "ft.create" || name == "ft._createifnx") return add_index(place, args);
+  if (name == "json.set") return add_document(place, args);
+  if (name == "bf.loadchunk") return add_filter_chunk(place, args);
   if (name == "xadd" || name == "xtrim") return add_trimming(place, args);
   if (name == "hpexpireat" || name == "hsetex") return add_field_expiry(place, call);
   if (name == "restore" ? add_restore(place, call) : add_in_parts(place, call)) return;
@@ -97,6 +111,35 @@ void Translator::add_unknown(const Place& place, Args args) {
     return;
   }
   next_.add(place, words);
+}
+
+void Translator::add_index(const Place& place, Args args) {
+  const auto definition = search::parse_definition(args.subspan(1));
+  if (definition ||
+      !leave_out_(place, "the index " + in_quotes(args[1]) + " (" + definition.error() + ")"))
+    next_.add(place, args);
+}
+
+// With FPHA, Redis 8.8 rounds the numbers in arrays. Holdfast would keep them as they were given.
+void Translator::add_document(const Place& place, Args args) {
+  Views words(args.begin(), args.end());
+  const auto option = std::find_if(words.begin() + 4, words.end(),
+                                   [](std::string_view word) { return same_word(word, "fpha"); });
+  if (words.end() - option >= 2 && leave_out_(place, "the option FPHA for " + in_quotes(args[1])))
+    words.erase(option, option + 2);
+  next_.add(place, words);
+}
+
+// The chunks of Redis have up to 16 MiB, which may be more than the cluster takes.
+void Translator::add_filter_chunk(const Place& place, Args args) {
+  const std::uint64_t end = parse_unsigned<std::uint64_t>(args[2]).value_or(0);
+  const std::size_t size = std::min(target_.value_bytes_max, kPartBytesMax);
+  std::string_view rest = args[3];
+  for (; end > rest.size() && rest.size() > size; rest.remove_prefix(size)) {
+    next_.add_words(place.uncounted(), {args[0], args[1], std::to_string(end - rest.size() + size),
+                                        rest.substr(0, size)});
+  }
+  next_.add_words(place, {args[0], args[1], args[2], rest});
 }
 
 // Redis replaces the "~" of a trimming by the exact result, but leaves its LIMIT, which no client

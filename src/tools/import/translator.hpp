@@ -39,6 +39,9 @@ class Translator : public Destination, public SnapshotSink {
   void send_keys();
   void add_as_plain_commands(const StoredKey& key, const ValuePart& part);
   void add_unknown(const Place& place, Args args);
+  void add_index(const Place& place, Args args);
+  void add_document(const Place& place, Args args);
+  void add_filter_chunk(const Place& place, Args args);
   void add_trimming(const Place& place, Args args);
   void add_field_expiry(const Place& place, const kv::Call& call);
   bool add_restore(const Place& place, const kv::Call& call);

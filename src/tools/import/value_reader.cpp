@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/rdb/dump.hpp"
+#include "kv/rdb/rdb_module.hpp"
+
 namespace holdfast::tools::importing {
 namespace {
 
@@ -39,17 +42,13 @@ void RdbInput::pass(std::uint64_t size) {
   while (size > 0) size -= fetch(std::clamp<std::uint64_t>(input_.peek().size(), 1, size)).size();
 }
 
-void RdbInput::pass_module_data() {
-  enum Field : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
-  for (std::uint64_t field = length(); field != kEnd; field = length()) {
-    if (field == kSigned || field == kUnsigned) {
-      length();
-    } else if (field == kFloat || field == kDouble) {
-      pass(field == kFloat ? 4 : 8);
-    } else if (field == kString) {
-      pass_string();
+void RdbInput::pass_module_data(std::vector<std::string>* strings) {
+  for (auto field = kv::read_module_field(*this); field != kv::ModuleField::kEnd;
+       field = kv::read_module_field(*this)) {
+    if (field == kv::ModuleField::kString && strings != nullptr) {
+      strings->emplace_back(string());
     } else {
-      fail();
+      kv::pass_module_field(field, *this);
     }
   }
 }
@@ -58,21 +57,12 @@ void RdbInput::failed() {
   throw Failure("the snapshot is damaged before offset " + std::to_string(offset()));
 }
 
-std::string module_name(std::uint64_t bits, unsigned letters) {
-  constexpr std::string_view kLetters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (unsigned i = letters; i-- > 0;) name += kLetters[bits >> 6 * i & 0x3f];
-  return name;
-}
-
 ValueReader::Outcome ValueReader::read(unsigned type, unsigned version) {
   outcome_ = {};
   bytes_.clear();
   unpacked_ = 0;
   if (type == rdb::kModule) {
-    outcome_.left_out = "the value of the module " + module_name(in_.length() >> 10, 9);
-    in_.pass_module_data();
+    read_module_value();
   } else if (type == rdb::kArray) {
     outcome_.left_out = "the array";
     pass_array();
@@ -139,6 +129,39 @@ void ValueReader::read_collection(kv::RdbHead head) {
   give_items(head, false);
   bytes_ = std::move(rest);
   give_groups(head.type);
+}
+
+// The value is never split. A filter that is too large for one command is sent in chunks.
+void ValueReader::read_module_value() {
+  const kv::ModuleId id{in_.length()};
+  const bool is_document = id.type() == kv::Type::kJson;
+  in_.copy = is_document || (take_ && id.type()) ? &bytes_ : nullptr;
+  const auto sizes = kv::pass_module_value(id, in_);
+  in_.copy = nullptr;
+  if (!sizes) {
+    outcome_.left_out = "the value of the module " + id.name();
+    if (id.type()) {
+      outcome_.left_out += " (a filter with old hashes, or with a layer above 512 MiB)";
+    } else if (kv::type_named(id.name())) {
+      outcome_.left_out += " (encoding " + std::to_string(id.version()) + ")";
+    }
+    return;
+  }
+  std::string head = type_byte(rdb::kModule);
+  kv::put_rdb_length(id.bits, head);
+  outcome_.longest = std::min<std::uint64_t>(sizes->longest_element, kv::kFilterChunkBytes);
+  if (is_document) {
+    // The limits hold for the depth and the compact text, which only decoding reveals.
+    const auto entry = kv::load_rdb_value({}, head + bytes_, 0, json::Document::kBytesMax);
+    if (!entry) {
+      outcome_ = {.left_out = "the document (malformed, above 1 GiB, or deeper than 128 levels)"};
+      return;
+    }
+    outcome_.longest = kv::weight_of((*entry)->content());
+  }
+  outcome_.is_of_module = true;
+  unpacked_ = std::max(sizes->all, outcome_.longest);
+  give(head, true);
 }
 
 void ValueReader::pass_array() {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kv/rdb/rdb_value.hpp"
 #include "tools/import/destination.hpp"
@@ -18,8 +19,8 @@ class RdbInput final : public kv::RdbReader {
 
   std::uint64_t offset() const { return input_.offset(); }
   void pass(std::uint64_t size) override;
-  // Skips data in the format in which modules write.
-  void pass_module_data();
+  // Skips data in the format in which modules write, and may collect its strings.
+  void pass_module_data(std::vector<std::string>* strings = nullptr);
 
   std::string* copy = nullptr;  // gets all bytes that are read
 
@@ -48,6 +49,7 @@ class ValueReader {
   struct Outcome {
     std::uint64_t longest = 0;  // the size of a string, or of the longest element that was seen
     std::string left_out = {};  // describes what Holdfast can't store; empty if there is nothing
+    bool is_of_module = false;
   };
 
   // A part has about `part_bytes`, or one element more. If `take` is empty, values are skipped.
@@ -61,6 +63,7 @@ class ValueReader {
  private:
   void read_string();
   void read_collection(kv::RdbHead head);
+  void read_module_value();
   void pass_array();
   // These pass on the bytes that were read since the last part.
   void give(const std::string& head, bool is_whole);
@@ -76,8 +79,5 @@ class ValueReader {
   std::uint64_t unpacked_ = 0;
   Outcome outcome_;
 };
-
-// The name in the id of a module's type, or in that of its metadata.
-std::string module_name(std::uint64_t bits, unsigned letters);
 
 }  // namespace holdfast::tools::importing

@@ -65,7 +65,8 @@ std::string json_line(const Change& change) {
     for (const std::string& element : *change.value) {
       elements += (elements.empty() ? "" : ",") + as_string(element, true);
     }
-    line += R"(,"value":)" + (change.type == "string" ? elements : "[" + elements + "]");
+    const bool is_text = change.type == "string" || change.type == "ReJSON-RL";
+    line += R"(,"value":)" + (is_text ? elements : "[" + elements + "]");
   }
   return line + fmt::format(R"(,"more":{}}})", change.more);
 }
@@ -106,11 +107,12 @@ std::string pattern_for(std::string_view prefix) {
   return pattern + "*";
 }
 
-// Returns no words for a stream or a missing key.
+// Returns no words for a stream, a filter or a missing key.
 Words command_for_value(const Change& change) {
   const std::string most = std::to_string(kElementsMax);
   const std::string beyond = std::to_string(kElementsMax + 1);
   if (change.type == "string") return {"GET", change.key};
+  if (change.type == "ReJSON-RL") return {"JSON.GET", change.key};
   if (change.type == "hash") return {"HSCAN", change.key, "0", "COUNT", beyond};
   if (change.type == "set") return {"SSCAN", change.key, "0", "COUNT", beyond};
   if (change.type == "list") return {"LRANGE", change.key, "0", most};
@@ -119,7 +121,7 @@ Words command_for_value(const Change& change) {
 }
 
 std::optional<Words> value_in(const resp::Value& reply, const std::string& type) {
-  if (type == "string") return Words{text_in(reply)};
+  if (type == "string" || type == "ReJSON-RL") return Words{text_in(reply)};
   const bool is_scan = type == "hash" || type == "set";
   if (is_scan && text_in(items_in(reply).at(0)) != "0") return std::nullopt;
   Words elements;
@@ -128,6 +130,10 @@ std::optional<Words> value_in(const resp::Value& reply, const std::string& type)
   }
   const std::size_t most = type == "hash" || type == "zset" ? 2 * kElementsMax : kElementsMax;
   return elements.size() <= most ? std::optional(std::move(elements)) : std::nullopt;
+}
+
+bool has_one_owner(const WatchOptions& options) {
+  return options.database != 0 || !hash_tag_of(options.prefix).empty();
 }
 
 class KeyWatcher {
@@ -149,6 +155,11 @@ class KeyWatcher {
         environment_.notice(std::string(lost.what()) + "; reading the state again");
         if (std::exchange(has_printed, false)) printer_.print_mark("reset");
         printer_.flush();
+      } catch (const HasShards&) {
+        // The watch begins again at the owner of its keys.
+        if (has_printed && has_one_owner(options_)) printer_.print_mark("reset");
+        printer_.flush();
+        throw;
       }
     }
   }
@@ -287,7 +298,7 @@ int holdfast::tools::watch_prefix(Environment& environment, Cluster& cluster,
   } catch (const HasShards&) {
     WatchOptions in_slot = options;
     in_slot.feed_suffix = hash_tag_of(options.prefix);
-    if (options.database == 0 && in_slot.feed_suffix.empty()) {
+    if (!watching::has_one_owner(options)) {
       throw Failure(
           "the store has several shards, so in database 0 the prefix needs a hash tag, such as "
           "'{config}'");

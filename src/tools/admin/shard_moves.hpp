@@ -1,0 +1,38 @@
+#pragma once
+
+#include "tools/admin/shard_shares.hpp"
+#include "tools/common/environment.hpp"
+
+// The commands of `holdfast shard` that move slots. They only write a plan, and watch the shards
+// carry it out. Each prints its result or throws Failure. `store` leads to any shard.
+namespace holdfast::tools {
+
+struct MoveOptions {
+  Duration timeout = std::chrono::minutes(1);  // for a time without progress
+  Duration pause_max = std::chrono::milliseconds(100);
+  std::uint64_t bytes_per_second = 100 << 20;  // for each shard that sends
+  bool may_evict = false;
+  bool is_dry_run = false;    // the plan is only shown and checked
+  bool is_by_memory = false;  // for rebalance_shards()
+};
+
+// These return the exit code.
+int rebalance_shards(Environment& environment, Cluster& store, const MoveOptions& options);
+int move_slots(Environment& environment, Cluster& store, SlotSpan span, ShardId to,
+               const MoveOptions& options);
+int cancel_moves(Environment& environment, Cluster& store, Duration timeout);
+
+// Throws Failure if the cluster, which is about to become this shard, lacks the room for its part.
+void check_share(Environment& environment, Cluster& store, Cluster& newcomer, ShardId shard,
+                 const MoveOptions& options);
+// Gives a new shard its part of the slots. For a dry run, it need not belong to the store.
+void give_share(Environment& environment, Cluster& store, ShardId shard,
+                const MoveOptions& options);
+// Waits for the slots that are on their way to the shard, and plans no others.
+void await_share(Environment& environment, Cluster& store, ShardId shard,
+                 const MoveOptions& options);
+// Returns when the shard has no slots, and is to get none. REQUIRES: it is not the home shard.
+void drain_shard(Environment& environment, Cluster& store, ShardId shard,
+                 const MoveOptions& options);
+
+}  // namespace holdfast::tools

@@ -1,0 +1,235 @@
+// `holdfast shard replace`; docs/internals/recovery.md gives the reasons for the order of its
+// steps.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tools/admin/newcomer.hpp"
+
+namespace holdfast::tools {
+namespace {
+
+std::string also_down(ShardId other) {
+  return fmt::format(
+      "shard {} is down too. It may be the only one that knows of the last moves, so start it "
+      "first. If it is lost as well, use --force. The store is unchanged",
+      other.value());
+}
+
+class Replacing {
+ public:
+  Replacing(Environment& environment, Cluster& store, const Replacement& options, Duration timeout)
+      : environment_(environment),
+        store_(store),
+        options_(options),
+        shards_(environment, store, timeout) {}
+
+  void run() {
+    if (added_.was_removed())
+      throw Failure("that cluster was removed from a store. Start it with empty folders");
+    const ListedShard* lost = before_.find(id_);
+    if (lost == nullptr) throw Failure(fmt::format("the store has no shard {}", id_.value()));
+    added_.check_loyalty(*before_.find(kHomeShard));
+    check_data(*lost);
+    if (id_ == kHomeShard) {
+      replace_home();
+    } else {
+      replace_further_shard(*lost);
+    }
+    after_first_change([this] { finish(); });
+  }
+
+ private:
+  void check_gone(const ListedShard& lost) const {
+    if (lost.cluster != added_.shard().cluster && has_connected_node(lost))
+      throw Failure(fmt::format("nodes of shard {} still run; stop them for good", id_.value()));
+  }
+
+  void check_data(const ListedShard& lost) const {
+    const ListedShard& added = added_.shard();
+    if (is_stopped_as(added, kv::StopReason::kPutBack) && !options_.accepts_loss) {
+      throw Failure(
+          "that cluster was put back to an earlier state. Start it with its newest disks, or give "
+          "the later writes up with --accept-loss");
+    }
+    if (lost.cluster == added.cluster) return;
+    check_gone(lost);
+    if (added.is_restored_shard() && added.fields.text("origin") != lost.fields.text("origin"))
+      throw Failure("that cluster was restored from a shard of another store");
+    if (id_ != kHomeShard && lost.cluster != 0 && added.fields.number("catalog_version") != 0)
+      throw Failure("that cluster was a shard before; restore a backup into new folders");
+    if (!added.is_restored_shard() && !options_.accepts_loss) {
+      throw Failure(
+          fmt::format("that cluster lacks the data of shard {0}. Make its folders with "
+                      "`holdfast restore --shard {0}`, or give the keys up with --accept-loss",
+                      id_.value()));
+    }
+  }
+
+  std::string find_shard_that_is_down() const {
+    for (const ListedShard& shard : shards_.look_at_present().shards) {
+      if (shard.id == id_ || shard.cluster == 0 || is_serving(shard)) continue;
+      if (shard.id == kHomeShard)
+        return "shard 1 is down too. Start or replace it first. The store is unchanged";
+      if (!options_.is_forced) return also_down(shard.id);
+    }
+    return "";
+  }
+
+  // The other shards must agree first, so that the catalog tells the new one of each slot that the
+  // lost one has given away.
+  void replace_further_shard(const ListedShard& lost) {
+    const ListedShard& added = added_.shard();
+    const bool is_listed = lost.cluster == added.cluster;
+    if (!is_listed || is_stopped(added))
+      shards_.await([this] { return find_shard_that_is_down(); });
+    const Words meeting = meeting_with(added);
+    added_.demand(meeting_with(*shards_.look().find(kHomeShard)));
+    if (!is_listed) {
+      added_.await_answer_of(kHomeShard);
+      shards_.demand(kHomeShard,
+                     {"SHARD", "DETACH", std::to_string(id_.value()), added.fields.text("origin")});
+    }
+    after_first_change([&] {
+      if (!is_listed) {
+        await_listing(0, [this](const ListedShard& shard) {
+          return !options_.is_forced || is_serving(shard);
+        });
+      }
+      shards_.demand(kHomeShard, meeting);
+      if (is_stopped(added)) resume_when_connected({kHomeShard});
+    });
+  }
+
+  struct Survivors {
+    std::vector<ShardId> ids;
+    std::string catalog;  // the newest one that they have
+    std::uint64_t version = 0;
+    bool lists_newcomer = false;
+  };
+
+  void ask_survivor(ShardId id, Cluster& cluster, Survivors& survivors) const {
+    const ShardedStore survivor(environment_, cluster, std::chrono::seconds(2));
+    const client::ShardMap map = survivor.look_at_present();
+    const ListedShard* own = map.find(id);
+    if (own == nullptr || is_stopped_as(*own, kv::StopReason::kReplaced)) return;
+    check_gone(*map.find(kHomeShard));
+    const auto version = own->fields.maybe_number("catalog_version");
+    if (!version) throw Failure(fmt::format("upgrade the nodes of shard {} first", id.value()));
+    std::string catalog = text_in(survivor.demand(cluster, {"SHARD", "CATALOG"}));
+    survivors.ids.push_back(id);
+    if (*version <= survivors.version) return;
+    survivors.catalog = std::move(catalog);
+    survivors.version = *version;
+    survivors.lists_newcomer = map.find(kHomeShard)->cluster == added_.shard().cluster;
+  }
+
+  Survivors ask_survivors(Store& all) const {
+    Survivors survivors;
+    for (const ListedShard& shard : before_.shards) {
+      if (shard.id == kHomeShard || shard.cluster == 0) continue;
+      shards_.await([&]() -> std::string {
+        try {
+          ask_survivor(shard.id, all.at(shard.id), survivors);
+        } catch (const LinkLost&) {
+          if (!options_.is_forced) return also_down(shard.id);
+        }
+        return "";
+      });
+    }
+    if (survivors.ids.empty())
+      throw Failure("to replace shard 1, --endpoints must lead to another shard of its store");
+    return survivors;
+  }
+
+  // A shard refuses a catalog for a moment if its clock is behind the last move.
+  void hand_over(const std::function<resp::Value()>& send) const {
+    shards_.await([&]() -> std::string {
+      return number_in(send()) ? "a shard's clock is behind those of the others" : "";
+    });
+  }
+
+  void replace_home() {
+    Store all(environment_, store_, before_);
+    const Survivors survivors = ask_survivors(all);
+    if (!survivors.lists_newcomer || is_stopped(added_.shard()))
+      hand_over([&] { return added_.demand({"SHARD", "ADOPT", survivors.catalog}); });
+    for (const ShardId id : survivors.ids) added_.await_answer_of(id);
+    added_.demand({"SCRIPT", "EXISTS", "none"});  // the node has applied the adoption
+    const Words follow{"SHARD", "FOLLOW", text_in(added_.demand({"SHARD", "CATALOG"}))};
+    after_first_change([&] {
+      for (const ShardId id : survivors.ids)
+        hand_over([&] { return shards_.demand(all.at(id), follow); });
+      resume_when_connected(survivors.ids);
+    });
+  }
+
+  // A shard that has the others' reports learns their slots before it serves; see node::ShardGate.
+  void resume_when_connected(const std::vector<ShardId>& others) {
+    shards_.await([&]() -> std::string {
+      for (const ListedShard& shard : added_.look().shards) {
+        if (std::ranges::count(others, shard.id) > 0 && !has_connected_node(shard))
+          return fmt::format("shard {} has not connected to the new cluster", shard.id.value());
+      }
+      return "";
+    });
+    added_.demand({"SHARD", "RESUME"});
+  }
+
+  void await_listing(std::uint64_t cluster, const ShardedStore::Selection& matters) const {
+    shards_.await_agreement(
+        [&](const client::ShardMap& now) {
+          return now.find(id_) != nullptr && now.find(id_)->cluster == cluster;
+        },
+        matters);
+  }
+
+  // `holdfast shard status` at another shard would fail until the next report.
+  void accept_lost_slots() {
+    added_.demand({"SHARD", "ACCEPT"});
+    shards_.await([this]() -> std::string {
+      std::vector<Fields> rows;
+      shards_.look_at_present(&rows);
+      for (const Fields& row : rows) {
+        if (row.number("shard") == id_.value() && row.number("lost_slots") != 0)
+          return "the change has not reached all nodes";
+      }
+      return "";
+    });
+  }
+
+  void finish() {
+    await_listing(added_.shard().cluster,
+                  [this](const ListedShard& shard) { return shard.id == id_; });
+    added_.demand({"SCRIPT", "EXISTS", "none"});  // the shard serves
+    if (options_.accepts_loss) accept_lost_slots();
+    environment_.print(fmt::format("shard {} is replaced\n", id_.value()));
+    if (options_.accepts_loss) return;
+    for (const Fields& row : Fields::of_rows(added_.demand({"SHARD", "MOVES"}))) {
+      if (row.number("shard") != id_.value() || row.number("lost_slots") == 0) continue;
+      throw Failure(fmt::format("it has got {} slots after its backup. They stay down until you "
+                                "repeat this command with --accept-loss",
+                                row.number("lost_slots")),
+                    Failure::Kind::kUnknown);
+    }
+  }
+
+  Environment& environment_;
+  Cluster& store_;
+  const Replacement& options_;
+  const ShardedStore shards_;
+  const client::ShardMap before_ = shards_.look_from_member();
+  Newcomer added_{environment_, shards_, {options_.addresses, store_.access()}, options_.login};
+  const ShardId id_ = added_.shard().id;
+};
+
+}  // namespace
+
+int replace_shard(Environment& environment, Cluster& store, const Replacement& replacement,
+                  Duration timeout) {
+  Replacing(environment, store, replacement, timeout).run();
+  return 0;
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <map>
+
+#include "client/shard_map.hpp"
+
+// Decides which shard is to have which slots. The `pinned` slots can't move, and stay where they
+// are as far as their owners' shares allow.
+namespace holdfast::tools {
+
+using Shares = std::map<ShardId, SlotSet>;
+
+// The memory of a store's keys.
+struct StoreBytes {
+  std::vector<std::uint64_t> of_slot = std::vector<std::uint64_t>(kSlotCount);
+  std::uint64_t whole_databases = 0;  // all but database 0; they stay on shard 1
+
+  std::uint64_t of(const SlotSet& slots) const;
+  std::uint64_t of_shard(ShardId shard, const SlotSet& slots) const {
+    return of(slots) + (shard == kHomeShard ? whole_databases : 0);
+  }
+};
+
+// The numbers of slots differ by at most one, with the fewest moves.
+Shares even_shares(const client::ShardMap& map, const SlotSet& pinned = {});
+// The new shard gets its part from those with the most slots. No other slot moves.
+Shares shares_with(const client::ShardMap& map, ShardId added, const SlotSet& pinned = {});
+// The slots of `leaving` go to the shards with the fewest. No other slot moves.
+Shares shares_without(const client::ShardMap& map, ShardId leaving);
+// The memory differs by a few percent, as far as the sizes of single slots allow.
+Shares shares_by_memory(const client::ShardMap& map, const StoreBytes& bytes,
+                        const SlotSet& pinned = {});
+
+SlotSet common_slots(SlotSet some, const SlotSet& others);
+std::string counted_slots(const SlotSet& slots);  // for example "100 slots (0-99)"
+
+}  // namespace holdfast::tools

@@ -1,0 +1,135 @@
+#include "tools/admin/shard_sizes.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "client/store.hpp"
+#include "tools/common/terminal.hpp"
+
+namespace holdfast::tools {
+
+ShardSizes::ShardSizes(Environment& environment, Cluster& entry, client::ShardMap map,
+                       const std::vector<Fields>& moves)
+    : map_(std::move(map)) {
+  const Attempts briefly{.patience = std::chrono::seconds(2), .is_deadline = true};
+  client::Store store(environment, entry, map_);
+  for (const client::ShardMap::Shard& shard : map_.shards) {
+    const auto row = std::ranges::find(moves, shard.id.value(),
+                                       [](const Fields& one) { return one.number("shard"); });
+    if (shard.fields.number("leader") == 0) {
+      doubt_ = fmt::format("shard {} is down", shard.id.value());
+      continue;
+    }
+    Fields& told = told_[shard.id] = row == moves.end() ? Fields() : *row;
+    try {
+      told = Fields::of_pairs(store.at(shard.id).demand({"SHARD", "SIZES"}, briefly));
+    } catch (const Interrupted&) {
+      throw;
+    } catch (const Failure& failure) {
+      doubt_ = fmt::format(
+          "shard {} does not tell the sizes of its slots: {}", shard.id.value(),
+          told.fields.contains("room_limit") ? failure.what() : "it needs a newer version");
+    }
+    take_slots(shard, told);
+  }
+}
+
+void ShardSizes::add_newcomer(ShardId shard, Cluster& cluster) {
+  told_[shard] = Fields::of_pairs(cluster.call({"SHARD", "SIZES"}));
+}
+
+void ShardSizes::take_slots(const client::ShardMap::Shard& shard, const Fields& told) {
+  if (shard.id == kHomeShard) bytes_.whole_databases = told.number("other_databases_bytes");
+  if (told.fields.contains("slot_bytes")) {
+    const auto& pairs = client::items_in(told.fields.at("slot_bytes"));
+    for (std::size_t at = 0; at + 1 < pairs.size(); at += 2) {
+      const std::uint64_t slot = client::number_in(pairs[at]).value_or(kSlotCount);
+      if (slot < kSlotCount) bytes_.of_slot[slot] = client::number_in(pairs[at + 1]).value_or(0);
+    }
+  } else if (shard.fields.number("keys") > 0) {
+    for (const SlotSpan span : shard.slots.spans()) {
+      std::fill_n(bytes_.of_slot.begin() + span.first, span.size(),
+                  shard.fields.number("data_bytes") / shard.slots.size());
+    }
+  }
+}
+
+SlotSet ShardSizes::slots_before(ShardId shard) const {
+  const client::ShardMap::Shard* known = map_.find(shard);
+  return known == nullptr ? SlotSet() : known->slots;
+}
+
+SlotSet ShardSizes::slots_after(ShardId shard, const Shares& shares) const {
+  SlotSet slots = slots_before(shard);
+  for (const SlotSet& share : shares | std::views::values) slots.remove(share);
+  if (shares.contains(shard)) slots.add(shares.at(shard));
+  return slots;
+}
+
+// With eviction, the keys of one step can make room for those of the next. But each slot must fit.
+std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict) const {
+  std::uint64_t lasting = 0, largest = 0;
+  for (const auto& [from, told] : told_) {
+    if (from == to) continue;
+    const SlotSet slots = common_slots(slots_before(from), shares.at(to));
+    const std::uint64_t all = bytes_.of(slots);
+    const std::uint64_t evictable = told.maybe_number("evictable_bytes").value_or(all);
+    lasting += all - (may_evict ? std::min(all, evictable) : 0);
+    for (const SlotSpan span : slots.spans()) {
+      largest = std::max(
+          largest, std::ranges::max(std::span(bytes_.of_slot).subspan(span.first, span.size())));
+    }
+  }
+  SlotSet leaving = slots_before(to);
+  leaving.remove(slots_after(to, shares));
+  const std::uint64_t freed = bytes_.of(leaving) + told_.at(to).number("hidden_bytes");
+  return std::max({lasting, largest, freed}) - freed;
+}
+
+std::string ShardSizes::lack_of_room(const Shares& shares, bool may_evict) const {
+  for (const auto& [to, told] : told_) {
+    if (!shares.contains(to)) continue;
+    const std::string room = may_evict ? "evicting_room" : "room";
+    const std::uint64_t needed = room_needed(to, shares, may_evict);
+    if (needed <= told.maybe_number(room + "_bytes").value_or(UINT64_MAX)) continue;
+    const std::string limit = told.text(room + "_limit");
+    const bool eviction_helps = told.text("evicting_room_limit").contains("memory") &&
+                                room_needed(to, shares, true) <= told.number("evicting_room_bytes");
+    return fmt::format("shard {} has no room for {} more: {} leaves {}. Give it more room{}",
+                       to.value(), bytes_text(needed), limit.empty() ? "its maxmemory" : limit,
+                       bytes_text(told.number(room + "_bytes")),
+                       eviction_helps ? ", or let it evict keys with --allow-eviction" : "");
+  }
+  return {};
+}
+
+std::string ShardSizes::describe(const Shares& shares) const {
+  constexpr std::string_view kColumns = "{:<7}{:>12}{:>13}{:>14}{:>13}\n";
+  std::string text;
+  std::set<ShardId> shards;
+  for (const client::ShardMap::Shard& from : map_.shards) {
+    shards.insert(from.id);
+    for (const auto& [to, share] : shares) {
+      shards.insert(to);
+      const SlotSet slots = common_slots(from.slots, share);
+      if (to == from.id || slots.empty()) continue;
+      text += fmt::format("from shard {} to shard {}: {} with {}\n", from.id.value(), to.value(),
+                          counted_slots(slots), bytes_text(bytes_.of(slots)));
+    }
+  }
+  if (text.empty()) text = "no slot would move\n";
+  text +=
+      fmt::format(kColumns, "SHARD", "SLOTS BEFORE", "SLOTS AFTER", "BYTES BEFORE", "BYTES AFTER");
+  for (const ShardId shard : shards) {
+    const SlotSet before = slots_before(shard), after = slots_after(shard, shares);
+    text += fmt::format(kColumns, shard.value(), before.size(), after.size(),
+                        bytes_text(bytes_.of_shard(shard, before)),
+                        bytes_text(bytes_.of_shard(shard, after)));
+  }
+  return doubt_.empty() ? text : text + "the bytes are estimates, because " + doubt_ + "\n";
+}
+
+}  // namespace holdfast::tools

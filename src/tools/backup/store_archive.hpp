@@ -1,0 +1,60 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/backup/archive.hpp"
+
+// The archive of a store has a log for each cluster that has been one of its shards; see
+// docs/internals/snapshot-format.md. Errors are thrown as Failure.
+namespace holdfast::tools {
+
+struct ShardFolder {
+  ShardId shard;
+  std::string dir;
+};
+// The first result is `dir` itself, which has the first log of shard 1.
+std::vector<ShardFolder> folders_of_archive(storage::Disk& disk, const std::string& dir);
+// Tells the logs of one shard apart, in names of folders and entries.
+std::string tag_of_log(const ArchiveHead& head);
+
+struct ShardLog {
+  ShardId shard;
+  Archive archive;
+  std::string name = {};  // such as "2"; the later logs of a shard also have their tag
+
+  std::string name_of(Index entry) const { return name + "/" + std::to_string(entry.value()); }
+};
+
+// The state of one shard just before an entry or a time.
+struct Cut {
+  const ShardLog* log = nullptr;
+  Moment moment;
+};
+
+class StoreArchive {
+ public:
+  StoreArchive(Environment& environment, std::string dir);
+
+  const std::string& dir() const { return dir_; }
+  const std::vector<ShardLog>& logs() const { return logs_; }  // by shard, and then by age
+  bool has_shards() const { return logs_.size() > 1; }
+
+  // Reads an entry as SHARD/INDEX. Returns nothing if the text has another form.
+  std::optional<Cut> find_entry(const std::string& text) const;
+  // Whether an archiver seems to be writing this log.
+  bool is_growing(const ShardLog& log) const;
+  // Waits a few seconds for the growing logs to reach this time. Pointers to logs stay valid.
+  void await(std::uint64_t unix_ms);
+
+ private:
+  Environment& environment_;
+  std::string dir_;
+  std::vector<ShardLog> logs_;
+};
+
+// Returns the cluster time of an entry. That of the entry after a span is the end of the span.
+std::optional<std::uint64_t> time_of_entry(const Archive& archive, Index index);
+
+}  // namespace holdfast::tools

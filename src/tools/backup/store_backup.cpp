@@ -1,0 +1,151 @@
+#include "tools/backup/store_backup.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/checksum.hpp"
+
+namespace holdfast::tools {
+namespace {
+
+// Decides as kv::learn_slots() would if the shard heard of the newest map.
+void choose_slots_of(StoreBackup::Part& part, const kv::SlotMap& newest) {
+  const kv::ShardState& shards = part.shards;
+  const ShardId own = std::max(shards.own, kHomeShard);
+  SlotSet absent = newest.gained_since(shards.slots, own);
+  if (const auto& step = shards.moves.incoming;
+      step && step->is_sealed && absent.covers(step->span)) {
+    absent.remove(step->span);
+    part.has_arrival = true;
+  }
+  part.slots = newest.slots_of(own);
+  part.slots.remove(absent);
+  part.slots.remove(shards.moves.lost);
+  if (own == kHomeShard) part.slots.add({kHomeSlot, kHomeSlot});
+}
+
+SlotSet settled_slots_of(const StoreBackup::Part& part) {
+  SlotSet slots = part.slots;
+  if (part.has_arrival) slots.remove(part.shards.moves.incoming.value().span);
+  return slots;
+}
+
+}  // namespace
+
+SlotSet slots_except(const SlotSet& slots) {
+  SlotSet others(SlotSpan{0, kHomeSlot});
+  others.remove(slots);
+  return others;
+}
+
+kv::Feeds feeds_in(kv::Feeds feeds, const SlotSet& slots) {
+  const SlotSet others = slots_except(slots);
+  for (const SlotSpan span : others.spans()) feeds.forget(span);
+  if (!slots.contains(kHomeSlot)) feeds.restore(feeds.encoded_of(SlotSpan()));
+  return feeds;
+}
+
+StoreBackup::StoreBackup(storage::File& file, std::string name) : name_(std::move(name)) {
+  kv::SlotMap newest;
+  for (BackupPart& stored : parts_of(file, name_)) {
+    BackupSummary head = read_backup_head(*stored.file, stored.name);
+    kv::ShardState shards = shards_in(head);
+    if (!parts_.empty() && parts_.back().shards.own >= shards.own)
+      throw Damage(stored.name + " has the data of another shard");
+    newest = newest.merged_with(shards.slots);
+    parts_.push_back({std::move(stored), std::move(head), std::move(shards)});
+  }
+  for (const kv::SlotRange& range : newest.ranges())
+    missing_[range.owner].add({range.first, range.last});
+  missing_[kHomeShard].add({kHomeSlot, kHomeSlot});
+  for (Part& part : parts_) {
+    choose_slots_of(part, newest);
+    missing_[std::max(part.shards.own, kHomeShard)].remove(part.slots);
+  }
+  std::erase_if(missing_, [](const auto& shard) { return shard.second.empty(); });
+}
+
+const StoreBackup::Part& StoreBackup::with_catalog() const {
+  if (!parts_.front().shards.has_copy_of_catalog()) return parts_.front();
+  return *std::ranges::max_element(parts_, {},
+                                   [](const Part& part) { return part.shards.catalog_version; });
+}
+
+std::uint64_t StoreBackup::id() const {
+  std::string entries;
+  for (const Part& part : parts_) {
+    const raft::SnapshotMeta& meta = part.head.file.meta;
+    entries += fmt::format("{} {} {} {};", meta.membership.cluster, meta.last.index.value(),
+                           meta.last.term.value(), part.head.state.cluster_time_ms);
+  }
+  return checksum(entries) >> 1 | 1;
+}
+
+kv::Feeds StoreBackup::feeds() const {
+  const std::uint64_t session_time_ms = with_catalog().head.state.session_time_ms;
+  kv::Feeds all;
+  for (const Part& part : parts_) {
+    kv::Feeds own;
+    if (!own.restore(part.head.state.feeds))
+      throw Damage(part.stored.name + " has malformed feeds");
+    all.adopt(feeds_in(std::move(own), settled_slots_of(part)).encoded(), session_time_ms);
+    if (part.has_arrival)
+      all.adopt(Reader(part.shards.moves.incoming.value().metadata).bytes(), session_time_ms);
+  }
+  return all;
+}
+
+kv::IndexDefinitions StoreBackup::indexes() const {
+  kv::IndexDefinitions all;
+  if (!all.restore(with_catalog().head.state.indexes))
+    throw Damage(name_ + " has malformed search indexes");
+  return all;
+}
+
+std::string StoreBackup::describe_missing() const {
+  std::vector<std::string> shards;
+  for (const auto& [shard, slots] : missing_) {
+    std::vector<std::string> contents;
+    if (const SlotSet keys = slots.within(SlotSpan()); !keys.empty())
+      contents.push_back("slots " + keys.text());
+    if (slots.contains(kHomeSlot)) contents.emplace_back("all databases but 0");
+    shards.push_back(fmt::format("shard {} ({})", shard.value(), fmt::join(contents, " and ")));
+  }
+  return fmt::format("{}", fmt::join(shards, ", "));
+}
+
+void StoreBackup::expect_whole(Environment& environment, bool is_partial) const {
+  if (missing_.empty()) return;
+  const std::string text = name_ + " lacks the keys of " + describe_missing();
+  if (!is_partial) throw Failure(text + ". To take the rest, add --partial");
+  environment.notice("warning: " + text);
+}
+
+BackupSummary StoreBackup::read(const Part& part, BackupVisitor visitor) {
+  const auto take_session = visitor.session;
+  SlotSet excluded = slots_except(settled_slots_of(part));
+  visitor.slots = part.slots;
+  if (take_session) {
+    visitor.session = [&](kv::Session session) {
+      session.excluded.add(excluded);
+      take_session(session);
+    };
+  }
+  BackupSummary summary = or_throw(visit_backup(*part.stored.file, part.stored.name, visitor));
+  if (!part.has_arrival || !take_session) return summary;
+  const kv::Incoming& step = part.shards.moves.incoming.value();
+  excluded = slots_except(SlotSet(step.span));
+  Reader in(step.metadata);
+  for (in.bytes(); !in.at_end();) {
+    kv::Session session = kv::get_session(in);
+    if (!in.ok()) throw Damage(part.stored.name + " has a malformed session");
+    session.used_ms = summary.state.session_time_ms;
+    visitor.session(session);
+  }
+  return summary;
+}
+
+}  // namespace holdfast::tools

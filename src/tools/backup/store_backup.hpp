@@ -1,0 +1,56 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "kv/store/feeds.hpp"
+#include "kv/store/index_definitions.hpp"
+#include "tools/backup/backup_parts.hpp"
+
+namespace holdfast::tools {
+
+// Reads a backup with any number of parts as one store. The shards may have been saved in the
+// middle of a move, so each slot is taken from its newest owner. Errors are thrown as Failure.
+class StoreBackup {
+ public:
+  struct Part {
+    BackupPart stored;
+    BackupSummary head;
+    kv::ShardState shards;
+    SlotSet slots = {};        // that are taken from this part; the home shard also has kHomeSlot
+    bool has_arrival = false;  // they include those of its sealed step
+  };
+
+  // Reads only the beginning of each part. REQUIRES: `file` outlives this object.
+  StoreBackup(storage::File& file, std::string name);
+
+  const std::string& name() const { return name_; }
+  const std::vector<Part>& parts() const { return parts_; }  // by the numbers of their shards
+  const Part& with_catalog() const;                          // the newest one
+  // It is the same for all backups of the same entries, and fits into 63 bits.
+  std::uint64_t id() const;
+  kv::Feeds feeds() const;
+  kv::IndexDefinitions indexes() const;
+
+  // The slots whose keys are missing, by their owners.
+  const std::map<ShardId, SlotSet>& missing() const { return missing_; }
+  // Returns a phrase such as "shard 2 (slots 0-99)", or nothing if the backup is whole.
+  std::string describe_missing() const;
+  // If something is missing, this throws, or only says so if the user has given --partial.
+  void expect_whole(Environment& environment, bool is_partial) const;
+
+  // Reads and verifies a part. Its sessions are valid only for the part's slots, and may repeat.
+  static BackupSummary read(const Part& part, BackupVisitor visitor);
+
+ private:
+  std::string name_;
+  std::vector<Part> parts_;
+  std::map<ShardId, SlotSet> missing_;
+};
+
+// Returns all other slots, kHomeSlot included.
+SlotSet slots_except(const SlotSet& slots);
+// Returns the feeds whose streams are in these slots.
+kv::Feeds feeds_in(kv::Feeds feeds, const SlotSet& slots);
+
+}  // namespace holdfast::tools

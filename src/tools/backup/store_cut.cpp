@@ -1,0 +1,223 @@
+// The shards order the entries of a move by their cluster times, so the logs of all shards may end
+// at any one time. A log may also go on beyond that time, up to its next change of owners. A flush
+// needs that, because each shard executes it at another time.
+
+#include "tools/backup/store_cut.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <ranges>
+
+#include "kv/index/index_commands.hpp"
+#include "kv/shard_commands/shard_commands.hpp"
+#include "kv/shards/move_entries.hpp"
+#include "kv/shards/routing.hpp"
+#include "tools/backup/log_search.hpp"
+
+namespace holdfast::tools {
+namespace {
+
+// The parts of a flush are searched within the first time. Flushes without an id count as parts of
+// the same one within the second.
+constexpr std::uint64_t kFlushSearchMs = 600'000;
+constexpr std::uint64_t kFlushSpreadMs = 60'000;
+
+struct EntryMark {
+  Index index;
+  std::uint64_t time_ms = 0;
+  std::uint64_t flush_id = 0;
+
+  std::uint64_t distance_to(std::uint64_t other_ms) const {
+    return std::max(time_ms, other_ms) - std::min(time_ms, other_ms);
+  }
+};
+
+// A log with its flushes of database 0, and its changes of owners, around the moment.
+struct MarkedLog {
+  Cut cut;
+  std::vector<EntryMark> flushes = {};
+  std::vector<EntryMark> handovers = {};
+
+  bool includes(const EntryMark& mark) const {
+    return !cut.moment.is_reached_by(mark.index, mark.time_ms);
+  }
+  std::string name_of(const EntryMark& mark) const { return cut.log->name_of(mark.index); }
+  std::vector<EntryMark> flushes_like(const EntryMark& flush) const {
+    std::vector<EntryMark> alike = flushes;
+    std::erase_if(alike, [&](const EntryMark& other) {
+      return other.flush_id != flush.flush_id ||
+             (flush.flush_id == 0 && other.distance_to(flush.time_ms) > kFlushSpreadMs);
+    });
+    return alike;
+  }
+};
+using MarkedLogs = std::map<ShardId, MarkedLog>;
+
+// A batch of FT.DROPINDEX with DD goes to all shards too, so it is treated like a flush.
+bool flushes_database_0(const kv::Call& call) {
+  if (!call.is_valid()) return false;
+  const std::string_view name = call.row->name;
+  return name == "flushall" ||
+         (call.database == 0 && (name == "flushdb" || name == kv::kDeleteIndexed));
+}
+
+void find_marks(MarkedLog& log, std::uint64_t time_ms) {
+  const Archive& archive = log.cut.log->archive;
+  Index first(1);
+  for (const BaseFile& base : archive.bases()) {
+    if (base.time_ms + kFlushSearchMs < time_ms) first = base.index.next();
+  }
+  const auto visit = [&](const ArchivedEntry& entry) {
+    if (entry.time_ms + kFlushSearchMs < time_ms) return true;
+    visit_requests(entry.entry, [&](const LoggedRequest& request) {
+      const std::string_view name = request.call.args[0];
+      if (name == kv::ReleaseMove::kName || name == kv::kLearnSlots || name == kv::kCopyCatalog)
+        log.handovers.push_back({entry.index, entry.time_ms});
+      if (std::ranges::none_of(request.commands, flushes_database_0)) return;
+      const auto routing = kv::Routing::decode(request.call.routing).value_or(kv::Routing());
+      log.flushes.push_back({entry.index, entry.time_ms, routing.flush_id});
+    });
+    return entry.time_ms <= time_ms + kFlushSearchMs;
+  };
+  archive.read(first, visit, [](const Damage&) {});  // the replay reports it, if it matters
+}
+
+// If two clusters of a shard have the moment, the later one has replaced the other.
+MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
+                     const std::optional<Cut>& entry) {
+  const Moment time{.index = {}, .unix_ms = time_ms};
+  MarkedLogs logs;
+  for (const ShardLog& log : archive.logs()) {
+    if (log.archive.contains(time)) logs[log.shard].cut = {&log, time};
+  }
+  if (entry) logs[entry->log->shard].cut = *entry;
+  for (MarkedLog& log : logs | std::views::values) find_marks(log, time_ms);
+  return logs;
+}
+
+// A cluster client flushes each master equally often, so flushes without an id match by their
+// order.
+std::optional<EntryMark> part_of_flush(const EntryMark& flush, const MarkedLog& own,
+                                       const MarkedLog& other) {
+  const std::vector<EntryMark> here = own.flushes_like(flush), there = other.flushes_like(flush);
+  if (there.empty()) return std::nullopt;
+  if (flush.flush_id != 0) return there.front();
+  if (here.size() == there.size())
+    return *(there.begin() +
+             (std::ranges::find(here, flush.index, &EntryMark::index) - here.begin()));
+  return std::ranges::min(there, {},
+                          [&](const EntryMark& mark) { return mark.distance_to(flush.time_ms); });
+}
+
+bool is_flush_everywhere(const EntryMark& flush, const MarkedLogs& logs) {
+  return std::ranges::none_of(logs | std::views::values, [&](const MarkedLog& log) {
+    return log.flushes_like(flush).empty();
+  });
+}
+
+// Returns the flush whose entry the user has named, by its index or by its exact time.
+std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& logs,
+                                                              const std::optional<Cut>& entry) {
+  for (const auto& [shard, log] : logs) {
+    for (const EntryMark& flush : log.flushes) {
+      if (entry ? flush.index == log.cut.moment.index : flush.time_ms == log.cut.moment.unix_ms)
+        return std::pair(shard, flush);
+    }
+  }
+  return std::nullopt;
+}
+
+// Returns the time before which the other logs must be complete if this one ends before `end`. The
+// seal that a change of owners needs may have the same millisecond.
+std::uint64_t time_for_others(const MarkedLog& log, const EntryMark& end) {
+  const auto is_tied = [&](const EntryMark& mark) {
+    return mark.index < end.index && mark.time_ms == end.time_ms;
+  };
+  return end.time_ms + (std::ranges::any_of(log.handovers, is_tied) ? 1 : 0);
+}
+
+void cut_before_flush(Environment& environment, MarkedLogs& logs, ShardId named,
+                      const EntryMark& flush) {
+  std::map<ShardId, EntryMark> parts;
+  std::uint64_t first_ms = UINT64_MAX;
+  for (const auto& [shard, log] : logs) {
+    if (const auto part = part_of_flush(flush, logs.at(named), log)) {
+      parts[shard] = *part;
+      first_ms = std::min(first_ms, time_for_others(log, *part));
+    }
+  }
+  for (auto& [shard, log] : logs) {
+    if (!parts.contains(shard)) {
+      log.cut.moment = {.index = {}, .unix_ms = first_ms};
+      environment.notice(
+          fmt::format("no part of this flush was found at shard {}, which may have had no slots. "
+                      "It ends before {}",
+                      shard.value(), log.cut.moment.to_string()));
+      continue;
+    }
+    const EntryMark& part = parts.at(shard);
+    const auto move = std::ranges::lower_bound(log.handovers, first_ms, {}, &EntryMark::time_ms);
+    const bool has_move = move != log.handovers.end() && move->index < part.index;
+    log.cut.moment = {.index = has_move ? move->index : part.index};
+    if (has_move) {
+      environment.notice(fmt::format(
+          "slots may have moved during the flush, so shard {} ends {} ms before its part of it",
+          shard.value(), part.time_ms - move->time_ms));
+    }
+    if (flush.flush_id != 0 || shard == named) continue;
+    environment.notice(
+        fmt::format("this flush has no id, so entry {} of {} is taken for a part of it",
+                    log.name_of(part), local_time_text(part.time_ms)));
+  }
+}
+
+// Names the last flush in a shard's state if another shard's state ends before a part of it.
+void warn_of_half_flushes(Environment& environment, const MarkedLogs& logs) {
+  for (const MarkedLog& log : logs | std::views::values) {
+    const auto after = std::ranges::find_if_not(
+        log.flushes, [&](const EntryMark& mark) { return log.includes(mark); });
+    if (after == log.flushes.begin()) continue;
+    const EntryMark& flush = *std::prev(after);
+    const auto has_later_part = [&](const MarkedLog& other) {
+      const std::vector<EntryMark> alike = other.flushes_like(flush);
+      return &other != &log && !alike.empty() && !other.includes(alike.back());
+    };
+    if (std::ranges::none_of(logs | std::views::values, has_later_part)) continue;
+    environment.notice(fmt::format(
+        "warning: at this moment, shard {0} is flushed already (entry {1}), and the flush of "
+        "another shard follows. For the state before both, use --until {1}",
+        log.cut.log->shard.value(), log.name_of(flush)));
+  }
+}
+
+}  // namespace
+
+std::vector<Cut> cut_store(Environment& environment, StoreArchive& archive, std::uint64_t time_ms,
+                           std::optional<Cut> entry) {
+  constexpr std::uint64_t kLatePartMs = 1000;
+  archive.await(time_ms);
+  MarkedLogs logs = mark_logs(archive, time_ms, entry);
+  if (const auto flush = find_named_flush(logs, entry)) {
+    if (!is_flush_everywhere(flush->second, logs)) {
+      archive.await(time_ms + kLatePartMs);
+      logs = mark_logs(archive, time_ms, entry);
+    }
+    cut_before_flush(environment, logs, flush->first, flush->second);
+  } else if (entry) {
+    const std::uint64_t others_ms =
+        time_for_others(logs.at(entry->log->shard), {entry->moment.index, time_ms});
+    for (MarkedLog& log : logs | std::views::values) log.cut.moment.unix_ms = others_ms;
+    environment.notice("the other shards end before " + local_time_text(others_ms) +
+                       ", by their own clocks");
+  }
+  warn_of_half_flushes(environment, logs);
+  std::vector<Cut> cuts;
+  for (const MarkedLog& log : logs | std::views::values) {
+    if (log.cut.log->archive.contains(log.cut.moment)) cuts.push_back(log.cut);
+  }
+  return cuts;
+}
+
+}  // namespace holdfast::tools

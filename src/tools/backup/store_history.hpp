@@ -1,0 +1,43 @@
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/backup/store_archive.hpp"
+
+namespace holdfast::tools {
+
+// Tells which moments of a store an archive has, without executing its entries. A moment needs the
+// log of shard 1, and that of each shard which had slots then.
+class StoreHistory {
+ public:
+  struct Period {
+    std::uint64_t from_ms = 0;  // both ends are included
+    std::uint64_t to_ms = 0;
+    std::set<ShardId> missing;  // empty: these moments can be restored
+  };
+
+  // Reads all logs, and skips what is damaged.
+  explicit StoreHistory(const StoreArchive& archive);
+
+  // False for the archive of a single cluster, and for the subfolder of one shard.
+  bool has_shards() const { return has_shards_; }
+  // The shards that are needed at the end.
+  const std::set<ShardId>& last_owners() const { return last_owners_; }
+  // Leaves out the times before the first whole moment, and the archiver's usual lag at the end.
+  std::vector<Period> periods() const;
+  std::set<ShardId> missing_at(std::uint64_t unix_ms) const;
+  // Says in a line for each period what can be restored.
+  std::string describe() const;
+
+ private:
+  std::vector<Period> periods_;
+  std::set<ShardId> last_owners_;
+  bool has_shards_;
+};
+
+// Returns for example "shard 2", or "shards 2, 3".
+std::string name_shards(const std::set<ShardId>& shards);
+
+}  // namespace holdfast::tools

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/backup/backup.hpp"
+#include "tools/backup/backup_fetch.hpp"
+#include "tools/backup/store_archive.hpp"
+
+// One moment of an archive with any number of shards. Errors are thrown as Failure.
+namespace holdfast::tools {
+
+// Returns the cuts by shard, without the shards whose logs lack the moment.
+std::vector<Cut> find_moment(Environment& environment, StoreArchive& archive,
+                             const ReplayOptions& options);
+// The error for a moment at which the archive lacks `what`.
+Failure lacks_moment(const StoreArchive& archive, const std::string& what);
+
+struct MomentOptions {
+  std::string dir;
+  ReplayOptions replay = {};
+  std::string spool_near = {};  // see make_spool()
+  bool is_partial = false;      // shards may be missing
+};
+// Makes a backup of that moment, with one shard in memory at a time.
+DraftedBackup save_store_moment(Environment& environment, const MomentOptions& options,
+                                const DraftMaker& make_draft);
+
+}  // namespace holdfast::tools

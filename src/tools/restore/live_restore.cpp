@@ -1,0 +1,249 @@
+// Loads a backup into a running store; see docs/internals/restore.md.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "tools/common/terminal.hpp"
+#include "tools/import/target_shards.hpp"
+#include "tools/restore/merged_store.hpp"
+#include "tools/restore/restore.hpp"
+#include "tools/restore/restore_target.hpp"
+
+namespace holdfast::tools {
+namespace {
+
+importing::TargetShards find_store(Environment& environment, const Endpoints& endpoints) {
+  Cluster entry(environment, endpoints);
+  entry.accept_shards();
+  return {environment, entry};
+}
+
+void refuse_spanning_feeds(const kv::Feeds& feeds) {
+  for (const kv::Feed& feed : feeds) {
+    if (feed.database != 0 ||
+        (!hash_tag_of(feed.prefix).empty() && key_slot(feed.prefix) == key_slot(feed.stream)))
+      continue;
+    throw Failure(
+        fmt::format("the feed {} would span slots, because its prefix {} lacks the hash tag of its "
+                    "stream. Restore "
+                    "into a single cluster, drop the feed there, and then add shards",
+                    in_quotes(feed.stream), in_quotes(feed.prefix)));
+  }
+}
+
+kv::RestoredCatalog restored_catalog(const MergedStore& store) {
+  const kv::StateHeader& state = store.header();
+  kv::RestoredCatalog catalog{.settings = {state.request_limits, state.key_events, state.caches}};
+  if (!state.users.empty() && !catalog.users.restore(state.users))
+    throw Damage("the backup has malformed users");
+  for (const kv::ScriptSource& script : store.scripts()) {
+    if (script.is_library) catalog.libraries.push_back(script.source);
+  }
+  return catalog;
+}
+
+void send_restored_pair(std::uint32_t database, const kv::Pair& pair, RestoreTarget& target) {
+  Writer out = target.next_record(kv::RestoreRecord::kPair);
+  out.put(database);
+  out.put(std::to_underlying(pair.type));
+  kv::put_pair(pair, out);
+  if (pair.type != kv::Type::kString) out.put(pair.piece);
+}
+
+// Sessions and feeds come after the keys, so that they don't expire during a long restore.
+void send_all_but_keys(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers,
+                       RestoreTarget& target) {
+  for (const kv::ScriptSource& script : store.scripts()) {
+    if (script.is_library) continue;
+    Writer out = target.next_record(kv::RestoreRecord::kScript);
+    kv::put_script(script, out);
+  }
+  for (const kv::Session& session : store.sessions_for(target.slots())) {
+    Writer out = target.next_record(kv::RestoreRecord::kSession);
+    kv::put_session(session, out);
+  }
+  target.next_record(kv::RestoreRecord::kFeeds)
+      .put_bytes(feeds_in(feeds, target.slots()).encoded());
+  const kv::StateHeader& state = store.header();
+  kv::RestoredNumbers numbers{state.revision_floor, state.last_session_id, state.cluster_time_ms,
+                              long_numbers};
+  for (std::uint32_t database = 0; database < state.databases.size(); ++database) {
+    const kv::Revisions& revisions = state.databases[database];
+    numbers.revision = std::max(numbers.revision, revisions.last);
+    if (revisions.all_changed == 0) continue;
+    Writer out = target.next_record(kv::RestoreRecord::kSwap);
+    out.put(database);
+    out.put(revisions.all_changed);
+  }
+  Writer out = target.next_record(kv::RestoreRecord::kNumbers);
+  numbers.encode(out);
+  target.finish();
+}
+
+class LiveRestore {
+ public:
+  LiveRestore(Environment& environment, const Endpoints& endpoints)
+      : environment_(environment), shards_(find_store(environment, endpoints)) {
+    for (std::size_t at = 0; at < shards_.size(); ++at) {
+      SlotSet slots = shards_.slots_of(at);
+      if (at == 0) slots.add({kHomeSlot, kHomeSlot});
+      targets_.emplace_back(shards_[at], std::move(slots));
+    }
+  }
+
+  void run(const StoreBackup& backup, const RestoreOptions& options) {
+    std::vector<RestoreNeeds> needs(targets_.size());
+    const MergedStore store(environment_, backup,
+                            [&](std::uint32_t database, const kv::Pair& pair) {
+                              needs[shards_.owner_of(pair.key, database)].add(database, pair);
+                            });
+    kv::RestoredCatalog catalog = restored_catalog(store);
+    catalog.indexes = backup.indexes();
+    for (const auto& [name, defined] : catalog.indexes.all())
+      needs.front().highest_database = std::max(needs.front().highest_database, name.first);
+    const kv::Feeds feeds = backup.feeds();
+    const std::string source = kv::restore_source(store.id());
+    if (is_restored(source)) {
+      home().commit(catalog.encoded());  // waits until all shards serve
+      return environment_.print(
+          "This backup is restored already, and no key has changed since. Later changes of users, "
+          "functions and indexes stay.\n");
+    }
+    if (targets_.size() > 1) refuse_spanning_feeds(feeds);
+    for (const RestoreTarget& target : targets_) expect_empty(target, source);
+    for (std::size_t at = 0; at < targets_.size(); ++at) {
+      targets_[at].check_limits(needs[at]);
+      if (options.checks_room && !targets_[at].is_restoring()) targets_[at].check_room(needs[at]);
+    }
+    if (catalog.users.find(kv::kDefaultUser) != nullptr)
+      environment_.notice(
+          "the backup has the user `default`, whose passwords will replace those of this store");
+    close_store(store.id());
+    try {
+      load(store, feeds, options.long_numbers);
+      home().commit(catalog.encoded());
+    } catch (const Failure& failure) {
+      throw unfinished(failure);
+    }
+    warn_of_numbers(environment_, store.header(), options.long_numbers);
+    environment_.print(fmt::format(
+        "restored {} keys, {} sessions and {} users into {}\n", store.header().keys,
+        store.sessions_for(slots_except({})).size(), catalog.users.all().size(),
+        targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
+  }
+
+  // The home shard comes first, so that no other process can commit what is being dropped.
+  bool abort() {
+    if (is_committed() && std::ranges::any_of(targets_, [&](const RestoreTarget& target) {
+          return target.is_restoring() &&
+                 target.state().number("attempt") == home().state().number("attempt");
+        }))
+      throw Failure(
+          "the restore is complete, and all shards will serve when they hear of it from shard 1");
+    for (RestoreTarget& target : targets_) {
+      if (target.is_restoring()) target.abort();
+    }
+    return std::ranges::any_of(targets_, &RestoreTarget::is_restoring);
+  }
+
+ private:
+  RestoreTarget& home() { return targets_.front(); }
+  bool is_committed() { return !home().is_restoring() && home().state().number("records") > 0; }
+
+  bool is_restored(const std::string& source) {
+    return is_committed() && std::ranges::all_of(targets_, [&](const RestoreTarget& target) {
+             return target.state().text("source") == source &&
+                    (target.is_restoring() || target.state().number("is-changed") == 0);
+           });
+  }
+
+  static Failure unfinished(const Failure& cause) {
+    const std::string_view advice =
+        cause.error().refuses_login()
+            ? "The users of the backup may be in force by now. Repeat the command as one of them"
+            : "The store may refuse its clients until you repeat the command, or run `holdfast "
+              "restore --abort`";
+    return Failure(fmt::format("{}\n{}", cause.what(), advice), Failure::Kind::kUnknown);
+  }
+
+  static void expect_empty(const RestoreTarget& target, const std::string& source) {
+    const bool is_same = target.state().text("source") == source;
+    if (target.is_restoring() && !is_same) {
+      throw Failure(
+          "the store has the unfinished restore of another backup or moment. Repeat that command, "
+          "or run "
+          "`holdfast restore --abort`");
+    }
+    if (target.is_restoring() || target.state().number("has-data") == 0) return;
+    throw Failure(fmt::format(
+        "{} is not empty: {}. A backup is restored only into an empty store", target.name(),
+        is_same ? "it was restored from this backup already, and the store has changed since"
+                : "it has keys, feeds, indexes or functions"));
+  }
+
+  std::uint64_t next_attempt() const {
+    std::uint64_t attempt = 0;
+    for (const RestoreTarget& target : targets_)
+      attempt = std::max(attempt, target.state().number("next-attempt"));
+    return attempt;
+  }
+
+  // A client may have written since the check, or a move may have begun.
+  void close_store(std::uint64_t backup) {
+    const bool resumes = home().is_restoring();
+    const std::uint64_t attempt = resumes ? home().state().number("attempt") : next_attempt();
+    try {
+      for (RestoreTarget& target : targets_) target.prepare(attempt, backup);
+    } catch (const Failure& failure) {
+      if (resumes || failure.reply.empty() || failure.error().is_passing())
+        throw unfinished(failure);
+      abort();
+      throw;
+    }
+    environment_.notice(fmt::format("{}; clients get LOADING until it ends",
+                                    resumes ? "resuming the restore" : "the restore begins"));
+  }
+
+  void load(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers) {
+    const auto send_all = [&] {
+      store.for_each_pair(
+          environment_, "restoring", [&](std::uint32_t database, const kv::Pair& pair) {
+            send_restored_pair(database, pair, targets_[shards_.owner_of(pair.key, database)]);
+          });
+      for (RestoreTarget& target : targets_) send_all_but_keys(store, feeds, long_numbers, target);
+    };
+    try {
+      send_all();
+    } catch (const OtherRecords& other) {
+      environment_.notice(std::string(other.what()) + "; beginning again");
+      const std::uint64_t attempt = next_attempt();
+      for (RestoreTarget& target : targets_) target.prepare(attempt, store.id());
+      send_all();
+    }
+  }
+
+  Environment& environment_;
+  importing::TargetShards shards_;
+  std::deque<RestoreTarget> targets_;  // in the same order
+};
+
+}  // namespace
+
+int load_into_store(Environment& environment, const Endpoints& endpoints, const StoreBackup& backup,
+                    const RestoreOptions& options) {
+  backup.expect_whole(environment, options.is_partial);
+  LiveRestore(environment, endpoints).run(backup, options);
+  return 0;
+}
+
+int abort_restore(Environment& environment, const Endpoints& endpoints) {
+  const bool was_restoring = LiveRestore(environment, endpoints).abort();
+  environment.print(was_restoring ? "The restore is aborted, and its keys are dropped.\n"
+                                  : "No restore is under way.\n");
+  return 0;
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/backup/store_backup.hpp"
+
+namespace holdfast::tools {
+
+// The state of a backup as a single cluster would have it. Only the keys stay in the file. Errors
+// are thrown as Failure.
+class MergedStore {
+ public:
+  // Reads and verifies the whole backup, which must outlive this object. `survey` gets each pair.
+  MergedStore(Environment& environment, const StoreBackup& backup, const PairVisitor& survey = {});
+
+  std::uint64_t id() const { return backup_.id(); }
+  const kv::StateHeader& header() const { return header_; }
+  // The views are valid while this object exists. The libraries come last.
+  std::vector<kv::ScriptSource> scripts() const;
+  // Returns what the owner of these slots needs of the sessions, the one idle longest first.
+  std::vector<kv::Session> sessions_for(const SlotSet& slots) const;
+  // Reads the backup again, and shows the progress of this activity.
+  void for_each_pair(Environment& environment, std::string_view activity,
+                     const PairVisitor& visit) const;
+
+  // Writes the backup of a cluster without shards to an empty draft.
+  void save(Environment& environment, storage::SnapshotDraft& draft) const;
+
+ private:
+  void add_numbers(const StoreBackup::Part& part);
+  void add_script(const StoreBackup::Part& part, const kv::ScriptSource& script);
+  void add_session(const StoreBackup::Part& part, const kv::Session& session);
+
+  const StoreBackup& backup_;
+  kv::StateHeader header_;
+  std::map<std::string, Index> scripts_;  // by source; see kv::ScriptSource::used
+  std::vector<std::string> libraries_;
+  std::map<std::uint64_t, kv::Session> sessions_;
+  std::uint64_t pair_bytes_ = 0;
+};
+
+// Throws if the state was saved while a backup was being restored into it.
+void refuse_half_restored(const kv::StateHeader& state);
+
+}  // namespace holdfast::tools

@@ -1,0 +1,179 @@
+#include "tools/restore/restore.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/checksum.hpp"
+#include "kv/core/number_floor.hpp"
+#include "storage/restore.hpp"
+#include "tools/backup/backup_parts.hpp"
+#include "tools/backup/backup_streams.hpp"
+#include "tools/backup/replay.hpp"
+#include "tools/backup/store_moment.hpp"
+#include "tools/common/values.hpp"
+#include "tools/restore/merged_store.hpp"
+
+namespace holdfast::tools {
+
+namespace {
+
+Failure lacks_shard(const RestoreOptions& options) {
+  return Failure(fmt::format("{} has no shard {}", options.file, options.shard.value()));
+}
+
+// Reads the backup twice, so that nothing is created from a damaged one. `whole` identifies
+// the backup or moment of which the file is a part, or is zero.
+BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
+                           const RestoreOptions& options, std::uint64_t whole = 0) {
+  BackupSummary backup = or_throw(read_backup(file, name));
+  const kv::ShardState shards = shards_in(backup);
+  if (shards.has_several() ? shards.own != options.shard : options.shard > kHomeShard)
+    throw lacks_shard(options);
+  refuse_half_restored(backup.state);
+  const std::uint64_t random = environment.random();
+  const std::uint64_t folder = whole == 0 ? random : storage::with_backup_tag(random, whole);
+  or_throw(storage::restore_backup(environment.disk(), file, name, options.data,
+                                   storage::new_identity(options.id, folder),
+                                   options.long_numbers));
+  warn_of_numbers(environment, backup.state, options.long_numbers);
+  environment.print(fmt::format("node {} in {}: {} keys and {} sessions, as of entry {}\n",
+                                options.id.value(), options.data, backup.state.keys,
+                                backup.state.sessions, backup.file.meta.last.index.value()));
+  if (shards.has_several()) {
+    environment.print(
+        fmt::format("It is of {}. When all shards run, join them with `holdfast shard add`. If "
+                    "only this shard is lost, use `holdfast shard replace`.\n",
+                    name_of_shard(backup)));
+  }
+  return backup;
+}
+
+// Makes the folder of one shard, or else that of a single cluster with all the data.
+BackupSummary restore_folder(Environment& environment, const StoreBackup& backup,
+                             const RestoreOptions& options) {
+  for (const StoreBackup::Part& part : backup.parts()) {
+    if (!part.shards.has_several() || part.shards.own == options.shard)
+      return restore_file(environment, *part.stored.file, part.stored.name, options,
+                          backup.parts().size() > 1 ? backup.id() : 0);
+  }
+  if (options.shard) throw lacks_shard(options);
+  environment.notice("the shards become one cluster. For the folder of one shard, use --shard");
+  backup.expect_whole(environment, options.is_partial);
+  storage::SnapshotDraft spool = make_spool(environment, options.data);
+  MergedStore(environment, backup).save(environment, spool);
+  return restore_file(environment, spool.file(), spool.path(), options);
+}
+
+using BackupUse = std::function<void(const StoreBackup&)>;
+
+void with_backup(Environment& environment, const RestoreOptions& options, const BackupUse& use) {
+  if (is_archive(environment.disk(), options.file)) {
+    DraftedBackup saved = save_store_moment(
+        environment, {options.file, options.replay, options.data, options.is_partial},
+        [&] { return make_spool(environment, options.data); });
+    return use(StoreBackup(saved.draft.file(), options.file));
+  }
+  BackupInput input(environment, options.file, options.data);
+  if (!options.replay.until.empty() || options.replay.stops_at_damage) {
+    throw BadValue(
+        "--until and --stop-at-damage need an archive of `holdfast backup --follow`; a backup "
+        "has only one moment");
+  }
+  use(StoreBackup(input.file(), input.name()));
+}
+
+BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOptions& options) {
+  StoreArchive archive(environment, options.file);
+  if (archive.has_shards() &&
+      std::ranges::count(archive.logs(), options.shard, &ShardLog::shard) == 0)
+    throw lacks_shard(options);
+  const std::vector<Cut> cuts = find_moment(environment, archive, options.replay);
+  const auto cut = std::ranges::find_if(cuts, [&](const Cut& one) {
+    return !archive.has_shards() || one.log->shard == options.shard;
+  });
+  if (cut == cuts.end())
+    throw lacks_moment(archive, fmt::format("shard {}", options.shard.value()));
+  storage::SnapshotDraft spool = make_spool(environment, options.data);
+  save_moment(environment, cut->log->archive, cut->moment, options.replay, spool);
+  return restore_file(environment, spool.file(), spool.path(), options,
+                      archive.has_shards() ? checksum(options.replay.until) : 0);
+}
+
+// A time such as "10m ago" means another moment for each node.
+std::string lasting_until(Environment& environment, const std::string& text) {
+  if (text.find_first_not_of("0123456789") == std::string::npos || text.contains('/')) return text;
+  const Moment moment = read_moment_option(environment, "--until", text, Index());
+  return moment.index ? text : moment.to_string();
+}
+
+void restore_any(Environment& environment, RestoreOptions options) {
+  const bool from_archive = is_archive(environment.disk(), options.file);
+  const bool has_shards =
+      from_archive && folders_of_archive(environment.disk(), options.file).size() > 1;
+  std::string& until = options.replay.until;
+  if (has_shards) until = lasting_until(environment, until);
+  BackupSummary made;
+  if (from_archive && options.shard) {
+    made = restore_shard_of_archive(environment, options);
+  } else {
+    with_backup(environment, options, [&](const StoreBackup& backup) {
+      made = restore_folder(environment, backup, options);
+    });
+  }
+  if (has_shards) {
+    environment.print(
+        until.empty()
+            ? "That is the end of the archive. All nodes must get the same end, so stop the "
+              "archiver while you restore them.\n"
+            : fmt::format("Restore all other nodes with --until '{}'.\n", until));
+  } else if (from_archive) {
+    environment.print(fmt::format("That entry is of {}. Restore all other nodes with --until {}.\n",
+                                  local_time_text(made.state.cluster_time_ms),
+                                  made.file.meta.last.index.next().value()));
+  }
+}
+
+}  // namespace
+
+void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers) {
+  kv::KnownNumber known{state.revision_floor, state.cluster_time_ms};
+  for (const kv::Revisions& revisions : state.databases)
+    known.highest = std::max(known.highest, revisions.last);
+  const std::uint64_t floor = kv::floor_after(known, environment.unix_ms());
+  if (long_numbers || floor >= kv::kShortFloorEnd) {
+    return environment.notice(
+        "warning: new revisions need 15 digits or more to be above all earlier ones. Lua and cjson "
+        "print only 14, so fencing tokens repeat unless scripts use string.format('%d', token)");
+  }
+  const bool is_fast = kv::is_above_short_floor(known);
+  if (!is_fast && kv::has(state.rules, kv::feature::kShortNumbers)) return;
+  environment.notice(fmt::format(
+      "new revisions begin above {}. If {} since this backup was made, clients may have higher "
+      "fencing tokens; then restore with --long-numbers",
+      floor, is_fast ? "the cluster was restored" : "Holdfast 0.4.0 has restored the cluster"));
+}
+
+int restore_to_store(Environment& environment, const Endpoints& endpoints,
+                     const RestoreOptions& options) {
+  with_backup(environment, options, [&](const StoreBackup& backup) {
+    load_into_store(environment, endpoints, backup, options);
+  });
+  return 0;
+}
+
+int restore(Environment& environment, const RestoreOptions& options) {
+  // A repeated command ends here, before its spool takes room on the disk of a running node.
+  if (exists(environment.disk(), storage::identity_path(options.data))) {
+    throw Failure(options.data +
+                  " is not empty: it has a node's data. Name an empty folder, or one that does "
+                  "not exist yet.");
+  }
+  write_for_owner(environment, options.data, [&] { restore_any(environment, options); });
+  environment.print(
+      "Start it with the same --id and --data, and with --cluster, which names all nodes of the "
+      "new cluster.\n");
+  return 0;
+}
+
+}  // namespace holdfast::tools

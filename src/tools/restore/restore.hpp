@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+
+#include "tools/backup/backup.hpp"
+#include "tools/backup/store_backup.hpp"
+
+// `holdfast restore`; see docs/internals/restore.md. The functions return their exit code, or throw
+// Failure.
+namespace holdfast::tools {
+
+struct RestoreOptions {
+  std::string file;  // a backup or an archive
+  std::string data = {};
+  NodeId id = {};
+  ReplayOptions replay = {};
+  ShardId shard = {};  // zero: the folder gets the data of all shards
+  bool long_numbers = false;
+  bool is_partial = false;  // shards may be missing
+  bool checks_room = true;
+};
+
+// These also know the owners of files, pipes, devices and the standard streams of the process. The
+// first one makes the folder of a node, and the second one fills a running store.
+int restore(Environment& environment, const RestoreOptions& options);
+int restore_to_store(Environment& environment, const Endpoints& endpoints,
+                     const RestoreOptions& options);
+
+// These use only the environment, so the simulator can run them.
+int load_into_store(Environment& environment, const Endpoints& endpoints, const StoreBackup& backup,
+                    const RestoreOptions& options);
+int abort_restore(Environment& environment, const Endpoints& endpoints);
+
+// Warns unless new revisions are both short and above all earlier ones.
+void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
+
+}  // namespace holdfast::tools

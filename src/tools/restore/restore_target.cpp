@@ -1,0 +1,153 @@
+#include "tools/restore/restore_target.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/checksum.hpp"
+#include "health/facts.hpp"
+#include "tools/common/files.hpp"
+#include "tools/common/terminal.hpp"
+
+namespace holdfast::tools {
+
+void RestoreNeeds::add(std::uint32_t database, const kv::Pair& pair) {
+  log_bytes += kv::kPairBytes + pair.key.size() + pair.value.size();
+  highest_database = std::max(highest_database, database);
+  if (pair.type == kv::Type::kString) {
+    longest_string = std::max<std::uint64_t>(longest_string, pair.value.size());
+    memory_bytes += kv::memory_of(*kv::EntryHandle(pair.key, pair.value, pair.expires_ms));
+    return;
+  }
+  if (pair.piece == 0) unfinished_ = kv::make_content(pair.type);
+  if (!kv::add_piece(unfinished_, pair.value)) throw Damage("the backup has a malformed value");
+  if (pair.is_complete)
+    memory_bytes += kv::memory_of(
+        *kv::EntryHandle(pair.key, std::exchange(unfinished_, kv::Content()), pair.expires_ms));
+}
+
+RestoreTarget::RestoreTarget(Cluster& cluster, SlotSet slots)
+    : cluster_(cluster), slots_(std::move(slots)) {
+  refresh();
+  value_bytes_max_ = std::max<std::uint64_t>(1, setting("proto-max-bulk-len"));
+}
+
+std::string RestoreTarget::name() const {
+  return cluster_.shard() ? fmt::format("shard {}", cluster_.shard().value()) : "the cluster";
+}
+
+// A cluster that has just begun raises its rules within seconds.
+void RestoreTarget::refresh() {
+  constexpr std::string_view kRemedy =
+      "Upgrade all nodes to 0.5.0, or restore into data folders with --data";
+  state_ = cluster_.run({}, [&](Cluster::Node& node) {
+    const resp::Value reply = node.link.call({"IMPORT", "CHECK"});
+    if (is_error(reply, resp::ErrorCode::kUnknownSubcommand) ||
+        is_error(reply, resp::ErrorCode::kUnknownCommand))
+      throw Failure(fmt::format("{} is too old for a restore while it runs. {}", name(), kRemedy));
+    if (reply.is_error() && node.status.maybe_number("rules") &&
+        !kv::has(node.status.number("rules"), kv::feature::kLiveRestore))
+      throw LinkLost(
+          fmt::format("{} runs under the rules of an older version. {}", name(), kRemedy));
+    node.link.throw_if_error(reply, "IMPORT CHECK");
+    return Fields::of_pairs(reply);
+  });
+  attempt_ = state_.text("attempt");
+}
+
+std::uint64_t RestoreTarget::setting(const std::string& name) {
+  return Fields::of_pairs(demand({"CONFIG", "GET", name})).number(name);
+}
+
+void RestoreTarget::check_limits(const RestoreNeeds& needs) {
+  if (needs.longest_string > value_bytes_max_) {
+    throw Failure(fmt::format("the backup has a string of {} bytes. Raise max-value-bytes at {}",
+                              needs.longest_string, name()));
+  }
+  if (needs.highest_database > 0 && needs.highest_database >= setting("databases")) {
+    throw Failure(fmt::format("the backup uses database {}. Raise the setting databases at {}",
+                              needs.highest_database, name()));
+  }
+}
+
+// A node needs its disk for the log and for a snapshot.
+void RestoreTarget::check_room(const RestoreNeeds& needs) {
+  const auto view = health::decode_view(text_in(demand({"RAFT", "HEALTH", "RAW"})));
+  if (!view) throw Failure(name() + " gives a malformed reply to RAFT HEALTH");
+  for (const health::Member& member : view->members) {
+    if (!member.facts) continue;
+    const auto expect = [&](std::string_view kind, std::uint64_t needed, std::uint64_t free) {
+      if (needed <= free) return;
+      throw Failure(fmt::format(
+          "{} needs about {} of {}, but its node {} has room for {}. Give it more, add shards, "
+          "or try it with --no-room-check",
+          name(), bytes_text(needed), kind, member.id.value(), bytes_text(free)));
+    };
+    const health::MemoryFacts& memory = member.facts->memory;
+    const auto below = [&](std::uint64_t limit) {
+      return limit == 0 ? UINT64_MAX : limit - std::min(limit, memory.used_bytes);
+    };
+    expect("memory within maxmemory", needs.memory_bytes, below(memory.max_bytes));
+    expect("memory", needs.memory_bytes, below(memory.machine_bytes));
+    const health::DiskFacts& disk = member.facts->disk;
+    if (disk.size_bytes != 0) expect("disk space", 2 * needs.log_bytes, disk.free_bytes);
+  }
+}
+
+void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {
+  demand({"IMPORT", "PREPARE", std::to_string(attempt), std::to_string(backup),
+          slots_.within(SlotSpan()).text()});
+  refresh();
+  attempt_ = std::to_string(attempt);
+  unsent_.clear();
+  records_ = checksum_ = 0;
+  is_skipping_ = state_.number("records") > 0;
+}
+
+// A request may have at least twice max-value-bytes.
+Writer RestoreTarget::next_record(kv::RestoreRecord kind) {
+  constexpr std::uint64_t kRequestBytes = 512 << 10;
+  if (unsent_.size() > std::min(kRequestBytes, value_bytes_max_ / 2)) send_records();
+  ++records_;
+  Writer out(unsent_);
+  out.put(std::to_underlying(kind));
+  return out;
+}
+
+void RestoreTarget::send_records() {
+  const std::uint64_t before = std::exchange(checksum_, checksum(unsent_, checksum_) >> 1);
+  if (!is_skipping_) {
+    demand({"IMPORT", "LOAD", attempt_, std::to_string(before), std::to_string(checksum_)},
+           unsent_);
+  } else if (records_ >= state_.number("records")) {
+    if (checksum_ != state_.number("checksum")) throw OtherRecords();
+    is_skipping_ = false;
+  }
+  unsent_.clear();
+}
+
+void RestoreTarget::finish() {
+  send_records();
+  if (is_skipping_) throw OtherRecords();
+}
+
+void RestoreTarget::commit(const std::string& catalog) {
+  demand({"IMPORT", "COMMIT", attempt_}, catalog);
+}
+
+void RestoreTarget::abort() {
+  demand({"IMPORT", "ABORT", attempt_});
+}
+
+resp::Value RestoreTarget::demand(Words words, std::string_view bytes) {
+  for (std::size_t at = 0; at < bytes.size(); at += value_bytes_max_)
+    words.emplace_back(bytes.substr(at, value_bytes_max_));
+  try {
+    return cluster_.demand(words);
+  } catch (const Failure& failure) {
+    throw Failure(label_of(cluster_) + failure.what(), failure.reply);
+  }
+}
+
+}  // namespace holdfast::tools

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <string>
+
+#include "kv/shard_commands/restore_commands.hpp"
+#include "kv/store/snapshot_chunk.hpp"
+#include "tools/common/environment.hpp"
+
+namespace holdfast::tools {
+
+// The part of a backup that one shard is to hold.
+class RestoreNeeds {
+ public:
+  // Holds one value in memory, to measure it as a node would. Throws Damage if it is malformed.
+  void add(std::uint32_t database, const kv::Pair& pair);
+
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t log_bytes = 0;
+  std::uint64_t longest_string = 0;
+  std::uint32_t highest_database = 0;
+
+ private:
+  kv::Content unfinished_;
+};
+
+// The records that a shard has from an earlier run are not the first ones of this run.
+struct OtherRecords : Failure {
+  OtherRecords() : Failure("the store has loaded this backup in another order") {}
+};
+
+// One shard of a running store, into which a backup is loaded. Errors are thrown as Failure.
+class RestoreTarget {
+ public:
+  // Asks the shard for its state. `slots` has kHomeSlot for the home shard.
+  RestoreTarget(Cluster& cluster, SlotSet slots);
+
+  std::string name() const;
+  const SlotSet& slots() const { return slots_; }
+  const Fields& state() const { return state_; }  // the last reply to IMPORT CHECK
+  bool is_restoring() const { return state_.text("phase") == "restoring"; }
+  void refresh();
+
+  // These throw if the shard's settings, or the memory or disk of a member, don't suffice.
+  void check_limits(const RestoreNeeds& needs);
+  void check_room(const RestoreNeeds& needs);
+
+  // Closes the shard to clients. If it has this attempt already, its records are not sent again.
+  void prepare(std::uint64_t attempt, std::uint64_t backup);
+  // Returns the writer for one more record. This and finish() may throw OtherRecords.
+  Writer next_record(kv::RestoreRecord kind);
+  void finish();
+  void commit(const std::string& catalog);
+  void abort();
+
+ private:
+  std::uint64_t setting(const std::string& name);
+  void send_records();
+  resp::Value demand(Words words, std::string_view bytes = {});
+
+  Cluster& cluster_;
+  SlotSet slots_;
+  Fields state_;
+  std::uint64_t value_bytes_max_ = 1;
+  std::string attempt_;
+  std::string unsent_;
+  std::uint64_t records_ = 0;   // including the unsent ones
+  std::uint64_t checksum_ = 0;  // of the others
+  bool is_skipping_ = false;
+};
+
+}  // namespace holdfast::tools
