@@ -35,31 +35,36 @@ find_package(BZip2 REQUIRED)
 pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(mpfr REQUIRED IMPORTED_TARGET mpfr)
 pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
+# These are compiled in, so that a package finds the same words on every system.
+find_library(HOLDFAST_STEMMER libstemmer.a REQUIRED)
+find_library(HOLDFAST_UTF8PROC libutf8proc.a REQUIRED)
 
 target_link_libraries(holdfast_base PUBLIC "$<BUILD_INTERFACE:PkgConfig::xxhash;PkgConfig::mpfr>")
 holdfast_module(raft     DEPENDS base)
 holdfast_module(collection DEPENDS base)
+holdfast_module(json     DEPENDS base collection LINK Boost::boost Boost::json)
+holdfast_module(search   DEPENDS base resp collection json LINK ${HOLDFAST_STEMMER} ${HOLDFAST_UTF8PROC})
 holdfast_module(storage  DEPENDS base raft LINK PkgConfig::zstd fmt::fmt Threads::Threads)
 holdfast_lua_library(lua   liblua5.1.a)
 holdfast_lua_library(bitop liblua5.1-bitop.a)
 holdfast_lua_library(cjson liblua5.1-cjson.a ${PROJECT_SOURCE_DIR}/src/script/cjson_symbols.txt)
 holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
-holdfast_module(kv       DEPENDS base resp script collection
+holdfast_module(kv       DEPENDS base resp script collection json search
                          LINK Boost::boost absl::btree absl::int128 fmt::fmt APART commands)
 holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv storage resp wire)
 holdfast_module(config   DEPENDS base kv replica tls LINK fmt::fmt)
 holdfast_module(frontend DEPENDS base script kv resp replica config health LINK OpenSSL::Crypto fmt::fmt)
-holdfast_module(node     DEPENDS base raft kv storage resp wire replica config frontend tls health
+holdfast_module(node     DEPENDS base raft kv storage resp wire replica config frontend client tls health
                          LINK fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                                  config health
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls script collection health
-                                 frontend
+                                 frontend json search
                          LINK Boost::boost Boost::json fmt::fmt Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2 absl::time)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
@@ -114,7 +119,7 @@ holdfast_use_jemalloc(holdfast)
 holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(lincheck page/page.html kPage)
 holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
-holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client lincheck
+holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client tools lincheck
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
 holdfast_module(toolsim  LAB DEPENDS base raft kv storage resp client tools lincheck sim

@@ -10,7 +10,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 endif()
 
 # These are the folders that scripts/coverage lists.
-set(counted "/src/(raft|replica|node|kv/(machine|request|state|compat))/")
+set(counted "/src/(raft|replica|node|kv/(machine|request|state|shards|shard_commands|compat))/")
 foreach(module raft replica node kv)
   # Without early inlining, the branches of a called function are not counted at the line of the call.
   # Each process runs its seeds on one thread, so the counters need not be atomic.

@@ -13,7 +13,7 @@ target_link_options(holdfast PRIVATE LINKER:--disable-new-dtags,-z,relro,-z,now)
 
 # One file of each library that is compiled into the program. The packages get their notices.
 set(compiled_in ${HOLDFAST_LUA_lua} ${HOLDFAST_LUA_bitop} ${HOLDFAST_LUA_cjson}
-                ${Boost_CONFIG} ${absl_CONFIG} ${CLI11_CONFIG})
+                ${Boost_CONFIG} ${absl_CONFIG} ${CLI11_CONFIG} ${HOLDFAST_STEMMER} ${HOLDFAST_UTF8PROC})
 configure_file(cmake/InstallSteps.cmake.in InstallSteps.cmake @ONLY)
 
 # holdfast_install_step(COMPONENT CALL [EXCLUDE_FROM_ALL]) calls a function of InstallSteps.cmake.in.

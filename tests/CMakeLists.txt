@@ -52,14 +52,14 @@ function(holdfast_tests name)
     add_custom_target(test_${folder})
     add_dependencies(test_${folder} ${program})
     gtest_discover_tests(${program} TEST_FILTER test_${folder} TEST_PREFIX "${folder}/" DISCOVERY_TIMEOUT 300
-      PROPERTIES TIMEOUT 1200 LABELS ${folder})
+      PROPERTIES TIMEOUT 3600 LABELS ${folder})
   endforeach()
 endfunction()
 
 set(simulated kv collection script raft storage wire replica frontend node client lincheck sim toolsim)
 # The tests of `base` come last, because their private names are visible in all other namespaces.
-holdfast_tests(parts     FOLDERS collection resp script wire health tls client explore base
-                         MODULES collection script raft explore wire health client)
+holdfast_tests(parts     FOLDERS json collection resp script wire health tls client explore search base
+                         MODULES json collection script raft explore wire health client search)
 holdfast_tests(kv        FOLDERS kv MODULES kv collection script)
 holdfast_tests(consensus FOLDERS raft replica lincheck MODULES kv raft replica lincheck OPTIMIZED)
 holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server

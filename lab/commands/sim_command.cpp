@@ -16,7 +16,7 @@
 #include "lincheck/json_lines.hpp"
 #include "sim/timeline.hpp"
 #include "sim/timeline_page.hpp"
-#include "toolsim/tool_plan.hpp"
+#include "toolsim/workloads.hpp"
 
 namespace holdfast::lab {
 
@@ -37,13 +37,12 @@ std::string list_of_planted_bugs() {
   return list;
 }
 
-void adjust(const SimSettings& settings, sim::Plan& plan) {
-  const std::string_view tool =
-      settings.tool.empty() ? sim::tool_of_seed(plan.seed) : std::string_view(settings.tool);
-  if (!tool.empty() && tool != "none") sim::add_tool(plan, tool);
+sim::Plan plan_of(const SimSettings& settings, std::uint64_t seed) {
+  sim::Plan plan = sim::plan_of_seed(seed, settings.workload, settings.shards);
   if (settings.nodes) plan.nodes = *settings.nodes;
   if (settings.duration_ms) plan.duration = Duration(std::llround(*settings.duration_ms * 1000));
   if (settings.keep) plan = sim::keep_faults(plan, *settings.keep);
+  return plan;
 }
 
 // The following two functions return false if the file can't be written.
@@ -63,8 +62,11 @@ bool write_history(const std::string& path, const lincheck::History& history) {
 }
 
 int run_seed(const SimSettings& settings, std::uint64_t seed) {
-  sim::Plan plan = sim::Plan::draw(seed);
-  adjust(settings, plan);
+  sim::Plan plan = plan_of(settings, seed);
+  if (settings.shown_shard > plan.shards)
+    return usage(fmt::format("--show-shard: this run has no shard {}", settings.shown_shard));
+  plan.observed = ShardId(settings.shown_shard);
+  if (settings.logs) plan.log = &std::cout;
   sim::Timeline timeline;
   const auto start = Clock::now();
   const sim::RunResult result = sim::run(plan, settings.html.empty() ? nullptr : &timeline);
@@ -84,7 +86,7 @@ int run_seed(const SimSettings& settings, std::uint64_t seed) {
     std::cout << "all checks passed\n";
     return kPassed;
   }
-  if (settings.keep) {
+  if (settings.keep || settings.keeps_going || settings.logs) {
     std::cout << "failed: " << *result.violation << "\n";
   } else {
     report_violation(settings, plan, result);
@@ -97,7 +99,7 @@ int run_swarm(const SimSettings& settings) {
   options.first_seed = settings.first;
   options.seeds = settings.seeds;
   options.threads = settings.jobs != 0 ? settings.jobs : std::thread::hardware_concurrency();
-  options.adjust = [&settings](sim::Plan& plan) { adjust(settings, plan); };
+  options.plan_of = [&settings](std::uint64_t seed) { return plan_of(settings, seed); };
   const auto start = Clock::now();
   ProgressLine line;
   if (settings.keeps_going) {
@@ -122,18 +124,15 @@ int run_swarm(const SimSettings& settings) {
       grouped(static_cast<std::uint64_t>(static_cast<double>(result.events) / seconds)),
       options.threads, result.hash);
   print_counters(result.counters);
-  for (const auto never : {sim::never_happened, sim::never_happened_to_tools}) {
-    for (const std::string& what : never(result.counters)) {
-      std::cout << fmt::format("  {:>14}  {}\n", "never", what);
-    }
+  for (const std::string& what : sim::never_happened(result.counters)) {
+    std::cout << fmt::format("  {:>14}  {}\n", "never", what);
   }
   if (!result.broken_seed) {
     std::cout << "all checks passed\n";
     return kPassed;
   }
   if (settings.keeps_going) return kViolated;
-  sim::Plan plan = sim::Plan::draw(*result.broken_seed);
-  adjust(settings, plan);
+  sim::Plan plan = plan_of(settings, *result.broken_seed);
   report_violation(settings, plan, sim::run(plan));
   return kViolated;
 }
@@ -146,6 +145,10 @@ int run(const SimSettings& settings) {
     if (!bug) return usage("there is no planted bug '" + settings.plant + "'; --help lists them");
     plant(*bug);
   }
+  const sim::Workload* workload = sim::find_workload(settings.workload);
+  if (workload != nullptr && settings.shards && *settings.shards < workload->shards_min)
+    return usage(fmt::format("the workload {} needs at least {} shards", workload->name,
+                             workload->shards_min));
   if (settings.list) return list_scenarios();
   if (!settings.scenario.empty()) return run_scenario(settings);
   if (settings.seeds != 0) return run_swarm(settings);
@@ -177,14 +180,31 @@ void add_sim_command(CLI::App& app, int& exit_code) {
       ->add_option("--jobs", settings->jobs,
                    "Number of threads for --seeds; one per core if not given")
       ->type_name("N");
-  command->add_option("--nodes", settings->nodes, "Number of nodes, instead of the seed's choice")
+  command
+      ->add_option("--nodes", settings->nodes, "Nodes in each shard, instead of the seed's choice")
       ->type_name("N")
       ->check(CLI::Range(1, 7));
-  std::vector<std::string> tools = sim::tool_names();
-  tools.emplace_back("none");
-  command->add_option("--tool", settings->tool, "The tool to try, instead of the seed's choice")
+  command
+      ->add_option("--shards", settings->shards,
+                   "Number of shards; otherwise the even seeds have 2 to 4")
+      ->type_name("N")
+      ->check(CLI::Range(1, 8));
+  std::vector<std::string> workloads{std::string(sim::kNoWorkload)};
+  for (const sim::Workload* workload : sim::all_workloads()) workloads.emplace_back(workload->name);
+  command
+      ->add_option("--workload,--tool", settings->workload,
+                   "The workload, instead of the seed's choice; none: only the usual clients")
       ->type_name("NAME")
-      ->check(CLI::IsMember(tools));
+      ->check(CLI::IsMember(workloads));
+  command->add_option("--show-shard", settings->shown_shard, "The shard whose nodes --html shows")
+      ->type_name("N")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str()
+      ->excludes(seeds);
+  command
+      ->add_flag("--log", settings->logs,
+                 "Print the faults, the logs of all nodes and the clients' bytes of a single seed")
+      ->excludes(seeds);
   command
       ->add_option("--duration", settings->duration_ms,
                    "Virtual time with clients and faults, instead of the seed's choice")
@@ -213,7 +233,7 @@ void add_sim_command(CLI::App& app, int& exit_code) {
   command
       ->add_option("--scenario", settings->scenario, "Run this scenario instead of a random plan")
       ->type_name("NAME")
-      ->excludes("--nodes", "--tool", "--keep", "--history");
+      ->excludes("--nodes", "--shards", "--log", "--workload", "--keep", "--history");
   command->add_flag("--keep-going", settings->keeps_going,
                     "Name each of --seeds that fails, instead of shrinking the first one");
   command->add_flag("--list", settings->list, "Print the names of all scenarios");

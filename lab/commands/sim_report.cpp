@@ -54,7 +54,8 @@ std::string grouped(std::uint64_t number) {
 
 std::string command_of(const SimSettings& settings, std::uint64_t seed) {
   std::string command = fmt::format("holdfast-lab sim --seed {}", seed);
-  if (!settings.tool.empty()) command += " --tool " + settings.tool;
+  if (!settings.workload.empty()) command += " --workload " + settings.workload;
+  if (settings.shards) command += fmt::format(" --shards {}", *settings.shards);
   if (settings.nodes) command += fmt::format(" --nodes {}", *settings.nodes);
   if (settings.duration_ms) command += fmt::format(" --duration {}", *settings.duration_ms);
   if (!settings.plant.empty()) command += " --plant " + settings.plant;
@@ -95,9 +96,10 @@ void report_violation(const SimSettings& settings, const sim::Plan& plan,
                            *shrunk.result.violation);
   for (const std::size_t index : shrunk.kept) {
     const sim::Fault& fault = plan.faults[index];
-    std::cout << fmt::format("  fault {:>2} at {:>6} ms for {:>5} ms: {}\n", index,
-                             fault.at.count() / 1000, fault.lasts.count() / 1000,
-                             to_string(fault.kind));
+    std::cout << fmt::format(
+        "  fault {:>2} at {:>6} ms for {:>5} ms: {}{}\n", index, fault.at.count() / 1000,
+        fault.lasts.count() / 1000, to_string(fault.kind),
+        plan.shards > 1 ? fmt::format(" at shard {}", fault.shard.value()) : "");
   }
   sim::LastEvents last(kLastEvents);
   sim::run(shrunk.plan, &last);

@@ -14,7 +14,9 @@ struct SimSettings {
   std::uint64_t first = 1;
   unsigned jobs = 0;  // threads; 0: one for each core
   std::optional<std::size_t> nodes;
-  std::string tool;  // empty: the seed's choice
+  std::optional<std::size_t> shards;
+  std::size_t shown_shard = 1;
+  std::string workload;  // empty: the seed's choice
   std::optional<double> duration_ms;
   std::optional<std::vector<std::size_t>> keep;  // numbers of the faults to inject
   std::string scenario;                          // empty: the seed makes the plan
@@ -22,6 +24,7 @@ struct SimSettings {
   std::string html;
   std::string history;
   std::string plant;
+  bool logs = false;
   bool verbose = false;
   bool keeps_going = false;
   std::size_t shrink_runs = 300;

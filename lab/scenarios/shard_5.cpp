@@ -72,7 +72,7 @@ void check_redirects(ShardSuite& suite, ShardId asked, ShardId owner) {
     suite.pass(1s);
     ShardSuite::demand(reply && client::is_error(*reply, resp::ErrorCode::kMoved),
                        "a shard serves a key of another");
-    const Address leader = address_of(suite.world().cluster(owner).leader(), owner);
+    const Address leader = shard_address_of(suite.world().cluster(owner).leader(), owner.value());
     ShardSuite::demand(client::error_in(*reply)->ends_with(leader.to_string()),
                        "a redirect does not name the owner's leader");
   }

@@ -6,8 +6,6 @@
 #include <ranges>
 
 #include "tools/admin/shards.hpp"
-#include "toolsim/move_probes.hpp"
-#include "toolsim/tool_plan.hpp"
 
 namespace holdfast::sim {
 
@@ -18,9 +16,8 @@ using ClerkKind = client::ClerkCore::Kind;
 Plan plan_for_shards(std::uint64_t seed, ShardSuite::Network network) {
   Plan plan;
   plan.seed = seed;
-  add_tool(plan, "shard");
-  plan.nodes = 3;
-  plan.duration = {};
+  plan.shards = 3;
+  plan.late_shards = 2;
   plan.replica.snapshot_log_bytes = 2000;
   plan.replica.state_chunk_bytes = 500;
   if (network == ShardSuite::Network::kUnreliable) {
@@ -33,17 +30,10 @@ Plan plan_for_shards(std::uint64_t seed, ShardSuite::Network network) {
 }  // namespace
 
 ShardSuite::ShardSuite(ScenarioRun& run, Network network)
-    : run_(run),
-      plan_(plan_for_shards(run.seed, network)),
-      world_(plan_, 100, run.observer, counters_, 3) {
+    : run_(run), plan_(plan_for_shards(run.seed, network)), world_(plan_, run.observer, counters_) {
   world_.begin();
-  for (const ShardId shard : world_.shards() | std::views::drop(1)) {
-    const ToolProcess& tool =
-        world_.run("shard add", [nodes = world_.addresses_of(shard)](auto& own, auto& store) {
-          return tools::add_shard(own, store, {nodes, false}, {});
-        });
-    demand(tool.has_succeeded(), tool.errors());
-  }
+  for (const ShardId shard : {ShardId(2), ShardId(3)})
+    world_.add_shard(world_.planned_cluster(shard), false);
   new_clerk(std::chrono::minutes(1));
 }
 
@@ -58,7 +48,7 @@ void ShardSuite::demand(bool holds, const std::string& failure) {
 }
 
 void ShardSuite::plan(const Groups& groups) {
-  const ToolProcess& tool = world_.run("plan", [&](tools::Environment&, client::Cluster& store) {
+  const auto command = Tools::on_store([groups](tools::Environment&, client::Cluster& store) {
     auto map = client::ShardMap::of(store.demand({"SHARD", "STATUS"}));
     std::erase_if(map.shards, [&](const auto& shard) {
       return std::ranges::count(groups, shard.id.value()) == 0;
@@ -72,11 +62,7 @@ void ShardSuite::plan(const Groups& groups) {
     store.demand(words);
     return 0;
   });
-  demand(tool.has_succeeded(), tool.errors());
-}
-
-void ShardSuite::await_moves() {
-  MoveProbes(world_, moves_, counters_).await_end_of_moves();
+  world_.tools().demand_success("plan", world_.tools().run("plan", command));
 }
 
 void ShardSuite::configure(const Groups& groups) {
@@ -91,18 +77,11 @@ ClerkDriver& ShardSuite::new_clerk(Duration deadline) {
                                                    .seed = world_.rng().seed() | 1});
 }
 
-client::ClerkResult ShardSuite::call(ClerkDriver& clerk, ClerkKind kind, client::Words words) {
-  std::optional<client::ClerkResult> result;
-  clerk.start(kind, std::move(words), [&](client::ClerkResult done) { result = std::move(done); });
-  world_.await([&] { return result.has_value(); }, "a clerk did not return");
-  return std::move(result).value();
-}
-
 void ShardSuite::put_keys(std::size_t count, std::size_t value_bytes) {
   while (values_.size() < count) {
     const std::string key = "key" + std::to_string(values_.size());
     const std::string& value = values_[key] = key + std::string(value_bytes, '.');
-    demand(call(clerks_.front(), ClerkKind::kWrite, {"SET", key, value}).has_value(),
+    demand(clerks_.front().call(ClerkKind::kWrite, {"SET", key, value}).has_value(),
            "a put has failed");
   }
 }
@@ -110,7 +89,7 @@ void ShardSuite::put_keys(std::size_t count, std::size_t value_bytes) {
 void ShardSuite::append_to_all() {
   for (auto& [key, value] : values_) {
     const std::string more = std::to_string(value.size()) + ";";
-    demand(call(clerks_.front(), ClerkKind::kWrite, {"APPEND", key, more}).has_value(),
+    demand(clerks_.front().call(ClerkKind::kWrite, {"APPEND", key, more}).has_value(),
            "an append has failed");
     value += more;
   }
@@ -119,7 +98,7 @@ void ShardSuite::append_to_all() {
 void ShardSuite::check_keys(ShardId only) {
   for (const auto& [key, value] : values_) {
     if (only && owner_of(key) != only) continue;
-    const auto read = call(clerks_.front(), ClerkKind::kRead, {"GET", key});
+    const auto read = clerks_.front().call(ClerkKind::kRead, {"GET", key});
     demand(read.has_value(), key + " can't be read: " + (read ? "" : read.error().text));
     demand(client::text_in(*read) == value,
            fmt::format("{} is '{}', not '{}'", key, client::text_in(*read), value));
@@ -129,7 +108,7 @@ void ShardSuite::check_keys(ShardId only) {
 std::size_t ShardSuite::count_readable() {
   ClerkDriver& clerk = new_clerk(std::chrono::seconds(2));
   return static_cast<std::size_t>(std::ranges::count_if(values_, [&](const auto& pair) {
-    const auto read = call(clerk, ClerkKind::kRead, {"GET", pair.first});
+    const auto read = clerk.call(ClerkKind::kRead, {"GET", pair.first});
     demand(!read || client::text_in(*read) == pair.second, pair.first + " has a wrong value");
     return read.has_value();
   }));

@@ -3,7 +3,7 @@
 #include <list>
 
 #include "scenarios/scenario.hpp"
-#include "toolsim/move_monitor.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -23,7 +23,7 @@ class ShardSuite {
   // Plans even shares for these groups. configure() also waits for the end of the moves.
   void plan(const Groups& groups);
   void configure(const Groups& groups);
-  void await_moves();
+  void await_moves() { moves_.await_end(); }
 
   void put_keys(std::size_t count, std::size_t value_bytes = 10);
   void append_to_all();
@@ -39,22 +39,21 @@ class ShardSuite {
   void start(std::uint64_t group);
   void pass(Duration time) { world_.run_for(time); }
 
-  ShardedWorld& world() { return world_; }
+  World& world() { return world_; }
   ShardId owner_of(std::string_view key) const { return moves_.owner_of(key_slot(key)); }
   const std::map<std::string, std::string>& values() const { return values_; }
   std::size_t keys_of(ShardId shard) const;
   static void demand(bool holds, const std::string& failure);
 
  private:
-  client::ClerkResult call(ClerkDriver& clerk, client::ClerkCore::Kind kind, client::Words words);
   ClerkDriver& new_clerk(Duration deadline);
   void keep_appending(ClerkDriver& clerk, const std::string& key);
 
   ScenarioRun& run_;
   Plan plan_;
   Counters counters_;
-  ShardedWorld world_;
-  MoveMonitor moves_{world_, counters_};
+  World world_;
+  MoveMonitor& moves_ = world_.moves();
   std::list<ClerkDriver> clerks_;
   std::map<std::string, std::string> values_;
   std::size_t appending_ = 0;

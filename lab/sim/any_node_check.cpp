@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <list>
 
-#include "sim/command_call.hpp"
+#include "sim/talk.hpp"
 
 namespace holdfast::sim {
 
@@ -24,62 +24,59 @@ std::int64_t last_number(const std::optional<resp::Value>& reply) {
 
 }  // namespace
 
-AnyNodeCheck::AnyNodeCheck(Cluster& cluster, Counters& counters)
-    : cluster_(cluster), counters_(counters), membership_(cluster.membership()) {
-  for (const raft::Member& member : membership_.members) members_.push_back(member.id);
+AnyNodeCheck::AnyNodeCheck(World& world) : world_(world) {
+  for (const ShardId shard : world.shards()) {
+    Cluster& cluster = world.cluster(shard);
+    memberships_[shard] = cluster.membership();
+    for (const raft::Member& member : memberships_[shard].members)
+      members_.push_back({&cluster, member.id});
+  }
 }
 
 bool AnyNodeCheck::is_steady() const {
-  return !members_.empty() && std::ranges::all_of(members_, [this](NodeId id) {
-    if (!cluster_.is_up(id)) return false;
-    const replica::Replica& replica = cluster_.process(id).program()->node()->replica();
-    return kv::has(replica.machine().rules(), kv::feature::kSubscriberCounts) &&
-           replica.core().membership() == membership_;
+  const kv::Feature needed =
+      world_.plan().shards > 1 ? kv::feature::kForwarding : kv::feature::kSubscriberCounts;
+  return !members_.empty() && std::ranges::all_of(members_, [&](const Endpoint& member) {
+    if (!member.cluster->is_up(member.node)) return false;
+    const replica::Replica& replica =
+        member.cluster->process(member.node).program()->node()->replica();
+    return kv::has(replica.machine().rules(), needed) &&
+           replica.core().membership() == memberships_.at(member.cluster->shard());
   });
 }
 
-std::optional<resp::Value> AnyNodeCheck::call(NodeId node, const std::vector<std::string>& words) {
-  bool is_over = false;
-  std::optional<resp::Value> reply;
-  const CommandCall call(cluster_, node, words, [&](std::optional<resp::Value> answer) {
-    reply = std::move(answer);
-    is_over = true;
-  });
-  cluster_.run_until([&] { return is_over; }, kSettleTime);
-  return reply;
-}
-
-void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<NodeId>& at,
+void AnyNodeCheck::demand_count(const std::string& channel, const std::vector<Endpoint>& at,
                                 const std::function<std::size_t()>& count) {
-  const Instant end = cluster_.now() + kSettleTime;
+  const Instant end = world_.now() + kSettleTime;
   const Conversation::Commands ways{
       {"PUBSUB", "NUMSUB", channel},
       {"PUBLISH", channel, "0"},
       {"EVAL", "return redis.call('publish', ARGV[1], 0)", "0", channel}};
-  for (const NodeId node : at) {
+  for (const Endpoint& node : at) {
     for (const auto& words : ways) {
-      for (; is_steady(); cluster_.run_for(kAskPause)) {
-        const std::int64_t found = last_number(call(node, words));
+      for (; is_steady(); world_.run_for(kAskPause)) {
+        const std::int64_t found = last_number(Talk(node).ask({words}));
         if (found == static_cast<std::int64_t>(count())) break;
-        if (cluster_.now() < end) continue;
+        if (world_.now() < end) continue;
         throw Monitor::Violation(fmt::format("{} at node {} counts {} subscribers instead of {}",
-                                             words[0], node.value(), found, count()));
+                                             words[0], node.cluster->address(node.node).to_string(),
+                                             found, count()));
       }
     }
   }
 }
 
-void AnyNodeCheck::check_subscribers(const std::string& channel) {
+void AnyNodeCheck::check_subscribers(const std::string& channel, bool cuts_a_node) {
   if (!is_steady()) return;
   demand_count(channel, members_, [] { return 0U; });
   std::list<Conversation> subscribers;
   std::size_t confirmed = 0;
-  for (const NodeId node : members_) {
-    subscribers.emplace_back(cluster_, 0, node).ask({{"SUBSCRIBE", channel}}, [&](auto reply) {
+  for (const Endpoint& node : members_) {
+    subscribers.emplace_back(node).ask({{"SUBSCRIBE", channel}}, [&](auto reply) {
       confirmed += last_number(reply) == 1 ? 1 : 0;
     });
   }
-  if (!cluster_.run_until([&] { return confirmed == members_.size(); }, kSettleTime)) return;
+  if (!world_.run_until([&] { return confirmed == members_.size(); }, kSettleTime)) return;
   // A node that falls behind and loads a snapshot closes the connections of its subscribers.
   const auto open_before = [&](auto end) {
     return [&subscribers, end] {
@@ -88,17 +85,20 @@ void AnyNodeCheck::check_subscribers(const std::string& channel) {
     };
   };
   demand_count(channel, members_, open_before(subscribers.end()));
-  counters_.add("checks of subscribers' counts");
+  world_.counters().add("checks of subscribers' counts");
 
-  const NodeId last = members_.back();
-  if (!membership_.has_quorum([&](NodeId id) { return id != last; })) return;
-  cluster_.partition({cluster_.others(last)});
+  Cluster& cluster = *members_.back().cluster;
+  const NodeId last = members_.back().node;
+  if (!cuts_a_node ||
+      !memberships_.at(cluster.shard()).has_quorum([&](NodeId id) { return id != last; }))
+    return;
+  cluster.partition({cluster.others(last)});
   demand_count(channel, {members_.begin(), members_.end() - 1},
                open_before(std::prev(subscribers.end())));
-  if (!cluster_.run_until([&] { return !subscribers.back().is_open(); }, kSettleTime)) {
+  if (!world_.run_until([&] { return !subscribers.back().is_open(); }, kSettleTime)) {
     throw Monitor::Violation("a node that is cut off keeps its subscriber");
   }
-  cluster_.heal();
+  cluster.heal();
   demand_count(channel, members_, open_before(subscribers.end()));
 }
 
@@ -126,24 +126,26 @@ void AnyNodeCheck::return_token(Worker& worker) {
 // would pass one of many.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
-  if (!is_steady() || !cluster_.leader()) return;
+  Cluster& owner = world_.cluster(world_.moves().owner_of("token"));
+  if (!is_steady() || !owner.leader()) return;
   std::list<Worker> workers;
-  for (const NodeId node : members_) take_token(workers.emplace_back(cluster_, node));
-  take_token(workers.emplace_back(cluster_, cluster_.leader()));
-  cluster_.run_for(kAskPause);
-  has_lost_token_ |= last_number(call(members_.front(), {"RPUSH", "token", "t"})) != 1;
+  for (const Endpoint& node : members_) take_token(workers.emplace_back(node));
+  take_token(workers.emplace_back(Endpoint{&owner, owner.leader()}));
+  world_.run_for(kAskPause);
+  has_lost_token_ |= last_number(Talk(members_.front()).ask({{"RPUSH", "token", "t"}})) != 1;
   const int turns = kRounds * static_cast<int>(workers.size());
   for (int trial = 1;; ++trial) {
-    cluster_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
+    world_.run_until([&] { return turns_ >= turns || has_lost_token_; }, kSettleTime);
     if (has_lost_token_ || !is_steady()) return;
     const Worker& last = *std::ranges::min_element(workers, {}, &Worker::turns);
     const int least = trial == 1 ? kRounds / 2 : kRounds - 1;
-    if (last.turns >= least) return counters_.add("checks of waiters' turns");
+    if (last.turns >= least) return world_.counters().add("checks of waiters' turns");
     if (trial == kTrials) {
       throw Monitor::Violation(fmt::format("a worker at node {} starves: it had {} of {} turns",
-                                           last.node.value(), last.turns, turns_));
+                                           last.node.cluster->address(last.node.node).to_string(),
+                                           last.turns, turns_));
     }
-    cluster_.run_for(std::chrono::seconds(1));
+    world_.run_for(std::chrono::seconds(1));
     turns_ = 0;
     for (Worker& worker : workers) worker.turns = 0;
   }

@@ -5,55 +5,100 @@
 namespace holdfast::sim {
 
 Backbone::Backbone(Events& events, Rng rng)
-    : network_(events, rng, *this),
-      links_(events, network_, counters_, [this](NodeId id) -> Process& { return process(id); }) {}
+    : events_(events),
+      network_(events, rng, *this),
+      links_(
+          events, network_, counters_, [this](NodeId id) -> Process& { return process(id); },
+          [this](NodeId id) { return peer_id(id); }) {}
 
-Cluster& Backbone::cluster_at(const Address& client_address) const {
-  return *clusters_.at(shard_at(client_address));
+Cluster* Backbone::cluster_at(std::uint64_t site) const {
+  return site - 1 < clusters_.size() ? clusters_[site - 1] : nullptr;
 }
 
-Process& Backbone::process(NodeId node) const {
-  return clusters_.at(shard_of(node))->process(node_in_shard(node));
+Process& Backbone::process(NodeId machine) const {
+  return clusters_.at(shard_of(machine).value() - 1)->process(node_in_shard(machine));
 }
 
-std::vector<NodeId> Backbone::nodes() const {
+NodeId Backbone::peer_id(NodeId machine) const {
+  return far_node(clusters_.at(shard_of(machine).value() - 1)->shard(), node_in_shard(machine));
+}
+
+std::vector<NodeId> Backbone::machines_outside(ShardId shard) const {
   std::vector<NodeId> all;
-  for (const auto& [shard, cluster] : clusters_) {
-    for (const NodeId id : cluster->nodes()) all.push_back(far_node(shard, id));
+  for (const Cluster* cluster : clusters_) {
+    if (cluster->shard() == shard) continue;
+    for (const NodeId id : cluster->nodes()) all.push_back(far_node(ShardId(cluster->site()), id));
   }
   return all;
 }
 
+void Backbone::cut(const Cut& cut, Duration lasts) {
+  constexpr std::uint64_t kHealing = std::uint64_t{51} << 56;  // an event, for Events::at()
+  for (const NodeId from : machines_outside({})) {
+    if (shard_of(peer_id(from)) != cut.shard || (cut.node && node_in_shard(from) != cut.node))
+      continue;
+    for (const NodeId to : machines_outside(cut.shard)) {
+      if (cut.other && shard_of(peer_id(to)) != cut.other) continue;
+      network_.cut(from, to);
+      if (!cut.is_one_way) network_.cut(to, from);
+      events_.after(lasts, kHealing, [this, from, to] { network_.heal_both(from, to); });
+    }
+  }
+}
+
+void Backbone::connect_to(NodeId from, const std::map<NodeId, std::vector<Address>>& peers) {
+  std::map<NodeId, std::vector<Address>> machines;
+  for (const auto& [peer, addresses] : peers) {
+    const auto to = clusters_.front()->endpoint_at(addresses.front());
+    if (!to) continue;
+    const NodeId machine = far_node(ShardId(to->cluster->site()), to->node);
+    dialled_[{from, peer}] = machine;
+    machines[machine] = addresses;
+  }
+  links_.connect_to(from, machines);
+}
+
+// Before a machine has dialled a peer, that is the node of the plan's own cluster for its shard.
+NodeId Backbone::machine_of(NodeId from, NodeId peer) const {
+  const auto found = dialled_.find({from, peer});
+  return found == dialled_.end() ? peer : found->second;
+}
+
 void Backbone::send(NodeId from, const replica::Outgoing& outgoing) {
-  if (links_.is_up(from, outgoing.to)) network_.send(from, outgoing.to, outgoing.message);
+  const NodeId to = machine_of(from, outgoing.to);
+  if (links_.is_up(from, to)) network_.send(from, to, outgoing.message);
 }
 
-void Backbone::close_connections(NodeId node) {
-  for (const NodeId other : nodes()) {
-    if (shard_of(other) != shard_of(node)) network_.process_ended(node, other);
-  }
+void Backbone::close_connections(NodeId machine) {
+  for (const NodeId other : machines_outside(shard_of(peer_id(machine))))
+    network_.process_ended(machine, other);
 }
 
-void Backbone::reset_links(NodeId node) {
-  if (!process(node).is_running()) links_.ended(node);
-  for (const NodeId other : nodes()) {
-    if (shard_of(other) != shard_of(node)) network_.reset_link(node, other);
-  }
+void Backbone::reset_links(NodeId machine) {
+  if (!process(machine).is_running()) links_.ended(machine);
+  for (const NodeId other : machines_outside(shard_of(peer_id(machine))))
+    network_.reset_link(machine, other);
 }
 
 void Backbone::frame_arrived(NodeId to, NodeId from, std::string_view bytes) {
-  process(to).frame_arrived(from, bytes);
+  process(to).frame_arrived(peer_id(from), bytes);
+}
+
+void Backbone::part_arrived(NodeId to, NodeId from) {
+  process(to).input(
+      [id = peer_id(from)](Program& program) { program.node()->peer_is_sending(id); });
 }
 
 void Backbone::link_was_reset(NodeId a, NodeId b) {
   links_.broken(a, b);
-  process(a).link_was_reset(b);
-  process(b).link_was_reset(a);
+  if (machine_of(a, peer_id(b)) == b) process(a).link_was_reset(peer_id(b));
+  if (machine_of(b, peer_id(a)) == a) process(b).link_was_reset(peer_id(a));
 }
 
 void Backbone::peer_was_lost(NodeId node, NodeId peer) {
   if (links_.is_up(peer, node)) return;  // the peer has started and connected again
-  process(node).input([peer](Program& program) { program.node()->peer_lost(peer); });
+  if (machine_of(node, peer_id(peer)) != peer) return;
+  process(node).input([id = peer_id(peer)](Program& program) { program.node()->peer_lost(id); });
 }
 
 }  // namespace holdfast::sim

@@ -10,37 +10,51 @@ namespace holdfast::sim {
 
 class Cluster;
 
-// The network between the shards of a simulated store, with faults of its own. Each shard is a
-// Cluster, and all share one queue of events. A node is known here by its far_node() id.
+// The network between the clusters of a World. Several of them may call themselves the same shard.
+// So a machine is known here by the far_node() of its site, and to its peers by that of its shard.
 class Backbone final : private Network::Receiver {
  public:
+  struct Cut {
+    ShardId shard;
+    NodeId node = {};    // zero: all nodes of that shard
+    ShardId other = {};  // zero: all other shards
+    bool is_one_way = false;
+  };
+
   Backbone(Events& events, Rng rng);
 
-  // REQUIRES: the cluster lives as long as events run.
-  void add(ShardId shard, Cluster& cluster) { clusters_[shard] = &cluster; }
-  Cluster& cluster_at(const Address& client_address) const;
-  std::vector<NodeId> nodes() const;
+  // REQUIRES: the cluster has the next site, and lives as long as events run.
+  void add(Cluster& cluster) { clusters_.push_back(&cluster); }
+  Cluster* cluster_at(std::uint64_t site) const;  // may return null
+  void cut(const Cut& cut, Duration lasts);
   Network& network() { return network_; }
   const Counters& counters() const { return counters_; }
 
-  // These are for the clusters.
-  PeerLinks& links() { return links_; }
+  // These are for the clusters. `from` is a machine.
+  void connect_to(NodeId from, const std::map<NodeId, std::vector<Address>>& peers);
+  bool is_up(NodeId from, NodeId peer) const { return links_.is_up(from, machine_of(from, peer)); }
   void send(NodeId from, const replica::Outgoing& outgoing);
-  void close_connections(NodeId node);  // as the kernel does when a process ends
-  void reset_links(NodeId node);
+  void reset_link(NodeId from, NodeId peer) { network_.reset_link(from, machine_of(from, peer)); }
+  void close_connections(NodeId machine);  // as the kernel does when a process ends
+  void reset_links(NodeId machine);
 
  private:
-  Process& process(NodeId node) const;
+  Process& process(NodeId machine) const;
+  NodeId peer_id(NodeId machine) const;
+  NodeId machine_of(NodeId from, NodeId peer) const;
+  std::vector<NodeId> machines_outside(ShardId shard) const;
 
   void frame_arrived(NodeId to, NodeId from, std::string_view bytes) override;
-  void part_arrived(NodeId /*to*/, NodeId /*from*/) override {}
+  void part_arrived(NodeId to, NodeId from) override;
   void link_was_reset(NodeId a, NodeId b) override;
   void peer_was_lost(NodeId node, NodeId peer) override;
 
+  Events& events_;
   Counters counters_;
   Network network_;
   PeerLinks links_;
-  std::map<ShardId, Cluster*> clusters_;
+  std::vector<Cluster*> clusters_;
+  std::map<std::pair<NodeId, NodeId>, NodeId> dialled_;  // see machine_of()
 };
 
 }  // namespace holdfast::sim

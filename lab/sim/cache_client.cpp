@@ -15,7 +15,7 @@ constexpr int kBudgetAttempts = 20;
 }  // namespace
 
 void CacheClient::stop() {
-  stopped_ = true;
+  timers_.cancel();
   checker_.reset();
   writer_.reset();
 }
@@ -29,13 +29,14 @@ void CacheClient::begin_round() {
       [this](std::int64_t) { write_neighbours(); });
 }
 
+// With shards, no key can move to another database.
 void CacheClient::write_neighbours() {
-  ask({{"MULTI"},
-       {"SET", "cache" + std::to_string(round_), "kept"},
-       {"SET", prefix(), "kept"},
-       {"MOVE", prefix(), "1"},
-       {"EXEC"}},
-      [this](std::int64_t) { overflow(); });
+  const std::vector<std::string> set{"SET", prefix(), "kept"};
+  Commands commands = world_.plan().shards > 1
+                          ? Commands{{"SELECT", "1"}, set, {"SELECT", "0"}}
+                          : Commands{{"MULTI"}, set, {"MOVE", prefix(), "1"}, {"EXEC"}};
+  commands.push_back({"SET", neighbour(), "kept"});
+  ask(commands, [this](std::int64_t) { overflow(); });
 }
 
 void CacheClient::overflow() {
@@ -56,7 +57,7 @@ void CacheClient::overflow() {
 void CacheClient::await_budget(int attempts) {
   ask({with_all_keys("TOUCH")}, [this, attempts](std::int64_t count) {
     const bool fits = count < kCachedKeys / 2;
-    counters_.add("caches that shrank to their budgets", fits ? 1 : 0);
+    world_.counters().add("caches that shrank to their budgets", fits ? 1 : 0);
     if (fits || attempts == 0) return check_neighbours();
     later(std::chrono::milliseconds(50), [this, attempts] { await_budget(attempts - 1); });
   });
@@ -68,7 +69,10 @@ void CacheClient::end_declaration() {
       [this](std::int64_t before) {
         ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
             [this, before](std::int64_t after) {
-              if (after < before && !may_have_policy_) {
+              // Under older rules, a maxmemory-policy lets the late victims go.
+              const Plan& plan = world_.plan();
+              const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
+              if (after < before && !(plan.has_drift && may_be_old)) {
                 throw Monitor::Violation("a key was evicted from no cache");
               }
               check_neighbours();
@@ -80,12 +84,11 @@ void CacheClient::check_neighbours() {
   const auto require_one = [](std::int64_t count) {
     if (count != 1) throw Monitor::Violation("a key beside a cache has vanished");
   };
-  const std::string shorter = "cache" + std::to_string(round_);
-  ask({with_all_keys("DEL"), {"DEL", shorter}}, [this, require_one](std::int64_t count) {
+  ask({with_all_keys("DEL"), {"DEL", neighbour()}}, [this, require_one](std::int64_t count) {
     require_one(count);
     ask({{"SELECT", "1"}, {"DEL", prefix()}}, [this, require_one](std::int64_t moved) {
       require_one(moved);
-      counters_.add("caches overflowed", 1);
+      world_.counters().add("caches overflowed", 1);
       later(std::chrono::seconds(1), [this] { begin_round(); });
     });
   });
@@ -100,15 +103,11 @@ std::vector<std::string> CacheClient::with_all_keys(const char* command) const {
 }
 
 std::unique_ptr<Conversation> CacheClient::connect() {
-  return std::make_unique<Conversation>(cluster_, client_, rng_.pick(cluster_.nodes()));
+  return std::make_unique<Conversation>(world_.any_node(rng_), client_);
 }
 
 void CacheClient::later(Duration at_most, std::function<void()> then) {
-  constexpr std::uint64_t kEvent = std::uint64_t{47} << 56;  // for Events::at()
-  cluster_.events().after(rng_.between(Duration(0), at_most), kEvent,
-                          [this, alive = alive_, then = std::move(then)] {
-                            if (*alive && !stopped_) then();
-                          });
+  timers_.after(rng_.between(Duration(0), at_most), std::move(then));
 }
 
 void CacheClient::ask(const Commands& commands, Then then) {

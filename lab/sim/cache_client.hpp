@@ -8,8 +8,7 @@
 
 #include "sim/client.hpp"
 #include "sim/conversation.hpp"
-#include "sim/counters.hpp"
-#include "sim/rng.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -21,23 +20,18 @@ namespace holdfast::sim {
 //     prefix.
 //  2. Write far more keys in the cache than fit.
 //  3. Either wait until the cache has shrunk to its budget, or end the declaration at once at
-//     another node, while victims may be on their way. No key may vanish after that, unless
-//     maxmemory-policy makes the whole store a cache.
+//     another node, while victims may be on their way. No key may vanish after that.
 //  4. Check the keys of the first step, and delete all keys.
 class CacheClient final : public Client {
  public:
-  CacheClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng,
-              bool may_have_policy)
-      : cluster_(cluster),
-        counters_(counters),
-        client_(client),
-        rng_(rng),
-        may_have_policy_(may_have_policy) {}
-  ~CacheClient() override { *alive_ = false; }
+  CacheClient(World& world, std::uint64_t client, Rng rng)
+      : world_(world), client_(client), rng_(rng) {
+    world.moves().keep_moving(prefix());
+  }
 
   void start() override { begin_round(); }
   void stop() override;
-  bool is_idle() const override { return stopped_; }
+  bool is_idle() const override { return true; }
 
  private:
   using Commands = Conversation::Commands;
@@ -49,23 +43,21 @@ class CacheClient final : public Client {
   void await_budget(int attempts);
   void end_declaration();
   void check_neighbours();
-  std::string prefix() const { return "cache" + std::to_string(round_) + ":"; }
+  std::string neighbour() const { return "{cache}" + std::to_string(round_); }
+  std::string prefix() const { return neighbour() + ":"; }
   std::vector<std::string> with_all_keys(const char* command) const;
   std::unique_ptr<Conversation> connect();
   void later(Duration at_most, std::function<void()> then);
   // Passes the last reply to `then`. After any error, it instead begins another round.
   void ask(const Commands& commands, Then then);
 
-  Cluster& cluster_;
-  Counters& counters_;
+  World& world_;
   std::uint64_t client_;
   Rng rng_;
-  bool may_have_policy_;
   std::unique_ptr<Conversation> checker_;
   std::unique_ptr<Conversation> writer_;
   std::uint64_t round_ = 0;
-  bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

@@ -14,20 +14,13 @@ namespace {
 using client::ClerkCore;
 using client::ClerkError;
 
-// These are kinds of events, for Events::at().
+// This is a kind of event, for Events::at().
 constexpr std::uint64_t kAttemptTimeout = std::uint64_t{10} << 56;
-constexpr std::uint64_t kThink = std::uint64_t{11} << 56;
-
-std::vector<Address> endpoints(const Cluster& cluster) {
-  std::vector<Address> addresses;
-  for (const NodeId node : cluster.nodes()) addresses.push_back(address_of(node, cluster.shard()));
-  return addresses;
-}
 
 }  // namespace
 
 ClerkDriver::ClerkDriver(Cluster& cluster, std::uint64_t client, client::ClerkOptions options)
-    : cluster_(cluster), client_(client), core_(endpoints(cluster), std::move(options)) {}
+    : cluster_(cluster), client_(client), core_(cluster.addresses(), std::move(options)) {}
 
 ClerkDriver::~ClerkDriver() {
   *alive_ = false;
@@ -38,6 +31,13 @@ void ClerkDriver::start(ClerkCore::Kind kind, std::vector<std::string> args, Cal
   CHECK(!callback_);
   callback_ = std::move(callback);
   drive(core_.start(cluster_.now(), kind, std::move(args)));
+}
+
+client::ClerkResult ClerkDriver::call(ClerkCore::Kind kind, std::vector<std::string> args) {
+  std::optional<client::ClerkResult> result;
+  start(kind, std::move(args), [&](client::ClerkResult done) { result = std::move(done); });
+  cluster_.run_until([&] { return result.has_value(); }, std::chrono::hours(1));
+  return std::move(result).value();
 }
 
 void ClerkDriver::drive(ClerkCore::Action action) {
@@ -55,12 +55,12 @@ void ClerkDriver::drive(ClerkCore::Action action) {
 void ClerkDriver::carry_out(const ClerkCore::Connect& connect) {
   Line& next = line();
   next.drop();
-  const auto node = node_at(connect.address);
+  const auto node = cluster_.endpoint_at(connect.address);
   CHECK_MSG(node.has_value(),
             "a client was redirected to an unknown address: " + connect.address.to_string());
-  next.node = *node;
-  next.streams = &cluster_.serving(connect.address).streams();
-  next.stream = next.streams->connect(next, client_, *node);
+  next.node = node->node;
+  next.streams = &node->streams();
+  next.stream = node->connect(next, client_);
   wait(connect.until);
 }
 
@@ -117,19 +117,18 @@ void ClerkDriver::Line::stream_closed(StreamId id) {
     driver.drive(driver.core_.disconnected(driver.cluster_.now(), "the connection was closed"));
 }
 
-ClerkClient::ClerkClient(Cluster& cluster, Recorder& recorder, Workload workload,
+ClerkClient::ClerkClient(Cluster& cluster, Recorder& recorder, Operations operations,
                          std::uint64_t client, client::ClerkOptions options, Pace pace, Rng rng)
-    : cluster_(cluster),
+    : timers_(cluster.events()),
       recorder_(recorder),
-      workload_(std::move(workload)),
+      operations_(std::move(operations)),
       pace_(pace),
       rng_(rng),
       driver_(cluster, client, std::move(options)) {}
 
 void ClerkClient::next() {
   if (stopped_) return;
-  if (pace_.rests != nullptr && *pace_.rests) return think(Pace::kRest);
-  lincheck::Operation operation = workload_.next();
+  lincheck::Operation operation = operations_.next();
   const auto kind = is_read(operation) ? ClerkCore::Kind::kRead : ClerkCore::Kind::kWrite;
   auto command = command_of(operation);
   const auto id = recorder_.began(std::move(operation));
@@ -160,13 +159,7 @@ void ClerkClient::done(Recorder::OperationId id, const client::ClerkResult& resu
         break;
     }
   }
-  think(rng_.mostly_low(pace_.think_min, pace_.think_max));
-}
-
-void ClerkClient::think(Duration time) {
-  cluster_.events().after(time, kThink, [this, alive = alive_] {
-    if (*alive) next();
-  });
+  timers_.after(rng_.mostly_low(pace_.think_min, pace_.think_max), [this] { next(); });
 }
 
 }  // namespace holdfast::sim

@@ -6,8 +6,8 @@
 #include "client/shard_router.hpp"
 #include "resp/reply_parser.hpp"
 #include "sim/client.hpp"
+#include "sim/operations.hpp"
 #include "sim/recorder.hpp"
-#include "sim/workload.hpp"
 
 namespace holdfast::sim {
 
@@ -21,6 +21,8 @@ class ClerkDriver {
   ~ClerkDriver();
 
   void start(client::ClerkCore::Kind kind, std::vector<std::string> args, Callback callback);
+  // Waits for the result.
+  client::ClerkResult call(client::ClerkCore::Kind kind, std::vector<std::string> args);
   bool is_idle() const { return !callback_; }
   NodeId node() { return line().node; }  // of the last connection
 
@@ -58,17 +60,14 @@ class ClerkDriver {
 
 // How long a client waits between its operations.
 struct Pace {
-  static constexpr Duration kRest = std::chrono::milliseconds(200);
-
   Duration think_min = std::chrono::milliseconds(0);
   Duration think_max = std::chrono::milliseconds(20);
-  const bool* rests = nullptr;  // while this is true, the client begins no operation
 };
 
 // A client that executes a workload with the logic of the production client.
 class ClerkClient final : public Client {
  public:
-  ClerkClient(Cluster& cluster, Recorder& recorder, Workload workload, std::uint64_t client,
+  ClerkClient(Cluster& cluster, Recorder& recorder, Operations operations, std::uint64_t client,
               client::ClerkOptions options, Pace pace, Rng rng);
 
   void start() override { next(); }
@@ -77,17 +76,15 @@ class ClerkClient final : public Client {
 
  private:
   void next();
-  void think(Duration time);
   void done(Recorder::OperationId id, const client::ClerkResult& result);
 
-  Cluster& cluster_;
+  Timers timers_;
   Recorder& recorder_;
-  Workload workload_;
+  Operations operations_;
   Pace pace_;
   Rng rng_;
   ClerkDriver driver_;
   bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace holdfast::sim

@@ -1,6 +1,9 @@
 #include "sim/cluster.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <ostream>
 #include <utility>
 
 #include "sim/backbone.hpp"
@@ -35,6 +38,8 @@ Cluster::Cluster(ClusterOptions options)
   network_.set_conditions(options_.conditions);
   network_.set_observer(options_.observer);
   streams_.set_conditions(options_.stream_conditions);
+  if (options_.log != nullptr)
+    streams_.set_log([this](NodeId id, const auto& line) { print(id, line); });
   monitor_.set_pending_bytes_max(options_.pending_bytes_max);
   for (std::uint64_t number = 1; number <= options_.nodes; ++number) {
     const NodeId id(number);
@@ -54,8 +59,49 @@ Cluster::Cluster(ClusterOptions options)
 
 Cluster::~Cluster() = default;
 
-Cluster& Cluster::serving(const Address& address) {
-  return shard() ? backbone()->cluster_at(address) : *this;
+StreamId Endpoint::connect(StreamEnd& end, std::uint64_t client) const {
+  return streams().connect(end, client, node, is_shard_port);
+}
+
+Streams& Endpoint::streams() const {
+  return cluster->streams();
+}
+
+std::vector<Address> Cluster::addresses() const {
+  std::vector<Address> all;
+  for (const NodeId id : nodes_) all.push_back(address(id));
+  return all;
+}
+
+std::optional<Endpoint> Cluster::endpoint_at(const Address& address) {
+  Cluster* cluster = backbone() ? backbone()->cluster_at(site_at(address)) : this;
+  const auto node = node_at(address);
+  if (cluster == nullptr || !node || !cluster->processes_.contains(*node)) return std::nullopt;
+  return Endpoint{cluster, *node, address == shard_address_of(*node, cluster->site())};
+}
+
+const kv::StateMachine* Cluster::state_of(NodeId id) {
+  Program* program = process(id).program();
+  return program == nullptr ? nullptr : &program->node()->replica().machine();
+}
+
+const kv::StateMachine* Cluster::newest_state() {
+  const kv::StateMachine* newest = nullptr;
+  for (const NodeId id : nodes_) {
+    const kv::StateMachine* state = has_wrong_disk(id) ? nullptr : state_of(id);
+    if (state && (!newest || state->applied_index() > newest->applied_index())) newest = state;
+  }
+  return newest;
+}
+
+void Cluster::switch_off() {
+  is_off_ = true;
+  for (const NodeId id : nodes_) crash(id, true);
+}
+
+void Cluster::switch_on() {
+  is_off_ = false;
+  start_all();
 }
 
 void Cluster::start_all() {
@@ -63,15 +109,7 @@ void Cluster::start_all() {
 }
 
 bool Cluster::run_until(const std::function<bool()>& condition, Duration at_most) {
-  const Instant end = now() + at_most;
-  while (!condition()) {
-    if (events_.next_at() > end) {
-      events_.run_until(end);
-      return condition();
-    }
-    step();
-  }
-  return true;
+  return (options_.place.tasks ? *options_.place.tasks : own_tasks_).wait(condition, at_most);
 }
 
 void Cluster::crash(NodeId id, bool power_lost) {
@@ -89,11 +127,11 @@ void Cluster::crash(NodeId id, bool power_lost) {
 // be called when the machine loses power.
 void Cluster::close_peer_connections(NodeId id) {
   for (const NodeId other : others(id)) network_.process_ended(id, other);
-  if (shard()) backbone()->close_connections(far_node(shard(), id));
+  if (backbone()) backbone()->close_connections(in_backbone(id));
 }
 
 void Cluster::start(NodeId id) {
-  if (must_be_added(id) || process(id).is_running()) return;
+  if (is_off_ || must_be_added(id) || process(id).is_running()) return;
   process(id).start(options_.start, next_seed());
   reset_links(id);
   report_state(id);
@@ -104,7 +142,7 @@ std::uint64_t Cluster::next_seed() {
 }
 
 void Cluster::start_and_lose_power(NodeId id, std::uint64_t operation) {
-  if (must_be_added(id)) return;
+  if (is_off_ || must_be_added(id)) return;
   process(id).disk().power_off_at(operation);
   process(id).start(options_.start, next_seed());
   process(id).crash(true);
@@ -138,7 +176,7 @@ void Cluster::reset_links(NodeId id) {
   for (const NodeId other : nodes_) {
     if (other != id) network_.reset_link(id, other);
   }
-  if (shard()) backbone()->reset_links(far_node(shard(), id));
+  if (backbone()) backbone()->reset_links(in_backbone(id));
 }
 
 void Cluster::partition(const std::vector<std::vector<NodeId>>& groups) {
@@ -173,7 +211,14 @@ NodeId Cluster::leader() const {
   return leader;
 }
 
+void Cluster::print(NodeId id, std::string_view line) const {
+  if (options_.log == nullptr) return;
+  const auto ms = (now() - Events::kStart) / std::chrono::milliseconds(1);
+  *options_.log << fmt::format("{:>6} {}/{} {}\n", ms, site(), id.value(), line);
+}
+
 void Cluster::report_action(const std::string& what, NodeId node) {
+  print(node, "* " + what);
   if (options_.observer != nullptr) options_.observer->fault(now(), what, node);
 }
 
@@ -229,7 +274,7 @@ void Cluster::made_durable(Process& process, const std::vector<raft::Persist>& b
 
 void Cluster::send(Process& process, std::vector<replica::Outgoing> messages) {
   std::erase_if(messages, [&](const replica::Outgoing& outgoing) {
-    if (shard_of(outgoing.to)) backbone()->send(far_node(shard(), process.id()), outgoing);
+    if (shard_of(outgoing.to)) backbone()->send(in_backbone(process.id()), outgoing);
     return static_cast<bool>(shard_of(outgoing.to));
   });
   monitor_.sent(process.true_time(), process.program()->core(), messages);
@@ -244,15 +289,16 @@ void Cluster::send(Process& process, std::vector<replica::Outgoing> messages) {
 void Cluster::connect_to(Process& process, const std::map<NodeId, std::vector<Address>>& peers) {
   const auto far = peers.lower_bound(far_node(kHomeShard, NodeId()));
   links_.connect_to(process.id(), {peers.begin(), far});
-  if (shard()) backbone()->links().connect_to(far_node(shard(), process.id()), {far, peers.end()});
+  if (backbone()) backbone()->connect_to(in_backbone(process.id()), {far, peers.end()});
 }
 
 bool Cluster::is_connected(const Process& process, NodeId peer) const {
-  if (shard_of(peer)) return backbone()->links().is_up(far_node(shard(), process.id()), peer);
+  if (shard_of(peer)) return backbone()->is_up(in_backbone(process.id()), peer);
   return links_.is_up(process.id(), peer);
 }
 
 void Cluster::logged(Process& process, node::LogLevel level, const std::string& line) {
+  print(process.id(), line);
   if (level == node::LogLevel::kDebug) {
     counters_.add_line("trace: " + line);
   } else {
@@ -267,6 +313,10 @@ void Cluster::turn_ended(Process& process) {
   check_directory(process);
   check_damage(process);
   check_forgotten(process);
+  const node::Node* running = process.program()->node();
+  if (running != nullptr && running->is_shard_stopped() && !may_stop_as_shard_ &&
+      !has_wrong_disk(process.id()))
+    throw Monitor::Violation("a healthy shard has stopped serving");
   note_membership(process);
 }
 
@@ -305,8 +355,7 @@ void Cluster::ended(Process& process, node::Exit exit, const std::string& reason
 
 void Cluster::frame_refused(Process& process, NodeId from) {
   counters_.add("network: damaged frames refused");
-  if (shard_of(from))
-    return backbone()->network().reset_link(far_node(shard(), process.id()), from);
+  if (shard_of(from)) return backbone()->reset_link(in_backbone(process.id()), from);
   network_.reset_link(process.id(), from);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <iosfwd>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,17 +15,32 @@
 #include "sim/peer_links.hpp"
 #include "sim/process.hpp"
 #include "sim/streams.hpp"
+#include "sim/tasks.hpp"
 #include "sim/time_check.hpp"
 
 namespace holdfast::sim {
 
 class Backbone;
+class Cluster;
 
-// The place of a cluster in a store with several shards.
-struct ShardPlace {
-  ShardId shard = {};  // zero: the cluster is alone, and has its own queue of events
+// The place of a cluster in a World. Without one, it has its own queue of events.
+struct Place {
+  std::uint64_t site = 0;  // numbers the clusters of a world from 1, and decides their addresses
+  ShardId shard = kHomeShard;
   Events* events = nullptr;
+  Tasks* tasks = nullptr;
   Backbone* backbone = nullptr;
+};
+
+// A port for clients at a simulated node.
+struct Endpoint {
+  Cluster* cluster = nullptr;
+  NodeId node = {};
+  bool is_shard_port = false;
+
+  // See Streams::connect().
+  StreamId connect(StreamEnd& end, std::uint64_t client) const;
+  Streams& streams() const;
 };
 
 struct ClusterOptions {
@@ -40,7 +56,8 @@ struct ClusterOptions {
   std::int64_t skew_ppm_max = 0;  // how much the speed of each node's clock may be off
   std::size_t pending_bytes_max = SIZE_MAX;
   Observer* observer = nullptr;
-  ShardPlace place;
+  std::ostream* log = nullptr;
+  Place place;
 };
 
 // A simulated cluster in one thread: nodes, their disks and clocks, the network between them and to
@@ -55,10 +72,14 @@ class Cluster final : private Process::Surroundings,
 
   void start_all();
   bool step() { return events_.run_one(); }
-  void run_for(Duration time) { events_.run_until(events_.now() + time); }
+  void run_for(Duration time) { run_until(nullptr, time); }
   // Returns false if the condition did not become true within `at_most`.
   bool run_until(const std::function<bool()>& condition, Duration at_most);
 
+  // All machines lose power, and nothing starts them before switch_on(). They keep their disks.
+  void switch_off();
+  void switch_on();
+  bool is_off() const { return is_off_; }
   void crash(NodeId id, bool power_lost);
   // Starts the node as its service manager does. Does nothing if the node has no data, and its
   // --cluster names no other node that could tell it that the cluster exists: begin_joining() must
@@ -80,6 +101,8 @@ class Cluster final : private Process::Surroundings,
   // since. Returns false and does nothing if there is no copy, or if the cluster might not survive.
   void copy_disk(NodeId id);
   bool put_disk_back(NodeId id);
+  // Without this call, it is a violation if the cluster stops serving as its shard.
+  void expect_shard_stop() { may_stop_as_shard_ = true; }
   // From now on until it ends, this process may find that its state is damaged. If another one
   // does, step() throws a violation.
   void expect_damage(NodeId id) { damaged_[id] = process(id).incarnation(); }
@@ -90,6 +113,8 @@ class Cluster final : private Process::Surroundings,
   void start_added(NodeId id, const raft::HardState& state);
   // Whether the node has the data with which it is a member, according to the simulator.
   bool has_data(NodeId id) const { return !without_data_.contains(id); }
+  // Whether the node can only return if an operator starts it with --join, and none has begun to.
+  bool is_abandoned(NodeId id) const { return must_be_added(id) && !joining_.contains(id); }
   // `join` is called for each node that has found out that it must join its cluster again.
   void on_must_join(std::function<void(NodeId)> join) { on_must_join_ = std::move(join); }
   // Whether the cluster survives if this node loses its data. It does if in each set of voters a
@@ -134,8 +159,16 @@ class Cluster final : private Process::Surroundings,
   Index least_applied();
 
   ShardId shard() const { return options_.place.shard; }
-  // This cluster, or the shard of its store that has this client address.
-  Cluster& serving(const Address& address);
+  std::uint64_t site() const { return options_.place.site; }
+  Address address(NodeId id) const { return address_of(id, site()); }
+  std::vector<Address> addresses() const;
+  // The node at this address may be of another cluster of the world.
+  std::optional<Endpoint> endpoint_at(const Address& address);
+  Endpoint any_node(Rng& rng) { return {this, rng.pick(nodes_)}; }
+  // Returns null if the node does not run.
+  const kv::StateMachine* state_of(NodeId id);
+  // The state of the node that has applied the most; null if no node runs.
+  const kv::StateMachine* newest_state();
   Events& events() { return events_; }
   Network& network() { return network_; }
   Streams& streams() override { return streams_; }
@@ -154,6 +187,7 @@ class Cluster final : private Process::Surroundings,
  private:
   // Reports the node's state to the observer if it has changed.
   void report_state(NodeId id);
+  void print(NodeId id, std::string_view line) const;
   void close_peer_connections(NodeId id);
   void restore_backup(NodeId id);
   void note_membership(const Process& process);
@@ -168,6 +202,7 @@ class Cluster final : private Process::Surroundings,
   bool is_outside(const raft::Member& member, std::uint64_t cluster) const;
   bool survives_putting_back(NodeId id, const raft::HardState& copied) const;
   void reset_links(NodeId id);
+  NodeId in_backbone(NodeId id) const { return far_node(ShardId(site()), id); }
   Backbone* backbone() const { return options_.place.backbone; }
 
   // Process::Surroundings
@@ -197,6 +232,7 @@ class Cluster final : private Process::Surroundings,
   Counters counters_;
   Events own_events_;
   Events& events_ = options_.place.events != nullptr ? *options_.place.events : own_events_;
+  Tasks own_tasks_{events_};
   Network network_;
   Streams streams_;
   Monitor monitor_;
@@ -207,6 +243,7 @@ class Cluster final : private Process::Surroundings,
   std::map<NodeId, SeenNode> seen_;
   std::map<NodeId, raft::Membership> memberships_;  // of each node at its last turn
   std::set<NodeId> without_data_;
+  std::set<NodeId> joining_;
   std::set<NodeId> wrong_disks_;
   std::set<NodeId> non_members_;             // see was_ever_no_member()
   std::map<NodeId, std::uint64_t> damaged_;  // the incarnations in expect_damage()
@@ -222,6 +259,8 @@ class Cluster final : private Process::Surroundings,
   std::set<NodeId> recovering_;  // nodes that lost data and are not yet voters with all of it again
   std::vector<std::pair<NodeId, std::string>> stops_;
   std::uint64_t starts_ = 0;
+  bool is_off_ = false;
+  bool may_stop_as_shard_ = false;
 };
 
 }  // namespace holdfast::sim

@@ -59,7 +59,6 @@ void Cluster::restore_backup(NodeId id) {
   VirtualDisk& disk = process(id).disk();
   CHECK(storage::create_durably(disk, path, make_backup()));
   CHECK(storage::restore_backup(disk, path, kFolder, storage::new_identity(id, next_seed())));
-  monitor_.restored_from(kBackupEnd);
 }
 
 std::uint64_t Cluster::lose_data(NodeId id) {
@@ -92,7 +91,6 @@ void Cluster::repair(NodeId id) {
   Process& node = process(id);
   const VirtualDisk& damaged = old_disks_.at(id);
   node.replace_disk(std::move(*damaged.clone()));
-  node.disk().set_space(UINT64_MAX);
   node.repair_at_next_start();
   start(id);
   if (!node.is_running()) throw Monitor::Violation("a node does not start with --repair");
@@ -148,11 +146,13 @@ bool Cluster::must_be_added(NodeId id) const {
 
 std::uint64_t Cluster::begin_joining(NodeId id) {
   const std::uint64_t directory = lose_data(id);
+  joining_.insert(id);
   process(id).start(options_.start, next_seed(), true);
   return directory;
 }
 
 void Cluster::start_added(NodeId id, const raft::HardState& state) {
+  joining_.erase(id);
   crash(id, false);  // its service manager may have started it meanwhile
   process(id).start(options_.start, next_seed(), true, state);
   reset_links(id);
@@ -223,6 +223,7 @@ bool Cluster::may_remove(NodeId id) {
 //  - A joining member also counts as a voter, because the leader may promote it before it notices
 //    that the member has failed.
 bool Cluster::survives(const std::set<NodeId>& recovering, const std::set<NodeId>& leaving) const {
+  if (is_off_) return false;
   // Without a majority of the restored nodes, no cluster can begin.
   if (options_.restored && !monitor_.has_cluster()) return false;
   // This matters while no node knows a membership, which the checks below need.

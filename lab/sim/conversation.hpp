@@ -20,6 +20,8 @@ class Conversation final : private StreamEnd {
   using Callback = std::function<void(std::optional<resp::Value>)>;
 
   Conversation(Cluster& cluster, std::uint64_t client, NodeId node);
+  explicit Conversation(Endpoint to, std::uint64_t client = 0)
+      : Conversation(*to.cluster, client, to.node) {}
   ~Conversation() override;
   Conversation(const Conversation&) = delete;
   Conversation& operator=(const Conversation&) = delete;

@@ -42,6 +42,7 @@ class VirtualDisk final : public storage::Disk {
   void clear_faults();
   // The size of the disk in bytes. allocate() fails if all files together would need more.
   void set_space(std::uint64_t bytes) { space_ = bytes; }
+  std::uint64_t reserved() const;  // the bytes of all files
   // From now on, the disk has only room for what it has now.
   void fill() { space_ = reserved(); }
 
@@ -90,7 +91,6 @@ class VirtualDisk final : public storage::Disk {
   storage::IoResult<void> rename_dir(const std::string& from, const std::string& to);
   void change(const std::string& dir, DirChange entry);
   void make_durable(const DirChange& entry);
-  std::uint64_t reserved() const;
   std::uint64_t space_left() const { return space_ - std::min(space_, reserved()); }
 
   using Files = std::map<std::string, std::shared_ptr<Inode>>;

@@ -200,10 +200,13 @@ void Faults::begin(const Fault& fault) {
     case FaultKind::kDataLost:
     case FaultKind::kVolumeSnapshot:
       return members_.begin(fault);
+    case FaultKind::kRollingUpgrade:
+      return upgrade_in_turn(fault.lasts);
+    case FaultKind::kShardsCut:
     case FaultKind::kToolKilled:
     case FaultKind::kAddressReused:
     case FaultKind::kSourceFails:
-      return;  // the run of the tool injects them
+      return;  // the world and its workloads inject them
   }
 }
 
@@ -276,7 +279,7 @@ void Faults::end(const Fault& fault) {
       }
       break;
     case FaultKind::kFullDisk:
-      cluster_.process(node).disk().set_space(UINT64_MAX);
+      cluster_.process(node).free_disk();
       break;
     case FaultKind::kClockJump:
     case FaultKind::kLinkReset:
@@ -291,12 +294,24 @@ void Faults::end(const Fault& fault) {
     case FaultKind::kMemberPromoted:
     case FaultKind::kMemberMoved:
     case FaultKind::kStateDiffers:
+    case FaultKind::kRollingUpgrade:
+    case FaultKind::kShardsCut:
     case FaultKind::kToolKilled:
     case FaultKind::kAddressReused:
     case FaultKind::kSourceFails:
       return;
   }
   report(fault, node, false);
+}
+
+void Faults::upgrade_in_turn(Duration time) {
+  Duration at{};
+  for (const NodeId node : cluster_.nodes()) {
+    cluster_.events().after(at, kFault, [this, node] {
+      if (!over_) upgrades_.upgrade(node);
+    });
+    at += time / std::ssize(cluster_.nodes());
+  }
 }
 
 // Stops the node with SIGTERM, and checks that it ends in time. A node needs up to six seconds by
@@ -377,7 +392,7 @@ void Faults::crash_loop(const Fault& fault, NodeId node, Instant until) {
   cluster_.start_and_lose_power(node, rng.between(1, 40));
   cluster_.start(node);
   cluster_.events().after(rng.between(Duration(100), std::chrono::milliseconds(300)), kFault,
-                          [this, &fault, node, until] { crash_loop(fault, node, until); });
+                          [this, fault, node, until] { crash_loop(fault, node, until); });
 }
 
 void Faults::flap(NodeId a, NodeId b, Instant until, bool up) {
@@ -504,8 +519,11 @@ void Faults::end_all() {
     if (program != nullptr && program->node()->is_stopping()) cluster_.crash(node, false);
     cluster_.set_wall_clock_ahead(node, Duration());
     cluster_.process(node).disk().clear_faults();
-    cluster_.process(node).disk().set_space(UINT64_MAX);
+    cluster_.process(node).free_disk();
     cluster_.process(node).set_disk_speed({});
+    // No slot moves between shards with different rules, so a store must finish its upgrade.
+    if (plan_.shards > 1 && cluster_.process(node).known_rules() != kv::kRules)
+      upgrades_.upgrade(node);
     cluster_.process(node).set_known_rules(kv::kRules);
     cluster_.start(node);
   }
@@ -518,6 +536,8 @@ void Faults::end_all() {
 void Faults::restart_forever() {
   cluster_.events().after(kRestartPause, kFault, [this] {
     for (const NodeId node : cluster_.nodes()) cluster_.start(node);
+    // A member that stays down would keep the upgrade of a store from ending.
+    if (plan_.shards > 1 && plan_.begins_old) members_.join_abandoned_members();
     restart_forever();
   });
 }

@@ -28,6 +28,7 @@ class Faults {
   void begin(const Fault& fault);
   void end(const Fault& fault);
   void restart_forever();
+  void upgrade_in_turn(Duration time);
   void stop(NodeId node);
   void set_wall_clock(NodeId node, Rng& rng);
   void start_on_wrong_disk(NodeId node, Rng& rng);

@@ -11,9 +11,8 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr const char* kFeedKey = "feed";
+constexpr const char* kFeedKey = "feed{x}";
 constexpr std::size_t kFeedValueBytes = 24;
-constexpr std::uint64_t kFeedEvent = std::uint64_t{47} << 56;  // for Events::at()
 
 const std::vector<resp::Value>& elements_of(const resp::Value& reply) {
   return std::get<resp::Value::Array>(reply.value).items;
@@ -30,21 +29,21 @@ std::optional<std::string> if_short(std::string_view value) {
 
 }  // namespace
 
-FeedClient::FeedClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng)
-    : cluster_(cluster),
-      counters_(counters),
+FeedClient::FeedClient(World& world, std::uint64_t client, Rng rng)
+    : world_(world),
       client_(client),
       rng_(rng),
-      prefix_(rng_.pick(std::vector<std::string>{"", "", "x"})),
-      maxlen_(rng_.between(10, 200)) {}
+      prefix_(world.plan().shards > 1 || rng_.chance(0.3) ? "x{x}" : ""),
+      maxlen_(rng_.between(10, 200)) {
+  world.moves().keep_moving(kFeedKey);
+}
 
 void FeedClient::pause() {
   const Duration time = rng_.between(Duration(0), std::chrono::milliseconds(400));
-  cluster_.events().after(time, kFeedEvent, [this, alive = alive_, turn = ++turn_] {
-    if (!*alive || turn != turn_) return;
+  timers_.cancel();
+  timers_.after(time, [this] {
     if (conversation_ == nullptr || !conversation_->is_open() || rng_.chance(0.1)) {
-      conversation_ =
-          std::make_unique<Conversation>(cluster_, client_, rng_.pick(cluster_.nodes()));
+      conversation_ = std::make_unique<Conversation>(world_.any_node(rng_), client_);
     }
     copy_ ? read_feed() : begin_copy();
   });
@@ -53,8 +52,8 @@ void FeedClient::pause() {
 void FeedClient::ask(const Conversation::Commands& commands,
                      std::function<void(const resp::Value&)> then) {
   constexpr Duration kPatience = std::chrono::seconds(3);
-  cluster_.events().after(kPatience, kFeedEvent, [this, alive = alive_, turn = ++turn_] {
-    if (!*alive || turn != turn_) return;
+  timers_.cancel();
+  timers_.after(kPatience, [this] {
     conversation_.reset();
     pause();
   });
@@ -124,7 +123,7 @@ void FeedClient::take_entries(const Items& entries) {
   for (const resp::Value& entry : entries) {
     const std::uint64_t number = leading_number(bulk_in(elements_of(entry).at(0)));
     if (number > position_ + 1 && &entry == entries.data() && entries.size() >= maxlen_) {
-      counters_.add("gaps that a slow reader of a feed saw");
+      world_.counters().add("gaps that a slow reader of a feed saw");
       return copy_.reset();
     }
     if (number != ++position_) {
@@ -133,7 +132,7 @@ void FeedClient::take_entries(const Items& entries) {
     }
     take_entry(elements_of(elements_of(entry).at(1)));
   }
-  counters_.add("entries read from a feed", entries.size());
+  world_.counters().add("entries read from a feed", entries.size());
 }
 
 void FeedClient::take_entry(const Items& fields) {
@@ -168,10 +167,11 @@ void FeedClient::take_entry(const Items& fields) {
 }
 
 std::optional<FeedClient::Keys> FeedClient::keys_at_leader() {
-  const NodeId leader = cluster_.leader();
-  if (!copy_ || !leader || !cluster_.is_up(leader)) return std::nullopt;
-  const kv::StateMachine& state = cluster_.process(leader).program()->node()->replica().machine();
-  if (state.is_inside_entry() || state.applied_index() != cluster_.monitor().committed()) {
+  Cluster& owner = world_.cluster(world_.moves().owner_of(kFeedKey));
+  const NodeId leader = owner.leader();
+  if (!copy_ || !leader || !owner.is_up(leader)) return std::nullopt;
+  const kv::StateMachine& state = *owner.state_of(leader);
+  if (state.is_inside_entry() || state.applied_index() != owner.monitor().committed()) {
     return std::nullopt;
   }
   const auto read = [&](const std::vector<std::string_view>& words) { return state.read(words); };
@@ -198,17 +198,17 @@ std::optional<FeedClient::Keys> FeedClient::keys_at_leader() {
 void FeedClient::check_copy() {
   constexpr Duration kCatchUpTime = std::chrono::seconds(120);
   constexpr Duration kLookPause = std::chrono::milliseconds(50);
-  const Instant end = cluster_.now() + kCatchUpTime;
+  const Instant end = world_.now() + kCatchUpTime;
   // Without a position there is no feed, for example because a node has an older version.
   std::optional<Keys> keys;
   while ((copy_ || position_ > 0) && !(keys = keys_at_leader())) {
-    if (cluster_.now() > end) throw Monitor::Violation("the reader of a feed did not catch up");
-    cluster_.run_for(kLookPause);
+    if (world_.now() > end) throw Monitor::Violation("the reader of a feed did not catch up");
+    world_.run_for(kLookPause);
   }
-  ++turn_;
+  timers_.cancel();
   conversation_.reset();
   if (!keys || !copy_) return;
-  counters_.add("copies rebuilt from a feed");
+  world_.counters().add("copies rebuilt from a feed");
   for (const Keys* side : {&*keys, &*copy_}) {
     for (const auto& [name, key] : *side) {
       if (keys->contains(name) && copy_->contains(name) && keys->at(name) == copy_->at(name)) {

@@ -10,8 +10,7 @@
 
 #include "sim/client.hpp"
 #include "sim/conversation.hpp"
-#include "sim/counters.hpp"
-#include "sim/rng.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -20,8 +19,7 @@ namespace holdfast::sim {
 // and that there is a gap only if the stream was full. In the end, its copy must equal the data.
 class FeedClient final : public Client {
  public:
-  FeedClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng);
-  ~FeedClient() override { *alive_ = false; }
+  FeedClient(World& world, std::uint64_t client, Rng rng);
 
   void start() override { pause(); }
   void stop() override {}  // it writes nothing, and goes on until check_copy()
@@ -49,20 +47,18 @@ class FeedClient final : public Client {
   // Returns nullopt unless the copy has all entries that the leader has.
   std::optional<Keys> keys_at_leader();
 
-  Cluster& cluster_;
-  Counters& counters_;
+  World& world_;
   std::uint64_t client_;
   Rng rng_;
   std::string prefix_;
   std::uint64_t maxlen_;
   std::unique_ptr<Conversation> conversation_;
-  std::uint64_t turn_ = 0;  // only the newest timer counts
   std::optional<Keys> copy_;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
   // The highest revision of the entries so far, and that of the requests that have ended.
   std::uint64_t revision_ = 0, finished_revision_ = 0;
   std::uint64_t more_ = 0;  // as in the last entry
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

@@ -19,11 +19,11 @@ bool coin(const Fault& fault) {
   return (fault.draw >> 40) % 2 == 0;
 }
 
-MemberRequest request_for(NodeId node, RequestKind kind) {
+MemberRequest request_for(const Cluster& cluster, NodeId node, RequestKind kind) {
   MemberRequest request;
   request.kind = kind;
   request.node = node;
-  request.address = address_of(node).to_string();
+  request.address = cluster.address(node).to_string();
   return request;
 }
 
@@ -84,13 +84,14 @@ void MemberFaults::begin(const Fault& fault) {
       return add(fault);
     case FaultKind::kLeaderRemoved:
       if (const NodeId leader = cluster_.leader())
-        ask(fault, request_for(leader, RequestKind::kRemove));
+        ask(fault, request_for(cluster_, leader, RequestKind::kRemove));
       return;
     case FaultKind::kMemberMoved: {
-      MemberRequest request = request_for(member(fault), RequestKind::kMove);
-      // A simulated machine can be reached at any port.
-      const auto port = static_cast<std::uint16_t>(address_of(request.node).port + fault.draw % 10);
-      request.address = Address{address_of(request.node).host, port}.to_string();
+      MemberRequest request = request_for(cluster_, member(fault), RequestKind::kMove);
+      // A simulated machine can be reached at several ports.
+      const auto port =
+          static_cast<std::uint16_t>(cluster_.address(request.node).port + fault.draw % 10);
+      request.address = Address{cluster_.address(request.node).host, port}.to_string();
       return ask(fault, std::move(request));
     }
     case FaultKind::kDataLost:
@@ -98,7 +99,7 @@ void MemberFaults::begin(const Fault& fault) {
     case FaultKind::kVolumeSnapshot:
       return cluster_.copy_disk(any_node(fault));
     default:
-      return ask(fault, request_for(member(fault), kind_of(fault.kind)));
+      return ask(fault, request_for(cluster_, member(fault), kind_of(fault.kind)));
   }
 }
 
@@ -106,7 +107,7 @@ void MemberFaults::begin(const Fault& fault) {
 // starts with that data or loses it first.
 void MemberFaults::add(const Fault& fault) {
   const NodeId node = non_member(fault);
-  MemberRequest request = request_for(node, kind_of(fault.kind));
+  MemberRequest request = request_for(cluster_, node, kind_of(fault.kind));
   if (request.kind == RequestKind::kReplace) {
     request.replaces = member(fault);
     if (!cluster_.may_remove(request.replaces)) return;
@@ -148,10 +149,17 @@ void MemberFaults::put_disk_back(NodeId node) {
   cluster_.start(node);
 }
 
+void MemberFaults::join_abandoned_members() {
+  const raft::Membership members = cluster_.membership();
+  for (const NodeId node : cluster_.nodes()) {
+    if (members.contains(node) && cluster_.is_abandoned(node)) join(node);
+  }
+}
+
 void MemberFaults::join(NodeId node) {
   if (operator_.is_joining(node)) return;
   cluster_.report_action("is to be added anew", node);
-  operator_.join(node, request_for(node, RequestKind::kPromote));
+  operator_.join(node, request_for(cluster_, node, RequestKind::kPromote));
 }
 
 }  // namespace holdfast::sim

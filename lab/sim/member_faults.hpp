@@ -14,6 +14,7 @@ class MemberFaults {
   void begin(const Fault& fault);
   // Does nothing if the cluster might not survive it.
   void lose_data(NodeId node);
+  void join_abandoned_members();
   // Ends a kVolumeSnapshot.
   void put_disk_back(NodeId node);
   void transfer_leadership(NodeId node) { operator_.send(node, {"RAFT", "TRANSFER"}); }

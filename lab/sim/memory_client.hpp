@@ -7,8 +7,7 @@
 
 #include "sim/client.hpp"
 #include "sim/conversation.hpp"
-#include "sim/counters.hpp"
-#include "sim/rng.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -16,20 +15,19 @@ namespace holdfast::sim {
 // nothing unless a key has the number of their round, so a late request does no harm. In each
 // round, the buffers of one node take most of its memory.
 //
-//  1. Flush, and write keys that fit. None of them may be evicted.
+//  1. Delete all keys, and write keys that fit. None of them may be evicted.
 //  2. Write far more keys than fit, or trim a sorted set, which each node must sweep by itself.
 //  3. Overwrite one key whose feed has no limit in bytes. The writes must be refused in time.
 class MemoryClient final : public Client {
  public:
   static std::uint64_t maxmemory_of(NodeId node) { return node.value() == 2 ? 32 << 10 : 40 << 10; }
-  static constexpr const char* kEndlessFeed = "endless";
+  static constexpr const char* kEndlessFeed = "{m}endless";
 
-  MemoryClient(Cluster& cluster, Counters& counters, Rng rng);
-  ~MemoryClient() override { *alive_ = false; }
+  MemoryClient(World& world, Rng rng);
 
   void start() override { begin_round(); }
   void stop() override;
-  bool is_idle() const override { return stopped_; }
+  bool is_idle() const override { return true; }
   // After all faults have ended, the data must shrink to the smallest limit of a voter.
   void check_limit();
 
@@ -37,6 +35,7 @@ class MemoryClient final : public Client {
   using Then = std::function<void(std::int64_t)>;
 
   void begin_round();
+  void burden(Endpoint node);
   void check_fitting_keys();
   void trim_sorted_set();
   void fill_feed();
@@ -46,17 +45,16 @@ class MemoryClient final : public Client {
   // Passes the last reply to `then`. After any error, it instead begins another round.
   void ask(const Conversation::Commands& commands, Then then);
 
-  Cluster& cluster_;
-  Counters& counters_;
+  World& world_;
   Rng rng_;
   std::string policy_;
+  Endpoint burdened_;
   std::unique_ptr<Conversation> connection_;
   std::uint64_t round_ = 0;
-  bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{world_.events()};
 };
 
 // Throws Monitor::Violation if the sums of memory of a running node differ from those of its keys.
-void check_accounts(Cluster& cluster);
+void check_accounts(World& world);
 
 }  // namespace holdfast::sim

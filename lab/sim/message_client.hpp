@@ -7,7 +7,7 @@
 
 #include "resp/reply_parser.hpp"
 #include "sim/client.hpp"
-#include "sim/cluster.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -17,9 +17,11 @@ namespace holdfast::sim {
 //
 //  - It subscribes. Then it must get each value once and in order, and before a read shows it.
 //  - It caches the counter (CLIENT TRACKING). Then it must be told before a read shows a new value.
+//
+// Before feature::kForwarding, shards promise only that no message comes twice.
 class MessageClient final : public Client, private StreamEnd {
  public:
-  MessageClient(Cluster& cluster, Counters& counters, std::uint64_t client, Rng rng);
+  MessageClient(World& world, std::uint64_t client, Rng rng);
   ~MessageClient() override;
 
   void start() override;
@@ -32,14 +34,16 @@ class MessageClient final : public Client, private StreamEnd {
   void later(void (MessageClient::*step)());
   void send(const std::vector<std::string>& words);
   void send_next();
+  bool is_ordered() const {
+    return world_.plan().shards == 1 || world_.always_has(kv::feature::kForwarding);
+  }
   void check_push(const std::vector<resp::Value>& items);
   void check_read(std::int64_t value);
   void stream_connected(StreamId id) override;
   void stream_received(StreamId id, std::string_view bytes) override;
   void stream_closed(StreamId id) override;
 
-  Cluster& cluster_;
-  Counters& counters_;
+  World& world_;
   std::uint64_t client_;
   Rng rng_;
   resp::ReplyParser parser_;
@@ -47,8 +51,9 @@ class MessageClient final : public Client, private StreamEnd {
   bool subscribes_ = false;
   bool is_listening_ = false;          // the node has confirmed the subscription, or the tracking
   std::optional<std::int64_t> known_;  // the counter's value, as far as this connection was told
-  bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::int64_t last_message_ = 0;
+  Endpoint node_;
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

@@ -82,27 +82,32 @@ Fields fields_of(const wire::Report& report) {
 }  // namespace
 
 Fields fields_of(const wire::PeerMessage& message) {
-  return std::visit(Overload{[](const raft::Message& m) { return fields_of(m); },
-                             [](const wire::Forward& m) -> Fields {
-                               return {{"term", m.term.value()}, {"bytes", m.batch.size()}};
-                             },
-                             [](const wire::SnapshotChunk& m) -> Fields {
-                               return {{"term", m.term.value()},
-                                       {"last", m.last.index.value()},
-                                       {"offset", m.offset},
-                                       {"bytes", m.bytes.size()}};
-                             },
-                             [](const wire::SnapshotAck& m) -> Fields {
-                               return {{"term", m.term.value()}, {"received", m.received}};
-                             },
-                             [](const wire::Alive& m) -> Fields {
-                               return {{"term", m.term.value()}};
-                             },
-                             [](const wire::Report& m) { return fields_of(m); },
-                             [](const wire::OlderReport& m) { return fields_of(m.report); },
-                             [](const wire::Question&) { return Fields(); },
-                             [](const wire::Answer&) { return Fields(); }},
-                    message);
+  return std::visit(
+      Overload{
+          [](const raft::Message& m) { return fields_of(m); },
+          [](const wire::Forward& m) -> Fields {
+            return {{"term", m.term.value()}, {"bytes", m.batch.size()}};
+          },
+          [](const wire::SnapshotChunk& m) -> Fields {
+            return {{"term", m.term.value()},
+                    {"last", m.last.index.value()},
+                    {"offset", m.offset},
+                    {"bytes", m.bytes.size()}};
+          },
+          [](const wire::SnapshotAck& m) -> Fields {
+            return {{"term", m.term.value()}, {"received", m.received}};
+          },
+          [](const wire::Alive& m) -> Fields {
+            return {{"term", m.term.value()}};
+          },
+          [](const wire::Report& m) { return fields_of(m); },
+          [](const wire::OlderReport& m) { return fields_of(m.report); },
+          [](const wire::ChannelFrame& m) -> Fields {
+            return {{"fragment", m.fragment}, {"received", m.received}, {"bytes", m.bytes.size()}};
+          },
+          [](const wire::Question&) { return Fields(); },
+          [](const wire::Answer&) { return Fields(); }},
+      message);
 }
 
 }  // namespace holdfast::sim

@@ -32,12 +32,11 @@ void Monitor::disk_replaced(NodeId id) {
   std::erase_if(vote_of_, [id](const auto& vote) { return vote.first.first == id; });
 }
 
-void Monitor::restored_from(raft::Position backup) {
-  committed_.assign(backup.index.value(), {.term = backup.term});
-}
-
 void Monitor::booted(NodeId id, const raft::Restored& restored) {
   if (has_given_up_) return;
+  // A cluster that has committed nothing can only have a snapshot from a backup.
+  const raft::Position backup = restored.snapshot.last;
+  if (committed_.empty()) committed_.assign(backup.index.value(), {.term = backup.term});
   Node& node = nodes_[id];
   require(restored.hard_state.term >= node.durable.term, "a durable term was forgotten", id);
   const bool same_term = restored.hard_state.term == node.durable.term;

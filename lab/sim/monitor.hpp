@@ -57,8 +57,6 @@ class Monitor {
   // A fault has made the cluster lose committed entries. None of the invariants holds any more.
   void give_up() { has_given_up_ = true; }
   bool has_given_up() const { return has_given_up_; }
-  // All nodes begin with the data of a backup, which ends with this entry.
-  void restored_from(raft::Position backup);
 
   void booted(NodeId id, const raft::Restored& restored);
   // The node gives these batches to its disk.

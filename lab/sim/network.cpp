@@ -96,6 +96,7 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::OlderReport>(message)) return "HeartbeatOlderReport";
   if (std::holds_alternative<wire::Question>(message)) return "Question";
   if (std::holds_alternative<wire::Answer>(message)) return "Answer";
+  if (std::holds_alternative<wire::ChannelFrame>(message)) return "Channel";
   using View = std::string_view;
   return std::visit(
       Overload{[](const raft::VoteRequest& m) -> View { return m.pre ? "PreVote" : "RequestVote"; },

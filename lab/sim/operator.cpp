@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/lifecycle/join.hpp"
 #include "resp/errors.hpp"
 #include "sim/recorder.hpp"
 
@@ -13,7 +14,6 @@ namespace {
 using replica::MemberRequest;
 using RequestKind = MemberRequest::Kind;
 
-constexpr std::uint64_t kAskAgain = std::uint64_t{21} << 56;  // an event, for Events::at()
 constexpr Duration kPauseBetween = std::chrono::milliseconds(100);
 constexpr Duration kOperatorTimeout = std::chrono::seconds(3);
 constexpr Duration kPromotionTimeout = std::chrono::seconds(10);
@@ -38,20 +38,7 @@ std::vector<std::string> command_of(const MemberRequest& request) {
     case RequestKind::kJoin:
       break;
   }
-  std::vector<std::string> join{"RAFT", "JOIN", node, request.address,
-                                std::to_string(request.directory)};
-  if (request.stays_learner) join.emplace_back("LEARNER");
-  return join;
-}
-
-// Returns the state with which a joining node must start, from the reply to RAFT JOIN.
-raft::HardState start_of(const resp::Value& reply) {
-  const auto& fields = std::get<resp::Value::Array>(reply.value).items;
-  const auto number = [&](std::size_t i) {
-    return static_cast<std::uint64_t>(std::get<std::int64_t>(fields.at(i).value));
-  };
-  const Term term(number(0));
-  return {.term = term, .voted_for = NodeId(number(1)), .votes_from = {Index(number(2)), term}};
+  return {};
 }
 
 // Whether another attempt may succeed after this error.
@@ -100,7 +87,7 @@ void Operator::join(NodeId node, std::optional<MemberRequest> then) {
   Task task;
   task.change.kind = RequestKind::kJoin;
   task.change.node = node;
-  task.change.address = address_of(node).to_string();
+  task.change.address = cluster_.address(node).to_string();
   task.change.stays_learner = !then || then->kind != RequestKind::kPromote;
   task.until = Instant::max();
   task.joins = node;
@@ -141,6 +128,7 @@ void Operator::try_request(Task& task) {
     if (cluster_.has_data(task.joins)) return end(task);
     task.change.directory = cluster_.begin_joining(task.joins);
   }
+  if (task.joins) return run_joiner(task);
   task.request = ++last_request_;
   task.call = std::make_unique<CommandCall>(
       cluster_, task.asked, command_of(task.change),
@@ -152,8 +140,7 @@ void Operator::try_request(Task& task) {
 void Operator::retry_after(Task& task, Duration pause) {
   const std::uint64_t request = task.request == 0 ? ++last_request_ : task.request;
   task.request = request;
-  cluster_.events().after(pause, kAskAgain, [this, alive = alive_, request] {
-    if (!*alive) return;
+  timers_.after(pause, [this, request] {
     const auto found = std::ranges::find(tasks_, request, &Task::request);
     if (found == tasks_.end()) return;
     found->request = 0;
@@ -167,26 +154,48 @@ void Operator::answered(std::uint64_t request, const std::optional<resp::Value>&
   found->request = 0;
   if (!reply) return retry_after(*found, kPauseBetween);
   const std::string* error = error_text(*reply);
-  if (error == nullptr) return carried_out(*found, *reply);
-  if (may_pass(*error)) return retry_after(*found, kPauseBetween);
-  refused(*found);
+  if (error != nullptr && may_pass(*error)) return retry_after(*found, kPauseBetween);
+  count(found->change, error == nullptr ? "done" : "refused");
+  end(*found);
 }
 
-void Operator::carried_out(Task& task, const resp::Value& reply) {
-  count(task.change, "done");
-  if (!task.joins) return end(task);
+// A node keeps to the cluster that answers first. So --join leads only to nodes of the cluster that
+// has a leader, and not to one with a wrong disk.
+void Operator::run_joiner(Task& task) {
+  node::Options options;
+  options.id = task.joins;
+  options.shard = cluster_.shard().value();
+  options.join_as_learner = task.change.stays_learner;
+  options.join = cluster_.addresses();
+  rng_.shuffle(options.join);
+  const auto route = [this](const Address& address) -> std::optional<Route> {
+    const auto to = cluster_.endpoint_at(address);
+    const Program* program = to ? to->cluster->process(to->node).program() : nullptr;
+    if (program == nullptr || program->core().membership().cluster != cluster_.membership().cluster)
+      return std::nullopt;
+    return Route{.streams = &to->streams(), .node = to->node};
+  };
+  const auto main = [this, &task, options](tools::Environment& environment) {
+    const auto log = [&](node::LogLevel, const std::string& line) { environment.notice(line); };
+    node::Joiner joiner(environment, options, client::Access(), log, true);
+    const auto state = joiner.add(cluster_.address(options.id), task.change.directory);
+    timers_.after(Duration(), [this, &task, state] { joined(task, state); });
+    return 0;
+  };
+  joiners_.remove_if([](const ToolProcess& joiner) { return joiner.has_ended(); });
+  joiners_.emplace_back(
+      cluster_, rng_.fork(), std::make_unique<VirtualDisk>(), route, [](ToolProcess&) {}, main);
+}
+
+void Operator::joined(Task& task, const std::expected<raft::HardState, std::string>& state) {
+  count(task.change, state ? "done" : "refused");
+  if (!state || cluster_.is_off()) return retry_after(task, kPauseBetween);
   counters_.add("members: a node without data has joined");
   cluster_.report_action("joins", task.joins);
-  cluster_.start_added(task.joins, start_of(reply));
+  cluster_.start_added(task.joins, *state);
   auto then = std::move(task.then);
   end(task);
   if (then) ask(std::move(*then), cluster_.now() + kPromotionTimeout);
-}
-
-void Operator::refused(Task& task) {
-  count(task.change, "refused");
-  if (!task.joins) return end(task);
-  retry_after(task, kPauseBetween);
 }
 
 void Operator::end(Task& task) {

@@ -6,18 +6,18 @@
 #include "sim/command_call.hpp"
 #include "sim/counters.hpp"
 #include "sim/rng.hpp"
+#include "sim/tool_process.hpp"
 
 namespace holdfast::sim {
 
 // Simulates the operators of the cluster. They send membership changes to a node that believes it
-// is the leader, and repeat them if there is no answer. They also start nodes without data, as the
-// server does with --join.
+// is the leader, and repeat them if there is no answer. They also start nodes without data, which
+// join with the server's own node::Joiner.
 class Operator {
  public:
   Operator(Cluster& cluster, Rng rng, Counters& counters);
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
-  ~Operator() { *alive_ = false; }
 
   // Requests a membership change, and repeats the request until it succeeds, is refused, or `until`
   // has passed.
@@ -41,14 +41,13 @@ class Operator {
     NodeId asked;
     std::unique_ptr<CommandCall> call = {};
   };
-  using Tasks = std::list<Task>;
 
   Task& add(Task task);
   void try_request(Task& task);
   void retry_after(Task& task, Duration pause);
   void answered(std::uint64_t request, const std::optional<resp::Value>& reply);
-  void carried_out(Task& task, const resp::Value& reply);
-  void refused(Task& task);
+  void run_joiner(Task& task);
+  void joined(Task& task, const std::expected<raft::HardState, std::string>& state);
   void end(Task& task);
   NodeId pick_leader();
   void count(const replica::MemberRequest& request, const char* outcome);
@@ -56,10 +55,11 @@ class Operator {
   Cluster& cluster_;
   Rng rng_;
   Counters& counters_;
-  Tasks tasks_;
+  std::list<Task> tasks_;
   std::list<CommandCall> sent_;
   std::uint64_t last_request_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{cluster_.events()};
+  std::list<ToolProcess> joiners_;
 };
 
 // Returns "add", "remove" and so on.

@@ -74,7 +74,7 @@ void PeerLinks::dial(Key key) {
   if (link == links_.end()) return;
   link->second.is_up = true;
   link->second.pause = Duration();
-  process_at_(from).link_was_reset(to);
+  process_at_(from).link_was_reset(peer_id_(to));
 }
 
 // Lets the two nodes exchange their hellos. Returns whether both are up and accept each other.
@@ -82,9 +82,9 @@ bool PeerLinks::introduce(NodeId from, NodeId to) {
   Process& dialling = process_at_(from);
   Process& dialled = process_at_(to);
   if (node_of(dialling) == nullptr || node_of(dialled) == nullptr) return false;
-  const wire::Hello hello = node_of(dialling)->hello_to(to);
+  const wire::Hello hello = node_of(dialling)->hello_to(peer_id_(to));
   const auto objection = node_of(dialled)->objection_to(hello, nullptr);
-  const wire::Hello answer = node_of(dialled)->hello_to(from);
+  const wire::Hello answer = node_of(dialled)->hello_to(peer_id_(from));
   const auto objection_to_answer = node_of(dialling)->objection_to(answer, nullptr);
   if (objection || objection_to_answer) {
     counters_.add("peers: refused");
@@ -94,7 +94,7 @@ bool PeerLinks::introduce(NodeId from, NodeId to) {
   }
   dialled.input([&](Program& program) { program.node()->peer_introduced(hello); });
   dialling.input([&](Program& program) { program.node()->peer_introduced(answer); });
-  if (hello.cluster == 0) repeat_later(hello);
+  if (hello.cluster == 0 && !shard_of(from)) repeat_later(hello);
   return true;
 }
 

@@ -15,12 +15,15 @@ namespace holdfast::sim {
 class PeerLinks {
  public:
   using ProcessAt = std::function<Process&(NodeId)>;
+  using PeerId = std::function<NodeId(NodeId)>;  // the id by which its peers know a machine
 
-  PeerLinks(Events& events, Network& network, Counters& counters, ProcessAt process_at)
+  PeerLinks(Events& events, Network& network, Counters& counters, ProcessAt process_at,
+            PeerId peer_id = std::identity())
       : events_(events),
         network_(network),
         counters_(counters),
-        process_at_(std::move(process_at)) {}
+        process_at_(std::move(process_at)),
+        peer_id_(std::move(peer_id)) {}
 
   // `from` keeps connections to these peers, and to no others.
   void connect_to(NodeId from, const std::map<NodeId, std::vector<Address>>& peers);
@@ -48,6 +51,7 @@ class PeerLinks {
   Network& network_;
   Counters& counters_;
   ProcessAt process_at_;
+  PeerId peer_id_;
   std::map<Key, Link> links_;
 };
 

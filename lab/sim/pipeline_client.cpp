@@ -1,5 +1,7 @@
 #include "sim/pipeline_client.hpp"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "resp/reply_writer.hpp"
@@ -9,58 +11,54 @@ namespace holdfast::sim {
 
 namespace {
 
-// These are kinds of events, for Events::at().
-constexpr std::uint64_t kReplyTimeout = std::uint64_t{12} << 56;
-constexpr std::uint64_t kRest = std::uint64_t{13} << 56;
 constexpr Duration kReconnectPause = std::chrono::milliseconds(20);
 
 // Returns the node that an error of the form "MOVED slot host:port" names.
-std::optional<NodeId> moved_to(const std::string& error) {
+std::optional<Endpoint> moved_to(World& world, const std::string& error) {
   if (!is_error(error, resp::ErrorCode::kMoved)) return std::nullopt;
   const auto address = Address::parse(resp::error_detail(error, 1));
-  return address ? node_at(*address) : std::nullopt;
+  return address ? world.cluster().endpoint_at(*address) : std::nullopt;
 }
 
 }  // namespace
 
-PipelineClient::PipelineClient(Cluster& cluster, Recorder& recorder, Workload workload,
+PipelineClient::PipelineClient(World& world, Recorder& recorder, Operations operations,
                                std::uint64_t client, PipelineOptions options, Pace pace, Rng rng)
-    : cluster_(cluster),
+    : world_(world),
       recorder_(recorder),
-      workload_(std::move(workload)),
+      operations_(std::move(operations)),
       client_(client),
       options_(options),
       pace_(pace),
-      rng_(rng) {}
-
-PipelineClient::~PipelineClient() {
-  *alive_ = false;
-  leave_connection();
+      rng_(rng) {
+  if (database_of(own_key('o', 0)) == 0) world.moves().keep_moving(own_key('o', 0));
 }
 
-void PipelineClient::after(Duration time, std::uint64_t what, void (PipelineClient::*next)()) {
-  cluster_.events().after(time, what | client_, [this, alive = alive_, step = step_, next] {
-    if (*alive && step == step_) (this->*next)();
-  });
+PipelineClient::~PipelineClient() {
+  if (stream_ != 0) node_.streams().close_by_client(stream_);
+}
+
+void PipelineClient::after(Duration time, void (PipelineClient::*next)()) {
+  timers_.cancel();
+  timers_.after(time, [this, next] { (this->*next)(); });
 }
 
 void PipelineClient::connect() {
-  connect_to(rng_.pick(cluster_.nodes()));
+  connect_to(world_.any_node(rng_));
 }
 
-void PipelineClient::connect_to(NodeId node) {
-  ++step_;
+void PipelineClient::connect_to(Endpoint node) {
   node_ = node;
   knows_slots_ = false;
   selected_ = 0;
   StreamEnd& end = *this;
-  stream_ = cluster_.streams().connect(end, client_, node_);
-  after(options_.reply_timeout, kReplyTimeout, &PipelineClient::leave_connection);
+  stream_ = node_.connect(end, client_);
+  after(options_.reply_timeout, &PipelineClient::leave_connection);
 }
 
 // Sends the next commands. REQUIRES: the client is connected, and no reply is outstanding.
 void PipelineClient::send_next() {
-  ++step_;
+  timers_.cancel();
   if (options_.cluster_aware && !std::exchange(knows_slots_, true)) {
     outstanding_.push_back({.purpose = Purpose::kAskSlots, .command = {"CLUSTER", "SLOTS"}});
   } else if (!to_resend_.empty()) {
@@ -84,7 +82,7 @@ void PipelineClient::begin_burst() {
     } else if (!options_.exactly_once && rng_.chance(0.2)) {
       add_expiring_operation();
     } else {
-      add(workload_.next(), std::nullopt);
+      add(operations_.next(), std::nullopt);
     }
   }
 }
@@ -96,10 +94,17 @@ void PipelineClient::select_for(const std::string& key) {
       {.purpose = Purpose::kSelect, .command = {"SELECT", std::to_string(database)}});
 }
 
+// The first number decides the database. Only database 0 has slots that move, and clients of shards
+// in cluster mode use no other one.
+std::string PipelineClient::own_key(char family, std::uint64_t number) const {
+  const bool uses_slots = world_.plan().shards > 1 && (options_.cluster_aware || client_ % 2 == 0);
+  return fmt::format("{}{}{{{}}}{}", family, uses_slots ? 0 : client_, client_, number);
+}
+
 void PipelineClient::add_own_key_operation() {
-  const std::string key = "o" + std::to_string(client_) + "." + std::to_string(own_key_);
+  const std::string key = own_key('o', own_key_);
   if (rng_.chance(0.5)) return add(lincheck::get(client_, key, 0), own_value_);
-  const std::string value = workload_.fresh_value();
+  const std::string value = operations_.fresh_value();
   own_value_ += value;
   add(lincheck::append(client_, key, value, 0), std::nullopt);
 }
@@ -113,7 +118,7 @@ void PipelineClient::add(lincheck::Operation operation, std::optional<std::strin
     make_script(request, operation);
   }
   request.id = recorder_.began(std::move(operation));
-  recorder_.asked(request.id, node_);
+  recorder_.asked(request.id, node_.node);
   if (options_.exactly_once) {
     const std::uint64_t lowest = request_ + 1 - outstanding_.size();
     std::vector<std::string> once{"ONCE", std::to_string(*session_), std::to_string(++request_),
@@ -124,7 +129,6 @@ void PipelineClient::add(lincheck::Operation operation, std::optional<std::strin
 }
 
 void PipelineClient::send_outstanding() {
-  ++step_;
   std::string bytes;
   for (Request& request : outstanding_) {
     request.queued_answers = 0;
@@ -132,8 +136,8 @@ void PipelineClient::send_outstanding() {
     for (const Words& words : request.queued) resp::write_request(words, bytes);
     resp::write_request(request.command, bytes);
   }
-  cluster_.streams().send_to_node(stream_, bytes);
-  after(options_.reply_timeout, kReplyTimeout, &PipelineClient::leave_connection);
+  node_.streams().send_to_node(stream_, bytes);
+  after(options_.reply_timeout, &PipelineClient::leave_connection);
 }
 
 void PipelineClient::stream_connected(StreamId id) {
@@ -165,17 +169,16 @@ void PipelineClient::stream_closed(StreamId id) {
 // Closes the connection and opens another one later. The outstanding commands may or may not be
 // executed.
 void PipelineClient::leave_connection() {
-  if (stream_ != 0) cluster_.streams().close_by_client(std::exchange(stream_, 0));
+  if (stream_ != 0) node_.streams().close_by_client(std::exchange(stream_, 0));
   parser_ = resp::ReplyParser();
   watched_.clear();
-  if (!*alive_) return;
-  ++step_;
+  timers_.cancel();
   for (Request& request : std::exchange(outstanding_, {})) {
     request.may_be_executed = true;
     settle(std::move(request), false, "the connection broke");
   }
   if (stopped_ && is_idle()) return;
-  after(kReconnectPause, kRest, &PipelineClient::connect);
+  after(kReconnectPause, &PipelineClient::connect);
 }
 
 void PipelineClient::take(const resp::Value& reply) {
@@ -202,12 +205,11 @@ void PipelineClient::take(const resp::Value& reply) {
   if (!outstanding_.empty()) return;
   if (!watched_.empty()) return send_watched_count(reply);
   if (const auto node = std::exchange(moved_to_, std::nullopt)) {
-    cluster_.streams().close_by_client(std::exchange(stream_, 0));
+    node_.streams().close_by_client(std::exchange(stream_, 0));
     parser_ = resp::ReplyParser();
     return connect_to(*node);
   }
-  ++step_;
-  after(rng_.mostly_low(pace_.think_min, pace_.think_max), kRest, &PipelineClient::send_next);
+  after(rng_.mostly_low(pace_.think_min, pace_.think_max), &PipelineClient::send_next);
 }
 
 void PipelineClient::take_answer(const Request& request, const resp::Value& reply) {
@@ -245,7 +247,9 @@ void PipelineClient::check_own_key(const Request& request, const resp::Value& re
 }
 
 void PipelineClient::take_error(Request request, const std::string& error) {
-  if (const auto node = moved_to(error)) {
+  if (const auto node = moved_to(world_, error)) {
+    if (!options_.cluster_aware)
+      throw Monitor::Violation("a client without cluster mode got " + error);
     moved_to_ = node;
     return settle(std::move(request), true, error);
   }
@@ -259,7 +263,7 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     // joining node, the client waits until the run ends: it may have been removed meanwhile.
     if (stopped_ || is_error(error, resp::ErrorCode::kClusterDown) ||
         is_error(error, resp::ErrorCode::kDamaged))
-      moved_to_ = rng_.pick(cluster_.nodes());
+      moved_to_ = world_.any_node(rng_);
     return settle(std::move(request), true, error);
   }
   // Until all nodes run the new version, there are no scripts, and there is only database 0. That

@@ -5,8 +5,9 @@
 #include "resp/reply_parser.hpp"
 #include "sim/clerk_client.hpp"
 #include "sim/client.hpp"
+#include "sim/operations.hpp"
 #include "sim/recorder.hpp"
-#include "sim/workload.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -30,7 +31,7 @@ struct PipelineOptions {
 // - It keeps the keys that no other client uses in another database, and selects it for them.
 class PipelineClient final : public Client, private StreamEnd {
  public:
-  PipelineClient(Cluster& cluster, Recorder& recorder, Workload workload, std::uint64_t client,
+  PipelineClient(World& world, Recorder& recorder, Operations operations, std::uint64_t client,
                  PipelineOptions options, Pace pace, Rng rng);
   ~PipelineClient() override;
 
@@ -71,17 +72,18 @@ class PipelineClient final : public Client, private StreamEnd {
   };
 
   void connect();
-  void connect_to(NodeId node);
+  void connect_to(Endpoint node);
   void send_next();
   void begin_burst();
   // Selects the database of the key, unless it is selected already.
   void select_for(const std::string& key);
   void add(lincheck::Operation operation, std::optional<std::string> expected);
+  std::string own_key(char family, std::uint64_t number) const;
   void add_own_key_operation();
   void add_expiring_operation();
   void check_expiring(Expiring& expiring, const resp::Value& found) const;
   static void make_transaction(Request& request, const lincheck::Operation& operation);
-  static void make_script(Request& request, const lincheck::Operation& operation);
+  void make_script(Request& request, const lincheck::Operation& operation);
   void begin_watched_count();
   void send_watched_count(const resp::Value& found);
   void send_outstanding();
@@ -94,27 +96,27 @@ class PipelineClient final : public Client, private StreamEnd {
   void settle(Request request, bool is_known_unexecuted, const std::string& why);
   void leave_connection();
   void forget_own_key();
-  void after(Duration time, std::uint64_t what, void (PipelineClient::*next)());
+  // Replaces the timer that is running.
+  void after(Duration time, void (PipelineClient::*next)());
 
   void stream_connected(StreamId id) override;
   void stream_received(StreamId id, std::string_view bytes) override;
   void stream_closed(StreamId id) override;
 
-  Cluster& cluster_;
+  World& world_;
   Recorder& recorder_;
-  Workload workload_;
+  Operations operations_;
   std::uint64_t client_;
   PipelineOptions options_;
   Pace pace_;
   Rng rng_;
 
   StreamId stream_ = 0;
-  NodeId node_;
+  Endpoint node_;
   resp::ReplyParser parser_;
   std::deque<Request> outstanding_;  // sent, in the order of the expected replies
   std::deque<Request> to_resend_;    // to be sent again
-  std::optional<NodeId> moved_to_;
-  std::uint64_t step_ = 0;  // number of the current step; timers of earlier ones are ignored
+  std::optional<Endpoint> moved_to_;
   bool knows_slots_ = false;
   std::uint32_t selected_ = 0;  // database of this connection
   bool stopped_ = false;
@@ -127,7 +129,7 @@ class PipelineClient final : public Client, private StreamEnd {
   std::uint64_t expiring_number_ = 0;
   std::uint64_t own_key_ = 1;
   std::string own_value_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

@@ -24,19 +24,23 @@ void PipelineClient::make_transaction(Request& request, const lincheck::Operatio
 }
 
 // Lets a script execute the command. The script also writes a random number and its work, so that
-// the states of the replicas differ if they draw or count differently.
+// the states of the replicas differ if they draw or count differently. Some scripts declare no
+// keys.
 void PipelineClient::make_script(Request& request, const lincheck::Operation& operation) {
+  const std::string& key = operation.keys.front();
+  const bool declares = options_.exactly_once || options_.cluster_aware || rng_.chance(0.7);
   Words words{"EVAL",
-              "local reply = redis.call(unpack(ARGV)) "
-              "redis.call('set', 'random', math.random(1000000) .. ' ' .. os.clock()) return reply",
-              std::to_string(operation.keys.size())};
-  words.insert(words.end(), operation.keys.begin(), operation.keys.end());
+              "local reply = redis.call(unpack(ARGV, 2)) "
+              "redis.call('set', ARGV[1], math.random(1000000) .. ' ' .. os.clock()) return reply",
+              std::to_string(declares ? operation.keys.size() : 0)};
+  if (declares) words.insert(words.end(), operation.keys.begin(), operation.keys.end());
+  words.push_back("random" + (key.contains('{') ? key : "{" + key + "}"));
   words.insert(words.end(), request.command.begin(), request.command.end());
   request.command = std::move(words);
 }
 
 void PipelineClient::begin_watched_count() {
-  watched_ = workload_.counter();
+  watched_ = operations_.counter();
   select_for(watched_);
   outstanding_.push_back({.purpose = Purpose::kWatch, .command = {"WATCH", watched_}});
   outstanding_.push_back({.purpose = Purpose::kReadWatched, .command = {"GET", watched_}});
@@ -51,7 +55,7 @@ void PipelineClient::send_watched_count(const resp::Value& found) {
   Request request{.command = {"EXEC"}};
   request.queued = {{"MULTI"}, {"SET", key, std::to_string(number + 1)}};
   request.id = recorder_.began(lincheck::incr(client_, key, 1, 0));
-  recorder_.asked(request.id, node_);
+  recorder_.asked(request.id, node_.node);
   outstanding_.push_back(std::move(request));
   send_outstanding();
 }
@@ -67,7 +71,7 @@ void PipelineClient::add_expiring_operation() {
   const Duration life =
       rng_.chance(0.2) ? kLongLife : rng_.between(std::chrono::milliseconds(20), kOwnKeyLifeMax);
   const std::string number = std::to_string(++expiring_number_);
-  const std::string key = "e" + std::to_string(client_) + "." + number;
+  const std::string key = own_key('e', expiring_number_);
   expiring_ = std::make_shared<Expiring>(Expiring{key, number, life});
   select_for(key);
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(life).count();
@@ -83,7 +87,7 @@ void PipelineClient::check_expiring(Expiring& expiring, const resp::Value& found
   if (!expiring.is_set) return;
   const auto* bulk = std::get_if<resp::Value::Bulk>(&found.value);
   if (bulk == nullptr) {
-    if (expiring.time_to_live == kLongLife && !cluster_.keys_may_expire_early()) {
+    if (expiring.time_to_live == kLongLife && !world_.keys_may_expire_early()) {
       throw Monitor::Violation("a key expired too early: " + expiring.key);
     }
     expiring.is_gone = true;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace holdfast::sim {
 
@@ -173,8 +174,9 @@ void draw_birth(Plan& plan, Rng& rng) {
 }
 
 // Adds a fault that only some plans can have.
-void add_fault(Plan& plan, FaultKind kind, Rng& rng) {
-  Fault fault{.kind = kind, .at = rng.between(milliseconds(200), plan.duration / 2)};
+void add_fault(Plan& plan, FaultKind kind, Rng& rng, ShardId shard = kHomeShard) {
+  Fault fault{
+      .kind = kind, .at = rng.between(milliseconds(200), plan.duration / 2), .shard = shard};
   fault.lasts = rng.between(milliseconds(500), seconds(2));
   fault.draw = rng.seed();
   plan.faults.insert(std::ranges::upper_bound(plan.faults, fault.at, {}, &Fault::at), fault);
@@ -194,6 +196,35 @@ void draw_memory(Plan& plan, Rng rng) {
   plan.has_low_limits = plan.has_drift = plan.has_feed = plan.has_caches = false;
   plan.queue_clients = plan.message_clients = 0;
   plan.begins_old = false;  // older rules have no feeds with MAXBYTES
+}
+
+// Each node talks to all others, so a store has smaller clusters, fewer clients and less time.
+void draw_shards(Plan& plan, Rng rng) {
+  plan.nodes = rng.pick(plan.shards == 2 ? std::vector<std::size_t>{1, 2, 3, 3, 3, 3, 3, 4}
+                                         : std::vector<std::size_t>{1, 1, 2, 3, 3});
+  plan.spares = std::min<std::size_t>(plan.spares, 1);
+  plan.late_shards = !plan.has_small_memory && rng.chance(0.2) ? 1 : 0;
+  plan.clerks = rng.between(1, 2);
+  plan.pipeliners = rng.between(1, 2);
+  plan.pace.think_max *= 4;
+  plan.queue_clients = std::min<std::size_t>(plan.queue_clients, 4);
+  plan.message_clients = std::min<std::size_t>(plan.message_clients, 3);
+  plan.duration = plan.duration * 2 / 3;
+  // No slot moves while the times of two shards differ by a second, and a leader corrects its time
+  // by only a tenth of the time that passes. So the errors of clocks must be small enough to heal.
+  plan.skew_ppm_max = std::min<std::int64_t>(plan.skew_ppm_max, 50'000);
+  for (Fault& fault : plan.faults) {
+    fault.at = fault.at * 2 / 3;
+    fault.lasts = fault.kind == FaultKind::kClockJump ? fault.lasts / 6 : fault.lasts * 2 / 3;
+    fault.shard = ShardId(rng.between(1, plan.shards));
+  }
+  plan.require(kv::feature::kShards);
+  for (std::uint64_t number = 1; number <= plan.shards && plan.begins_old; ++number) {
+    if (rng.chance(0.8)) add_fault(plan, FaultKind::kRollingUpgrade, rng, ShardId(number));
+  }
+  if (plan.faults.empty()) return;
+  plan.add_faults(FaultKind::kShardsCut, 3, seconds(4), rng);
+  plan.add_faults(FaultKind::kToolKilled, 1, {}, rng);
 }
 
 }  // namespace
@@ -288,6 +319,10 @@ std::string_view to_string(FaultKind kind) {
       return "last old node loses its data";
     case FaultKind::kUnreadableSnapshots:
       return "unreadable snapshots";
+    case FaultKind::kRollingUpgrade:
+      return "rolling upgrade";
+    case FaultKind::kShardsCut:
+      return "partition between shards";
     case FaultKind::kToolKilled:
       return "tool killed";
     case FaultKind::kAddressReused:
@@ -298,10 +333,14 @@ std::string_view to_string(FaultKind kind) {
   return {};
 }
 
-Plan Plan::draw(std::uint64_t seed) {
+Plan Plan::draw(std::uint64_t seed, std::size_t shards) {
+  constexpr std::array kReleasedRules{kv::feature::kUndo, kv::feature::kShards,
+                                      kv::feature::kCollections};
   Rng rng(seed);
   Plan plan;
   plan.seed = seed;
+  plan.shards = shards;
+  plan.old_rules = kReleasedRules[seed % kReleasedRules.size()].since;
   plan.nodes = rng.pick(std::vector<std::size_t>{1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7});
   plan.duration = rng.between(seconds(4), seconds(12));
   Rng conditions = rng.fork(), machines = rng.fork(), config = rng.fork();
@@ -332,16 +371,57 @@ Plan Plan::draw(std::uint64_t seed) {
   plan.has_caches = Rng(seed ^ 0x43616368).chance(0.15);
   draw_memory(plan, Rng(seed ^ 0x4d656d6f));
   draw_special_faults(plan, Rng(seed ^ 0x53706563));
+  if (shards > 1) draw_shards(plan, Rng(seed ^ 0x53686172));
   return plan;
 }
 
+void Plan::add_faults(FaultKind kind, std::uint64_t most, Duration lasts_max, Rng& rng) {
+  for (std::uint64_t left = rng.between(0, most); left > 0; --left) {
+    faults.push_back({.kind = kind,
+                      .at = rng.between(Duration(), duration),
+                      .lasts = rng.between(lasts_max / 10, lasts_max),
+                      .draw = rng.seed(),
+                      .shard = ShardId(rng.between(1, shards))});
+  }
+  std::ranges::stable_sort(faults, {}, &Fault::at);
+}
+
+void Plan::remove_faults(FaultKind kind) {
+  std::erase_if(faults, [kind](const Fault& fault) { return fault.kind == kind; });
+}
+
+bool Plan::has_fault(FaultKind kind) const {
+  return std::ranges::count(faults, kind, &Fault::kind) > 0;
+}
+
+void Plan::require(kv::Feature feature) {
+  old_rules = std::max(old_rules, feature.since);
+  if (old_rules == kv::kRules) begins_old = false;
+}
+
+void Plan::require_right_clocks() {
+  skew_ppm_max = 0;
+  remove_faults(FaultKind::kWallClock);
+  remove_faults(FaultKind::kClockJump);
+}
+
+bool Plan::has_right_clocks() const {
+  return skew_ppm_max == 0 && !has_fault(FaultKind::kWallClock) &&
+         !has_fault(FaultKind::kClockJump);
+}
+
 std::string Plan::text() const {
-  const std::string clients = !tool.empty() ? fmt::format("the tool {}", tool)
-                              : has_small_memory
-                                  ? "a small maxmemory"
-                                  : fmt::format("{} clerks, {} pipelines", clerks, pipeliners);
+  std::string clients;
+  for (const Workload& workload : workloads)
+    clients += fmt::format("the workload {}, ", workload.name);
+  if (has_clients) {
+    clients += has_small_memory ? "a small maxmemory, "
+                                : fmt::format("{} clerks, {} pipelines, ", clerks, pipeliners);
+  }
+  if (begins_old) clients += fmt::format("rules {} at first, ", old_rules);
   return fmt::format(
-      "{} nodes{} and {} spare, {}, {} faults in {} ms, delays {} to {} us, loss {:.2f}", nodes,
+      "{}{} nodes{} and {} spare, {}{} faults in {} ms, delays {} to {} us, loss {:.2f}",
+      shards > 1 ? fmt::format("{} shards of ", shards) : "", nodes,
       restored ? " with a backup" : "", spares, clients, faults.size(), duration.count() / 1000,
       conditions.delay_min.count(), conditions.delay_max.count(), conditions.loss);
 }

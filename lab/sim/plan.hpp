@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,8 +10,8 @@
 #include "sim/clerk_client.hpp"
 #include "sim/log_pipe.hpp"
 #include "sim/network.hpp"
+#include "sim/operations.hpp"
 #include "sim/streams.hpp"
-#include "sim/workload.hpp"
 
 namespace holdfast::sim {
 
@@ -63,7 +65,9 @@ enum class FaultKind : std::uint8_t {
   kOldNodeLosesData,
   // A node needs a snapshot, while its disk or the leader's reads snapshot files wrongly.
   kUnreadableSnapshots,
-  // Only plans with a tool have these (see lab/toolsim):
+  kRollingUpgrade,  // all nodes get the new version, one after the other
+  // The world and its workloads inject the following ones.
+  kShardsCut,  // a shard, or one of its nodes, loses the way to other shards
   kToolKilled,
   kAddressReused,  // for the tools, the address of a node leads to another cluster
   kSourceFails,    // the Redis that is followed hangs, drops its connections, or restarts
@@ -77,15 +81,31 @@ struct Fault {
   Duration at{};           // after the start
   Duration lasts{};        // until the fault ends
   std::uint64_t draw = 0;  // a random number that selects the node or link
+  ShardId shard = kHomeShard;
 };
 
-class Observer;
-struct RunResult;
+class World;
+struct Plan;
+
+// Sequential code that uses the store during the faults and after them. It throws
+// Monitor::Violation if a promise is broken.
+struct Workload {
+  std::string_view name;
+  void (*run)(World&) = nullptr;
+  void (*prepare)(Plan&, Rng&) = nullptr;  // adjusts the plan; may be null
+  std::size_t shards_min = 1;
+};
 
 // Everything that determines a run, drawn from one seed. Two runs of the same plan are identical.
 struct Plan {
+  using Configure = std::function<void(ShardId, NodeId, node::Options&)>;
+
   std::uint64_t seed = 1;
-  std::size_t nodes = 3;                         // the first members of the cluster
+  std::size_t shards = 1;
+  ShardId observed = kHomeShard;                 // the shard that an Observer sees
+  std::ostream* log = nullptr;                   // gets a line for all that happens, in all shards
+  std::size_t late_shards = 0;                   // so many of them are added only during the faults
+  std::size_t nodes = 3;                         // the first members of each shard
   std::size_t spares = 0;                        // further nodes, which may be added later
   bool restored = false;                         // the first members begin with a backup's data
   Duration duration = std::chrono::seconds(10);  // of the part with clients and faults
@@ -97,7 +117,13 @@ struct Plan {
   std::int64_t skew_ppm_max = 0;
 
   replica::Config replica;  // its ids and seeds are filled in by the node
+  Configure configure;      // changes the options of a node at each start; may be empty
   bool begins_old = false;  // all nodes begin with an older version of Holdfast
+  std::uint32_t old_rules = kv::feature::kShards.since;  // those of that version
+
+  std::vector<Workload> workloads;
+  bool has_moves = true;    // with shards, an operator moves slots while the faults last
+  bool has_clients = true;  // the following ones run; see Clients
   std::size_t clerks = 3;
   std::size_t pipeliners = 2;
   std::size_t queue_clients = 0;    // see QueueClient
@@ -113,13 +139,20 @@ struct Plan {
 
   std::vector<Fault> faults;  // ordered by time
 
-  // If these are set, the run tries a tool instead of the clients above; see add_tool().
-  std::string_view tool;
-  RunResult (*run_tool)(const Plan&, Observer*) = nullptr;
-
   // Draws the cluster, conditions, workload and faults from the seed. Some plans have only a few
   // kinds of faults but many of each, which finds bugs that need the same fault several times.
-  static Plan draw(std::uint64_t seed);
+  static Plan draw(std::uint64_t seed, std::size_t shards = 1);
+  // Adds up to `most` faults of this kind, at any time and shard.
+  void add_faults(FaultKind kind, std::uint64_t most, Duration lasts_max, Rng& rng);
+  void remove_faults(FaultKind kind);
+  bool has_fault(FaultKind kind) const;
+  // Otherwise the faults and the workloads begin when the store is ready.
+  bool has_faults_at_birth() const { return shards == 1 && workloads.empty(); }
+  // Raises the older version, so that all nodes know this feature.
+  void require(kv::Feature feature);
+  // Makes all clocks right.
+  void require_right_clocks();
+  bool has_right_clocks() const;
   // A summary in one line.
   std::string text() const;
 };

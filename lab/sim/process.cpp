@@ -87,6 +87,7 @@ void Process::start(const StartProgram& start_program, std::uint64_t seed, bool 
 
 VirtualDisk Process::replace_disk(VirtualDisk disk) {
   CHECK(!program_);
+  disk.set_space(disk_size_);
   return std::exchange(disk_, std::move(disk));
 }
 
@@ -151,9 +152,7 @@ void Process::send_alive_until(Instant until) {
                 [this, until, pause = pauses_] {
                   if (health_ != Health::kPaused || pause != pauses_ || events_.now() > until)
                     return;
-                  for (const raft::Member& member : program_->core().membership().members) {
-                    if (member.id != id_) send({{member.id, *alive_}});
-                  }
+                  for (const NodeId peer : peers_) send({{peer, *alive_}});
                   send_alive_until(until);
                 });
 }
@@ -226,8 +225,10 @@ bool Process::stream_accepted(StreamId id) {
   const node::Environment& environment = *this;
   auto stream = std::make_unique<NodeStream>(surroundings_.streams(), id, environment);
   NodeStream& accepted = *clients_.emplace(id, std::move(stream)).first->second;
-  input([id, &accepted](Program& program) {
-    accepted.start(program.node()->accept("client:" + std::to_string(id), accepted));
+  const bool is_shard_port = surroundings_.streams().is_at_shard_port(id);
+  input([id, &accepted,
+         port = is_shard_port ? node::Port::kShard : node::Port::kData](Program& program) {
+    accepted.start(program.node()->accept("client:" + std::to_string(id), accepted, {}, port));
   });
   return true;
 }
@@ -295,6 +296,20 @@ std::uint64_t Process::unix_time_us() const {
   return static_cast<std::uint64_t>((unix_time(events_.now()) + error + wall_ahead_).count());
 }
 
+std::size_t Process::allocated_bytes() const {
+  const bool has_data = counts_memory_ && program_ != nullptr;
+  return allocated_bytes_ + (has_data ? program_->node()->replica().machine().memory() : 0);
+}
+
+health::Host Process::host() const {
+  health::Host host;
+  if (disk_size_ == UINT64_MAX) return host;
+  host.folder_bytes = disk_.reserved();
+  host.disk.size_bytes = disk_size_;
+  host.disk.free_bytes = disk_size_ - std::min(disk_size_, host.folder_bytes);
+  return host;
+}
+
 void Process::log(node::LogLevel level, const std::string& line) {
   if (level >= node::LogLevel::kError) last_error_ = line;
   surroundings_.logged(*this, level, line);
@@ -342,6 +357,8 @@ void Process::run(replica::LongRead read) {
 }
 
 void Process::connect_to(const std::map<NodeId, std::vector<Address>>& peers) {
+  peers_.clear();
+  for (const auto& peer : peers) peers_.push_back(peer.first);
   surroundings_.connect_to(*this, peers);
 }
 

@@ -74,7 +74,12 @@ class Process final : private node::Environment,
   void set_wall_clock_ahead(Duration ahead) { wall_ahead_ = ahead; }
   void set_disk_speed(const DiskSpeed& speed) { disk_speed_ = speed; }
   void set_allocated_bytes(std::size_t bytes) { allocated_bytes_ = bytes; }  // see --maxmemory
-  void fragment_heap() { is_fragmented_ = true; }                            // for good
+  // From now on, the memory of the node's data is added to these bytes.
+  void count_memory() { counts_memory_ = true; }
+  // The size also holds for later disks of this machine.
+  void set_disk_size(std::uint64_t bytes) { disk_.set_space(disk_size_ = bytes); }
+  void free_disk() { disk_.set_space(disk_size_); }  // undoes VirtualDisk::fill()
+  void fragment_heap() { is_fragmented_ = true; }    // for good
   // Installs the version of Holdfast that knows these rules (kv::kRules). It runs from the next
   // start on.
   void set_known_rules(std::uint32_t version) { known_rules_ = version; }
@@ -139,7 +144,8 @@ class Process final : private node::Environment,
   }
   void end_work() override {}  // long work is simulated by work_during_pause()
   void stop_accepting_clients() override { accepts_ = false; }
-  std::size_t allocated_bytes() const override { return allocated_bytes_; }
+  std::size_t allocated_bytes() const override;
+  health::Host host() const override;
   std::size_t wasted_bytes() const override { return is_fragmented_ ? std::size_t{1} << 30 : 0; }
   void move_memory(const MemoryMove& move) override {
     move([this](const void* /*block*/) { return ++blocks_seen_ % 3 != 0; });
@@ -164,6 +170,8 @@ class Process final : private node::Environment,
   DiskSpeed disk_speed_;
   Duration turn_time_{50};
   std::size_t allocated_bytes_ = 1;
+  std::uint64_t disk_size_ = UINT64_MAX;
+  bool counts_memory_ = false;
   bool is_fragmented_ = false;
   std::uint64_t blocks_seen_ = 0;
   std::uint32_t known_rules_ = kv::kRules;
@@ -181,6 +189,7 @@ class Process final : private node::Environment,
   std::vector<std::move_only_function<void(Program&)>> backlog_;  // waits for resume()
   std::string last_error_;            // the newest error that the program has logged
   std::optional<wire::Alive> alive_;  // of the last begin_work()
+  std::vector<NodeId> peers_;
   Duration patience_{};
   bool accepts_ = true;
   bool is_writing_now_ = false;

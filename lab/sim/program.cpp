@@ -1,5 +1,6 @@
 #include "sim/program.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -8,7 +9,7 @@ namespace holdfast::sim {
 namespace {
 
 constexpr std::uint16_t kPort = 7000;
-constexpr std::uint16_t kPortsOfShard = 100;
+constexpr std::uint16_t kPortsOfSite = 100;
 constexpr std::uint64_t kSegmentBytes = 32 << 10;   // small, so that a run makes many segments
 constexpr std::uint64_t kReserveBytes = 128 << 10;  // room for a few segments
 
@@ -17,8 +18,8 @@ class NodeProgram final : public Program {
   NodeProgram(node::Options options, const Boot& boot, node::Recovered& recovered)
       : options_(std::move(options)),
         node_(options_,
-              {.client_address = options_.shard_listen.value_or(address_of(boot.id)),
-               .peer_address = address_of(boot.id),
+              {.client_address = options_.listen,
+               .peer_address = options_.peer_listen,
                .directory = recovered.folder.identity().directory,
                .may_begin_cluster = recovered.may_begin_cluster,
                .restored = std::move(recovered.stored.restored),
@@ -53,8 +54,7 @@ class NodeProgram final : public Program {
   node::Node node_;
 };
 
-// Gives a joining node the answers that it would get from the members. The simulated operator has
-// added the node to the cluster before it starts.
+// Gives a joining node the answer that its node::Joiner has got; see Operator.
 class AlreadyAdded final : public node::ClusterToJoin {
  public:
   explicit AlreadyAdded(const std::optional<raft::HardState>& state) : state_(state) {}
@@ -68,16 +68,17 @@ class AlreadyAdded final : public node::ClusterToJoin {
   const std::optional<raft::HardState>& state_;
 };
 
-std::expected<StartedProgram, node::StartError> start(node::Options options, const Boot& boot) {
+std::expected<StartedProgram, node::StartError> start(node::Options options, const Boot& boot,
+                                                      std::uint64_t site) {
   options.id = boot.id;
   options.data = kFolder;
-  options.replica.rules = boot.known_rules;
+  options.replica.rules = std::min(options.replica.rules, boot.known_rules);
   options.segment_bytes = kSegmentBytes;
   options.disk_reserve_bytes = kReserveBytes;
   options.repair |= boot.repairs;
   options.protected_mode = false;
-  options.listen = options.peer_listen = address_of(boot.id);
-  if (boot.joins) options.join = {address_of(boot.id)};
+  options.listen = options.peer_listen = address_of(boot.id, site);
+  if (boot.joins) options.join = {address_of(boot.id, site)};
   AlreadyAdded members(boot.added);
   auto recovered = node::recover(boot.disk, options, Prng(~boot.seed).next(), members);
   if (!recovered) return std::unexpected(recovered.error());
@@ -93,17 +94,25 @@ std::expected<StartedProgram, node::StartError> start(node::Options options, con
 
 }  // namespace
 
-StartProgram start_node(std::function<node::Options(NodeId)> options) {
-  return [options = std::move(options)](const Boot& boot) { return start(options(boot.id), boot); };
+StartProgram start_node(std::function<node::Options(NodeId)> options, std::uint64_t site) {
+  return [options = std::move(options), site](const Boot& boot) {
+    return start(options(boot.id), boot, site);
+  };
 }
 
-Address address_of(NodeId node, ShardId shard) {
+Address address_of(NodeId node, std::uint64_t site) {
   return {"n" + std::to_string(node.value()),
-          static_cast<std::uint16_t>(kPort + kPortsOfShard * shard.value())};
+          static_cast<std::uint16_t>(kPort + kPortsOfSite * site)};
 }
 
-ShardId shard_at(const Address& address) {
-  return ShardId(static_cast<std::uint64_t>(address.port - kPort) / kPortsOfShard);
+Address shard_address_of(NodeId node, std::uint64_t site) {
+  Address address = address_of(node, site + 1);
+  --address.port;
+  return address;
+}
+
+std::uint64_t site_at(const Address& address) {
+  return static_cast<std::uint64_t>(address.port - kPort) / kPortsOfSite;
 }
 
 std::optional<NodeId> node_at(const Address& address) {

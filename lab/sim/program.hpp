@@ -66,12 +66,13 @@ using StartProgram = std::function<std::expected<StartedProgram, node::StartErro
 
 // Starts a whole node, as `holdfast server` does. `options` returns the options of a node; its id,
 // folder and addresses are filled in here.
-StartProgram start_node(std::function<node::Options(NodeId)> options);
+StartProgram start_node(std::function<node::Options(NodeId)> options, std::uint64_t site = 0);
 
-// The address of a simulated node, for clients and for peers. Each shard has another port for
-// clients. Peers of other shards are reached by their ids.
-Address address_of(NodeId node, ShardId shard = {});
-ShardId shard_at(const Address& address);
+// The address of a simulated node, for clients and for peers. Each site has a hundred ports, all of
+// which lead to that node; see Place. The last one is its shard port.
+Address address_of(NodeId node, std::uint64_t site = 0);
+Address shard_address_of(NodeId node, std::uint64_t site);
+std::uint64_t site_at(const Address& address);
 std::optional<NodeId> node_at(const Address& address);
 
 inline const std::string kFolder = "/data";

@@ -8,7 +8,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::uint64_t kQueueClient = std::uint64_t{25} << 56;  // an event, for Events::at()
 constexpr Duration kPatienceMin = milliseconds(100);
 constexpr Duration kPatienceMax = std::chrono::seconds(4);
 constexpr Duration kPauseMax = milliseconds(50);
@@ -42,9 +41,9 @@ void Jobs::check(const std::vector<std::string>& left) const {
   if (missing > maybe_taken_) throw Monitor::Violation("the job " + last + " is lost");
 }
 
-QueueClient::QueueClient(Cluster& cluster, Recorder& recorder, Jobs& jobs, std::uint64_t client,
+QueueClient::QueueClient(World& world, Recorder& recorder, Jobs& jobs, std::uint64_t client,
                          Role role, bool exactly_once, Rng rng)
-    : cluster_(cluster),
+    : world_(world),
       recorder_(recorder),
       jobs_(jobs),
       client_(client),
@@ -53,10 +52,8 @@ QueueClient::QueueClient(Cluster& cluster, Recorder& recorder, Jobs& jobs, std::
       rng_(rng) {}
 
 void QueueClient::after(Duration time, void (QueueClient::*next)()) {
-  cluster_.events().after(time, kQueueClient | client_,
-                          [this, alive = alive_, step = ++step_, next] {
-                            if (*alive && step == step_) (this->*next)();
-                          });
+  timers_.cancel();
+  timers_.after(time, [this, next] { (this->*next)(); });
 }
 
 void QueueClient::begin() {
@@ -90,7 +87,8 @@ void QueueClient::send() {
     words.insert(words.begin(), {"ONCE", std::to_string(*session_), request, "ACK", request});
   }
   after(rng_.between(kPatienceMin, kPatienceMax), &QueueClient::time_out);
-  call_.emplace(cluster_, rng_.pick(cluster_.nodes()), std::move(words),
+  const Endpoint to = world_.any_node(rng_);
+  call_.emplace(*to.cluster, to.node, std::move(words),
                 [this](std::optional<resp::Value> reply) { answered(std::move(reply)); });
 }
 

@@ -10,6 +10,7 @@
 #include "sim/client.hpp"
 #include "sim/command_call.hpp"
 #include "sim/recorder.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -48,9 +49,8 @@ class Jobs {
 class QueueClient final : public Client {
  public:
   enum class Role : std::uint8_t { kProducer, kWorker };
-  QueueClient(Cluster& cluster, Recorder& recorder, Jobs& jobs, std::uint64_t client, Role role,
+  QueueClient(World& world, Recorder& recorder, Jobs& jobs, std::uint64_t client, Role role,
               bool exactly_once, Rng rng);
-  ~QueueClient() override { *alive_ = false; }
 
   void start() override { begin(); }
   void stop() override { stopped_ = true; }
@@ -67,7 +67,7 @@ class QueueClient final : public Client {
   void after(Duration time, void (QueueClient::*next)());
   void time_out() { answered(std::nullopt); }
 
-  Cluster& cluster_;
+  World& world_;
   Recorder& recorder_;
   Jobs& jobs_;
   std::uint64_t client_;
@@ -83,8 +83,7 @@ class QueueClient final : public Client {
   bool may_be_executed_ = false;  // an earlier attempt had an unknown outcome
   bool stopped_ = false;
   std::optional<CommandCall> call_;
-  std::uint64_t step_ = 0;  // timers of earlier steps are ignored
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

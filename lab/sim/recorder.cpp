@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "client/replies.hpp"
 #include "lincheck/collections.hpp"
 
 namespace holdfast::sim {
@@ -189,6 +190,12 @@ std::vector<std::string> command_of(const Operation& operation) {
     }
   }
   return {};
+}
+
+std::vector<std::string> texts_of(const resp::Value& array) {
+  std::vector<std::string> texts;
+  for (const resp::Value& item : client::items_in(array)) texts.push_back(client::text_in(item));
+  return texts;
 }
 
 const std::string* error_text(const resp::Value& reply) {

@@ -72,6 +72,7 @@ inline constexpr Duration kLongLife = std::chrono::hours(1);
 // Returns the command that a client sends for the operation. REQUIRES: the operation has not been
 // passed to Recorder::began().
 std::vector<std::string> command_of(const lincheck::Operation& operation);
+std::vector<std::string> texts_of(const resp::Value& array);
 // Returns the text of an error reply, or null if the reply is not an error.
 const std::string* error_text(const resp::Value& reply);
 bool is_error(std::string_view error, resp::ErrorCode code);

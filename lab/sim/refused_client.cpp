@@ -25,7 +25,7 @@ constexpr const char* kLongReply = "return ('x'):rep(20000)";  // only in a tran
 }  // namespace
 
 void RefusedClient::stop() {
-  stopped_ = true;
+  timers_.cancel();
   free_memory();
   first_.reset();
   second_.reset();
@@ -37,15 +37,12 @@ void RefusedClient::next() {
   if (!has_limits_) return set_limits();
   if (rng_.chance(0.05)) return run_away();
   if (rng_.chance(0.7)) return exceed_limit();
-  rng_.chance(0.5) ? write_as_deleted_user() : fill_memory();
+  rng_.chance(0.5) ? act_as_deleted_user() : fill_memory();
 }
 
 void RefusedClient::pause() {
-  constexpr std::uint64_t kEvent = std::uint64_t{41} << 56;  // for Events::at()
   const Duration time = rng_.between(Duration(0), std::chrono::milliseconds(300));
-  cluster_.events().after(time, kEvent, [this, alive = alive_] {
-    if (*alive && !stopped_) next();
-  });
+  timers_.after(time, [this] { next(); });
 }
 
 // The requests of the other clients stay below these limits.
@@ -62,16 +59,16 @@ void RefusedClient::set_limits() {
 
 Conversation::Commands RefusedClient::draw_damage() {
   const std::string number = std::to_string(rng_.below(3));
-  const Commands all{{"DEL", "a" + number, "k" + number, "l" + number},
+  const Commands all{{"DEL", "a" + number, "k" + number, "l{l}" + number},
                      {"APPEND", "a" + number, "[damage]"},
                      {"SETRANGE", "a" + number, "1", "damage"},
                      {"SET", "k" + number, "[damage]", "PX", "1"},
                      {"INCR", "c" + number},
-                     {"MSET", "m0", "[damage]", "m1", "[damage]"},
-                     {"PERSIST", "x" + number},
+                     {"MSET", "m{m}0", "[damage]", "m{m}1", "[damage]"},
+                     {"PERSIST", "x{x}" + number},
                      {"PEXPIRE", "s" + number, "1"},
                      {"RENAME", "z" + number, "new" + number},
-                     {"LMOVE", "l0", "l1", "LEFT", "RIGHT"},
+                     {"LMOVE", "l{l}0", "l{l}1", "LEFT", "RIGHT"},
                      {"SADD", "s" + number, "0", "1", "2"},
                      {"ZPOPMIN", "z" + number},
                      {"RPUSH", QueueClient::key(true), "damage"},
@@ -83,16 +80,23 @@ Conversation::Commands RefusedClient::draw_damage() {
                      {"FLUSHDB"}};
   Commands damage;
   for (std::uint64_t left = rng_.between(1, 6); left > 0; --left) damage.push_back(rng_.pick(all));
+  if (world_.plan().shards == 1) return damage;
+  // With shards, a second slot would get the request refused before it reaches its limit.
+  const auto slot_of = [](const auto& words) { return words.size() > 1 ? key_slot(words[1]) : 0; };
+  std::erase_if(
+      damage, [&, slot = slot_of(damage[0])](const auto& words) { return slot_of(words) != slot; });
   return damage;
 }
 
 void RefusedClient::exceed_limit() {
   Commands commands = draw_damage();
   const bool is_transaction = rng_.chance(0.5);
+  const char* work =
+      world_.plan().shards > 1 ? kLongMessage : kTooMuchWork;  // shards refuse its flush
   const std::string end = rng_.chance(0.05) ? kEndless
                           : is_transaction
-                              ? rng_.pick(std::vector{kTooMuchWork, kLongMessage, kLongReply})
-                              : rng_.pick(std::vector{kTooMuchWork, kLongMessage, kLongString});
+                              ? rng_.pick(std::vector{work, kLongMessage, kLongReply})
+                              : rng_.pick(std::vector{work, kLongMessage, kLongString});
   if (is_transaction) {
     commands.insert(commands.begin(), {"MULTI"});
     commands.push_back({"EVAL", end, "0"});
@@ -131,32 +135,36 @@ void RefusedClient::repeat_endless(const std::vector<std::string>& call, int ful
   });
 }
 
-void RefusedClient::write_as_deleted_user() {
+void RefusedClient::act_as_deleted_user() {
   const std::string user = "user" + std::to_string(++users_);
   first_ = connect();
   second_ = connect();
-  const auto write = [this] {
+  const auto use = [this] {
+    // The relays of release 0.4.0 do not check a read at its shard.
+    const Plan& plan = world_.plan();
+    if (users_ % 2 == 1 && !plan.begins_old && !plan.has_fault(FaultKind::kOtherVersion))
+      return expect_refusal(*second_, {{"GET", "forbidden"}}, "a read of a deleted user");
     expect_refusal(*second_, {{"SET", "forbidden", "1"}}, "a write of a deleted user");
   };
-  const auto remove = [this, user, write] { ask(*first_, {{"ACL", "DELUSER", user}}, write); };
+  const auto remove = [this, user, use] { ask(*first_, {{"ACL", "DELUSER", user}}, use); };
   const auto read = [this, remove] { ask(*second_, {{"EXISTS", "forbidden"}}, remove); };
   const auto log_in = [this, user, read] { ask(*second_, {{"AUTH", user, "any"}}, read); };
   ask(*first_, {{"ACL", "SETUSER", user, "on", "nopass", "~*", "+@all"}}, log_in);
 }
 
 void RefusedClient::fill_memory() {
-  full_node_ = rng_.pick(cluster_.nodes());
-  cluster_.process(*full_node_).set_allocated_bytes(2 * kMaxmemory);
+  full_node_ = world_.any_node(rng_);
+  full_node_->cluster->process(full_node_->node).set_allocated_bytes(2 * kMaxmemory);
   pause();
 }
 
 void RefusedClient::free_memory() {
-  if (full_node_) cluster_.process(*full_node_).set_allocated_bytes(1);
+  if (full_node_) full_node_->cluster->process(full_node_->node).set_allocated_bytes(1);
   full_node_.reset();
 }
 
 std::unique_ptr<Conversation> RefusedClient::connect() {
-  return std::make_unique<Conversation>(cluster_, client_, rng_.pick(cluster_.nodes()));
+  return std::make_unique<Conversation>(world_.any_node(rng_), client_);
 }
 
 void RefusedClient::ask(Conversation& conversation, const Commands& commands,

@@ -7,7 +7,7 @@
 
 #include "sim/client.hpp"
 #include "sim/conversation.hpp"
-#include "sim/rng.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -25,13 +25,12 @@ class RefusedClient final : public Client {
   // The setting that the nodes need.
   static constexpr std::uint64_t kMaxmemory = 1 << 30;
 
-  RefusedClient(Cluster& cluster, std::uint64_t client, Rng rng)
-      : cluster_(cluster), client_(client), rng_(rng) {}
-  ~RefusedClient() override { *alive_ = false; }
+  RefusedClient(World& world, std::uint64_t client, Rng rng)
+      : world_(world), client_(client), rng_(rng) {}
 
   void start() override { next(); }
   void stop() override;
-  bool is_idle() const override { return stopped_; }
+  bool is_idle() const override { return true; }
 
  private:
   using Commands = Conversation::Commands;
@@ -43,7 +42,7 @@ class RefusedClient final : public Client {
   void run_away();
   void repeat_endless(const std::vector<std::string>& call, int full_runs);
   Commands draw_damage();
-  void write_as_deleted_user();
+  void act_as_deleted_user();
   void fill_memory();
   void free_memory();
   std::unique_ptr<Conversation> connect();
@@ -51,16 +50,15 @@ class RefusedClient final : public Client {
   void ask(Conversation& conversation, const Commands& commands, std::function<void()> then);
   void expect_refusal(Conversation& conversation, const Commands& commands, const char* what);
 
-  Cluster& cluster_;
+  World& world_;
   std::uint64_t client_;
   Rng rng_;
   std::unique_ptr<Conversation> first_;
   std::unique_ptr<Conversation> second_;
   bool has_limits_ = false;
   std::uint64_t users_ = 0;
-  std::optional<NodeId> full_node_;
-  bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::optional<Endpoint> full_node_;
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

@@ -36,7 +36,8 @@ RotOutcome flip_a_bit(VirtualDisk& disk, Rng& rng) {
   const auto end = storage::read_log(disk, kFolder, visitor, identity);
   std::vector<std::string> segments;
   for (const std::string& path : disk.paths()) {
-    const bool is_log = path.starts_with(storage::log_dir(kFolder) + "/");
+    const bool is_log =
+        path.starts_with(storage::log_dir(kFolder) + "/") && !path.ends_with(storage::kSpareSuffix);
     // After a power loss, a file may exist without its contents.
     if (is_log && !disk.contents(path).empty()) segments.push_back(path);
   }

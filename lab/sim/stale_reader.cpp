@@ -8,7 +8,6 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr std::uint64_t kStaleReader = std::uint64_t{23} << 56;  // an event, for Events::at()
 constexpr Duration kThinkMax = std::chrono::milliseconds(100);
 constexpr Duration kTimeout = std::chrono::seconds(1);
 // Nodes measure the age of their data with their own clocks, which differ in speed by up to 30 %.
@@ -16,12 +15,11 @@ constexpr int kClockFactor = 2;
 
 }  // namespace
 
-StaleReader::StaleReader(Cluster& cluster, std::uint64_t client, unsigned keys, Rng rng)
-    : cluster_(cluster), client_(client), keys_(keys), rng_(rng) {}
+StaleReader::StaleReader(World& world, std::uint64_t client, unsigned keys, Rng rng)
+    : world_(world), client_(client), keys_(keys), rng_(rng) {}
 
 StaleReader::~StaleReader() {
-  *alive_ = false;
-  if (stream_ != 0) cluster_.streams().close_by_client(stream_);
+  if (stream_ != 0) node_.streams().close_by_client(stream_);
 }
 
 void StaleReader::next() {
@@ -29,22 +27,20 @@ void StaleReader::next() {
   parser_ = resp::ReplyParser();
   read_ = {.key = "a" + std::to_string(rng_.below(keys_)),
            .value = {},
-           .called = cluster_.now(),
+           .called = world_.now(),
            .max_stale = std::chrono::milliseconds(rng_.between(1, 2000))};
   StreamEnd& end = *this;
-  stream_ = cluster_.streams().connect(end, client_, rng_.pick(cluster_.nodes()));
-  cluster_.events().after(kTimeout, kStaleReader, [this, alive = alive_, step = ++step_] {
-    if (!*alive || step != step_ || stream_ == 0) return;
-    cluster_.streams().close_by_client(std::exchange(stream_, 0));
+  node_ = world_.any_node(rng_);
+  stream_ = node_.connect(end, client_);
+  timers_.after(kTimeout, [this] {
+    node_.streams().close_by_client(std::exchange(stream_, 0));
     finish();
   });
 }
 
 void StaleReader::finish() {
-  cluster_.events().after(rng_.between(Duration(0), kThinkMax), kStaleReader,
-                          [this, alive = alive_] {
-                            if (*alive) next();
-                          });
+  timers_.cancel();
+  timers_.after(rng_.between(Duration(0), kThinkMax), [this] { next(); });
 }
 
 void StaleReader::stream_connected(StreamId id) {
@@ -54,7 +50,7 @@ void StaleReader::stream_connected(StreamId id) {
   const std::vector<std::string> get{"GET", read_.key};
   resp::write_request(accept_stale, bytes);
   resp::write_request(get, bytes);
-  cluster_.streams().send_to_node(id, bytes);
+  node_.streams().send_to_node(id, bytes);
 }
 
 void StaleReader::stream_received(StreamId id, std::string_view bytes) {
@@ -69,7 +65,7 @@ void StaleReader::stream_received(StreamId id, std::string_view bytes) {
       reads_.push_back(read_);
     }
     stream_ = 0;
-    cluster_.streams().close_by_client(id);
+    node_.streams().close_by_client(id);
     return finish();
   }
 }

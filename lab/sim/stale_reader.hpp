@@ -6,6 +6,7 @@
 #include "resp/reply_parser.hpp"
 #include "sim/client.hpp"
 #include "sim/recorder.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -15,7 +16,7 @@ namespace holdfast::sim {
 class StaleReader final : public Client, private StreamEnd {
  public:
   // `keys` is Mix::keys.
-  StaleReader(Cluster& cluster, std::uint64_t client, unsigned keys, Rng rng);
+  StaleReader(World& world, std::uint64_t client, unsigned keys, Rng rng);
   ~StaleReader() override;
 
   void start() override { next(); }
@@ -42,7 +43,7 @@ class StaleReader final : public Client, private StreamEnd {
   void stream_received(StreamId id, std::string_view bytes) override;
   void stream_closed(StreamId id) override;
 
-  Cluster& cluster_;
+  World& world_;
   std::uint64_t client_;
   unsigned keys_;
   Rng rng_;
@@ -51,8 +52,8 @@ class StaleReader final : public Client, private StreamEnd {
   Read read_;            // the read in progress
   std::vector<Read> reads_;
   bool stopped_ = false;
-  std::uint64_t step_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Endpoint node_;
+  Timers timers_{world_.events()};
 };
 
 }  // namespace holdfast::sim

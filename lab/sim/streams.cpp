@@ -16,12 +16,13 @@ constexpr std::uint64_t kClose = std::uint64_t{6} << 56;
 
 }  // namespace
 
-StreamId Streams::connect(StreamEnd& end, std::uint64_t client, NodeId node) {
+StreamId Streams::connect(StreamEnd& end, std::uint64_t client, NodeId node, bool is_shard_port) {
   const StreamId id = ++last_id_;
   Stream& made = streams_[id];
   made.end = &end;
   made.client = client;
   made.node = node;
+  made.is_shard_port = is_shard_port;
   events_.at(next_arrival(made.to_node), kConnect | id, [this, id] {
     Stream* stream = passable(id);
     if (stream == nullptr) return;
@@ -32,6 +33,15 @@ StreamId Streams::connect(StreamEnd& end, std::uint64_t client, NodeId node) {
     });
   });
   return id;
+}
+
+void Streams::log(StreamId id, char direction, std::string_view bytes) const {
+  if (!log_) return;
+  std::string line = "#" + std::to_string(id) + direction + ' ';
+  for (const char byte : bytes) {
+    if (byte != '\r') line += byte >= ' ' && byte <= '~' ? byte : ' ';
+  }
+  log_(streams_.at(id).node, line);
 }
 
 Instant Streams::next_arrival(Instant& last) {
@@ -65,11 +75,13 @@ void Streams::in_chunks(StreamId id, std::string_view bytes, Carry carry) {
 
 void Streams::send_to_node(StreamId id, std::string_view bytes) {
   if (!streams_.contains(id)) return;
+  log(id, '>', bytes);
   in_chunks(id, bytes, [&](std::string chunk) { carry_to_node(id, std::move(chunk)); });
 }
 
 void Streams::send_to_client(StreamId id, std::string_view bytes) {
   if (!streams_.contains(id)) return;
+  log(id, '<', bytes);
   in_chunks(id, bytes, [&](std::string chunk) { carry_to_client(id, std::move(chunk)); });
 }
 

@@ -53,15 +53,18 @@ class Streams {
 
   Instant now() const { return events_.now(); }  // the true time, not that of a node's clock
 
+  using Log = std::function<void(NodeId, const std::string&)>;
+  void set_log(Log log) { log_ = std::move(log); }  // gets all that is sent
   void set_conditions(const StreamConditions& conditions) { conditions_ = conditions; }
   const StreamConditions& conditions() const { return conditions_; }
 
   // For the client. REQUIRES: `end` lives until it has closed the stream or has received
   // stream_closed().
-  StreamId connect(StreamEnd& end, std::uint64_t client, NodeId node);
+  StreamId connect(StreamEnd& end, std::uint64_t client, NodeId node, bool is_shard_port = false);
   void send_to_node(StreamId id, std::string_view bytes);
   void close_by_client(StreamId id);
   // For the node.
+  bool is_at_shard_port(StreamId id) const { return streams_.at(id).is_shard_port; }
   void send_to_client(StreamId id, std::string_view bytes);
   void close_by_node(StreamId id);
   // The process of the node is gone. If `system_survives`, the operating system is still running
@@ -82,6 +85,7 @@ class Streams {
     StreamEnd* end = nullptr;
     std::uint64_t client = 0;
     NodeId node;
+    bool is_shard_port = false;
     bool accepted = false;
     bool node_closed = false;    // the node has closed its side; bytes under way still arrive
     bool silent = false;         // bytes were lost in a cut; nothing arrives, even after heal()
@@ -89,6 +93,7 @@ class Streams {
   };
   using Map = std::map<StreamId, Stream>;
 
+  void log(StreamId id, char direction, std::string_view bytes) const;
   Instant next_arrival(Instant& last);
   // Returns the stream, or null if nothing gets through on it.
   Stream* passable(StreamId id);
@@ -103,6 +108,7 @@ class Streams {
   Rng rng_;
   NodeSide& node_side_;
   StreamConditions conditions_;
+  Log log_;
   Map streams_;
   std::set<std::pair<std::uint64_t, NodeId>> cut_;
   StreamId last_id_ = 0;

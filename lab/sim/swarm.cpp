@@ -62,6 +62,23 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "trace: raft: the leader, node ",
     "trace: raft: this node lacks log entries that it had acknowledged",
     "trace: raft: waits for its turn to make a snapshot",
+    "fault: rolling upgrade",
+    "fault: partition between shards",
+    "moves: abort",
+    "moves: done",
+    "restarted nodes that know a new user",
+    "stops with replies under way",
+    "tools: a master of the source fails over",
+    "tools: a node hangs for good",
+    "tools: connections to the other cluster",
+    "tools: the source restarts empty",
+    "tools: watch reads the state again",
+    "tools: archive was killed",
+    "tools: backup was killed",
+    "tools: import was killed",
+    "tools: switch-over was killed",
+    "tools: member was killed",
+    "tools: watch was killed",
 });
 
 // The work that the threads of a swarm share.
@@ -80,9 +97,7 @@ struct Work {
       const std::uint64_t number = next++;
       if (number >= options.seeds || is_beyond_broken(number)) break;
       const std::uint64_t seed = options.first_seed + number;
-      Plan plan = Plan::draw(seed);
-      if (options.adjust) options.adjust(plan);
-      take(seed, run(plan));
+      take(seed, run(options.plan_of(seed)));
     }
     const std::lock_guard lock(mutex);
     --running;

@@ -15,8 +15,7 @@ struct SwarmOptions {
   std::uint64_t first_seed = 1;
   std::uint64_t seeds = 1;
   unsigned threads = 1;
-  // Changes the plan of a seed before it runs.
-  std::function<void(Plan&)> adjust;
+  std::function<Plan(std::uint64_t)> plan_of = [](std::uint64_t seed) { return Plan::draw(seed); };
   // If set, it gets each violation, one at a time, and all seeds are run.
   std::function<void(std::uint64_t seed, const std::string& violation)> on_violation;
 };
@@ -36,7 +35,7 @@ struct SwarmResult {
   std::optional<std::uint64_t> broken_seed;
 };
 
-// Runs many seeds, each with a cluster of its own, on several threads. `progress` is called
+// Runs many seeds, each with a world of its own, on several threads. `progress` is called
 // regularly on the caller's thread.
 SwarmResult swarm(const SwarmOptions& options,
                   const std::function<void(const SwarmProgress&)>& progress = {});

@@ -1,21 +1,13 @@
 #include "sim/upgrades.hpp"
 
-#include <array>
-
 #include <fmt/format.h>
 
 namespace holdfast::sim {
 
-constexpr std::array kReleasedRules{kv::feature::kUndo, kv::feature::kShards,
-                                    kv::feature::kCollections};
-
-Upgrades::Upgrades(Cluster& cluster, const Plan& plan)
-    : cluster_(cluster),
-      plan_(plan),
-      old_rules_(kReleasedRules[plan.seed % kReleasedRules.size()].since) {
+Upgrades::Upgrades(Cluster& cluster, const Plan& plan) : cluster_(cluster), plan_(plan) {
   if (!plan.begins_old) return;
   for (const NodeId node : cluster.nodes()) {
-    cluster.process(node).set_known_rules(old_rules_);
+    cluster.process(node).set_known_rules(plan_.old_rules);
     if (node.value() <= plan.nodes) never_upgraded_.insert(node);
   }
 }
@@ -25,28 +17,30 @@ Upgrades::Upgrades(Cluster& cluster, const Plan& plan)
 void Upgrades::change_version(NodeId node, Rng& rng) {
   cluster_.crash(node, rng.chance(0.3));
   Process& process = cluster_.process(node);
-  process.set_known_rules(process.known_rules() == kv::kRules ? old_rules_ : kv::kRules);
+  process.set_known_rules(process.known_rules() == kv::kRules ? plan_.old_rules : kv::kRules);
   never_upgraded_.erase(node);
 }
 
+void Upgrades::upgrade(NodeId node) {
+  cluster_.crash(node, false);
+  cluster_.process(node).set_known_rules(kv::kRules);
+  never_upgraded_.erase(node);
+  cluster_.start(node);
+}
+
 void Upgrades::upgrade_all_but(NodeId node) {
-  for (const NodeId other : cluster_.others(node)) {
-    cluster_.crash(other, false);
-    cluster_.process(other).set_known_rules(kv::kRules);
-    never_upgraded_.erase(other);
-    cluster_.start(other);
-  }
+  for (const NodeId other : cluster_.others(node)) upgrade(other);
 }
 
 // Restored nodes begin their cluster without those that are absent, and a tool may remove members.
 void Upgrades::check_way_back() const {
-  if (plan_.restored || !plan_.tool.empty()) return;
+  if (plan_.restored || !plan_.workloads.empty()) return;
   for (const NodeId old : never_upgraded_) {
     if (cluster_.was_to_be_removed(old)) continue;
     for (const NodeId node : cluster_.nodes()) {
       Program* program = cluster_.process(node).program();
       if (program == nullptr ||
-          !kv::are_newer(program->node()->replica().machine().rules(), old_rules_))
+          !kv::are_newer(program->node()->replica().machine().rules(), plan_.old_rules))
         continue;
       throw Monitor::Violation(
           fmt::format("the rules were raised, although node {} was never upgraded", old.value()));

@@ -16,7 +16,8 @@ class Upgrades {
 
   // Upgrades the node, or gives it the older version again. It is down afterwards.
   void change_version(NodeId node, Rng& rng);
-  // Upgrades and restarts the other nodes.
+  // These two also restart the nodes that they upgrade.
+  void upgrade(NodeId node);
   void upgrade_all_but(NodeId node);
   // Throws a violation if rules are in force that such a member does not know.
   void check_way_back() const;
@@ -24,7 +25,6 @@ class Upgrades {
  private:
   Cluster& cluster_;
   const Plan& plan_;
-  std::uint32_t old_rules_;  // those of one of the last three releases
   std::set<NodeId> never_upgraded_;
 };
 

@@ -4,7 +4,7 @@
 
 #include "tools/backup/backup_parts.hpp"
 #include "tools/backup/replay.hpp"
-#include "tools/backup/shard_archives.hpp"
+#include "tools/backup/store_moment.hpp"
 
 namespace holdfast::sim {
 
@@ -17,9 +17,9 @@ std::string describe_owners(const std::vector<kv::ShardState>& shards, const Slo
   std::string text;
   for (const kv::ShardState& shard : shards) {
     const kv::SlotRange range = shard.slots.range_of(slots.spans().front().first);
-    text += fmt::format("\nshard {} names shard {}, with epoch {}; its last gift was at {}",
+    text += fmt::format("\nshard {} names shard {}, with epoch {}; its last handover was at {}",
                         shard.own.value(), range.owner.value(), range.epoch,
-                        shard.slots.last_gift().time_ms);
+                        shard.slots.last_handover().time_ms);
   }
   return text;
 }
@@ -50,53 +50,47 @@ std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
 }
 
 // Returns the states of the shards whose archives have this moment.
-std::vector<kv::ShardState> shards_at(tools::Environment& environment,
-                                      const tools::Moment& moment) {
+std::vector<kv::ShardState> shards_at(tools::Environment& environment, const std::string& until) {
+  tools::StoreArchive archive(environment, kStoreArchive);
+  std::vector<tools::Cut> cuts;
+  try {
+    cuts = tools::find_moment(environment, archive, {.until = until});
+  } catch (const tools::Failure&) {
+    return {};  // the archive lacks that entry
+  }
   std::vector<kv::ShardState> states;
-  for (const ShardId shard : tools::shards_of_archive(environment.disk(), kStoreArchive)) {
-    const tools::Archive archive(environment.disk(), tools::archive_of_shard(kStoreArchive, shard));
-    if (std::ranges::any_of(archive.spans(),
-                            [&](const auto& span) { return span.contains(moment); }))
-      states.push_back(tools::replay_archive(environment, archive, moment).state().shards());
+  for (const auto& [log, moment] : cuts) {
+    if (log->archive.contains(moment))
+      states.push_back(tools::replay_archive(environment, log->archive, moment).state().shards());
   }
   return states;
 }
 
 // The first one is named as an operator would, by an entry of one shard.
-std::vector<tools::Moment> moments_around(tools::Environment& environment,
-                                          const std::vector<MoveMonitor::Release>& releases) {
-  std::vector<tools::Moment> moments;
+std::vector<std::string> moments_around(const std::vector<MoveMonitor::Release>& releases) {
+  std::vector<std::string> moments;
   for (const MoveMonitor::Release& release : releases) {
-    tools::ReplayOptions options;
-    options.until =
-        std::to_string(release.shard.value()) + "/" + std::to_string(release.index.next().value());
-    try {
-      options = tools::for_all_shards(environment, kStoreArchive, options);
-    } catch (const tools::Failure&) {
-      continue;  // the archive lacks that entry
-    }
-    moments.push_back(tools::read_moment(options.until, environment.unix_ms(), release.index));
-    moments.push_back({.index = {}, .unix_ms = release.time_ms});
+    moments.push_back(fmt::format("{}/{}", release.shard.value(), release.index.next().value()));
+    moments.push_back(tools::local_time_text(release.time_ms));
   }
   return moments;
 }
 
 }  // namespace
 
-StoreCopies::StoreCopies(ShardedWorld& world, Counters& counters)
-    : world_(world),
-      counters_(counters),
-      archiver_(world.start([home = world.addresses_of(kHomeShard)](tools::Environment& own) {
-        return tools::keep_archive(own, {.addresses = home}, {.dir = kStoreArchive});
+StoreCopies::StoreCopies(World& world)
+    : world_(world), archiver_(world.tools().start([](auto& own, const auto& nodes) {
+        return tools::keep_archive(own, nodes, {.dir = kStoreArchive});
       })) {}
 
 void StoreCopies::back_up() {
   if (backup_ != nullptr && !backup_->has_ended()) return;
   check_backup();
-  backup_ =
-      &world_.start([nodes = world_.addresses_of(world_.any_shard())](tools::Environment& own) {
-        return tools::back_up_to_file(own, {.addresses = nodes}, {.file = kStoreBackup});
-      });
+  backup_ = &world_.tools().start(
+      [](auto& own, const auto& nodes) {
+        return tools::back_up_to_file(own, nodes, {.file = kStoreBackup});
+      },
+      nullptr, world_.any_shard());
 }
 
 void StoreCopies::back_up_around(const std::function<void()>& move) {
@@ -110,7 +104,7 @@ void StoreCopies::back_up_around(const std::function<void()>& move) {
     backup_->suspend_until(resumes);
     move();
     world_.run_for(std::max(resumes - world_.events().now(), Duration()));
-    counters_.add("shards: backups suspended for a move");
+    world_.counters().add("shards: backups suspended for a move");
   }
 }
 
@@ -125,22 +119,22 @@ void StoreCopies::check_backup() {
     throw Monitor::Violation("a backup lacks a shard");
   if (const std::string fault = find_wrong_owner(states); !fault.empty())
     throw Monitor::Violation("in a backup, " + fault);
-  counters_.add("shards: backups checked");
+  world_.counters().add("shards: backups checked");
 }
 
 void StoreCopies::finish(std::vector<MoveMonitor::Release> releases) {
   constexpr std::size_t kReleasesMax = 3;
   world_.await([&] { return backup_ == nullptr || backup_->has_ended(); }, "a backup did not end");
   check_backup();
-  if (archiver_.has_ended())
+  if (archiver_.has_ended() && !archiver_.was_struck())
     throw Monitor::Violation("the archiver has ended by itself:\n" + archiver_.errors());
   archiver_.strike(ToolProcess::Blow::kInterrupt);
   world_.await([&] { return archiver_.has_ended(); }, "the archiver did not end");
   releases.erase(releases.begin(),
                  releases.end() - std::min<std::ptrdiff_t>(std::ssize(releases), kReleasesMax));
-  const ToolProcess& check = world_.start(
-      [releases, &counters = counters_](tools::Environment& own) {
-        for (const tools::Moment& moment : moments_around(own, releases)) {
+  const ToolProcess& check = world_.tools().start(
+      [releases, &counters = world_.counters()](tools::Environment& own, const auto&) {
+        for (const std::string& moment : moments_around(releases)) {
           const auto states = shards_at(own, moment);
           if (const std::string fault = find_wrong_owner(states); !fault.empty())
             throw tools::Failure(fault);

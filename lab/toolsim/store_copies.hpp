@@ -1,6 +1,6 @@
 #pragma once
 
-#include "toolsim/move_monitor.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 
@@ -9,7 +9,7 @@ namespace holdfast::sim {
 // sealed at the shard that it was given to.
 class StoreCopies {
  public:
-  StoreCopies(ShardedWorld& world, Counters& counters);
+  explicit StoreCopies(World& world);
 
   // Begins a backup, unless the last one still runs.
   void back_up();
@@ -21,8 +21,7 @@ class StoreCopies {
  private:
   void check_backup();
 
-  ShardedWorld& world_;
-  Counters& counters_;
+  World& world_;
   ToolProcess& archiver_;
   ToolProcess* backup_ = nullptr;
 };

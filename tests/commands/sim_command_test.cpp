@@ -31,6 +31,12 @@ TEST(SimCommand, CommandThatRepeatsARun_HasAllItsSettings) {
   EXPECT_TRUE(command_of(settings, 7).ends_with(" --keep none"));
 }
 
+TEST(SimCommand, ShardsThatARunCannotHave_AreRefused) {
+  EXPECT_EQ(sim({"--shards", "0"}), 2);
+  EXPECT_EQ(sim({"--shards", "1", "--tool", "shard"}), 2);
+  EXPECT_EQ(sim({"--shards", "2", "--show-shard", "3"}), 2);
+}
+
 // The numbers of faults have a meaning only for a single seed.
 TEST(SimCommand, KeepWithSeveralSeeds_IsRefused) {
   EXPECT_EQ(sim({"--seeds", "2", "--keep", "1"}), 2);

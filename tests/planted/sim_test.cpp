@@ -8,7 +8,7 @@
 #include "paths.hpp"
 #include "scenarios/scenario.hpp"
 #include "sim/swarm.hpp"
-#include "toolsim/tool_plan.hpp"
+#include "toolsim/workloads.hpp"
 
 namespace holdfast::sim {
 namespace {
@@ -18,7 +18,9 @@ namespace {
 struct Hunt {
   Bug bug;
   std::uint64_t seeds;
-  std::string_view tool = {};  // that all these seeds try
+  std::string_view workload = kNoWorkload;  // that all these seeds have
+  bool needs_relays = false;                // those of release 0.4.0
+  std::size_t shards = 1;                   // a workload may need more
 };
 
 SwarmOptions first_seeds(std::uint64_t seeds) {
@@ -49,8 +51,14 @@ class PlantedInSwarm : public testing::TestWithParam<Hunt> {
 TEST_P(PlantedInSwarm, Bug_IsFound) {
   plant(GetParam().bug);
   SwarmOptions options = first_seeds(GetParam().seeds);
-  if (!GetParam().tool.empty())
-    options.adjust = [](Plan& plan) { add_tool(plan, GetParam().tool); };
+  options.plan_of = [](std::uint64_t seed) {
+    Plan plan = plan_of_seed(seed, GetParam().workload, GetParam().shards);
+    if (GetParam().needs_relays) {
+      plan.begins_old = true;
+      plan.remove_faults(FaultKind::kRollingUpgrade);
+    }
+    return plan;
+  };
   // The seed that found the bug in the last run has the same faults now, so it is tried first.
   const std::string note = tested_binary() + "-found-" + name_of(GetParam().bug);
   SwarmOptions again = options;
@@ -96,7 +104,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
     {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
     {Bug::kRemovedLineIgnored, 100},    {Bug::kBuffersEvictKeys, 500},
-    {Bug::kFeedEntriesUncounted, 500},
+    {Bug::kFeedEntriesUncounted, 500},  {Bug::kOldRecordsAccepted, 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
@@ -115,7 +123,7 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kHintMakesOwner, 20, "shard"},
     {Bug::kSlotsTakenBeforeGift, 100, "shard"},
     {Bug::kBackupIgnoresMaps, 100, "shard"},
-    {Bug::kMessageFromEachNode, 20, "shard"},
+    {Bug::kMessageFromEachNode, 20, "shard", true},
     {Bug::kActiveBeforeRelease, 10, "shard"},
     {Bug::kReleaseAfterAbort, 200, "shard"},
     {Bug::kReadsAfterRelease, 50, "shard"},
@@ -131,7 +139,19 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kRelayRepeatsWrite, 100, "shard"},
     {Bug::kRelayOvertakes, 100, "shard"},
     {Bug::kRelayHidesGap, 40, "shard"},
-    {Bug::kTrunkRepeatsFrame, 40, "shard"},
+    {Bug::kTrunkRepeatsFrame, 40, "shard", true},
+    {Bug::kOldForwardedWrite, 100, "unknown"},
+    {Bug::kJobOvertakesData, 40, "jobs"},
+    {Bug::kReplyOvertakesFarInvalidation, 40, "tracking"},
+    {Bug::kEventsOvertakeInMove, 100, "events"},
+    {Bug::kReplacedShardServes, 40, "disaster"},
+    {Bug::kShardServesUnasked, 40, "disaster"},
+    {Bug::kDeposedLeaderStops, 100, "shard"},
+    {Bug::kAcknowledgementNotSent, 40, "busy-keys"},
+    {Bug::kRestoreKeepsNumbers, 40, "restore"},
+    {Bug::kHalfRestoredStoreServes, 40, "restore"},
+    {Bug::kSearchBeforeIndexed, 20, "search"},
+    {Bug::kSearchSeesHiddenKeys, 20, "search", false, 2},
     {Bug::kScanSkipsOtherShards, 40, "shard"},
 });
 

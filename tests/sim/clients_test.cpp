@@ -15,7 +15,7 @@ TEST(SimulatedClients, LeaderCrashesAgainAndAgain_HistoryIsLinearizable) {
   for (std::uint64_t n = 1; n <= 4; ++n) {
     client::ClerkOptions options;
     options.seed = n;
-    clients.push_back(std::make_unique<ClerkClient>(cluster, recorder, Workload({}, n, Rng(n)), n,
+    clients.push_back(std::make_unique<ClerkClient>(cluster, recorder, Operations({}, n, Rng(n)), n,
                                                     options, Pace{}, Rng(100 + n)));
   }
   cluster.start_all();

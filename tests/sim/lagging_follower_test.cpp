@@ -2,6 +2,7 @@
 
 #include "sim/clerk_client.hpp"
 #include "sim/kv_cluster.hpp"
+#include "sim/talk.hpp"
 
 namespace holdfast::sim {
 namespace {
@@ -25,7 +26,8 @@ TEST(LaggingFollower, LacksFarMoreThanIsInMemory_GetsTheLogAndNoSnapshot) {
   cluster.crash(follower, false);
 
   Recorder recorder(cluster);
-  ClerkClient client(cluster, recorder, Workload({.padding = 2'000}, 1, Rng(1)), 1, {}, {}, Rng(2));
+  ClerkClient client(cluster, recorder, Operations({.padding = 2'000}, 1, Rng(1)), 1, {}, {},
+                     Rng(2));
   client.start();
   const auto log = [&]() -> const raft::Log& {
     return cluster.process(cluster.leader()).program()->core().log();
@@ -46,6 +48,31 @@ TEST(LaggingFollower, LacksFarMoreThanIsInMemory_GetsTheLogAndNoSnapshot) {
   cluster.start(follower);
   EXPECT_LE(cluster.process(follower).program()->core().log().memory_bytes(), kLogMemory);
   EXPECT_TRUE(cluster.run_until([&] { return cluster.has_converged(); }, 30s));
+}
+
+// At the configured rate, the log would overtake each snapshot.
+TEST(LowSnapshotRate, SteadyLoad_FollowerStillCatchesUp) {
+  replica::Config config;
+  config.snapshot_log_bytes = 20'000;
+  config.raft.log_tail_bytes = 0;
+  config.snapshot_send_chunk_bytes = 1'000;
+  config.snapshot_bytes_per_second = 2'000;
+  config.snapshot_retry_max = 1s;
+  Cluster cluster(kv_cluster(3, 1, 0, config));
+  cluster.start_all();
+  cluster.run_for(2s);
+  const NodeId follower = cluster.others(cluster.leader()).front();
+  cluster.crash(follower, false);
+  Talk talk({&cluster, cluster.leader()});
+  Rng rng(1);
+  std::string value(10'000, ' ');
+  for (char& byte : value) byte = static_cast<char>(rng.below(256));
+  for (int write = 0; write < 200; ++write) {
+    if (write == 20) cluster.start(follower);
+    ASSERT_TRUE(talk.ask({{"SET", "key", value}}));
+    cluster.run_for(100ms);
+  }
+  EXPECT_TRUE(cluster.has_converged());
 }
 
 }  // namespace

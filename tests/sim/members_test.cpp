@@ -127,7 +127,7 @@ class VolumeSnapshot : public testing::Test {
 
   Cluster cluster{kv_cluster(3, 1)};
   Recorder recorder{cluster};
-  ClerkClient client{cluster, recorder, Workload({}, 1, Rng(1)), 1, {}, {}, Rng(2)};
+  ClerkClient client{cluster, recorder, Operations({}, 1, Rng(1)), 1, {}, {}, Rng(2)};
   NodeId follower;
 };
 

@@ -20,7 +20,7 @@ ObservedRun::ObservedRun(std::size_t nodes, std::size_t clients, Observer* obser
   for (std::uint64_t n = 1; n <= clients; ++n) {
     client::ClerkOptions clerk;
     clerk.seed = n;
-    clients_.push_back(std::make_unique<ClerkClient>(cluster_, recorder_, Workload({}, n, Rng(n)),
+    clients_.push_back(std::make_unique<ClerkClient>(cluster_, recorder_, Operations({}, n, Rng(n)),
                                                      n, clerk, pace, Rng(100 + n)));
   }
 }

@@ -26,7 +26,8 @@ SwarmOptions seeds(std::uint64_t first, std::uint64_t count) {
 
 TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
   const SwarmResult result = swarm(seeds(1, seed_count()));
-  EXPECT_FALSE(result.broken_seed) << "holdfast-lab sim --tool none --seed " << *result.broken_seed;
+  EXPECT_FALSE(result.broken_seed)
+      << "holdfast-lab sim --workload none --shards 1 --seed " << *result.broken_seed;
   EXPECT_EQ(result.seeds_done, seed_count());
   EXPECT_GT(result.counters.counts().at("operations answered"), 100 * seed_count());
   EXPECT_GT(result.counters.counts().at("terms with a leader"), seed_count());
@@ -38,8 +39,8 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
 TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
   for (const std::uint64_t seed : {320, 497, 844, 1031, 3065, 5454, 6948, 11731}) {
     const RunResult result = run(Plan::draw(seed));
-    EXPECT_FALSE(result.violation)
-        << "holdfast-lab sim --tool none --seed " << seed << ": " << *result.violation;
+    EXPECT_FALSE(result.violation) << "holdfast-lab sim --workload none --shards 1 --seed " << seed
+                                   << ": " << *result.violation;
   }
 }
 

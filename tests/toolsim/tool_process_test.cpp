@@ -1,10 +1,10 @@
-#include "toolsim/tool_process.hpp"
+#include "sim/tool_process.hpp"
 
 #include <gtest/gtest.h>
 
 #include <functional>
 
-#include "toolsim/world.hpp"
+#include "sim/world.hpp"
 
 namespace holdfast::sim {
 namespace {
@@ -18,26 +18,23 @@ struct AtExit {
 
 class ToolInWorld : public testing::Test {
  protected:
-  ToolInWorld() { world_.begin(); }
+  ToolInWorld() {
+    world_.begin();
+    world_.recover();
+  }
 
   static client::Link link_to_first_node(tools::Environment& environment) {
-    return {environment, {.address = address_of(NodeId(1))}};
+    return {environment, {.address = address_of(NodeId(1), 1)}};
   }
 
-  static Plan long_plan() {
-    Plan plan;
-    plan.duration = 1h;
-    return plan;
-  }
-
-  Plan plan_ = long_plan();
+  Plan plan_;
   Counters counters_;
   World world_{plan_, nullptr, counters_};
 };
 
 TEST_F(ToolInWorld, Killed_DestructorsRunButChangeNothing) {
   const auto unwound = std::make_shared<int>(0);
-  ToolProcess& tool = world_.start([unwound](tools::Environment& environment, const auto&) {
+  ToolProcess& tool = world_.tools().start([unwound](tools::Environment& environment, const auto&) {
     EXPECT_TRUE(storage::create_durably(environment.disk(), "/file", "kept"));
     client::Link link = link_to_first_node(environment);
     const AtExit clean_up{[&] {
@@ -62,12 +59,12 @@ TEST_F(ToolInWorld, Killed_DestructorsRunButChangeNothing) {
   EXPECT_EQ(tool.exit_code(), std::nullopt);
   EXPECT_EQ(tool.take_output(), "");
   EXPECT_EQ(tool.copy_of_disk()->contents("/file"), "kept");
-  EXPECT_EQ(client::number_in(world_.ask({"EXISTS", "key"})), 0);
+  EXPECT_EQ(client::number_in(world_.insist({"EXISTS", "key"})), 0);
 }
 
 // The kernel of a paused node still confirms the connection.
 TEST_F(ToolInWorld, SilentConnection_FailsAfterTwentySecondsOnlyIfTheMachineIsGone) {
-  ToolProcess& tool = world_.start([](tools::Environment& environment, const auto&) {
+  ToolProcess& tool = world_.tools().start([](tools::Environment& environment, const auto&) {
     link_to_first_node(environment).receive(1h);
     return 0;
   });

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "sim/feed_client.hpp"
+#include "sim/memory_client.hpp"
+#include "sim/queue_client.hpp"
+#include "sim/settings_drift.hpp"
+#include "sim/stale_reader.hpp"
+
+namespace holdfast::sim {
+
+// The workload of the plan's clients, which use any node of any shard. After the faults, it checks:
+//
+//  - A write of a new client succeeds soon, and all clients get their answers.
+//  - Nodes that lost their data are added again, and the members of a shard have equal states.
+//  - Each acknowledged append is in the data exactly once, one of unknown outcome at most once, and
+//    a refused one never.
+//  - Keys with a time to live have expired.
+//  - No job of a queue is lost or given to two workers.
+//  - The history of all operations is linearizable.
+class Clients {
+ public:
+  // REQUIRES: the world has not begun, because some clients need settings of the nodes.
+  explicit Clients(World& world);
+
+  void run();
+  // Counts the operations, and returns them. It is also called after a violation.
+  lincheck::History finish();
+
+ private:
+  template <class Kind, class... Args>
+  Kind* add(Args&&... args);
+  void add_recorded_clients(Rng& rng);
+  void add_special_clients(Rng& rng);
+  void check_progress();
+  void check_data();
+  void check_nodes();
+  void check_appends();
+  void check_expired();
+  void check_history();
+  resp::Value read(const std::string& key) { return world_.insist({"GET", key}, database_of(key)); }
+
+  World& world_;
+  const Plan& plan_;
+  Recorder recorder_;
+  std::optional<SettingsDrift> drift_;
+  std::map<bool, Jobs> jobs_;  // by whether the clients of the queue use ONCE
+  std::vector<std::unique_ptr<Client>> clients_;
+  // These are among clients_, or null.
+  StaleReader* stale_reader_ = nullptr;
+  FeedClient* feed_client_ = nullptr;
+  MemoryClient* memory_client_ = nullptr;
+};
+
+}  // namespace holdfast::sim

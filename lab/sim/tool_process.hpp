@@ -1,0 +1,97 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "sim/cluster.hpp"
+#include "tools/common/environment.hpp"
+
+namespace holdfast::sim {
+
+// The server to which an address leads.
+struct Route {
+  Streams* streams = nullptr;
+  NodeId node;
+  bool is_shard_port = false;
+  // These see the bytes that the tool sends and reads. They run on the tool's thread.
+  std::function<void(std::string_view)> sent = [](std::string_view) {};
+  std::function<void(std::string_view)> received = [](std::string_view) {};
+};
+
+// One run of a tool, on a machine with a disk of its own. It provides the tools::Environment that
+// tools::run_in_process() provides with real sockets, threads and files. The tool takes no virtual
+// time between two waits.
+class ToolProcess {
+ public:
+  // The tool may be unwound after its starter has returned, so this must own what it uses.
+  using Main = std::function<int(tools::Environment&)>;
+  using Router = std::function<std::optional<Route>(const Address&)>;
+  enum class Blow : std::uint8_t {
+    kInterrupt,  // Ctrl-C
+    kKill,
+    kPowerLoss,
+    kPowerLossAtDisk,  // at one of the next operations of the disk, if there are enough
+  };
+  static constexpr std::uint64_t kClient = 1;  // for Streams::cut()
+
+  // `waited` is called whenever a task of the tool has begun to wait.
+  ToolProcess(Cluster& cluster, Rng rng, std::unique_ptr<VirtualDisk> disk, Router router,
+              std::function<void(ToolProcess&)> waited, Main main);
+  ~ToolProcess();
+  ToolProcess(const ToolProcess&) = delete;
+  ToolProcess& operator=(const ToolProcess&) = delete;
+
+  // REQUIRES: the caller is no task of the tool.
+  void strike(Blow blow);
+  void suspend_until(Instant when) { suspended_until_ = when; }  // as by SIGSTOP
+  bool has_ended() const;
+  bool has_succeeded() const { return exit_code_ == 0; }
+  // It is empty while the tool runs, and if the tool was killed.
+  std::optional<int> exit_code() const { return exit_code_; }
+  bool was_struck() const { return was_struck_; }
+  std::string take_output() { return std::exchange(output_, {}); }
+  const std::string& errors() const { return errors_; }
+  // Returns the disk as the machine finds it after a power loss. REQUIRES: has_ended().
+  std::unique_ptr<VirtualDisk> disk_after_power_loss();
+  // Returns a copy of the files that other programs on the machine see now.
+  std::unique_ptr<VirtualDisk> copy_of_disk() const { return disk_->clone(); }
+
+ private:
+  class Thread;
+  class Spawned;
+  class Connection;
+
+  Thread& add_thread(std::function<void(tools::Environment&)> work, Thread* parent);
+  void run_main(const Main& main, tools::Environment& environment);
+  Instant now() const { return cluster_.now() + time_of_unwinding_; }
+  bool is_dead() const { return is_killed_ || disk_->operations() >= power_off_at_; }
+  // Suspends the running task until this time at most.
+  void wait(Instant until);
+  void resume_at(Thread& thread, Instant when);
+  void resume(Thread& thread);
+  void kill(bool loses_power);
+
+  Cluster& cluster_;
+  Timers timers_{cluster_.events()};
+  Rng rng_;
+  std::unique_ptr<VirtualDisk> disk_;
+  Router router_;
+  std::function<void(ToolProcess&)> waited_;
+  std::vector<std::unique_ptr<Thread>> threads_;  // the first one runs `main`
+  Thread* running_ = nullptr;
+  std::optional<int> exit_code_;
+  std::string output_;
+  std::string errors_;
+  bool was_struck_ = false;
+  bool is_killed_ = false;
+  std::uint64_t power_off_at_ = UINT64_MAX;  // an operation of the disk
+  Duration time_of_unwinding_{};
+  Instant suspended_until_;
+};
+
+}  // namespace holdfast::sim

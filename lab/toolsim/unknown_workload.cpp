@@ -1,0 +1,127 @@
+// Checks what docs/errors.md promises about a write that got UNKNOWN.
+
+#include <fmt/format.h>
+
+#include <sstream>
+
+#include "toolsim/promise.hpp"
+
+namespace holdfast::sim {
+
+namespace {
+
+// Appends rising numbers to a key of its own, so the value shows which writes were executed, and in
+// which order.
+class DoubtingWriter {
+ public:
+  DoubtingWriter(Promise& promise, std::string key)
+      : promise_(promise), client_(promise), key_(std::move(key)) {}
+
+  void run() {
+    while (client_.next_round()) {
+      if (client_.is_new()) ++connection_;
+      const std::vector<std::size_t> unknown = append();
+      if (!unknown.empty() && client_.is_open() && client_.rng().chance(0.5)) probe(unknown);
+      if (!promise_.world().has_faults()) check(client_.ask({"GET", key_}));
+    }
+  }
+
+  void check(const resp::Value& value) {
+    if (value.is_error()) return;
+    const std::string complaint = find_fault(numbers_in(value));
+    promise_.check(complaint.empty(), complaint + ", in " + key_);
+  }
+
+ private:
+  struct Append {
+    std::uint64_t connection = 0;
+    bool is_acknowledged = false;
+    std::string ended_by = {};  // the reason why it must never be executed
+  };
+
+  static std::vector<std::size_t> numbers_in(const resp::Value& value) {
+    std::istringstream text(client::text_in(value));
+    std::vector<std::size_t> numbers;
+    for (std::size_t number = 0; text >> number;) numbers.push_back(number);
+    return numbers;
+  }
+
+  // Returns the numbers of the writes that got UNKNOWN.
+  std::vector<std::size_t> append() {
+    Talk::Commands pipeline;
+    for (std::uint64_t left = client_.rng().between(1, 3); left > 0; --left)
+      pipeline.push_back({"APPEND", key_, fmt::format("{} ", appends_.size() + pipeline.size())});
+    std::vector<std::size_t> unknown;
+    for (const resp::Value& reply : client_.ask_all(pipeline)) {
+      appends_.push_back({connection_, !reply.is_error()});
+      if (client::is_error(reply, resp::ErrorCode::kUnknownOutcome)) {
+        unknown.push_back(appends_.size() - 1);
+      } else if (reply.is_error()) {
+        appends_.back().ended_by = *error_text(reply);
+      }
+    }
+    return unknown;
+  }
+
+  void probe(const std::vector<std::size_t>& unknown) {
+    if (client_.rng().chance(0.5)) {
+      client_.reconnect_to_same_node();
+      ++connection_;
+    }
+    if (client_.ask({"SET", fmt::format("probe:{}", client_.rng().below(8)), "1"}).is_error())
+      return;
+    const resp::Value value = client_.ask({"GET", key_});
+    if (value.is_error()) return;
+    promise_.world().counters().add("promises: a probe has settled a write");
+    const std::vector<std::size_t> executed = numbers_in(value);
+    for (const std::size_t number : unknown) {
+      if (std::ranges::count(executed, number) == 0) appends_[number].ended_by = "a probe";
+    }
+  }
+
+  std::string find_fault(const std::vector<std::size_t>& executed) const {
+    std::set<std::size_t> seen;
+    std::map<std::uint64_t, std::size_t> acknowledged;  // the newest write of each connection
+    for (const std::size_t number : executed) {
+      const Append& write = appends_.at(number);
+      std::size_t& newest = acknowledged[write.connection];
+      if (!seen.insert(number).second) return fmt::format("write {} was executed twice", number);
+      if (!write.ended_by.empty())
+        return fmt::format("write {} was executed in spite of {}", number, write.ended_by);
+      if (number < newest)
+        return fmt::format("write {} was executed after the acknowledged {}", number, newest);
+      if (write.is_acknowledged) newest = number;
+    }
+    for (std::size_t number = 0; number < appends_.size(); ++number) {
+      if (appends_[number].is_acknowledged && !seen.contains(number))
+        return fmt::format("the acknowledged write {} is missing", number);
+    }
+    return {};
+  }
+
+  Promise& promise_;
+  RoamingClient client_;
+  std::string key_;
+  std::uint64_t connection_ = 0;
+  std::vector<Append> appends_;  // by number
+};
+
+void check_unknown_writes(World& world) {
+  Promise promise(world, "old writes", {"doubt:a", "doubt:b", "doubt:c", "doubt:d"});
+  std::map<std::string, DoubtingWriter> writers;
+  std::vector<std::function<void()>> clients;
+  for (const std::string& key : promise.keys()) {
+    DoubtingWriter& writer = writers.try_emplace(key, promise, key).first->second;
+    clients.emplace_back([&writer] { writer.run(); });
+  }
+  promise.run(std::move(clients));
+  world.run_for(world.plan().replica.request_timeout);
+  for (auto& [key, writer] : writers) writer.check(world.insist({"GET", key}));
+}
+
+}  // namespace
+
+const Workload kUnknownWorkload{
+    .name = "unknown", .run = check_unknown_writes, .prepare = Promise::prepare, .shards_min = 2};
+
+}  // namespace holdfast::sim

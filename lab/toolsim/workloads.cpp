@@ -1,0 +1,81 @@
+#include "toolsim/workloads.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace holdfast::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::array kWorkloads{
+    &kShardWorkload,    &kMemberWorkload,   &kWatchWorkload,         &kBackupWorkload,
+    &kArchiveWorkload,  &kImportWorkload,   &kClusterImportWorkload, &kCopyWorkload,
+    &kUnknownWorkload,  &kJobsWorkload,     &kHistoryWorkload,       &kEventsWorkload,
+    &kTrackingWorkload, &kEvalshaWorkload,  &kSplitWorkload,         &kWaitingWorkload,
+    &kRoomWorkload,     &kBusyKeysWorkload, &kScopeWorkload,         &kRestoreWorkload,
+    &kGrowthWorkload,   &kDisasterWorkload, &kSearchWorkload,
+};
+
+std::size_t shards_of_seed(std::uint64_t seed) {
+  if (seed % 2 == 1) return 1;
+  return Rng(seed).pick(std::vector<std::size_t>{2, 2, 2, 2, 2, 3, 3, 4});
+}
+
+const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
+  if (seed / 2 % 10 == 5) return &kSearchWorkload;
+  if (seed / 2 % 5 != 1 && seed / 2 % 5 != 4) return nullptr;
+  std::vector fitting(kWorkloads.begin(), kWorkloads.end());
+  std::erase(fitting, &kSearchWorkload);
+  std::erase_if(fitting, [&](const Workload* each) { return each->shards_min > shards; });
+  return fitting[seed / 5 % fitting.size()];
+}
+
+}  // namespace
+
+std::span<const Workload* const> all_workloads() {
+  return kWorkloads;
+}
+
+const Workload* find_workload(std::string_view name) {
+  const auto* found = std::ranges::find(kWorkloads, name, &Workload::name);
+  return found == kWorkloads.end() ? nullptr : *found;
+}
+
+// The special clients would refuse or evict the workload's writes, or drop its sessions.
+void add_workload(Plan& plan, const Workload& workload) {
+  Rng rng(plan.seed ^ 0x546f6f6c);
+  plan.workloads.push_back(workload);
+  plan.nodes = std::min<std::size_t>(plan.nodes, 5);
+  plan.late_shards = 0;
+  plan.restored = false;
+  plan.has_low_limits = plan.has_small_memory = plan.has_drift = plan.has_caches = false;
+  plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
+  plan.require(kv::feature::kShards);
+  if (workload.prepare != nullptr) workload.prepare(plan, rng);
+}
+
+Plan plan_of_seed(std::uint64_t seed, std::string_view workload,
+                  std::optional<std::size_t> shards) {
+  const std::size_t count = shards.value_or(shards_of_seed(seed));
+  const Workload* chosen =
+      workload.empty() ? workload_of_seed(seed, count) : find_workload(workload);
+  if (chosen == nullptr) return Plan::draw(seed, count);
+  Plan plan = Plan::draw(seed, std::max(count, chosen->shards_min));
+  add_workload(plan, *chosen);
+  return plan;
+}
+
+// The tools wait for seconds where a clerk waits for one, so the run lasts longer.
+void prepare_for_tool(Plan& plan, Rng& rng) {
+  plan.has_clients = false;
+  plan.duration *= 2;
+  for (Fault& fault : plan.faults) fault.at *= 2;
+  plan.add_faults(FaultKind::kToolKilled, 6, {}, rng);
+  plan.add_faults(FaultKind::kAddressReused, 2, 10s, rng);
+  plan.add_faults(FaultKind::kPause, 2, 8s, rng);
+  plan.add_faults(FaultKind::kIsolation, 2, 5s, rng);
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "sim/recorder.hpp"
+#include "sim/talk.hpp"
+#include "sim/world.hpp"
+
+// The workloads that a seed may have besides the plan's clients, or instead of them.
+// docs/internals/simulator.md says what each one checks.
+namespace holdfast::sim {
+
+extern const Workload kMemberWorkload, kWatchWorkload, kBackupWorkload, kArchiveWorkload,
+    kImportWorkload, kClusterImportWorkload, kCopyWorkload, kShardWorkload;
+extern const Workload kUnknownWorkload, kJobsWorkload, kHistoryWorkload, kEventsWorkload,
+    kTrackingWorkload, kEvalshaWorkload, kSplitWorkload, kWaitingWorkload;
+extern const Workload kRoomWorkload, kBusyKeysWorkload, kScopeWorkload, kRestoreWorkload,
+    kGrowthWorkload, kDisasterWorkload, kSearchWorkload;
+
+std::span<const Workload* const> all_workloads();
+const Workload* find_workload(std::string_view name);  // may return null
+void add_workload(Plan& plan, const Workload& workload);
+
+inline constexpr std::string_view kNoWorkload = "none";
+
+// Returns the plan of a seed. The seed decides what is not given: the even ones have shards, and
+// those that end in 2, 3, 8 or 9 have a workload. A tenth have searches. A workload gets the shards
+// that it needs.
+Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},
+                  std::optional<std::size_t> shards = {});
+
+// Prepares a plan for a tool that runs again and again while the faults last.
+void prepare_for_tool(Plan& plan, Rng& rng);
+
+}  // namespace holdfast::sim

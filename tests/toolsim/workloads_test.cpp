@@ -1,0 +1,95 @@
+#include "toolsim/workloads.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "sim/last_events.hpp"
+#include "sim/swarm.hpp"
+
+namespace holdfast::sim {
+namespace {
+
+// Fails the test for each seed that breaks a promise, and returns the counters.
+Counters run_seeds(std::uint64_t first, std::uint64_t count,
+                   const std::function<Plan(std::uint64_t)>& plan_of) {
+  const auto report = [&](std::uint64_t seed, const std::string& violation) {
+    const Plan plan = plan_of(seed);
+    ADD_FAILURE() << "holdfast-lab sim --seed " << plan.seed << " --shards " << plan.shards
+                  << " --workload "
+                  << (plan.workloads.empty() ? kNoWorkload : plan.workloads[0].name) << ": "
+                  << violation;
+  };
+  return swarm({.first_seed = first, .seeds = count, .plan_of = plan_of, .on_violation = report})
+      .counters;
+}
+
+// These are the first hundred even seeds, in parts that can run side by side.
+class SeedsWithShards : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(SeedsWithShards, BreakNothing) {
+  const Counters counters =
+      run_seeds(GetParam(), 20, [](std::uint64_t n) { return plan_of_seed(2 * n); });
+  EXPECT_EQ(counters.counts().at("runs with shards"), 20);
+  EXPECT_GT(counters.counts().at("moves: done"), 40);
+  EXPECT_GT(counters.counts().at("operations answered"), 500);
+}
+
+INSTANTIATE_TEST_SUITE_P(From, SeedsWithShards, testing::Values(1, 21, 41, 61, 81));
+
+std::vector<std::string> names_of_workloads() {
+  std::vector<std::string> names;
+  for (const Workload* workload : all_workloads()) names.emplace_back(workload->name);
+  return names;
+}
+
+class EachWorkload : public testing::TestWithParam<std::string> {};
+
+TEST_P(EachWorkload, SameSeed_SameRunWithAndWithoutAnObserver) {
+  const Plan plan = plan_of_seed(5, GetParam());
+  LastEvents last;
+  const RunResult seen = run(plan, &last);
+  EXPECT_EQ(seen.violation, std::nullopt);
+  EXPECT_EQ(seen.hash, run(plan).hash);
+}
+
+INSTANTIATE_TEST_SUITE_P(Of, EachWorkload, testing::ValuesIn(names_of_workloads()),
+                         [](const auto& test) {
+                           std::string name = test.param;
+                           std::ranges::replace(name, '-', '_');
+                           return name;
+                         });
+
+// A joining node called a new user's password wrong, a clerk opened sessions that did not move
+// with its slot, a read was repeated after later writes whose outcome was unknown, and the log
+// kept overtaking the snapshot of a slow follower. An archiver logged in at a foreign cluster.
+TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
+  for (const std::uint64_t seed : {257, 782, 954, 1012, 1442, 1716})
+    EXPECT_EQ(run(plan_of_seed(seed)).violation, std::nullopt) << "seed " << seed;
+}
+
+TEST(SeedsWithTools, WithoutShards_BreakNothing) {
+  for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
+    const Counters counters =
+        run_seeds(1, 4, [&](std::uint64_t seed) { return plan_of_seed(seed, tool, 1); });
+    EXPECT_TRUE(counters.counts().contains("tools: " + tool + " has succeeded")) << tool;
+  }
+}
+
+TEST(PlanOfSeed, WithShards_HundredHaveEachWorkloadAndThousandEachFault) {
+  std::set<std::string_view> workloads;
+  std::set<FaultKind> faults;
+  for (std::uint64_t seed = 2; seed <= 2000; seed += 2) {
+    const Plan plan = plan_of_seed(seed);
+    EXPECT_GT(plan.shards, 1);
+    EXPECT_EQ(plan_of_seed(seed - 1).shards, 1);
+    if (seed <= 200 && !plan.workloads.empty()) workloads.insert(plan.workloads[0].name);
+    for (const Fault& fault : plan.faults) faults.insert(fault.kind);
+  }
+  EXPECT_EQ(workloads.size(), all_workloads().size());
+  EXPECT_EQ(faults.size(), std::to_underlying(FaultKind::kSourceFails) + 1);
+}
+
+}  // namespace
+}  // namespace holdfast::sim
