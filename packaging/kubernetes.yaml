@@ -62,7 +62,7 @@ spec:
     matchLabels: {app.kubernetes.io/name: holdfast}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: holdfast}
+      labels: {app.kubernetes.io/name: holdfast, holdfast/store: holdfast}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8379"
@@ -164,12 +164,13 @@ spec:
         resources:
           requests: {storage: 10Gi}
 ---
-# Removes the members whose pods were scaled away, the highest id first. The template of a job can't
-# change, so its name has a hash of the values.
+# Adds new shards, and removes the members whose pods were scaled away, the highest id first. The
+# template of a job can't change, so its name has a hash of the values.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-0be7637c
+  name: holdfast-members-183800d6
+  annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew
   backoffLimit: 1000

@@ -5,6 +5,9 @@ replicas: 3
 
 # The number of shards, each with that many nodes; see docs/shards.md. A change moves slots.
 shards: 1
+# Makes the service lead only to shard 1. Without Helm and Argo CD, set it for the first update of a store with
+# several shards from chart 0.4.0; see docs/kubernetes.md.
+serviceOfFirstShard: false
 
 image:
   repository: holdfast  # build it from the Dockerfile, and name your registry here
@@ -16,9 +19,9 @@ image:
 secretName: ""
 
 memory:
-  request: 2Gi       # what a pod requests: about 1.5 times its data
+  request: 2Gi       # what a pod requests: about 1.5 times its data, and at most the limit
   limit: 4Gi         # what it may use; the node keeps below that
-  maxmemory: 1300mb  # "" gives the data all that the limit leaves
+  maxmemory: 1300mb  # "" gives the data all that the limit leaves, as does this default under a limit below 2750Mi
 cpu: 500m            # what a pod requests
 
 # Further settings of docs/settings.md, such as {max-clients: 20000, redis-mode: standalone}.

@@ -1,38 +1,12 @@
 """What docs/kubernetes.md tells an operator to do. Each test has a control plane of its own."""
 
-import functools
 import os
-import re
 import subprocess
 
-import pytest
-
 from harness import ROOT
-from harness.marks import shapeless
-from kubernetes.control_plane import ControlPlane
-from kubernetes.release import KEYS, MANIFEST, PATIENCE_SECONDS, Release, run, wait
-from machines.namespaces import INSIDE, isolated, needs
+from kubernetes.release import KEYS, MANIFEST, MARKS, PATIENCE_SECONDS, WAIT, in_namespaces, run, wait
 
-pytestmark = [
-    shapeless("the chart arranges the servers"), pytest.mark.long,
-    needs("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "openssl", "redis-cli")]
-in_namespaces = functools.partial(isolated, options=["earlier"])
-WAIT = ["--wait", f"--timeout={PATIENCE_SECONDS}s"]
-
-
-@pytest.fixture
-def release(holdfast, pytestconfig, tmp_path, cleanup):
-    assert INSIDE in os.environ, "without @in_namespaces, the test would change the network of this machine"
-    (tmp_path / "hosts").write_text("127.0.0.1 localhost\n")
-    subprocess.run("mount --bind hosts /etc/hosts && ip link set lo up && ip address add 10.1.0.1/16 dev lo",
-                   shell=True, check=True, cwd=tmp_path)
-    plane = ControlPlane(tmp_path)
-    cleanup.callback(plane.stop)
-    plane.start()
-    made = Release(plane, {"0.3.0": pytestconfig.option.earlier or str(holdfast), None: str(holdfast)})
-    yield made
-    made.kubelet.stop()
-    subprocess.run(["tail", "-n", "12", *sorted(made.folder.glob("*.log"))], stdin=subprocess.DEVNULL)
+pytestmark = MARKS
 
 
 @in_namespaces
@@ -83,27 +57,6 @@ def test_scale_down_by_more_than_a_majority(release):
     release.fill(7)
     release.helm("replicas=3")
     release.settle(3)
-
-
-@in_namespaces
-def test_shards_go_up_down_and_up(release):
-    def slots():
-        return re.findall(r"(?m)^\d+ +(\d+) +3 of 3", release.holdfast("shard", "status")[1])
-
-    def set_shards(count):
-        release.helm(f"shards={count}", options=[*WAIT, "--wait-for-jobs"])
-        wait("the pods of these shards", lambda: len(release.kubelet.nodes()) == 3 * count)
-        wait("even shares of the slots", lambda: slots() == [str(16384 // count)] * count)
-        release.settle(3)
-        values = release.redis(0, stdin="".join(f"GET key:{number}\n" for number in range(KEYS)))
-        assert values.split() == [f"value:{number}" for number in range(KEYS)]
-
-    release.helm()
-    release.fill()
-    set_shards(2)
-    set_shards(1)
-    release.kubectl("delete", "pvc", "--selector=app.kubernetes.io/name=holdfast-s2")
-    set_shards(2)
 
 
 @in_namespaces

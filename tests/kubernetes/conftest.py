@@ -7,7 +7,29 @@ namespaces, or without helm, kubectl, kube-apiserver, kube-controller-manager an
 """
 
 import os
+import subprocess
+
+import pytest
+
+from kubernetes.control_plane import ControlPlane
+from kubernetes.release import Release
+from machines.namespaces import INSIDE
 
 
 def pytest_addoption(parser):
     parser.addoption("--earlier", type=os.path.abspath, help="the program of 0.3.0")
+
+
+@pytest.fixture
+def release(holdfast, pytestconfig, tmp_path, cleanup):
+    assert INSIDE in os.environ, "without @in_namespaces, the test would change the network of this machine"
+    (tmp_path / "hosts").write_text("127.0.0.1 localhost\n")
+    subprocess.run("mount --bind hosts /etc/hosts && ip link set lo up && ip address add 10.1.0.1/16 dev lo",
+                   shell=True, check=True, cwd=tmp_path)
+    plane = ControlPlane(tmp_path)
+    cleanup.callback(plane.stop)
+    plane.start()
+    made = Release(plane, {"0.3.0": pytestconfig.option.earlier or str(holdfast), None: str(holdfast)})
+    yield made
+    made.kubelet.stop()
+    subprocess.run(["tail", "-n", "12", *sorted(made.folder.glob("*.log"))], stdin=subprocess.DEVNULL)

@@ -1,18 +1,28 @@
 """A release of the chart, and what an operator does with it."""
 
+import functools
 import json
 import os
 import re
 import subprocess
 import time
 
+import pytest
+
 from harness import ROOT, wait_until
+from harness.marks import shapeless
 from kubernetes.kubelet import Kubelet
+from machines.namespaces import isolated, needs
 
 CHART = ROOT / "packaging/chart"
 MANIFEST = ROOT / "packaging/kubernetes.yaml"
 KEYS = 200
 PATIENCE_SECONDS = 180
+MARKS = [
+    shapeless("the chart arranges the servers"), pytest.mark.long,
+    needs("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "openssl", "redis-cli")]
+in_namespaces = functools.partial(isolated, options=["earlier"])
+WAIT = ["--wait", f"--timeout={PATIENCE_SECONDS}s"]
 
 
 def run(*words, stdin=None, succeeds=True, env=None):
@@ -44,8 +54,8 @@ class Release:
     def kubectl(self, *words, **options):
         return self.run("kubectl", *words, **options)
 
-    def helm(self, *values, options=(), succeeds=True):
-        return self.run("helm", "upgrade", "--install", "holdfast", CHART, "--reuse-values",
+    def helm(self, *values, options=(), succeeds=True, chart=CHART):
+        return self.run("helm", "upgrade", "--install", "holdfast", chart, "--reuse-values",
                         "--set", ",".join(["minReadySeconds=0", *values]), *options, succeeds=succeeds)
 
     def set_secret(self, keys):
@@ -97,7 +107,7 @@ class Release:
 
     def fill(self, replicas=3):
         self.settle(replicas, keys=0)
-        self.redis(0, "MSET", *(f"{word}:{number}" for number in range(KEYS) for word in ("key", "value")))
+        self.redis(0, stdin="".join(f"SET key:{number} value:{number}\n" for number in range(KEYS)))
 
     def restart(self):
         self.kubectl("rollout", "restart", "statefulset", "holdfast")
@@ -116,3 +126,22 @@ class Release:
 
     def is_logged(self, ordinal, text):
         return (self.folder / f"holdfast-{ordinal}.log").exists() and text in self.kubelet.log(f"holdfast-{ordinal}")
+
+    def wait_for_slots(self, *counts):
+        def slots():
+            if "holdfast-1" not in self.kubelet.nodes():
+                return None
+            return re.findall(r"(?m)^\d+ +(\d+) +3 of 3", self.holdfast("shard", "status")[1])
+
+        wait(f"whole shards with {counts} slots", lambda: slots() == [*map(str, counts)])
+
+    def wait_for_keys(self):
+        reads = "".join(f"GET key:{number}\n" for number in range(KEYS))
+        wait("all values", lambda: self.redis(0, stdin=reads).split() == [f"value:{number}" for number in range(KEYS)])
+
+    def served_pods(self):
+        """Returns the names of the pods to which the clients' service leads."""
+        selector = self.get("services", "holdfast")["spec"]["selector"]
+        return {name for name, pod in self.kubelet.nodes().items()
+                if pod.status == ("Running", True) and "deletionTimestamp" not in pod.description["metadata"]
+                and selector.items() <= pod.description["metadata"]["labels"].items()}

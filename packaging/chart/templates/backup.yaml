@@ -4,7 +4,9 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "holdfast.backupClaim" . }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    {{- include "holdfast.keep" . | nindent 4 }}
+    argocd.argoproj.io/sync-wave: "1"  # the service must not wait until this claim is bound
 spec:
   {{- include "holdfast.claim" .Values.backup | nindent 2 }}
 ---

@@ -10,8 +10,10 @@ spec:
   # With tls-auth-clients, the nodes and the jobs log in as this user.
   commonName: default
   dnsNames:
-    {{- range splitList " " (include "holdfast.shards" .) }}
-    - "*.{{ . }}-nodes.{{ $.Release.Namespace }}.svc"
+    - "*.{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc"
+    {{- /* A rollback leaves later shards running, so the certificate has the names of all that can exist. */}}
+    {{- range untilStep 2 33 1 }}
+    - "*.{{ $.Release.Name }}-s{{ . }}-nodes.{{ $.Release.Namespace }}.svc"
     {{- end }}
     - {{ .Release.Name }}
     - {{ .Release.Name }}.{{ .Release.Namespace }}

@@ -1,22 +1,9 @@
 {{- $name := .Release.Name }}
-{{- $tls := include "holdfast.tlsSecret" . }}
 {{- if or (gt (len $name) 36) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) }}
 {{- fail "the name of the release must begin with a letter, and have at most 36 letters, digits and dashes" }}
 {{- end }}
-{{- range $at, $name := splitList " " (include "holdfast.shards" .) }}{{ with $ }}
+{{- include "holdfast.forEachShard" (list . "holdfast.budget") }}
 ---
-# A node is ready only when it has applied its log. So no eviction takes a second node before the
-# first one is back.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: {{ $name }}}
----
-{{- if eq $at 0 }}
 # The number of nodes is not part of the pods' template, so that a change restarts none of them.
 apiVersion: v1
 kind: ConfigMap
@@ -24,12 +11,30 @@ metadata:
   name: {{ $name }}-size
 data:
   replicas: "{{ max 3 .Values.replicas }}"
----
+{{- include "holdfast.forEachShard" (list . "holdfast.nodes") }}
+
+{{- define "holdfast.budget" -}}
+# A node is ready only when it has applied its log. So no eviction takes a second node before the
+# first one is back.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .name }}
+  {{- include "holdfast.shardAnnotations" . }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ .name }}}
 {{- end }}
+
+{{- define "holdfast.nodes" -}}
+{{- $name := .name }}
+{{- $tls := include "holdfast.tlsSecret" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  {{- include "holdfast.shardAnnotations" . }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ if .Values.restore.file }}0{{ else }}{{ .Values.replicas }}{{ end }}  # change it through the chart, which also removes members
@@ -39,7 +44,7 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}}
+      labels: {app.kubernetes.io/name: {{ $name }}, holdfast/store: {{ .Release.Name }}}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8379"
@@ -111,11 +116,11 @@ spec:
             {{- $defaults := dict "log-format" "json" }}
             {{- /* With that setting, a second shard restarts no node, so they remember requests that span slots. */}}
             {{- if or (gt (int .Values.shards) 1) (hasKey .Values.settings "shard-listen") }}
-            - {name: HOLDFAST_SHARD, value: "{{ add1 $at }}"}
+            - {name: HOLDFAST_SHARD, value: "{{ .shard }}"}
             {{- $_ := set $defaults "shard-listen" "0.0.0.0:7379" }}
             {{- end }}
             - {name: HOLDFAST_MEMORY_LIMIT, value: auto}
-            {{- with .Values.memory.maxmemory }}
+            {{- with include "holdfast.maxmemory" . }}
             - {name: HOLDFAST_MAXMEMORY, value: {{ . }}}
             {{- end }}
             {{- range $key, $value := merge (deepCopy .Values.settings) $defaults }}
@@ -144,8 +149,7 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
-            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.request }}}
-            limits: {memory: {{ .Values.memory.limit }}}
+            {{- include "holdfast.resources" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
       {{- if $tls }}
@@ -158,4 +162,4 @@ spec:
         name: data
       spec:
         {{- include "holdfast.claim" .Values.storage | nindent 8 }}
-{{- end }}{{ end }}
+{{- end }}

@@ -16,7 +16,8 @@ kind: PersistentVolumeClaim
 metadata:
   name: data-{{ $name }}-0
   labels: {app.kubernetes.io/name: {{ $name }}}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    {{- include "holdfast.keep" . | nindent 4 }}
 spec:
   {{- include "holdfast.claim" .Values.storage | nindent 2 }}
 ---
@@ -41,8 +42,7 @@ spec:
             - --shard={{ add1 $at }}
             - --data=/var/lib/holdfast/data
           resources:
-            requests: {cpu: {{ .Values.cpu }}, memory: {{ .Values.memory.request }}}
-            limits: {memory: {{ .Values.memory.limit }}}
+            {{- include "holdfast.resources" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
             - {name: backups, mountPath: /var/lib/holdfast-backups, readOnly: true}

@@ -5,7 +5,7 @@
 {{- end }}
 {{- end }}
 {{- if $leaving -}}
-# Empties the shards above the value `shards`. Helm deletes their pods only after this has succeeded.
+# Empties the shards above the value `shards`. The hooks below run only after this has succeeded.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -37,4 +37,25 @@ spec:
       volumes:
         {{- include "holdfast.tlsVolume" . | nindent 8 }}
       {{- end }}
+{{- /*
+An upgrade deletes no object of a further shard; see holdfast.forEachShard. But Helm deletes the object that has the name
+of a hook, and then the hook itself. These hooks have no pods.
+*/}}
+{{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-weight" "1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
+{{- range $leaving }}
+{{- $context := dict "name" (printf "%s-s%d" $.Release.Name .) "shard" . "Values" $.Values "Release" $.Release "Chart" $.Chart }}
+{{- range list "holdfast.nodes" "holdfast.names" "holdfast.budget" }}
+{{- $object := include . $context | fromYaml }}
+{{- $_ := set $object.metadata "annotations" $hook }}
+{{- if eq $object.kind "StatefulSet" }}
+{{- /* A selector can't change, so `kubectl apply` would refuse to put this over the running shard. */}}
+{{- $labels := dict "holdfast/removed" $context.name }}
+{{- $_ := set $object.spec "replicas" 0 }}
+{{- $_ := set $object.spec.selector "matchLabels" $labels }}
+{{- $_ := set $object.spec.template.metadata "labels" $labels }}
+{{- end }}
+---
+{{ toYaml $object }}
+{{- end }}
+{{- end }}
 {{- end }}
