@@ -1,7 +1,7 @@
-"""Compares Holdfast's throughput, CPU time and memory with those of Valkey or Redis, and of etcd.
+"""Compares Holdfast's throughput, latency, CPU time and memory with those of Valkey or Redis, and of etcd.
 
 Prints tables, and writes them as a page. All servers run on this machine, in folders under $TMPDIR. A whole run
-takes about 20 minutes and 15 GB of disk. Exit code 1: a measurement has failed.
+takes about 30 minutes and 25 GB of disk. Exit code 1: a measurement has failed.
 """
 
 import argparse
@@ -19,6 +19,7 @@ sys.path += [str(TREE / "bench"), str(TREE / "tests")]
 
 import machine  # noqa: E402
 import page  # noqa: E402
+import picture  # noqa: E402
 from measuring import Measuring  # noqa: E402
 from options import command_line, parse  # noqa: E402
 from systems import Programs  # noqa: E402
@@ -41,7 +42,7 @@ def measure(options: argparse.Namespace) -> page.Result:
     systems = set(options.systems)
     for name, lacks, reason in (("etcd", not etcd, "it is not installed"),
                                 ("waitaof", re.match(r"Redis ([0-6]|7\.0)\.", theirs), f"{theirs} lacks it")):
-        if lacks and name in systems and "throughput" in options.loads:
+        if lacks and name in systems and {"throughput", "latency"} & set(options.loads):
             systems.remove(name)
             print(f"bench: skipping {name}, because {reason}", file=sys.stderr)
 
@@ -77,6 +78,8 @@ def main() -> None:
             (folder / "benchmarks/results.json").write_text(result.as_json())
         if not options.against:
             (folder / "benchmarks.md").write_text(page.text_of(result, options.note))
+            if timeline := result.found.get("timeline"):
+                (folder / page.PICTURE).write_text(picture.draw(timeline, result.peer))
             print(f"written: {os.path.relpath(folder / 'benchmarks.md')}")
     if result.failures:
         sys.exit("bench: these measurements failed: " + "; ".join(result.failures))

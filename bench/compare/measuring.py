@@ -1,4 +1,4 @@
-"""Measures throughput, CPU time and memory.
+"""Measures throughput, latency, CPU time and memory.
 
 The speed of a virtual core changes for seconds at a time, with the work of other machines on its host. So a round is
 not one stretch of time. It is the sum of many short turns, which alternate with the turns of the other systems and
@@ -16,13 +16,14 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
+import timeline
 from harness import Process, wait_until
-from systems import Programs, System
+from systems import Figures, Programs, Rounds, System
 from workloads import SHAPES, WORKLOADS, Failed, Generator, Load, Workload
 
 # The seconds of a round and of a turn, by part. Each turn makes new connections, whose buffers must grow at first, so
 # large values get longer turns.
-THROUGHPUT_SECONDS, WORKLOAD_SECONDS = 3.0, 1.5
+THROUGHPUT_SECONDS, LATENCY_SECONDS, WORKLOAD_SECONDS = 3.0, 5.0, 1.5
 THROUGHPUT_TURN, WORKLOAD_TURN, LARGE_VALUE_TURN = 0.125, 0.25, 0.5
 # While the rounds of a load differ by this share, they are made longer, up to so many times their length.
 SPREAD_MAX, STRETCH_MAX = 0.1, 4
@@ -30,8 +31,6 @@ KEYS = 100_000
 BULLMQ, BULLMQ_PACKAGE = "job queue: BullMQ, 50 jobs at a time", "bullmq@5.58.5"
 HERE = pathlib.Path(__file__).resolve().parent
 
-Figures = dict[str, float]
-Rounds = dict[str, list[Figures]]  # by the name of the system
 Work = Callable[[float], Figures]  # runs a load for so many seconds, and returns what bench_load prints
 
 
@@ -42,26 +41,38 @@ class Case:
     pipeline: int
     systems: tuple[str, ...]
     is_delayed: bool = False
+    rate: int = 0  # operations per second; zero: as many as the system answers
 
     @property
     def name(self) -> str:
+        if self.rate:
+            return f"`{self.command}`, {self.rate:,} a second"
         return (f"`{self.command}`, {self.clients} client" + "s" * (self.clients > 1)
                 + f", pipeline {self.pipeline}" * (self.pipeline > 1) + ", delay of 1 ms" * self.is_delayed)
 
 
 BOTH = ("holdfast", "peer")
 ALONE = "alone"  # a Holdfast without peers, which shows what replication costs
+PRIMARY = "primary"  # the peer with two replicas, for which it does not wait
 CASES = {case.name: case for case in (
-    Case("SET", 1, 1, BOTH),
-    Case("SET", 50, 1, (*BOTH, "waitaof", "etcd")),
-    Case("SET", 50, 16, BOTH),
+    Case("SET", 1, 1, (*BOTH, PRIMARY)),
+    Case("SET", 50, 1, (*BOTH, PRIMARY, "waitaof", "etcd")),
+    Case("SET", 50, 16, (*BOTH, PRIMARY)),
     Case("GET", 1, 1, (*BOTH, "lease")),
     Case("GET", 50, 1, (*BOTH, "lease", "etcd")),
     Case("GET", 50, 16, BOTH),
     Case("SET", 50, 1, ("holdfast", "waitaof"), is_delayed=True),
     Case("GET", 50, 1, ("holdfast",), is_delayed=True),
 )}
-PARTS = {"throughput": list(CASES), "workloads": [*WORKLOADS, BULLMQ], "memory": list(SHAPES)}
+FIXED_RATES = {case.name: case for case in (
+    Case("SET", 50, 1, (*BOTH, PRIMARY, "etcd"), rate=1000),
+    Case("SET", 50, 1, (*BOTH, PRIMARY), rate=10_000),
+    Case("GET", 50, 1, (*BOTH, "etcd"), rate=1000),
+    Case("GET", 50, 1, BOTH, rate=10_000),
+)}
+PERCENTILES = ("p50", "p99", "p999")
+PARTS = {"throughput": list(CASES), "latency": list(FIXED_RATES), "timeline": [timeline.NAME],
+         "workloads": [*WORKLOADS, BULLMQ], "memory": list(SHAPES)}
 
 
 @dataclasses.dataclass
@@ -196,21 +207,41 @@ class Measuring:
 
         return work
 
+    def start_cells(self, stack: contextlib.ExitStack, cases: list[Case]) -> list[Cell]:
+        running: dict[tuple[str, bool], System] = {}
+        cells = []
+        for case in cases:
+            for name in (name for name in case.systems if name in self.systems):
+                if (key := (name, case.is_delayed)) not in running:
+                    system = running[key] = stack.enter_context(self.programs.start(*key))
+                    self.generator.run(system.servers[0], Load("", KEYS, 50, 16), "--fill",
+                                       *["--etcd"] * (name == "etcd"))
+                options = (f"--reads={100 if case.command == 'GET' else 0}", f"--rate={case.rate}")
+                load = Load("", KEYS, case.clients, case.pipeline, options)
+                cells.append(Cell(case.name, name, running[key], self.work_of(running[key], load)))
+        if not cells:
+            raise Failed("none of the chosen systems can run here")
+        return cells
+
+    def latency(self, names: list[str]) -> None:
+        """A round is one turn, because a short turn has too few requests for a high percentile."""
+        with self.step("latency") as stack:
+            cells = self.start_cells(stack, [FIXED_RATES[name] for name in names])
+            for _ in range(self.rounds):
+                for cell in random.sample(cells, len(cells)):
+                    found = cell.work(self.seconds or LATENCY_SECONDS)
+                    cell.turns.append({name: found[name] for name in (*PERCENTILES, "offered", "unsent")})
+                    settle(cell.system)
+            for cell in cells:
+                self.found["latency"].setdefault(cell.load, {})[cell.name] = cell.turns
+
+    def timeline(self, _: list[str]) -> None:
+        with self.step(timeline.NAME):
+            self.found["timeline"] = timeline.measure(self.programs, self.generator)
+
     def throughput(self, names: list[str]) -> None:
         with self.step("throughput") as stack:
-            running: dict[tuple[str, bool], System] = {}
-            cells = []
-            for case in (CASES[name] for name in names):
-                for name in (name for name in case.systems if name in self.systems):
-                    if (key := (name, case.is_delayed)) not in running:
-                        system = running[key] = stack.enter_context(self.programs.start(*key))
-                        self.generator.run(system.servers[0], Load("", KEYS, 50, 16), "--fill",
-                                           *["--etcd"] * (name == "etcd"))
-                    reads = f"--reads={100 if case.command == 'GET' else 0}"
-                    load = Load("", KEYS, case.clients, case.pipeline, (reads,))
-                    cells.append(Cell(case.name, name, running[key], self.work_of(running[key], load)))
-            if not cells:
-                raise Failed("none of the chosen systems can run here")
+            cells = self.start_cells(stack, [CASES[name] for name in names])
             seconds = self.seconds or THROUGHPUT_SECONDS
             self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN, "rate", self.tries)
 
@@ -220,6 +251,8 @@ class Measuring:
                        for name in (*BOTH, ALONE) if name in (*BOTH, *self.systems)}
             for load in names:
                 with self.step(load) as stack:
+                    if PRIMARY in self.systems:  # It starts anew, so that its three files don't fill the disk.
+                        running[PRIMARY] = stack.enter_context(self.programs.start(PRIMARY))
                     cells = []
                     workload = WORKLOADS.get(load, Workload(Load()))
                     for name, system in running.items():

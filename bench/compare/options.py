@@ -7,14 +7,15 @@ import re
 import shlex
 
 from harness import ROOT
-from measuring import ALONE, BOTH, BULLMQ, CASES, PARTS, STRETCH_MAX
+from measuring import ALONE, BOTH, BULLMQ, CASES, FIXED_RATES, PARTS, PRIMARY, STRETCH_MAX
 
 # The rows that each word of --parts chooses.
 ROWS = PARTS | {"compare": [name for name, case in CASES.items() if not case.is_delayed],
                 "delay": [name for name, case in CASES.items() if case.is_delayed], "bullmq": [BULLMQ]}
 # The systems that each word of --systems chooses.
 SYSTEMS = {"holdfast-3": ["holdfast", "lease"], "holdfast-1": [ALONE], "other-3": ["peer"], "etcd-3": ["etcd"],
-           "valkey-sync": ["peer"], "redis-sync": ["peer"], "valkey-waitaof": ["waitaof"], "redis-waitaof": ["waitaof"]}
+           "valkey-sync": ["peer"], "redis-sync": ["peer"], "valkey-waitaof": ["waitaof"], "redis-waitaof": ["waitaof"],
+           "valkey-primary": [PRIMARY], "redis-primary": [PRIMARY]}
 
 
 def new_parser(description: str) -> argparse.ArgumentParser:
@@ -22,8 +23,8 @@ def new_parser(description: str) -> argparse.ArgumentParser:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--parts", nargs="+", metavar="PART", default=list(PARTS),
-        help="measure only these tables: throughput, workloads, memory; or these rows: compare and delay "
-             "(throughput without and with a delay), bullmq")
+        help="measure only these tables: throughput, latency, timeline (with the picture), workloads, memory; or these "
+             "rows: compare and delay (throughput without and with a delay), bullmq")
     add("--only", "--cases", metavar="REGEX", default="", help="measure only the rows whose names match")
     add("--systems", nargs="+", metavar="SYSTEM", default=list(SYSTEMS),
         help=f"measure only these: {', '.join(SYSTEMS)}. Workloads and memory always have both sides of their ratio")
@@ -32,7 +33,7 @@ def new_parser(description: str) -> argparse.ArgumentParser:
     size("--quick", dest="size", action="store_const", const=(1, 1.0), help="default to one round of one second")
     size("--full", dest="size", action="store_const", const=(5, 5.0), help="default to five rounds of five seconds")
     add("--rounds", type=int, metavar="N", help="rounds for each system and load (default: 3)")
-    add("--seconds", type=float, metavar="N", help="least length of a round (default: 3; workloads: 1.5)")
+    add("--seconds", type=float, metavar="N", help="least length of a round (default: 3; latency: 5; workloads: 1.5)")
     add("--tries", type=int, metavar="N", default=STRETCH_MAX,
         help="measure a load up to N times while its rounds differ by a tenth (default: %(default)s)")
     add("--binary", metavar="FILE", default=str(ROOT / "build/tuned/holdfast"),
@@ -75,7 +76,10 @@ def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
     options.systems = chosen("systems", SYSTEMS)
     if options.against:
         options.systems = options.systems.intersection(BOTH) | {"peer"}
-    rows = chosen("parts", ROWS) - {name for name, case in CASES.items() if options.systems.isdisjoint(case.systems)}
+    rows = chosen("parts", ROWS) - {name for name, case in (CASES | FIXED_RATES).items()
+                                    if options.systems.isdisjoint(case.systems)}
+    if not options.systems >= {"holdfast", PRIMARY}:
+        rows -= set(PARTS["timeline"])
     try:
         options.loads = {part: names for part in PARTS if (names := [
             name for name in PARTS[part] if name in rows and re.search(options.only, name.replace("`", ""))])}

@@ -7,7 +7,11 @@ import statistics
 import string
 from collections.abc import Iterable
 
-from measuring import ALONE, BOTH, SPREAD_MAX, Rounds, spread_of
+from measuring import ALONE, BOTH, PERCENTILES, PRIMARY, SPREAD_MAX, spread_of
+from systems import Rounds
+from timeline import CHORES, METHOD, slowest_ms
+
+PICTURE = "benchmarks/timeline.svg"
 
 
 @dataclasses.dataclass
@@ -31,8 +35,8 @@ def together(results: list[Result]) -> Result:
 
     return Result({name: all_of(each.facts[name] for each in results) for name in results[0].facts},
                   all_of(each.peer for each in results), [failure for each in results for failure in each.failures],
-                  {part: {load: rounds for each in results for load, rounds in each.found[part].items()}
-                   for part in results[0].found})
+                  {part: {load: rounds for each in results for load, rounds in each.found.get(part, {}).items()}
+                   for result in results for part in result.found})
 
 
 def number(value: float) -> str:
@@ -44,8 +48,8 @@ def median(rounds: Rounds, system: str, figure: str) -> float:
     return float(statistics.median(each[figure] for each in rounds[system]))
 
 
-def ratio(rounds: Rounds, figure: str, system: str = "holdfast") -> float:
-    return median(rounds, system, figure) / median(rounds, "peer", figure)
+def ratio(rounds: Rounds, figure: str, system: str = "holdfast", by: str = "peer") -> float:
+    return median(rounds, system, figure) / median(rounds, by, figure)
 
 
 def largest_spread(rounds: Rounds, figure: str) -> float:
@@ -64,8 +68,8 @@ def table(headings: Iterable[str], lines: list[list[str]]) -> str:
     return "\n".join([head, "|---|" + "--:|" * (len(columns) - 1), *rows]) if rows else head
 
 
-def mean_of(found: dict[str, Rounds], figure: str, system: str = "holdfast") -> str:
-    ratios = [ratio(rounds, figure, system) for rounds in found.values() if system in rounds]
+def mean_of(found: dict[str, Rounds], figure: str, system: str = "holdfast", by: str = "peer") -> str:
+    ratios = [ratio(rounds, figure, system, by) for rounds in found.values() if {system, by} <= set(rounds)]
     return f"{statistics.geometric_mean(ratios):.2f}" if ratios else ""
 
 
@@ -74,23 +78,47 @@ def throughput(found: dict[str, Rounds], peer: str) -> str:
         return (f"{number(median(rounds, system, 'rate'))} ({percent(spread_of(rounds[system], 'rate'))})"
                 if system in rounds else "")
 
-    return table(("operations/s (spread)", "Holdfast", peer, "ratio", "Holdfast by lease", "`WAITAOF`", "etcd"), [
+    others = {"lease": "Holdfast by lease", PRIMARY: "primary", "waitaof": "`WAITAOF`", "etcd": "etcd"}
+    return table(("operations/s (spread)", "Holdfast", peer, "ratio", *others.values()), [
         [load, rate(rounds, "holdfast"), rate(rounds, "peer"),
          f"**{ratio(rounds, 'rate'):.2f}**" if set(BOTH) <= set(rounds) else "",
-         *(rate(rounds, system) for system in ("lease", "waitaof", "etcd"))] for load, rounds in found.items()])
+         *(rate(rounds, system) for system in others)] for load, rounds in found.items()])
+
+
+def latency(found: dict[str, Rounds], peer: str) -> str:
+    def percentiles(rounds: Rounds, system: str) -> list[str]:
+        """If many requests were still unsent at the end, their times are only lower bounds."""
+        is_behind = median(rounds, system, "unsent") > median(rounds, system, "offered") / 100
+        return ["over " * is_behind + number(median(rounds, system, name)) for name in PERCENTILES]
+
+    names = {"holdfast": "Holdfast", "peer": peer}
+    return table(("milliseconds", "system", "median", "99th percentile", "99.9th percentile"), [
+        [load, names.get(system, system), *percentiles(rounds, system)]
+        for load, rounds in found.items() for system in rounds])
+
+
+def timeline(found: dict[str, Rounds], peer: str) -> str:
+    return table(("slowest write in ms", *CHORES, "acknowledged writes", "lost"), [
+        ["Holdfast" if system == "holdfast" else f"{peer} with Sentinel",
+         *(number(slowest_ms(found["slices"][system], chore)) for chore in found["chores"][system]),
+         f"{writes['acknowledged']:,}", f"{writes['lost']:,}"]
+        for system, (writes,) in found.get("writes", {}).items()])
 
 
 def workloads(found: dict[str, Rounds], peer: str) -> str:
     lines = [[load, number(median(rounds, "holdfast", "leader")), number(median(rounds, "peer", "leader")),
-              f"**{ratio(rounds, 'leader'):.2f}**", percent(largest_spread(rounds, "leader")),
+              f"**{ratio(rounds, 'leader'):.2f}**",
+              number(median(rounds, PRIMARY, "leader")) if PRIMARY in rounds else "",
+              mean_of({load: rounds}, "leader", by=PRIMARY), percent(largest_spread(rounds, "leader")),
               mean_of({load: rounds}, "leader", ALONE), number(median(rounds, "holdfast", "follower")),
               f"{ratio(rounds, 'rate'):.2f}"]
              for load, rounds in found.items()]
     if found:
         lines.append(["**geometric mean**", "", "", f"**{mean_of(found, 'leader')}**", "",
-                      mean_of(found, "leader", ALONE), "", mean_of(found, "rate")])
-    return table(("µs per operation", "leader", peer, "ratio", "spread", "ratio of one node", "follower",
-                  "ratio of rates"), lines)
+                      mean_of(found, "leader", by=PRIMARY), "", mean_of(found, "leader", ALONE), "",
+                      mean_of(found, "rate")])
+    return table(("µs per operation", "leader", peer, "ratio", "primary", "ratio to primary", "spread",
+                  "ratio of one node", "follower", "ratio of rates"), lines)
 
 
 def memory(found: dict[str, Rounds], peer: str) -> str:
@@ -113,8 +141,8 @@ def steadiness(result: Result) -> str:
 
 
 def tables(result: Result) -> dict[str, str]:
-    return {write.__name__: write(result.found[write.__name__], result.peer)
-            for write in (throughput, workloads, memory)}
+    return {write.__name__: write(result.found.get(write.__name__, {}), result.peer)
+            for write in (throughput, latency, timeline, workloads, memory)}
 
 
 def for_terminal(result: Result) -> str:
@@ -123,7 +151,7 @@ def for_terminal(result: Result) -> str:
         rows = [line.replace("*", "").replace("`", "").split("|")[1:-1]
                 for line in text.split("\n") if not line.startswith("|-")]
         widths = [max(map(len, column)) for column in zip(*rows)]
-        if result.found[part]:
+        if result.found.get(part):
             texts.append("\n".join(row[0].ljust(widths[0]) + "".join(map(str.rjust, row[1:], widths[1:]))
                                    for row in rows))
     return "\n\n".join([*texts, f"{steadiness(result)} Other work took {result.facts['others']} of the CPUs."])
@@ -134,4 +162,6 @@ def text_of(result: Result, note: str = "") -> str:
     template = string.Template(pathlib.Path(__file__).with_name("page.template").read_text())
     return template.substitute(
         result.facts | tables(result), kind=result.peer, steadiness=steadiness(result), note=note and f" {note}",
+        method=METHOD,
+        picture=f"![The latency of writes over time]({PICTURE})\n\n" * bool(result.found.get("timeline")),
         failures=failures and f"**These measurements failed** and are missing below:\n\n{failures}\n")

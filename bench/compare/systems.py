@@ -13,6 +13,9 @@ from servers import PATIENT, holdfast, holdfast_cluster, start_relay
 # The file is never rewritten, because that would slow the server down.
 SYNCING = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
 
+Figures = dict[str, float]
+Rounds = dict[str, list[Figures]]  # by the name of the system
+
 
 @dataclasses.dataclass(frozen=True)
 class System:
@@ -61,8 +64,9 @@ class Programs:
                     *SYNCING, "--replicaof", HOST, route(primary.port), program=self.peer)) for _ in range(2)]
                 wait_until("both replicas", lambda: all(
                     replica.info()["master_link_status"] == "up" for replica in replicas))
-                primary.connect().must_all(["SET probe 1", "WAITAOF 1 2 0"])
-                yield System([primary, *replicas], ("--waitaof",))
+                waits = name == "waitaof"
+                primary.connect().must_all(["SET probe 1", "WAITAOF 1 2 0" if waits else "WAIT 2 0"])
+                yield System([primary, *replicas], ("--waitaof",) * waits)
 
     @contextlib.contextmanager
     def start_single(self, name: str) -> Iterator[Server]:

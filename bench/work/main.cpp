@@ -1,5 +1,5 @@
 // Compares the work that scripts and transactions are charged with their processor time; see
-// docs/internals/performance.md.
+// docs/internals/work.md.
 
 #include <algorithm>
 #include <cstdint>
@@ -73,8 +73,14 @@ class Benchmark {
   // Whether the case is charged clearly more than by the rules that have only estimates.
   bool exceeds_estimate(const Section& section, const Case& one, const Measurement& measured) {
     if (one.body.ends_with("-- pays ahead")) return false;
-    if (!estimating_) estimating_.emplace(kFolder, section, size_, kv::feature::kShards.since);
-    return measured.work * 10 > estimating_->run(one, measured.rounds, UINT64_MAX).work * 11;
+    try {
+      if (!estimating_) estimating_.emplace(kFolder, section, size_, kv::feature::kShards.since);
+      return measured.work * 10 > estimating_->run(one, measured.rounds, UINT64_MAX).work * 11;
+    } catch (const std::exception& error) {
+      // Those rules have no charge for a newer command.
+      if (std::string_view(error.what()).contains("Unknown Redis command")) return false;
+      throw;
+    }
   }
 
   std::uint64_t work_;

@@ -1,10 +1,13 @@
 """Tests how scripts/bench turns measurements into rounds, tables and a page."""
 
 import json
+from xml.etree import ElementTree
 
 import pytest
 
 import page
+import picture
+import timeline
 from harness.marks import shapeless
 from measuring import Cell, take_turns
 from workloads import Failed
@@ -94,6 +97,26 @@ class Page:
         assert ("| Holdfast | Valkey | ratio |\n|---|--:|--:|--:|\n| a | 1,000 (9%) | 2,000 (10%†) | **0.50** |"
                 in page.text_of(found))
         assert "In 1 of 1 rows, a spread is a tenth or more" in page.for_terminal(found)
+
+    def test_the_primary_has_its_time_and_a_ratio(self):
+        found = workload([12], [10]) | {"primary": rounds(leader=[16])}
+        assert "| a | 12.0 | 10.0 | **1.20** | 16.0 | 0.75 | 0% |" in page.text_of(result(workloads={"a": found}))
+
+    def test_latencies_of_a_system_that_falls_behind_are_lower_bounds(self):
+        found = {name: rounds(p50=[1], p99=[2], p999=[30], offered=[1000], unsent=[unsent])
+                 for name, unsent in (("holdfast", 1), ("etcd", 200))}
+        text = page.text_of(page.together([result(), result(latency={"a": found})]))
+        assert "| a | Holdfast | 1.00 | 2.00 | 30.0 |\n| a | etcd | over 1.00 | over 2.00 | over 30.0 |" in text
+
+    def test_table_and_picture_have_the_slowest_write_of_each_chore_and_the_losses(self):
+        latencies = [0.001] * (timeline.SECONDS * timeline.RATE)
+        latencies[timeline.CHORES["leader killed"] * timeline.RATE - 1] = 1.5
+        side = {"slices": timeline.slices_of(latencies), "writes": [{"acknowledged": 9000, "lost": 7}],
+                "chores": [{"begin": at, "end": at + 1} for at in timeline.CHORES.values()]}
+        found = {name: {"holdfast": figures, "peer": figures} for name, figures in side.items()}
+        assert "| Valkey with Sentinel | 1.00 | 1,500 | 1.00 | 9,000 | 7 |" in page.text_of(result(timeline=found))
+        labels = set(ElementTree.fromstring(picture.draw(found, "A & B")).itertext())
+        assert {"7 lost", "leader killed: up to 1,500 ms", "A & B, two replicas and Sentinel"} <= labels
 
     def test_one_round_claims_no_steadiness(self):
         assert "the spreads tell nothing" in page.text_of(result(workloads={"a": workload([1], [1])}))

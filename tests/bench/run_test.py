@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+import timeline
 from harness import HOST, ask, encode
 from harness.marks import shapeless
 from servers import Connection, Refused, set_template, start_relay
@@ -55,6 +56,23 @@ class Loads:
         begin = time.monotonic()
         assert ask(port, "PING") == "PONG"
         assert time.monotonic() - begin >= 0.040
+
+
+class Timeline:
+    def test_writes_count_from_when_they_were_due_and_missing_keys_are_lost(self, node):
+        latencies = []
+        with socket.create_connection((HOST, node.port)) as link:
+            timeline.write_until_error(link, time.monotonic() - 100, 1100, latencies)
+        assert len(latencies) == 1100 and min(latencies) > 99
+        assert node.ask("DEL", timeline.KEY % 0, timeline.KEY % 1099) == 2
+        assert timeline.count_lost(node, 1100) == 2
+
+    def test_no_write_after_an_error_counts_as_acknowledged(self, cleanup):
+        ours, theirs = map(cleanup.enter_context, socket.socketpair())
+        theirs.sendall(b"+OK\r\n-READONLY\r\n+OK\r\n")
+        latencies = []
+        timeline.write_until_error(ours, time.monotonic() - 1, 3, latencies)
+        assert len(latencies) == 1
 
 
 class Waitaof:
