@@ -2,7 +2,8 @@
 """Checks that the manual keeps its form. scripts/check-docs runs it.
 
 The users' pages are README.md and those directly in docs/. Every page must be in the index of its folder, every page
-that the code names must exist, and the README may only repeat figures of the benchmarks.
+that the code names must exist, every error and check must have its row, and the README may only repeat figures of the
+benchmarks.
 """
 
 import os
@@ -51,6 +52,17 @@ def missing_pages() -> Iterator[str]:
             yield f"{source}: {page} has no heading \"{heading}\""
 
 
+def missing_rows() -> Iterator[str]:
+    """Looks for the codes that commands spell out. A test in tests/resp covers those of resp::ErrorCode."""
+    sources = "".join(path.read_text() for path in Path("src").rglob("*.?pp"))
+    checks = sources.partition(" kCheckNames = ")[2].partition(";")[0]
+    for page, names in (("docs/errors.md", re.findall(r'Reply::error\(\s*"([A-Z]{3,}) ', sources)),
+                        ("docs/doctor.md", re.findall(r'"(\w+)"', checks))):
+        rows = re.findall(r"(?m)^\| `(\w+)", Path(page).read_text())
+        for name in sorted(set(names) - set(rows)):
+            yield f"{page}: there is no row for {name}"
+
+
 def stale_figures() -> Iterator[str]:
     readme = Path("README.md").read_text()
     figures = re.findall(r"\[([\d,]+)\]\(docs/benchmarks\.md", readme)
@@ -62,7 +74,7 @@ def stale_figures() -> Iterator[str]:
 
 def main() -> int:
     os.chdir(Path(__file__).resolve().parents[2])
-    problems = [*unwanted_words(), *pages_outside_the_index(), *missing_pages(), *stale_figures()]
+    problems = [*unwanted_words(), *pages_outside_the_index(), *missing_pages(), *missing_rows(), *stale_figures()]
     for problem in problems:
         print(problem, file=sys.stderr)
     return 1 if problems else 0

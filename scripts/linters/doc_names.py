@@ -50,6 +50,8 @@ class Sources:
         code = re.sub(r"(?m)(^|\s)//.*", "", text) if is_cpp else text
         words = set(WORD.findall(code))
         self.words |= words
+        if path.startswith("src/health/"):  # the names of metrics get their prefix when they are printed
+            self.words |= {f"holdfast_{word}" for word in words}
         for name in set(WORD.findall(" ".join(DEFINITION.findall(code)))) if is_cpp else ():
             self.scopes[name].append(words)
             self.add_path(f"{os.path.dirname(path)}/{name}")
@@ -71,7 +73,7 @@ class Sources:
 
 
 def names_in(page: str) -> set[str]:
-    prose = re.sub(r"(?ms)^```.*?^```$", "", read(page))
+    prose = re.sub(r"(?ms)^ *```.*?^ *```$", "", read(page))
     return {name.removesuffix("()") for name in re.findall(r"`([^`]+)`", prose)}
 
 

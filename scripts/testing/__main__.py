@@ -18,9 +18,9 @@ CORES = len(os.sched_getaffinity(0))
 # The tests with these labels mostly wait for elections, restarts and disks.
 WAITING = ["e2e", "pages", "server"]
 SANITIZED = ("base collection script raft resp tls wire storage kv replica health frontend node client lincheck "
-             "explore sim toolsim server tools").split()
+             "json search explore sim toolsim server tools").split()
 # These tests take long with sanitizers. They and all seeds run in the release build.
-NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|/LeaderLost\."
+NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|SeedsWithShards|/LeaderLost\."
 # The tests in these folders need further programs.
 PROGRAMS = {"bench": "bench_load bench_relay", "docs": "holdfast-lab test_scenarios", "packages": "holdfast-lab",
             "pages": "holdfast-lab make_timeline", "releases": "holdfast-lab"}

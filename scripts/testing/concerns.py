@@ -10,10 +10,15 @@ FURTHER = {
     "src/collection": "kv",
     "src/config": "settings cli",
     "src/frontend": "clients",
+    "src/frontend/compat": "upgrade",
+    "src/frontend/shards": "sim shards clients",
     "src/health": "monitoring",
     "src/kv": "replica differential releases",
     "src/kv/commands": "differential",
     "src/node": "sim scenarios admin clients",
+    "src/node/compat": "upgrade",
+    "src/node/forwarding": "sim shards clients",
+    "src/node/moves": "toolsim shards",
     "src/node/shards": "toolsim shards clients",
     "src/raft": "explore sim scenarios",
     "src/replica": "sim scenarios",
@@ -25,7 +30,8 @@ FURTHER = {
     "src/tls": "server clients",
     "src/tools": "toolsim admin backup moving_in",
     "src/tools/admin": "toolsim admin monitoring shards",
-    "src/tools/backup": "toolsim backup",
+    "src/tools/backup": "toolsim backup shards",
+    "src/tools/restore": "toolsim backup shards",
     "src/tools/import": "toolsim moving_in",
     "src/wire": "sim",
     "lab": "scenarios commands pages",
@@ -36,8 +42,9 @@ FURTHER = {
     "scripts/linters": "lint",
 }
 # The tests of these modules compare a page with the code.
-READERS = {"checking.md": "commands", "clients.md": "resp", "commands.md": "cli", "log-format.md": "storage",
-           "monitoring.md": "monitoring", "settings.md": "settings", "snapshot-format.md": "storage"}
+READERS = {"checking.md": "commands", "errors.md": "resp", "commands.md": "cli", "log-format.md": "storage",
+           "alerts.md": "monitoring", "settings.md": "settings", "info-and-config.md": "settings",
+           "snapshot-format.md": "storage"}
 
 
 def changed_files() -> list[Path]:

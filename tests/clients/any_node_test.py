@@ -23,7 +23,8 @@ def test_subscribers_are_counted_everywhere_until_their_node_dies(shape):
     expect_everywhere(shape, 4, "PUBLISH", "news", "x")
     expect_everywhere(shape, 4, "EVAL", PUBLISH, 0, "news")
     expect_everywhere(shape, 1, "EVAL", "return redis.call('pubsub', 'numpat')", 0)
-    assert shape.cluster[2].connect().must_all(["CLUSTER SLOTS", "PUBSUB NUMSUB news"])[1] == ["news", 1]
+    cluster_client = shape.cluster[2].connect(port=shape.cluster[2].ports.get("shard", shape.cluster[2].port))
+    assert cluster_client.must_all(["CLUSTER SLOTS", "PUBSUB NUMSUB news"])[1] == ["news", 1]
     shape.cluster[1].kill()
     expect_everywhere(shape, 2, "EVAL", PUBLISH, 0, "news")
 

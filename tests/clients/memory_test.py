@@ -185,7 +185,7 @@ def test_ExpiriesOfUnreadKeys_ShareEntries(shape):
     leader = shape.cluster.leader()
     shape.redis().eval("for i = 1, 1000 do redis.call('set', '{k}' .. i, 'v', 'px', 200 + i) end", 0)
     before = leader.status()["last_index"]
-    wait_until("all keys to expire", lambda: not leader.info("keyspace"))
+    wait_until("all keys to expire", lambda: all("keys=0," in line for line in leader.info("keyspace").values()))
     assert leader.status()["last_index"] - before < 40
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from clients.steps import kill_leader, needs_other_nodes, read_until_closed, subscribe, three_nodes
 from harness import wire
-from harness.marks import WITH_SHARDS, fails_in, not_in, started_with
+from harness.marks import started_with
 
 INVALIDATIONS = ([b"invalidate", [b"price"]], [b"invalidate", None])
 
@@ -62,7 +62,6 @@ def test_SubscribeInATransaction_TakesEffectAtItsPosition(shape):
     assert client.do("PING", "end") == ["pong", "end"]
 
 
-@fails_in(*WITH_SHARDS, reason="SUBSCRIBE in a forwarded transaction takes effect only with the reply")
 def test_SubscribeBesideARead_GetsExactlyTheMessagesAfterIt(shape):
     client = shape.connect()
     with shape.at_rest():
@@ -119,7 +118,6 @@ def test_CachedKeyChanges_InvalidationComesBeforeTheNewValue(shape, cleanup, mod
         assert reply in INVALIDATIONS
 
 
-@not_in(*WITH_SHARDS, reason="messages reach other shards apart from invalidations")
 def test_MessageFollowsAWrite_InvalidationComesFirst(shape, cleanup):
     cache = start_caching(shape, cleanup)
     cache.ask("SUBSCRIBE", "news")

@@ -1,10 +1,12 @@
-"""Tests the promises of docs/security.md on logins, users and permissions."""
+"""Tests the promises of docs/users.md on logins, users and permissions."""
+
+import concurrent.futures
 
 import pytest
 
 from clients.steps import await_waiting, read_until_closed, subscribe
 from harness import Error
-from harness.marks import WITH_SHARDS, fails_in, not_in, started_with
+from harness.marks import not_in, started_with
 
 ORDERS = {"username": "orders", "password": "a-long-password"}
 
@@ -47,6 +49,19 @@ def test_Script_HasTheRightsOfItsUser(shape, admin):
     assert admin.do("KEYS", "*") == ["order:1"]
 
 
+def test_DefaultUserMayNotRead_AnotherUserReadsThroughMoves(shape, admin):
+    client = subscribe(shape.entry, "SET", "order:1", "new", **ORDERS)
+    admin.must("ACL", "SETUSER", "default", "-get")
+    readers = [client, *(cluster.leader().connect(**ORDERS) for cluster in shape.clusters)]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        moved = pool.submit(shape.await_move)
+        while True:
+            assert {reader.do("GET", "order:1") for reader in readers} == {"new"}
+            if moved.done():
+                break
+        moved.result()
+
+
 def test_RightIsTakenAway_NoNodeAllowsItAfterTheReply(shape, admin):
     clients = [subscribe(node, "SET", "order:1", "old", **ORDERS) for node in shape.nodes]
     in_transaction = shape.connect(**ORDERS)
@@ -84,7 +99,6 @@ def test_UserIsTurnedOff_KeepsItsConnectionsButCannotLogIn(shape, admin):
     assert shape.ask("AUTH", *ORDERS.values()).startswith("WRONGPASS")
 
 
-@fails_in(*WITH_SHARDS, reason="CLIENT KILL USER leaves the connections at other shards open")
 def test_ClientKillUser_ClosesItsConnectionsAtAllNodes(shape, admin):
     clients = [node.connect(**ORDERS) for node in shape.nodes]
     assert admin.do("CLIENT", "KILL", "USER", "orders") == len(clients)

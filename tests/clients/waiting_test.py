@@ -1,10 +1,10 @@
-"""Tests the promises of docs/clients.md on blocking commands."""
+"""Tests the promises of docs/connections.md on blocking commands."""
 
 import pytest
 
 from clients.steps import await_waiting, kill_leader, needs_other_nodes, three_nodes
 from harness import wait_until
-from harness.marks import WITH_SHARDS, fails_in, started_with
+from harness.marks import started_with
 
 
 def start_waiting(shape, *commands):
@@ -14,9 +14,8 @@ def start_waiting(shape, *commands):
     return client
 
 
-@fails_in("moving", reason="waiting clients lose their order when their slot moves")
 def test_ClientsWait_AreServedInTheirOrder(shape):
-    """Each shard has them at one node, because the nodes of a shard take the elements of one push in any order."""
+    """Clients at different nodes take the elements of one push in any order, so each push is for the first six."""
     nodes = [shape.entry, *(cluster.leader() for cluster in shape.clusters if shape.entry not in cluster)]
     workers = [node.connect() for node in nodes * 6]
     with shape.at_rest():
@@ -24,9 +23,13 @@ def test_ClientsWait_AreServedInTheirOrder(shape):
             worker.send("BLPOP", "jobs", 0)
             await_waiting(shape, count)
     shape.await_move()
-    await_waiting(shape, len(workers))
-    shape.connect().must("RPUSH", "jobs", *range(len(workers)))
-    assert [int(worker.read()[1]) for worker in workers] == list(range(len(workers)))
+    with shape.at_rest():
+        for first in range(0, len(workers), 6):
+            await_waiting(shape, len(workers) - first)
+            shape.connect().must("RPUSH", "jobs", *range(6))
+            jobs = [int(worker.read()[1]) for worker in workers[first:first + 6]]
+            assert sorted(jobs) == list(range(6))
+            assert all(job < later for job, later in zip(jobs, jobs[len(nodes):]))
 
 
 def test_ProducerGoesOn_WaitingClientsAreServedFirst(shape):
@@ -124,7 +127,6 @@ def test_LeadershipIsTransferred_ClientKeepsWaiting(shape):
 
 
 @needs_other_nodes
-@fails_in(*WITH_SHARDS, reason="a client that waits for a key of another shard gets UNKNOWN when the leader there dies")
 def test_blocked_client_gets_its_element_although_the_leader_dies(shape):
     with shape.at_rest():
         worker = start_waiting(shape, "BLPOP waiting 0")
@@ -134,7 +136,6 @@ def test_blocked_client_gets_its_element_although_the_leader_dies(shape):
 
 
 @needs_other_nodes
-@fails_in(*WITH_SHARDS, reason="XREAD is sent to the new leader with `$` again, and skips the entries in between")
 def test_LeaderDiesWhileTheReadersNodeLags_ReaderSkipsNoEntry(shape):
     with shape.at_rest():
         reader = start_waiting(shape, "XREAD COUNT 1 BLOCK 0 STREAMS events $")

@@ -4,15 +4,15 @@ from fnmatch import fnmatch
 
 from harness.wire import parse
 
-# The fields of INFO that Holdfast does not have, by the reason. docs/internals/protocol.md lists them.
+# The fields of INFO that Holdfast does not have, by the reason. docs/internals/info-and-config.md lists them.
 ABSENT = {
     "they describe the build or the timers of Redis and Valkey": """
         redis_git_dirty redis_build_id atomicvar_api hz configured_hz clients_hz lru_clock valkey_version
         valkey_release_stage availability_zone""",
     "Holdfast never forks": """
         current_cow_* current_fork_perc *_cow_size *_fork_in_progress latest_fork_usec total_forks""",
-    "it has no modules, moves no slots, and does not count its defragmentation": """
-        module engine* *active_defrag* *cluster_slot_*""",
+    "it loads no script engines, moves slots in another way, and does not count its defragmentation": """
+        engine* *active_defrag* *cluster_slot_*""",
     "it replicates a log, and a write is answered when it is on disk": """
         sync_partial_* master_replid2 second_repl_offset repl_backlog_size replicas_waiting_psync
         slave_expires_tracked_keys unexpected_error_replies mem_total_replication_buffers mem_replica_* mem_replicas_*
@@ -51,7 +51,7 @@ def differences(pair):
     absent = " ".join(ABSENT.values()).split()
     found = [f"INFO lacks {name}" for name in there if name not in here and not is_among(name, absent + OCCASIONAL)]
     found += [f"INFO has {name}, which is listed as absent" for name in here if is_among(name, absent)]
-    found += [f"INFO has {name} twice" for name in set(here) if here.count(name) > 1]
+    found += [f"INFO has {name} twice" for name in set(here) - {"module"} if here.count(name) > 1]
     there, here = (parse(server.ask("HELLO"))[::2] for server in pair)
     if there != here:
         found.append(f"HELLO has {here} instead of {there}")

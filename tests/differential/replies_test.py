@@ -8,7 +8,7 @@ from differential import acl, agreed, info, newer, shapes, snapshots, trails
 from differential.arguments import DATABASES
 from differential.placements import OneSlot, WholeDatabases
 from differential.references import OLD, REDIS, VALKEY
-from harness.marks import WITH_SHARDS, fails_in, not_in, started_with
+from harness.marks import not_in, started_with
 
 # A low limit, so that the random commands reach it.
 VALUE_BYTES_MAX = 1 << 20
@@ -60,14 +60,12 @@ def test_InfoHelloAndRole_HaveTheFieldsOfRedis(panel):
         assert not found, f"beside {name}: {found}"
 
 
-@fails_in(*WITH_SHARDS, reason="INFO lists only the databases that have keys at the node's own shard")
 def test_DatabaseHasAKey_InfoListsIt(shape):
     with shape.at_rest():
         shape.connect().must("SET", "k", "v")
         assert "db0" in shape.entry.info("everything")
 
 
-@fails_in(*WITH_SHARDS, reason="SCRIPT EXISTS answers for the node's own shard, where the script has not run")
 def test_ScriptWasEvaluated_ItExists(shape):
     """When this passes with shards, delete the row for SCRIPT in differences.WITH_SHARDS."""
     client = shape.connect(db=shape.whole_db)

@@ -11,6 +11,8 @@
     <!-- run instead: COMMAND -->        before a block for which a test runs this command
     <!-- run first: PAGE#HEADING -->     the page begins with that section's blocks
 
+A block and its comments may be indented, as in a numbered step.
+
 A page that begins with the README's quick start runs in each shape; stage.py says where its ports
 lead. SHAPES is a list such as `sharded, moving`. All but the first of these stand before a block:
 
@@ -38,7 +40,7 @@ WITH_SHARDS = re.compile(r"<!-- with shards, `(.+)` is `(.+)` -->")
 OTHER_SHELLS = {"bash", "shell", "console", "shell-session", "zsh"}
 REPLY = "# => "
 # A command prints these notices only if it has to wait, so they depend on the machine's speed.
-DELAY_NOTICE = re.compile(r"holdfast: (no node answers yet|sending again)|node \d+: (waiting|[a-z-]+, has )")
+DELAY_NOTICE = re.compile(r"holdfast: (no node answers yet|sending again|node \d+: (waiting|[a-z-]+, has ))")
 # With shards, each command for members prints this line.
 SHARD_NOTICE = re.compile(r"holdfast: this concerns shard \d+")
 
@@ -91,7 +93,11 @@ def link_name(heading):
 def read_blocks(text, name):
     """All fenced blocks of a page, in order."""
     blocks, heading, previous, comments, block = [], "", "", "", None
-    for number, line in enumerate(text.splitlines(), 1):
+    indent = ""
+    for number, indented in enumerate(text.splitlines(), 1):
+        if block is None:
+            indent = indented.removesuffix(indented.lstrip())
+        line = indented.removeprefix(indent)
         if block is not None:
             if line == "```":
                 block, previous, comments = None, line, ""

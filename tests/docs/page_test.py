@@ -35,7 +35,8 @@ class Output:
         assert "+names N, of N bytes" in difference(self.STATUS, ["names 3, of 7 bytes", "id a"])
 
     def test_with_notices_of_a_delay_passes(self):
-        notices = ["node 4: learner, has 0 of 9 log entries", "holdfast: no node answers yet, trying again: x"]
+        notices = ["holdfast: node 4: learner, has 0 of 9 log entries",
+                   "holdfast: no node answers yet, trying again: x"]
         assert difference(self.STATUS, [*notices, "keys 3, of 7 bytes", "id a"]) is None
 
     def test_with_more_lines_fails(self):
@@ -52,6 +53,13 @@ class Pages:
 
     def test_block_with_a_substitute_runs_that(self):
         assert block("<!-- run instead: true -->\n```sh\nscripts/local\n```").commands() == ["true"]
+
+    def test_block_in_a_numbered_step_loses_only_the_indent_of_the_step(self):
+        step = block("1. Do it.\n\n   ```python\n   if a:\n       b()\n   ```\n\n   ```output\n   c\n   ```")
+        assert (step.lines, step.output) == (["if a:", "    b()"], ["c"])
+
+    def test_comment_in_a_numbered_step_counts(self):
+        assert not block("1. Do it.\n\n   <!-- not run: it takes an hour -->\n   ```sh\n   ls\n   ```").is_run
 
     def test_block_that_no_test_would_run_is_refused(self):
         with pytest.raises(ValueError):

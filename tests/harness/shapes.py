@@ -100,13 +100,13 @@ class Shape(Servers):
         """Within this block, `cluster` has all slots, and none of them moves."""
         was_moving = self._stop_moving()
         if was_moving:
-            self._gather_slots()
+            self._gather_slots("--allow-eviction")
         yield
         if was_moving:
             self._mover = Mover(self.store)
 
-    def _gather_slots(self) -> None:
-        self.store.move(ALL_SLOTS, OWNER)
+    def _gather_slots(self, *options: str) -> None:
+        self.store.move(ALL_SLOTS, OWNER, *options)
 
     def _stop_moving(self) -> bool:
         mover, self._mover = self._mover, None
@@ -133,7 +133,7 @@ class Mover(contextlib.ExitStack):
         wait_until("a move of all slots", lambda: self._moves >= wanted)
 
     def _move(self) -> None:
-        with self._store.tool.start("shard", "move", ALL_SLOTS, "--to", self._target) as command:
+        with self._store.tool.start("shard", "move", ALL_SLOTS, "--to", self._target, "--allow-eviction") as command:
             while command.is_running():
                 if self._is_closing.wait(0.01):
                     return

@@ -61,8 +61,8 @@ class Store(Servers):
             self.tool.must("shard", "add", shard.endpoints, *options)
         return self
 
-    def move(self, slots: str | int, to: int) -> None:
-        self.tool.must("shard", "move", slots, "--to", to)
+    def move(self, slots: str | int, to: int, *options: str) -> None:
+        self.tool.must("shard", "move", slots, "--to", to, *options)
 
     def slots(self) -> dict[int, set[int]]:
         """Returns the slots of each shard."""

@@ -1,4 +1,4 @@
-"""One cluster goes through all procedures of docs/operating.md.
+"""One cluster goes through the procedures of docs/operating.md, and of the pages to which it leads.
 
 A client writes during upgrades and replacements. After each procedure, every node must have all
 acknowledged writes. As under a service manager, a server that ends is started again with the same
@@ -25,7 +25,7 @@ from upgrade.versions import may_build, program_of
 
 PASSWORD = "password-of-the-clients"
 SECRET = 'cluster-secret-file = "secret"'
-CHANGING = [SECRET, "allow-plaintext = true"]  # see "Changes without downtime" in docs/security.md
+CHANGING = [SECRET, "allow-plaintext = true"]  # see docs/credentials.md
 
 
 def shell(command):

@@ -83,6 +83,14 @@ def write_other_types(node: Client) -> list[Command]:
                  "SELECT 1", "GET other", "SELECT 0", "ACL LIST", f"EVALSHA {script} 0", "FCALL f 0")
 
 
+def write_documents(node: Client) -> list[Command]:
+    """Returns the questions about a document, a filter, an index and its alias."""
+    send(node, split("FT.CREATE lamps ON JSON PREFIX 1 lamp: SCHEMA $.name AS name TEXT", "FT.ALIASADD stock lamps",
+                     'JSON.SET lamp:1 $ {"name":"reading","watts":7.5}', "BF.RESERVE sold 0.01 2",
+                     "BF.MADD sold a b c"))
+    return split("JSON.GET lamp:1", "BF.MEXISTS sold a b c d", "FT._DEFINITIONS", "FT.SEARCH stock read")
+
+
 def write_feed_and_cache(node: Client) -> list[Command]:
     """Returns the questions about them."""
     pages = [f"page:{number}" for number in range(12)]

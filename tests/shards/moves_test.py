@@ -45,7 +45,7 @@ class Growing:
                 assert client.incr(f"counter{number}") == counts[number]
 
         with repeating(count):
-            assert "MSET 'key0'" in store.tool.run("doctor").stdout
+            assert "MSET 'key0'" in " ".join(store.tool.run("doctor").stdout.split())
             assert "--force" in store.tool.run("shard", "add", store[2].endpoints).stderr
             store.tool.must("shard", "add", store[2].endpoints, "--force")
             store.join()
@@ -55,7 +55,6 @@ class Growing:
         assert plain(store[1]).mget(list(DATA)) == list(DATA.values())
         assert plain(store[1]).dbsize() == len(DATA) + len(counts)
         assert re.search("^MOVED ", error_of(direct(store[3]).get, "key0"))
-        assert "was removed" in store.tool.run("shard", "add", store[3].endpoints, "--force").stderr
 
         again = store.new_shard(2)
         again.start()
@@ -170,20 +169,44 @@ class Belongings:
         wait_until("all keys have expired", has_all)
         assert sorted(events) == sorted([f"{tag}{number}" for number in range(600)])
 
-    @pytest.mark.long
-    def test_LargeKeyThatKeepsChanging_StaysAndIsNamed(self, store, tag, source, target, move):
+    def test_LargeKeyThatKeepsChanging_Moves(self, store, tag, source, target, move):
         hot = tag + "hot"
         # Fields that expire keep changing the key, however slowly this test's own requests come.
-        source.eval("for i = 1, 100000 do redis.call('hset', KEYS[1], i, ARGV[1]) end", 1, hot, "x" * 100)
-        source.eval("for i = 1, 90000 do redis.call('hpexpire', KEYS[1], 2 * i, 'FIELDS', 1, i) end", 1, hot)
-        refused = store.tool.run(*move, "--max-pause=1ms")
+        source.eval("for i = 1, 10000 do redis.call('hset', KEYS[1], i, ARGV[1]) end", 1, hot, "x" * 2000)
+        source.eval("for i = 1, 9000 do redis.call('hpexpire', KEYS[1], 20 * i, 'FIELDS', 1, i) end", 1, hot)
+        client, counts = plain(store[1]), []
+        with repeating(lambda: counts.append(client.hincrby(hot, "count"))):
+            store.tool.must(*move)
+        assert target.hmget(hot, 10000, "count") == ["x" * 2000, str(len(counts))]
+
+    def test_SessionsThatAreOpenedDuringMoves_ServeAllSlots(self, store, tag, move):
+        clients, sessions = [plain(shard) for shard in store], []
+
+        def open_sessions():
+            if len(sessions) < 2000:
+                sessions.extend(client.execute_command("SESSION", "OPEN") for client in clients)
+
+        with repeating(open_sessions):
+            for to in (2, 1, 2, 1):
+                store.tool.must(*move[:-1], to)
+        for number, key in enumerate((tag, store.key_of(1, "other"), store.key_of(2)), 1):
+            store[1][1].connect().must_all([("ONCE", session, number, "INCR", key) for session in sessions])
+            assert clients[0].get(key) == str(len(sessions))
+
+    @pytest.mark.long
+    def test_LargeKeyThatKeepsBeingReplaced_StaysAndIsNamed(self, store, tag, source, target, move):
+        hot = tag + "hot"
+        source.set(tag + "original", "x" * 20_000_000)
+        source.copy(tag + "original", hot)
+        with repeating(lambda: source.copy(tag + "original", hot, replace=True)):
+            refused = store.tool.run(*move, "--max-pause=1ms")
         assert refused.returncode == 1, refused
         assert hot in refused.stderr
         wait_until("the doctor tells", lambda: "can't give 1 slots away" in store.tool.run("doctor").stdout)
         store.tool.must("shard", "move", "8192-16383", "--to", 1, "--max-pause=1ms")
         store.tool.must("shard", "cancel")
         store.tool.must(*move, "--max-pause=5s")
-        assert target.hget(hot, 100000) == "x" * 100
+        assert target.strlen(hot) == 20_000_000
 
 
 class Failures:

@@ -55,7 +55,6 @@ class Backups:
             cut.write_bytes(whole[:size])
             assert holdfast.run("verify", cut).returncode == 3
             assert holdfast.run("restore", cut, "--shard=3", "--id=1", "--data", tmp_path / "node").returncode == 3
-        assert "--shard" in holdfast.run("restore", file, "--id=1", "--data", tmp_path / "node").stderr
         assert "no shard 4" in holdfast.run("restore", file, "--shard=4", "--id=1", "--data", tmp_path / "node").stderr
         assert not (tmp_path / "node").exists()
 

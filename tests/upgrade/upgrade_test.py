@@ -107,6 +107,26 @@ def test_downgrade_while_an_old_node_is_left_loses_no_write(start, old, holdfast
     check(shape, writers)
 
 
+@shapeless("the log is the same in all shapes")
+def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, holdfast):
+    with Cluster(old, 2, ["--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
+        node = cluster[1]
+        change_version(node, holdfast)
+        client, log = node.connect(), node.data / "log"
+        for number in range(400):
+            client.must("MSET", "number", number, "filler", ("a" if number < 150 else "b") * 100_000)
+            if number > 170 and b"a" * 100_000 in max(log.glob("*.seg")).read_bytes():
+                break
+        else:
+            pytest.skip("no file is reused on this file system")
+        node.kill()
+        node.program = old
+        node.start()
+        node.await_answer("DBSIZE")
+        assert node.ask("GET", "number") == str(number)
+        assert not list(log.glob("*.spare.tmp"))
+
+
 @not_in("single", reason="there is no node to join")
 def test_last_old_node_that_loses_its_disk_joins_again_under_its_rules(start, old, holdfast, commit, shape_name):
     if shape_name in WITH_SHARDS and commit.startswith("23f9f9c"):

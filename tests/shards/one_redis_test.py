@@ -238,12 +238,13 @@ class Changing:
         assert client.incr(key) == 1
         store[3].kill()
         assert re.search("UNKNOWN|is down", writer.read())
-        pytest.raises(ConnectionError, subscriber.read)
         for words in (("INCR", lost), ("DBSIZE",), ("FLUSHALL",)):
             assert re.search("^CLUSTERDOWN .*not executed", store[1][1].ask(*words))
         store[3].start()
         wait_until("shard 3 serves", lambda: store[1][1].ask("GET", lost) == "0")
         assert client.get(key) == "1"
+        client.execute_command("SPUBLISH", lost, "back")
+        assert subscriber.read() == ["smessage", lost, "back"]
 
     def test_LeaderThatStopsInOrder_CostsNoError(self, new_store):
         store = new_store(2, nodes=3).join()
