@@ -11,6 +11,11 @@ constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
 constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
+// ioredis closes a client for good if +switch-master arrives while it asks a sentinel for the
+// master. After the death of a leader, its question waits for just that moment. So it hears the
+// news later, unless it has reconnected by then, which ends its old subscriptions.
+constexpr Duration kIoredisReconnectTime = std::chrono::seconds(2);
+
 frontend::Settings sentinel_settings(const Options& options) {
   frontend::Settings settings = make_settings(options);
   settings.password = options.sentinel_password;
@@ -52,23 +57,44 @@ void Sentinel::publish_changes(Instant now) {
   if (node_.link == frontend::Link::kElecting) return;
   frontend::SentinelView view = frontend::view_as_sentinel(services_);
   if (!view.has_master) view.leader = published_.leader;
-  const std::string& name = settings_.sentinel_name;
-  std::set<std::string> hosts;  // see SentinelView::seen_at()
-  if (!events_between(published_, view, name).empty()) {
-    clients_.for_each([&](const frontend::ClientState& client, const auto& /*load*/) {
-      hosts.insert(client.local_host());
-    });
-  }
-  for (const std::string& host : hosts) {
-    for (auto& [channel, text] :
-         events_between(published_.seen_at(host), view.seen_at(host), name)) {
-      clients_.publish(now, {.channel = std::move(channel), .text = std::move(text)}, &host);
-    }
+  if (!events_between(published_, view, settings_.sentinel_name).empty()) {
+    plan_announcements(now, view);
+    announce_what_is_due(now);
   }
   published_ = std::move(view);
 }
 
+void Sentinel::plan_announcements(Instant now, const frontend::SentinelView& view) {
+  const auto* former = view.find(published_.leader);
+  if (view.leader != published_.leader && former != nullptr && !former->state.is_up) {
+    ioredis_waits_until_ = now + kIoredisReconnectTime;
+  }
+  // For the hosts, see SentinelView::seen_at().
+  std::map<std::pair<Instant, std::string>, std::set<std::uint64_t>> audiences;
+  clients_.for_each([&](const frontend::ClientState& client, const auto& /*load*/) {
+    const bool waits = now < ioredis_waits_until_ && client.lib_name.starts_with("ioredis");
+    audiences[{waits ? ioredis_waits_until_ : now, client.local_host()}].insert(client.id);
+  });
+  for (auto& [audience, clients] : audiences) {
+    const auto& [due, host] = audience;
+    auto events =
+        events_between(published_.seen_at(host), view.seen_at(host), settings_.sentinel_name);
+    announcements_.emplace(due, Announcement{std::move(events), std::move(clients)});
+  }
+}
+
+void Sentinel::announce_what_is_due(Instant now) {
+  while (!announcements_.empty() && announcements_.begin()->first <= now) {
+    Announcement next = std::move(announcements_.extract(announcements_.begin()).mapped());
+    for (auto& [channel, text] : next.events) {
+      clients_.publish(now, {.channel = std::move(channel), .text = std::move(text)},
+                       &next.clients);
+    }
+  }
+}
+
 void Sentinel::end_turn(Instant now) {
+  announce_what_is_due(now);
   for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
     clients_.end_login_delay(now, client);
   }
@@ -78,7 +104,8 @@ void Sentinel::end_turn(Instant now) {
 
 Instant Sentinel::next_deadline() const {
   if (clients_.has_work()) return {};
-  return std::min(clients_.next_deadline(), shared_.login_delays.next_deadline());
+  const Instant next = std::min(clients_.next_deadline(), shared_.login_delays.next_deadline());
+  return announcements_.empty() ? next : std::min(next, announcements_.begin()->first);
 }
 
 }  // namespace holdfast::node

@@ -1,5 +1,9 @@
 #pragma once
 
+#include <map>
+#include <set>
+#include <vector>
+
 #include "frontend/core/sentinel_view.hpp"
 #include "node/exchange/peer_questions.hpp"
 
@@ -23,6 +27,14 @@ class Sentinel final : private frontend::LocalReplica {
   Instant next_deadline() const;
 
  private:
+  struct Announcement {
+    std::vector<frontend::SentinelEvent> events;
+    std::set<std::uint64_t> clients;
+  };
+
+  void plan_announcements(Instant now, const frontend::SentinelView& view);
+  void announce_what_is_due(Instant now);
+
   void submit(replica::RequestKey key, const frontend::Request& request) override;
   void cancel_write(replica::RequestKey /*key*/) override {}
   replica::Status status() const override { return node_.replica.status(); }
@@ -39,6 +51,8 @@ class Sentinel final : private frontend::LocalReplica {
   Clients clients_{settings_, services_};
   frontend::NodeServices services_;
   frontend::SentinelView published_;
+  std::multimap<Instant, Announcement> announcements_;  // by when they are due
+  Instant ioredis_waits_until_;
 };
 
 }  // namespace holdfast::node

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import time
 
 import pytest
 from redis.sentinel import Sentinel
@@ -75,6 +76,16 @@ class Failover:
         assert (str(leader.port), "s_down,slave,disconnected") in [(one["port"], one["flags"]) for one in replicas]
         assert cluster_port(leader) not in [node[1] for slots in follower.ask("CLUSTER", "SLOTS") for node in slots[2:]]
         assert "slave,fail" in follower.ask("CLUSTER", "NODES")
+
+    def test_leader_killed_ioredis_has_time_to_reconnect_before_it_hears_of_it(self, cluster):
+        leader, follower, _ = cluster.leader_first()
+        wait_until("the leader's name", lambda: master_port(follower) == leader.port)
+        listener = follower.connect(port=follower.ports["sentinel"])
+        listener.must_all(["CLIENT SETINFO LIB-NAME ioredis", "SUBSCRIBE +switch-master"])
+        begin = time.monotonic()
+        leader.kill()
+        assert listener.read()[2].split()[2] == str(leader.port)
+        assert time.monotonic() - begin >= 2
 
     @started_with("--enable-fault-injection", steady=False)
     def test_leader_cut_off_it_says_so_and_clients_go_elsewhere(self, shape, cluster, cleanup):

@@ -247,7 +247,7 @@ void Clients::close_all() {
 }
 
 void Clients::publish(Instant now, const replica::Notice::Published& message,
-                      const std::string* local_host) {
+                      const std::set<std::uint64_t>* only) {
   using Kind = frontend::Subscriptions::Kind;
   const std::string& channel = message.channel;
   const Kind kind = message.is_sharded ? Kind::kShardChannel : Kind::kChannel;
@@ -264,7 +264,7 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
     const frontend::ClientState& state = client.connection_.state();
     if (state.is_guest && (!is_of_slot || message.shard)) return;
     if (state.takes_one_shard() && is_of_slot && message.shard) return;
-    if (local_host != nullptr && client.connection_.state().local_host() != *local_host) return;
+    if (only != nullptr && !only->contains(state.id)) return;
     if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
       pattern_parts[1] = *pattern;
       of_pattern = frontend::Push(pattern_parts, share);

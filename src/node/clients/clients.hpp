@@ -73,9 +73,9 @@ class Clients final : public frontend::ConnectedClients {
   void close_all();
 
   // Sends a message of a channel to those that have subscribed to it.
-  // With `local_host`, only clients that have connected to that host get it.
+  // With `only`, it is just for the clients with these ids.
   void publish(Instant now, const replica::Notice::Published& message,
-               const std::string* local_host = nullptr);
+               const std::set<std::uint64_t>* only = nullptr);
   // Whether the client's last transaction has changed its subscriptions.
   bool changes_subscriptions(std::uint64_t id) const;
   // Tells the clients that may have these keys in their caches that they have changed.
