@@ -108,11 +108,11 @@ void ShardArchivers::look_at_endpoints() {
 // Returns the cluster that may get the password at this address, or zero for any. Beside the first
 // one that was met, only a shard can belong to the store.
 std::uint64_t ShardArchivers::expected_at(const Address& address) {
-  constexpr auto kAnswerTime = std::chrono::seconds(3);
+  constexpr auto kProbeTime = std::chrono::seconds(3);
   if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
   try {
-    Link link(environment_, {address, {.tls = endpoints_.access.tls}}, kAnswerTime);
-    const resp::Value id = link.call({"RAFT", "ID"}, kAnswerTime);
+    Link link(environment_, {address, {.tls = endpoints_.access.tls}}, kProbeTime);
+    const resp::Value id = link.call({"RAFT", "ID"}, kProbeTime);
     return client::shard_in(id) ? client::cluster_id_in(id).value_or(first_met_) : first_met_;
   } catch (const LinkLost&) {
     return first_met_;
