@@ -63,6 +63,8 @@ def first_difference(ports, count, seed, rewrite=list):
     """Returns a description of the first command that the two nodes execute differently, or None."""
     dice = random.Random(seed)
     with Connection(ports[0]) as one, Connection(ports[1]) as other:
+        for node in (one, other):
+            status(node)  # from now on, the node keeps the connection even while it has no leader
         names = sorted(set(known_names(one)) & set(known_names(other)))
         for node in (one, other):
             node.ask("HELLO", "3")

@@ -5,7 +5,7 @@ import functools
 import pytest
 
 from differential import corpus
-from harness import Cluster, Error, free_port, wait_until
+from harness import STEADY, Cluster, Error, free_port, wait_until
 from harness.marks import WITH_SHARDS, not_in, shapeless
 from upgrade import earlier
 from upgrade.load import Load
@@ -109,7 +109,7 @@ def test_downgrade_while_an_old_node_is_left_loses_no_write(start, old, holdfast
 
 @shapeless("the log is the same in all shapes")
 def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, holdfast):
-    with Cluster(old, 2, ["--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
+    with Cluster(old, 2, [*STEADY, "--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
         node = cluster[1]
         change_version(node, holdfast)
         client, log = node.connect(), node.data / "log"
@@ -169,7 +169,7 @@ def test_downgrade_after_new_rules_are_in_force_is_refused(start, old, holdfast)
 @shapeless("it compares what two replicas have executed, also for commands that span slots")
 def test_both_versions_execute_commands_alike(old, holdfast):
     """If this fails, a command has changed without a new version of the rules: see CONTRIBUTING.md."""
-    with Cluster(old, 2, ["--max-value-bytes=1048576"]) as cluster:
+    with Cluster(old, 2, [*STEADY, "--max-value-bytes=1048576"]) as cluster:
         await_newest_rules(cluster)
         released_rules = rules(cluster)
         change_version(cluster[2], holdfast)
