@@ -31,7 +31,7 @@ class SlotCopier {
   // because their kept versions take ever more memory meanwhile.
   bool is_behind() const { return large_.is_refreshing(); }
 
-  // What the next round would have to send. To find out may take some milliseconds.
+  // The backlog is what the next round would send. Computing it may take some milliseconds.
   struct Backlog {
     std::uint64_t bytes = 0;
     std::string largest_key = {};
