@@ -1,6 +1,7 @@
 """An import takes only some of the keys."""
 
 import os
+import re
 import struct
 
 from harness import wait_until
@@ -44,8 +45,9 @@ class Filters:
         exported = target.shape.tool.must("export", binary=True)
         client.must_all(["FLUSHALL"])
         target.set("live:text live:list live:stream", "new")
-        for _ in range(2):
-            target.load(exported, "--only-missing")
+        for kept in (3, 6):
+            output = target.load(exported, "--only-missing")
+            assert sum(map(int, re.findall(r"(\d+) keys exist already", output))) == kept
             assert target.values("live:text live:list live:stream lost:text") == [b"new", b"new", b"new", b"old"]
             assert client.do_all(["TTL live:list", "LLEN lost:list", "PEXPIRETIME lost:list", "DBSIZE"]) == [
                 -1, 2000, LATER, 6]

@@ -38,10 +38,12 @@ struct Place {
   std::string_view file = {};  // empty if there is only one
   std::uint64_t number = 0;    // of the command, from one; zero in a snapshot
   std::uint64_t offset = 0;
-  std::uint32_t count = 0;  // of the input's commands and keys that end here
+  std::uint32_t count = 0;    // of the input's commands and keys that end here
+  bool may_keep_key = false;  // the command of --only-missing that does nothing if its key exists
 
   // The same place for a command that the import adds by itself.
   Place uncounted() const { return {file, number, offset}; }
+  Place keeping_key() const { return {file, number, offset, count, true}; }
   std::string text() const {
     return (file.empty() ? "" : std::string(file) + ", ") +
            (number == 0 ? "" : "command " + std::to_string(number) + " at ") + "offset " +

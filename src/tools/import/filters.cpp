@@ -190,7 +190,7 @@ void OnlyMissing::add(const Place& place, Args args) {
   std::vector<std::string_view> words(args.begin(), args.end());
   if (!goes_on && name == "set") {
     words.emplace_back("NX");
-    return next_.add(place, words);
+    return next_.add(place.keeping_key(), words);
   }
   begin_key(args[at]);
   place_ = place;
@@ -203,7 +203,8 @@ void OnlyMissing::add(const Place& place, Args args) {
 void OnlyMissing::end_key(bool is_whole) {
   const auto key = std::exchange(key_, std::nullopt);
   if (!key || !std::exchange(has_value_, false)) return;
-  if (is_whole || may_end_) next_.add_words(place_.uncounted(), {"RENAMENX", temporary_, *key});
+  if (is_whole || may_end_)
+    next_.add_words(place_.uncounted().keeping_key(), {"RENAMENX", temporary_, *key});
   next_.add_words(place_.uncounted(), {"UNLINK", temporary_});
 }
 

@@ -60,6 +60,10 @@ int Importer::run(const std::function<void()>& produce) {
     }
   } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the session expires by itself
   }
+  if (kept_keys_ > 0) {
+    environment_.notice(fmt::format("{}{} keys exist already, and were left as they are",
+                                    label_of(pipeline_.cluster()), kept_keys_));
+  }
   const std::chrono::duration<double> taken = environment_.now() - begin;
   environment_.print(fmt::format("{}{} commands answered in {:.1f} s, {} errors\n",
                                  label_of(pipeline_.cluster()), answered_, taken.count(), errors_));
@@ -258,6 +262,7 @@ void Importer::report(Pipeline::Writes writes) {
   answered_ += count_in(writes);
   for (const Pipeline::Write& write : writes) {
     for (const Pipeline::Command& command : write.commands) {
+      if (command.place.may_keep_key && command.is_declined) ++kept_keys_;
       if (!command.error.empty())
         report_error(command.place.text() + ": " + with_remedy(without_secrets(command.error)));
     }

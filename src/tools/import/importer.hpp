@@ -71,6 +71,7 @@ class Importer : public Destination, Pipeline::Guard {
   std::optional<std::uint64_t> tied_from_;
   std::uint64_t answered_ = 0;
   std::uint64_t errors_ = 0;
+  std::uint64_t kept_keys_ = 0;
   std::optional<std::string> stopped_;  // why nothing more can be sent
 };
 

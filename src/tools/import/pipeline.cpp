@@ -17,6 +17,14 @@ bool has_role(const Pipeline::Command* command, Role role) {
   return command != nullptr && command->role == role;
 }
 
+void take_result(Pipeline::Command* command, const resp::Value& result) {
+  if (command == nullptr) return;
+  if (const std::string* error = error_in(result)) command->error = *error;
+  const auto* number = std::get_if<std::int64_t>(&result.value);
+  command->is_declined =
+      number != nullptr ? *number == 0 : std::holds_alternative<resp::Value::Null>(result.value);
+}
+
 // Gives the errors in a reply, also those in the results of EXEC, to their commands. Returns true
 // if the outcome is unknown.
 bool take_reply(Pipeline::Step& step, const resp::Value& reply) {
@@ -30,14 +38,14 @@ bool take_reply(Pipeline::Step& step, const resp::Value& reply) {
     if (row.is_passing() && step.passing_error.empty()) step.passing_error = *error;
     return row.executed == resp::ErrorRow::Executed::kPerhaps;
   }
+  take_result(command, reply);
   if (!is_exec) return false;
   if (command != nullptr && std::holds_alternative<resp::Value::Null>(reply.value)) {
     command->error = "the transaction was not executed, because a watched key changed";
   }
   const auto& results = items_in(reply);
   for (std::size_t back = 1; back <= std::min(results.size(), at); ++back) {
-    const std::string* error = error_in(results[results.size() - back]);
-    if (error != nullptr && step.sent[at - back] != nullptr) step.sent[at - back]->error = *error;
+    take_result(step.sent[at - back], results[results.size() - back]);
   }
   return false;
 }

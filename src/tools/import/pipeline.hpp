@@ -25,7 +25,8 @@ class Pipeline {
     std::uint32_t database = 0;
     Role role = Role::kPlain;
     std::string request = {};
-    std::string error = {};  // of the latest attempt
+    std::string error = {};    // of the latest attempt
+    bool is_declined = false;  // the latest result is null or zero
   };
   struct Write {
     std::vector<Command> commands = {};
