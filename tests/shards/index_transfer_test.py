@@ -29,6 +29,8 @@ def expect_searches(nodes, alias="current"):
 @pytest.mark.parametrize("shards", [1, 2])
 def test_Backup_HasThemForEachKindOfRestore(new_store, holdfast, cleanup, tmp_path, shards):
     indexed(new_store(shards).join()).tool.must("backup", backup := tmp_path / "backup")
+    assert holdfast.must("verify", backup).count("indexes       2\n") == shards
+    assert holdfast.must("verify", backup, "--json").count('"search_indexes":2') == shards
     expect_searches(new_store(shards, restore=[backup]).join().nodes)
     merged = cleanup.push(Cluster(holdfast, 1))
     holdfast.must("restore", backup, "--id=1", "--data", merged[1].data)
@@ -38,7 +40,8 @@ def test_Backup_HasThemForEachKindOfRestore(new_store, holdfast, cleanup, tmp_pa
     do(running[1][1].connect(), "FT.CREATE own SCHEMA n TAG")
     assert "indexes" in running.tool.run("restore", backup).stderr
     do(running[1][1].connect(), "FT.DROPINDEX own")
-    running.tool.must("restore", backup)
+    done = running.tool.run("restore", backup)
+    assert done.returncode == 0 and "2 search indexes" in done.stderr, done.stderr
     expect_searches(running.nodes)
 
 

@@ -20,6 +20,7 @@ namespace {
 struct Sums {
   std::uint64_t key_bytes = 0;
   std::uint64_t value_bytes = 0;
+  std::size_t indexes = 0;  // all shards have the same
 };
 
 std::string hex16(std::uint64_t number) {
@@ -46,6 +47,7 @@ std::string summary_text(const std::string& path, const BackupSummary& backup, c
   row("keys", fmt::format("{} ({} bytes)", backup.state.keys, sums.key_bytes));
   row("values", fmt::format("{} bytes", sums.value_bytes));
   row("sessions", std::to_string(backup.state.sessions));
+  if (sums.indexes > 0) row("indexes", std::to_string(sums.indexes));
   row("cluster time", time_text(backup.state.cluster_time_ms));
   row("file", fmt::format("{} bytes", backup.file_bytes));
   return lines;
@@ -66,6 +68,7 @@ boost::json::object summary_json(const std::string& path, const BackupSummary& b
   object["key_bytes"] = sums.key_bytes;
   object["value_bytes"] = sums.value_bytes;
   object["sessions"] = backup.state.sessions;
+  object["search_indexes"] = sums.indexes;
   object["cluster_time_ms"] = backup.state.cluster_time_ms;
   return object;
 }
@@ -180,7 +183,7 @@ void verify_file(Environment& environment, const std::string& path, VerifyReport
   // The snapshot of one node is not meant to have the other shards.
   const bool is_whole = store.missing().empty() || !has_parts(input.file());
   for (const StoreBackup::Part& part : store.parts()) {
-    Sums sums;
+    Sums sums{.indexes = store.indexes().all().size()};
     const auto add = [&](std::uint32_t, const kv::Pair& pair) {
       if (pair.is_complete) sums.key_bytes += pair.key.size();
       sums.value_bytes += pair.value.size();

@@ -129,6 +129,7 @@ class LiveRestore {
       throw unfinished(failure);
     }
     warn_of_numbers(environment_, store.header(), options.long_numbers);
+    mention_indexes(environment_, store.header());
     environment_.print(fmt::format(
         "restored {} keys, {} sessions and {} users into {}\n", store.header().keys,
         store.sessions_for(slots_except({})).size(), catalog.users.all().size(),

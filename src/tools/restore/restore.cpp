@@ -37,6 +37,7 @@ BackupSummary restore_file(Environment& environment, storage::File& file, const 
                                    storage::new_identity(options.id, folder),
                                    options.long_numbers));
   warn_of_numbers(environment, backup.state, options.long_numbers);
+  mention_indexes(environment, backup.state);
   environment.print(fmt::format("node {} in {}: {} keys and {} sessions, as of entry {}\n",
                                 options.id.value(), options.data, backup.state.keys,
                                 backup.state.sessions, backup.file.meta.last.index.value()));
@@ -135,6 +136,14 @@ void restore_any(Environment& environment, RestoreOptions options) {
 }
 
 }  // namespace
+
+void mention_indexes(Environment& environment, const kv::StateHeader& state) {
+  kv::IndexDefinitions indexes;
+  if (!indexes.restore(state.indexes) || indexes.empty()) return;
+  environment.notice(
+      fmt::format("the backup has {} search indexes, which each node builds from the keys",
+                  indexes.all().size()));
+}
 
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers) {
   kv::KnownNumber known{state.revision_floor, state.cluster_time_ms};

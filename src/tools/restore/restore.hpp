@@ -33,5 +33,7 @@ int abort_restore(Environment& environment, const Endpoints& endpoints);
 
 // Warns unless new revisions are both short and above all earlier ones.
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
+// Says how many search indexes were restored, if there are any.
+void mention_indexes(Environment& environment, const kv::StateHeader& state);
 
 }  // namespace holdfast::tools
