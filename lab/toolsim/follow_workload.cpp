@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "kv/core/import_state.hpp"
 #include "tools/import/import.hpp"
 #include "toolsim/redis_source.hpp"
 #include "toolsim/workloads.hpp"
@@ -199,6 +200,25 @@ void prepare_for_follow(Plan& plan, Rng& rng) {
   plan.add_faults(FaultKind::kSourceFails, 3, 4s, rng);
 }
 
+// An import that was killed has left expiries in the far future. `holdfast import --end` must
+// release each of them, whenever their slots move.
+void end_during_moves(World& world, const client::Words& keys) {
+  constexpr std::uint64_t kExpiryMs = 9'000'000'000'000;
+  for (int round = 0; round < 4; ++round) {
+    for (const std::string& key : keys)
+      world.insist({"SET", key, "v", "PXAT", std::to_string(kv::kKeyShift.added_ms + kExpiryMs)});
+    for (const std::string& key : keys)
+      world.moves().plan(key, world.other_than(world.moves().owner_of(key)));
+    world.tools().demand_success(
+        "end", world.tools().run("end", Tools::on_store(tools::importing::end_import)));
+    for (const std::string& key : keys) {
+      if (client::number_in(world.insist({"PEXPIRETIME", key})) != kExpiryMs)
+        throw World::Violation("import --end reports success, but holds the expiry of " + key);
+    }
+    world.run_for(6s);  // the tool's hold on the slots ends
+  }
+}
+
 // `holdfast import URL` copies the keys once, while their slots move. Without faults, it must
 // succeed although a move has just begun.
 void copy_during_moves(World& world) {
@@ -221,6 +241,7 @@ void copy_during_moves(World& world) {
     if (!stored.starts_with(before[key]) || !source->value(key).starts_with(stored))
       throw World::Violation("an import reports success, but has not copied the key " + key);
   }
+  end_during_moves(world, keys);
 }
 
 }  // namespace

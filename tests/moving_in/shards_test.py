@@ -189,6 +189,12 @@ class IntoShards:
         output_of(store[2].tool, "import", "--end")
         assert (phases_of(store), strings_of(store)) == (["none", "none"], {a: "1"})
 
+    def test_SlotMovesDuringAComparisonThatMayNotHoldIt_NoSuccessIsReported(self, source, store, keys):
+        source.client.must_all([["SET", keys[0], 1]])
+        store[1][1].connect().must_all([["SET", keys[0], 1], "ACL SETUSER default -shard|hold"])
+        with Proxy(source.port, b"SCAN", lambda: store.move(slot_of(keys[1]), 1)) as line:
+            assert "slots have moved" in output_of(store.tool, "compare", line.url, code=1)
+
     def test_RequestsThatSpanSlots_AreNamedWithTheirRemedies(self, source, store):
         follower = follow(store, source)
         source.client.must_all(["MSET {t}a 1 {t}b 2", "SELECT 1", "MSET x 1 y 2", "SELECT 0", "MSET a 1 b 2",

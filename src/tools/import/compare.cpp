@@ -253,7 +253,9 @@ int compare(Environment& environment, const Server& server, Cluster& cluster,
   connect(cluster);  // a cluster that is down is reported at once
   TargetShards shards(environment, cluster);
   shards.hold_slots(environment);
-  return Comparison(environment, source, shards, options.databases).run();
+  const int exit_code = Comparison(environment, source, shards, options.databases).run();
+  shards.require_unmoved_slots();
+  return exit_code;
 }
 
 }  // namespace holdfast::tools::importing

@@ -381,7 +381,9 @@ int end_import(Environment& environment, Cluster& cluster) {
         "The import has ended. The cluster keeps what it has got, and takes writes again.\n");
     return 0;
   }
+  shards.hold_slots(environment);
   for (Cluster& shard : shards) release_held_deadlines(shard);
+  shards.require_unmoved_slots();
   environment.print("The cluster follows no server, and no expiry is held back any more.\n");
   return 0;
 }

@@ -23,6 +23,13 @@ std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts a
   });
 }
 
+// Only a shard itself is sure to know its newest slots.
+SlotSet ask_for_own_slots(Cluster& shard) {
+  const auto map = ask_for_present_map(shard, {});
+  const auto* own = map ? map->find(shard.shard()) : nullptr;
+  return own == nullptr ? SlotSet() : own->slots;
+}
+
 TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry, Attempts attempts) {
   if (!entry.group().cluster()) entry.run({}, [](Cluster::Node&) {});
   const std::optional<client::ShardMap> map = ask_for_present_map(entry, attempts);
@@ -58,7 +65,6 @@ TargetShards::Layout TargetShards::layout() {
   return layout;
 }
 
-// Only a shard itself is sure to know its newest slots.
 void TargetShards::hold_slots(Environment& environment) {
   if (size() == 1) return;
   std::vector<Cluster*> all(size());
@@ -66,13 +72,18 @@ void TargetShards::hold_slots(Environment& environment) {
   hold_ = SlotHold(environment, all);
   SlotSet unowned{SlotSpan()};
   for (std::size_t at = 0; at < size(); ++at) {
-    const auto map = ask_for_present_map(clusters_[at], {});
-    const auto* own = map ? map->find(clusters_[at].shard()) : nullptr;
-    slots_[at] = own == nullptr ? SlotSet() : own->slots;
+    slots_[at] = ask_for_own_slots(clusters_[at]);
     unowned.remove(slots_[at]);
   }
   if (!unowned.empty())
     throw Failure("slots are moving; try again when `holdfast shard` has ended");
+}
+
+void TargetShards::require_unmoved_slots() {
+  if (size() == 1 || std::ranges::equal(clusters_, slots_, {}, ask_for_own_slots)) return;
+  throw Failure(
+      "slots have moved meanwhile, so keys may have been missed; try again when `holdfast shard` "
+      "has ended");
 }
 
 std::size_t TargetShards::owner_of_slot(std::uint16_t slot) const {

@@ -26,6 +26,10 @@ class TargetShards {
   Layout layout();
   // Pauses all moves while this object exists, and learns where the slots have come to rest.
   void hold_slots(Environment& environment);
+  // Throws Failure if a shard has other slots than hold_slots() has found. A hold needs a
+  // permission, and ends if the tool stalls, so a scan of the shards must be followed by this
+  // check.
+  void require_unmoved_slots();
 
   std::size_t size() const { return clusters_.size(); }
   Cluster& operator[](std::size_t shard) { return clusters_[shard]; }
