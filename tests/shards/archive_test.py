@@ -176,6 +176,14 @@ def test_ShardIsReplaced_EarlierMomentsStayAndTheGapIsNamed(store, archive, hold
     assert archive.keys_at(gap["to_ms"], "--stop-at-damage") == 101
 
 
+def test_OtherClustersHaveTheAddressesOfAllShards_TheArchiverEnds(store, archive):
+    for shard in store:
+        shard[1].wipe()
+    for shard in store:
+        shard.launch()
+    assert "needs a new archive" in archive.archiver.finish(1)
+
+
 def test_ShardIsPutBackAndGoesOn_TheArchiveHasBothOfItsHistories(store, archive, tmp_path):
     node = store[2][1]
     store[2].kill()

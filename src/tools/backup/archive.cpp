@@ -219,8 +219,10 @@ void Archive::check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
 }
 
 std::string describe_gap(const ArchiveLogHeader& header) {
-  return fmt::format("the entries {} to {} are missing, after {}", header.previous.next().value(),
-                     header.first.prev().value(), local_time_text(header.previous_ms));
+  return fmt::format(
+      "the entries {} to {} are missing, after {}", header.previous.next().value(),
+      header.first.prev().value(),
+      header.previous_ms == 0 ? "the start of the archive" : local_time_text(header.previous_ms));
 }
 
 }  // namespace holdfast::tools

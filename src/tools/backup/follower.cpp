@@ -176,12 +176,17 @@ class Archiver {
   }
 
   int stop() {
-    const Instant end = environment_.now() + kStopTime;
+    Instant end = environment_.now() + kStopTime;
     bool is_confirmed = false;
+    bool had_base = archive_.has_base();
     while (!(is_confirmed && archive_.has_base()) && environment_.now() < end) {
       const Copied copied = copy_entries(true);
       is_confirmed = is_confirmed || copied.is_confirmed;
-      if (!archive_.has_base()) bases_.step();
+      if (!archive_.has_base()) {
+        // It takes seconds to be sure of a gap, so the base backup after it gets its own time.
+        if (std::exchange(had_base, false)) end = environment_.now() + kStopTime;
+        bases_.step();
+      }
       if (!copied.is_much && !(is_confirmed && archive_.has_base())) environment_.pause(kPollPause);
     }
     if (!is_confirmed) environment_.notice("the cluster may have later entries");

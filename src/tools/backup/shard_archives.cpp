@@ -15,6 +15,8 @@ namespace {
 constexpr auto kStoreLookInterval = std::chrono::milliseconds(250);
 // A task may notice that its shard has another log before the store says so.
 constexpr auto kFailedTaskGrace = std::chrono::seconds(2);
+// While one shard awaits its replacement, the others may restart or elect a leader.
+constexpr auto kStoreSilenceMax = std::chrono::minutes(1);
 
 std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
   return shard.fields.number("generation");
@@ -79,8 +81,12 @@ void ShardArchivers::look_at_store() {
   for (Running& running : running_ | std::views::values) {
     if (const auto map = ask(running.contact.value())) return follow(running.contact.value(), *map);
   }
+  if (running_.empty()) return look_at_endpoints();
+  const auto is_gone = [](Running& running) { return running.contact.value().group().is_gone(); };
+  if (environment_.now() - answered_at_ < kStoreSilenceMax &&
+      !std::ranges::all_of(running_ | std::views::values, is_gone))
+    return;
   for (Running& running : running_ | std::views::values) running.duty.store_answers = false;
-  if (running_.empty()) look_at_endpoints();
 }
 
 // The addresses may lead to any shards, also to one that the archive does not know yet.
@@ -176,6 +182,7 @@ void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
     std::erase_if(running_,
                   [&](const auto& running) { return map.find(running.first) == nullptr; });
   for (Running& running : running_ | std::views::values) running.duty.store_answers = true;
+  answered_at_ = environment_.now();
 }
 
 void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group group,

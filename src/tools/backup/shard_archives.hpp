@@ -61,6 +61,7 @@ class ShardArchivers {
   Keep keep_;
   std::unique_ptr<storage::Lock> lock_;
   Instant begun_at_;
+  Instant answered_at_;
   std::string trouble_;  // why the last question has failed
   std::map<ShardId, Running> running_;
 };
