@@ -58,7 +58,8 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   for (const Address& address : endpoints_) core().consider(address);
 }
 
-// A silent shard may have given the slot away before it was stopped. The others are asked in turn.
+// A silent shard may have other members by now, or have given the slot away before it was stopped.
+// The other shards are asked in turn.
 ShardRouter::Action ShardRouter::ask_for_map(Instant now) {
   waiting_link_ = link_;
   const ShardMap::Shard& shard = route_.map.shards[maps_asked_++ % route_.map.shards.size()];
@@ -75,6 +76,7 @@ ShardRouter::Action ShardRouter::resume(Instant now) {
   if (!route_.is_map_stale) route_.redirected_to = {};
   const ShardMap::Shard* owner = route_.shard();
   const bool has_left = owner != nullptr && owner->id.value() != link_;
+  if (owner != nullptr && owner->cluster == core().cluster()) core().follow(route_, owner);
   return go_on(now, has_left ? core().leave_to_other_shard() : core().timed_out(now));
 }
 

@@ -65,8 +65,9 @@ INSTANTIATE_TEST_SUITE_P(Of, EachWorkload, testing::ValuesIn(names_of_workloads(
 // with its slot, a read was repeated after later writes whose outcome was unknown, and the log
 // kept overtaking the snapshot of a slow follower. An archiver logged in at a foreign cluster,
 // stopped without a base backup after a gap, and gave up on a store that was silent for seconds.
+// A clerk kept asking the removed members of a shard.
 TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {257, 782, 954, 1012, 1442, 1716, 2552, 2662})
+  for (const std::uint64_t seed : {257, 782, 954, 1012, 1442, 1716, 2552, 2662, 4522, 4538})
     EXPECT_EQ(run(plan_of_seed(seed)).violation, std::nullopt) << "seed " << seed;
 }
 
