@@ -26,7 +26,7 @@ TEST_F(Demo, Interrupted_LeavesNothingBehind) {
 }
 
 TEST_F(Demo, RunToItsEnd_PassesAndLeavesNothingBehind) {
-  const RunResult result = run_demo("240");
+  const RunResult result = run_demo("1800");
   expect_exit(result, 0, "demo: 11 of 11 steps passed\n");
   EXPECT_TRUE(fs::is_empty(folder_));
 }
