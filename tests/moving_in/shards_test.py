@@ -189,10 +189,11 @@ class IntoShards:
         output_of(store[2].tool, "import", "--end")
         assert (phases_of(store), strings_of(store)) == (["none", "none"], {a: "1"})
 
-    def test_SlotMovesDuringAComparisonThatMayNotHoldIt_NoSuccessIsReported(self, source, store, keys):
+    @pytest.mark.parametrize("way", [[1], [1, 2]], ids=["there", "there-and-back"])
+    def test_SlotMovesDuringAComparisonThatMayNotHoldIt_NoSuccessIsReported(self, source, store, keys, way):
         source.client.must_all([["SET", keys[0], 1]])
         store[1][1].connect().must_all([["SET", keys[0], 1], "ACL SETUSER default -shard|hold"])
-        with Proxy(source.port, b"SCAN", lambda: store.move(slot_of(keys[1]), 1)) as line:
+        with Proxy(source.port, b"SCAN", lambda: [store.move(slot_of(keys[1]), to) for to in way]) as line:
             assert "slots have moved" in output_of(store.tool, "compare", line.url, code=1)
 
     def test_RequestsThatSpanSlots_AreNamedWithTheirRemedies(self, source, store):

@@ -47,6 +47,7 @@ Reply describe_shard(const LocalCall& call, ShardId shard) {
   fields.add("generation", status.generation);
   fields.add("backup_tag", status.backup_tag);
   fields.add("answered", status.has_answered ? 1 : 0);
+  fields.add("slots_digest", fmt::format("{:016x}", state.slots.digest_of(shard)));
   return fields.take();
 }
 

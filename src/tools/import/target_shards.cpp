@@ -24,10 +24,11 @@ std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts a
 }
 
 // Only a shard itself is sure to know its newest slots.
-SlotSet ask_for_own_slots(Cluster& shard) {
+TargetShards::OwnSlots ask_for_own_slots(Cluster& shard) {
   const auto map = ask_for_present_map(shard, {});
   const auto* own = map ? map->find(shard.shard()) : nullptr;
-  return own == nullptr ? SlotSet() : own->slots;
+  if (own == nullptr) return {};
+  return {own->slots, own->fields.text("slots_digest")};
 }
 
 TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry, Attempts attempts) {
@@ -71,8 +72,10 @@ void TargetShards::hold_slots(Environment& environment) {
   std::ranges::transform(clusters_, all.begin(), [](Cluster& shard) { return &shard; });
   hold_ = SlotHold(environment, all);
   SlotSet unowned{SlotSpan()};
+  held_.resize(size());
   for (std::size_t at = 0; at < size(); ++at) {
-    slots_[at] = ask_for_own_slots(clusters_[at]);
+    held_[at] = ask_for_own_slots(clusters_[at]);
+    slots_[at] = held_[at].slots;
     unowned.remove(slots_[at]);
   }
   if (!unowned.empty())
@@ -80,7 +83,12 @@ void TargetShards::hold_slots(Environment& environment) {
 }
 
 void TargetShards::require_unmoved_slots() {
-  if (size() == 1 || std::ranges::equal(clusters_, slots_, {}, ask_for_own_slots)) return;
+  const auto is_unmoved = [](Cluster& shard, const OwnSlots& then) {
+    const OwnSlots now = ask_for_own_slots(shard);
+    return now.slots == then.slots &&
+           (now.digest.empty() || then.digest.empty() || now.digest == then.digest);
+  };
+  if (size() == 1 || std::ranges::equal(clusters_, held_, is_unmoved)) return;
   throw Failure(
       "slots have moved meanwhile, so keys may have been missed; try again when `holdfast shard` "
       "has ended");

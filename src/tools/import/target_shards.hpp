@@ -14,6 +14,11 @@ namespace holdfast::tools::importing {
 // a store with one. Not thread-safe: give each task its own, made from layout().
 class TargetShards {
  public:
+  struct OwnSlots {
+    SlotSet slots;
+    std::string digest;  // also changes if a slot leaves and comes back; empty in version 0.4.0
+  };
+
   struct Layout {
     std::vector<client::Group> groups;
     std::vector<SlotSet> slots;
@@ -26,9 +31,8 @@ class TargetShards {
   Layout layout();
   // Pauses all moves while this object exists, and learns where the slots have come to rest.
   void hold_slots(Environment& environment);
-  // Throws Failure if a shard has other slots than hold_slots() has found. A hold needs a
-  // permission, and ends if the tool stalls, so a scan of the shards must be followed by this
-  // check.
+  // Throws Failure if a slot has moved since hold_slots(). A hold needs a permission, and ends if
+  // the tool stalls, so a scan of the shards must be followed by this check.
   void require_unmoved_slots();
 
   std::size_t size() const { return clusters_.size(); }
@@ -58,6 +62,7 @@ class TargetShards {
   std::deque<Cluster> clusters_;
   std::vector<SlotSet> slots_;
   SlotHold hold_;
+  std::vector<OwnSlots> held_;
 };
 
 }  // namespace holdfast::tools::importing
