@@ -23,7 +23,8 @@ struct Route {
   std::optional<Attempt> earlier;
 
   const ShardMap::Shard* shard() const {
-    if (redirected_to) return map.find(redirected_to);
+    // A node that lags may redirect to a shard that was removed.
+    if (const ShardMap::Shard* named = map.find(redirected_to)) return named;
     return slot ? map.owner_of(*slot) : map.find(kHomeShard);
   }
 };

@@ -50,5 +50,15 @@ TEST(ShardRouter, AllKnownNodesOfAShardAreReplaced_TheWaitingCommandReachesTheNe
   EXPECT_EQ(text_in(*result), "new");
 }
 
+TEST(ShardRouter, RedirectToAShardThatWasRemoved_TheMapDecides) {
+  Route route;
+  route.map = ShardMap::of(row({shard_at("1", "home"), shard_at("2", "owner")}));
+  route.slot = 5;
+  route.redirected_to = ShardId(1);
+  EXPECT_EQ(route.shard(), route.map.find(ShardId(1)));
+  route.redirected_to = ShardId(3);
+  EXPECT_EQ(route.shard(), route.map.find(ShardId(2)));
+}
+
 }  // namespace
 }  // namespace holdfast::client::router_test
