@@ -76,6 +76,9 @@ void DeclaredSettings::write_missing() {
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
+  // A new shard records its password at once, because its next start may lack it.
+  const bool is_sharded = machine.shards().is_sharded();
+  may_be_outdated_ |= std::exchange(was_sharded_, is_sharded) != is_sharded;
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;
   if (owes_start_ || must_declare(node_)) {
     declare(declares_password(node_));

@@ -36,6 +36,7 @@ class DeclaredSettings {
   // Until the cluster has declarations, these settings are to be written as by CONFIG SET.
   std::set<std::string> to_configure_;
   bool may_be_outdated_ = true;  // the recorded lines are not looked at in every turn
+  bool was_sharded_ = false;
   Instant comparison_due_;
   std::vector<health::Drift> known_;  // at the last comparison
   bool logs_all_ = true;
