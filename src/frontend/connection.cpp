@@ -232,7 +232,9 @@ bool Connection::announce_move(const Address& address, std::int64_t seconds, std
 
 void Connection::push(Instant now, Push& message, ShardId from) {
   c_.now = now;
-  if (c_.client.closing || c_.out.overflowed || !c_.executor->admits_message(from)) return;
+  if (c_.client.closing || c_.out.overflowed) return;
+  // A later reply could show the change of which this message would have told.
+  if (!c_.executor->admits_message(from)) return drop_output();
   c_.out.put(message, c_.client.protocol);
   close_if_slow();
 }

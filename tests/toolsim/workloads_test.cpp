@@ -67,7 +67,8 @@ INSTANTIATE_TEST_SUITE_P(Of, EachWorkload, testing::ValuesIn(names_of_workloads(
 // stopped without a base backup after a gap, and gave up on a store that was silent for seconds.
 // A clerk kept asking the removed members of a shard.
 TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {257, 782, 954, 1012, 1442, 1716, 2552, 2662, 4522, 4538})
+  for (const std::uint64_t seed :
+       {257, 782, 954, 1012, 1442, 1716, 2552, 2662, 4522, 4538, 5864, 5904, 7664})
     EXPECT_EQ(run(plan_of_seed(seed)).violation, std::nullopt) << "seed " << seed;
 }
 

@@ -39,6 +39,10 @@ class Subscriptions {
   bool has_own_clients() const { return clients_.size() > far_clients_ || !pending_.empty(); }
   bool has(std::uint64_t client, Kind kind, std::string_view name) const;
   bool has_client(std::uint64_t client) const { return clients_.contains(client); }
+  // Whether the client's replies have their places among messages.
+  bool is_own_listener(std::uint64_t client) const {
+    return !empty() && !is_far_client(client) && (has_client(client) || is_pending(client));
+  }
   Counts counts_of(std::uint64_t client) const;
   Names names_of(std::uint64_t client, Kind kind) const;
   // The memory that the client's subscriptions take. What the clients of a name share counts for

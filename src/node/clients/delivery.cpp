@@ -44,6 +44,11 @@ bool Delivery::deliver(Instant now, Results& results) {
   while (results.noticed == results.notices.size() || notify_clients(now, results)) {
     if (results.completed == results.completions.size()) return true;
     if (clients_.is_congested()) return false;
+    const std::uint64_t client = results.completions[results.completed].key.client;
+    FarClients* const far = clients_.far_clients();
+    awaits_shard_ =
+        shared_.subscriptions.is_own_listener(client) && far != nullptr && !far->may_publish();
+    if (awaits_shard_) return false;
     clients_.complete(now, std::move(results.completions[results.completed++]));
   }
   return false;

@@ -19,7 +19,7 @@ class FarClients {
   virtual void note(const replica::Notice& notice) = 0;
   virtual void add_interest(kv::ApplyEvents::Interest& interest) const = 0;
   virtual bool is_idle() const = 0;
-  // Whether the next message of this node's log may be delivered; see MoveOrder.
+  // Whether this node's next message, or reply to a subscriber, may be delivered; see MoveOrder.
   virtual bool may_publish() = 0;
 };
 

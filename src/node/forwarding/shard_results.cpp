@@ -20,7 +20,8 @@ void ShardResults::deliver(Instant now, ShardId shard, Queue& results) {
   broadcast();
 }
 
-// A transaction that subscribes has its place among the messages, and its own follow it at once.
+// A reply to a subscriber has its place among the messages. So has a transaction that subscribes,
+// and its own messages follow it at once.
 bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   if (const auto* message = std::get_if<forwarded::Published>(&result)) {
     if (clients_.changes_subscriptions(message->client)) return false;
@@ -28,7 +29,8 @@ bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   }
   const auto* answer = std::get_if<forwarded::Answer>(&result);
   const bool subscribes =
-      answer != nullptr && clients_.services().shared.subscriptions.is_pending(answer->key.client);
+      answer != nullptr &&
+      clients_.services().shared.subscriptions.is_own_listener(answer->key.client);
   return (clients_.is_congested() && !std::holds_alternative<forwarded::Changed>(result)) ||
          (subscribes && !may_publish(shard, slots_[shard]));
 }
