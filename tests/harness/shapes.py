@@ -30,6 +30,7 @@ OWNER = 3
 
 class Shape(Servers):
     entry: Node  # where the test connects; known after the start
+    move_options: tuple[str, ...] = ("--allow-eviction",)  # of the moves that run beside the test
 
     def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, steady: bool = True,
                  sizes: Iterable[int] = (1, 1, 3), **setup: Any) -> None:
@@ -78,7 +79,7 @@ class Shape(Servers):
         for node in self.nodes:
             node.await_answer("EXISTS", "k")
         if self.name == "moving":
-            self._mover = Mover(self.store)
+            self._mover = Mover(self.store, self.move_options)
             self.await_move()
 
     def connect(self, **options: Any) -> Client:
@@ -100,10 +101,10 @@ class Shape(Servers):
         """Within this block, `cluster` has all slots, and none of them moves."""
         was_moving = self._stop_moving()
         if was_moving:
-            self._gather_slots("--allow-eviction")
+            self._gather_slots(*self.move_options)
         yield
         if was_moving:
-            self._mover = Mover(self.store)
+            self._mover = Mover(self.store, self.move_options)
 
     def _gather_slots(self, *options: str) -> None:
         self.store.move(ALL_SLOTS, OWNER, *options)
@@ -118,9 +119,10 @@ class Shape(Servers):
 class Mover(contextlib.ExitStack):
     """Moves all slots from shard to shard until it is closed. It repeats a move that a fault of the test has ended."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: Store, options: tuple[str, ...]) -> None:
         super().__init__()
         self._store = store
+        self._options = options
         self._targets = itertools.cycle(list(store.shards))
         self._target = next(self._targets)
         self._moves = 0
@@ -133,7 +135,7 @@ class Mover(contextlib.ExitStack):
         wait_until("a move of all slots", lambda: self._moves >= wanted)
 
     def _move(self) -> None:
-        with self._store.tool.start("shard", "move", ALL_SLOTS, "--to", self._target, "--allow-eviction") as command:
+        with self._store.tool.start("shard", "move", ALL_SLOTS, "--to", self._target, *self._options) as command:
             while command.is_running():
                 if self._is_closing.wait(0.01):
                     return

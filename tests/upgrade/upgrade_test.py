@@ -40,6 +40,7 @@ def start(new_shape, shape_name, commit):
 
     def started(program, **setup):
         shape = new_shape(program=program, **setup)
+        shape.move_options = ()  # 0.4.0 has no --allow-eviction
         for node in shape.nodes:
             if "--id=" in node.options and not shape.has_shards:  # early releases need the id and the list
                 node.options += ["--id=1", f"--cluster=1={node.peer_address}"]
