@@ -36,7 +36,8 @@ def binary(commit):
     """Returns the path of the program. Raises Missing if there is no source to build it from."""
     program = os.path.join(KEPT, commit[:7], "holdfast")
     os.makedirs(os.path.dirname(program), exist_ok=True)
-    with open(program + ".lock", "w") as lock:
+    # One lock is for all releases, because each build may run apt, which fails beside another one.
+    with open(os.path.join(KEPT, "lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         # After an upgrade of Debian, the program may lack its libraries.
         if not os.path.exists(program) or subprocess.run([program, "--version"], capture_output=True).returncode:
