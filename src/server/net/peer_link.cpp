@@ -14,8 +14,8 @@ namespace {
 
 constexpr Duration kPauseMin = std::chrono::milliseconds(50);
 constexpr Duration kPauseMax = std::chrono::seconds(1);
-// An attempt to connect to a reachable peer takes two round trips. If it takes longer than this, it
-// hangs.
+// An attempt to connect to a reachable peer takes two round trips, or three with TLS. If it takes
+// longer than this, it most likely hangs.
 constexpr Duration kHungAfter = std::chrono::seconds(1);
 // A peer answers a hello with a hello and nothing else.
 constexpr std::size_t kAnswerBytesMax = 8192;
@@ -91,6 +91,7 @@ struct PeerLink::Attempt {
   std::unique_ptr<tls::Session> session;  // null: the connection is not encrypted
   asio::steady_timer timer;               // for the pause, then for the timeout of the attempt
   Instant connecting_since;
+  bool is_replacement = false;  // see redial_if_hung()
   std::vector<tcp::endpoint> endpoints;
   Instant up_since;
   std::uint64_t directory = 0;  // the peer's data folder, known when the connection is up
@@ -147,9 +148,11 @@ void PeerLink::redial_if_hung() {
   const bool is_connecting = attempt_->stage == Attempt::Stage::kConnecting ||
                              attempt_->stage == Attempt::Stage::kProving ||
                              attempt_->stage == Attempt::Stage::kAwaitingHello;
-  if (!is_connecting || now() - attempt_->connecting_since < kHungAfter) return;
+  if (!is_connecting || attempt_->is_replacement) return;
+  if (now() - attempt_->connecting_since < kHungAfter) return;
   attempt_->give_up();
   attempt_ = std::make_shared<Attempt>(loop_, *this);
+  attempt_->is_replacement = true;
   pause_ = kPauseMin;
   dial();
 }

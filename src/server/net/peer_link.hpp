@@ -69,7 +69,8 @@ class PeerLink {
   // called when the peer is known to be reachable.
   void dial_now();
   // Replaces an attempt to connect that has taken longer than a second. It may have begun while the
-  // peer could not be reached, and now wait until the kernel repeats its packets.
+  // peer could not be reached, and now wait until the kernel repeats its packets. The new attempt
+  // has the whole timeout, because the line or a machine may just be slow.
   void redial_if_hung();
   // Breaks the connection if it leads to a process with another data folder than this one. The
   // peer was replaced, but its old process still runs.

@@ -133,6 +133,21 @@ TEST_F(PeerLinkTest, ReachablePeerWhileAnAttemptHangs_IsConnectedToAgainAtOnce) 
   EXPECT_TRUE(failures.empty()) << "the link waited for the timeout of the hello";
 }
 
+// Kills: each attempt is replaced after a second, so a slow one never succeeds, and none is logged.
+TEST_F(PeerLinkTest, ReachablePeerAnswersSlowly_TheSecondAttemptHasTheWholeTimeout) {
+  std::vector<tcp::socket> attempts;
+  acceptor.non_blocking(true);
+  while (failures.empty() && attempts.size() < 3) {
+    ErrorCode none_waits;
+    if (auto socket = acceptor.accept(none_waits); !none_waits)
+      attempts.push_back(std::move(socket));
+    link->redial_if_hung();
+    io.run_one_for(std::chrono::milliseconds(10));
+  }
+  ASSERT_EQ(failures.size(), 1);
+  EXPECT_EQ(failures.front().reason, "it does not answer");
+}
+
 TEST_F(PeerLinkTest, InvalidBytesFromThePeer_AreNotReportedAsClosedByThePeer) {
   accept();
   asio::write(peer, asio::buffer(std::string("HTTP/1.1 400 Bad Request\r\n")));
