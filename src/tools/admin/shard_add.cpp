@@ -67,14 +67,19 @@ void check_same_backup(Environment& environment, const ShardedStore& shards,
 void check_requests(Cluster& store, const ListedShard& home) {
   std::vector<Address> addresses = store.group().addresses();
   std::ranges::copy(home.client_addresses(), std::back_inserter(addresses));
+  std::string last_cause;
   for (const Address& address : addresses) {
     const Testimony view = ask_for_view(store, address);
-    if (!view) continue;
+    if (!view) {
+      last_cause = address.to_string() + ": " + view.error().cause;
+      continue;
+    }
     const std::string spanning = health::spanning_requests(*view);
     if (spanning.empty()) return;
     throw Failure(spanning + " With --force, the shard is added all the same");
   }
-  throw Failure("no node tells whether requests span slots; see `holdfast doctor`, or use --force");
+  throw Failure("no node tells whether requests span slots (" + last_cause +
+                "); see `holdfast doctor`, or use --force");
 }
 
 // Each new cluster elects its first node, and shards often share their machines. The store works
