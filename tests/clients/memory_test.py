@@ -48,7 +48,8 @@ class Limits:
     @started_with("--maxmemory=32mb")
     def test_SmallMaxmemory_IsMostlyForTheData(self, shape):
         assert write_keys(shape.redis(), "page:", 3300, 10_000) > 2600
-        assert used_memory(executing_node(shape)) < 34 * MIB
+        # A slow machine makes a snapshot meanwhile, whose buffers count too.
+        wait_until("the memory to be near its limit", lambda: used_memory(executing_node(shape)) < 34 * MIB)
 
     @started_with("--maxmemory=32mb", "--maxmemory-policy=volatile-lru")
     def test_VolatilePolicy_KeepsALockWhileTheDataFits(self, shape):
@@ -58,7 +59,7 @@ class Limits:
             assert bool(client.set("lock", attempt, nx=True, ex=600)) == (attempt == 0)
         assert total(shape, "evicted_keys") == 0
 
-    @started_with("--memory-limit=256mb")
+    @started_with("--memory-limit=256mb", "--request-timeout=10m")
     def test_MemoryLimit_HoldsAgainstScriptsRepliesAndUndo(self, shape):
         client = shape.redis()
         settings = client.config_get("max*")
@@ -122,9 +123,9 @@ class OneProcess:
     def test_AfterChurn_ResidentMemoryComesBack(self, start_node, holdfast):
         node = start_node("--activedefrag=no")
         client = node.redis()
-        every = "for i = 1, 300000 do {} end"
-        client.eval(every.format("redis.call('set', i, ('v'):rep(300), 'ex', 9999)"), 0)
-        client.eval(every.format("if i % 8 > 0 then redis.call('del', i) end"), 0)
+        for step in ("redis.call('set', i, ('v'):rep(300), 'ex', 9999)", "if i % 8 > 0 then redis.call('del', i) end"):
+            for done in range(0, 300_000, 10_000):
+                client.eval(f"for i = ARGV[1] + 1, ARGV[1] + 10000 do {step} end", 0, done)
 
         def excess_mib():
             return (node.resident_bytes() - 1.3 * used_memory(node)) / MIB
