@@ -82,7 +82,8 @@ def test_random_commands_are_executed_again_as_the_first_release_did(first, hold
         assert cluster[1].ask("RAFT", "SNAPSHOT") == "OK"
         assert cluster[2].status()["snapshot_index"] == 0, "the first release has made a snapshot by itself"
         upgrade(cluster, holdfast)
-        assert cluster[2].status()["snapshot_index"] == 0
+        # As one of two voters, it has every committed entry, and so needs no snapshot of node 1.
+        assert "log entries after entry 0, a snapshot up to entry 0," in cluster[2].log()
         expect_one_state(cluster)
 
 
