@@ -82,7 +82,8 @@ def test_AdvertisedAddressDoesNotWorkHere_DoctorDoesNotCallTheShardDown(new_stor
     restart(store[2][1], f"--advertise={HOST}:{free_port()}")
     for nodes in (store.nodes, store[1]):
         wait_until("a warning", lambda: checks(diagnosis(store, *nodes)) == {("no_answer", 2)})
-        assert store[1].tool_at(*nodes).run("doctor").returncode == 3
+        # After the restart, shard 2 counts as down until shard 1 has its next report.
+        wait_until("nothing worse", lambda: store[1].tool_at(*nodes).run("doctor").returncode == 3)
 
 
 def test_ShardIsAddedAndRemoved_LoadBalancersUseItOnlyMeanwhile(new_store):
