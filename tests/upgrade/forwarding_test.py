@@ -48,11 +48,16 @@ class Application:
         self.reads = []  # what was acknowledged before each, and what it has found
         self.heard = {}  # for each connection and kind of message
         self.errors = []
+        self.meets_old_nodes = True
 
     def succeeds(self, replies):
         errors = [reply for reply in replies if isinstance(reply, Error)]
-        self.errors += errors
+        self.errors += itertools.filterfalse(self.is_from_old_node, errors)
         return not errors
+
+    def is_from_old_node(self, error):
+        """A stopping node of 0.4.0 may exit while a write is on its way to it, and nothing can tell the outcome."""
+        return self.meets_old_nodes and error.startswith("UNKNOWN the connection to shard ")
 
     def produce(self, client):
         number = next(self.numbers)
@@ -125,6 +130,8 @@ def test_forwarded_load_loses_and_doubles_nothing(old, holdfast, cleanup, order)
                 change_version(node, holdfast)
             await_newest_rules(store[number])
         await_progress()
+        for application in applications.values():
+            application.meets_old_nodes = False
         change_version(store[1].leader(), holdfast)
         await_progress()
     for application in applications.values():
