@@ -55,7 +55,7 @@ class Import : public TemporaryFolder {
  protected:
   RunResult import_text(const std::string& text) {
     write("commands", text);
-    return run("import " + path("commands") + cluster.endpoints());
+    return run("import " + path("commands") + cluster.endpoints(), "", 600);
   }
   std::string ask_cluster(const std::vector<std::string>& args) {
     auto connection = cluster.connect(1);
