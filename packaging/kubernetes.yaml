@@ -98,7 +98,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.5.0
+          image: holdfast:0.6.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -169,7 +169,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-183800d6
+  name: holdfast-members-44c35e56
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew
@@ -190,7 +190,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: members
-          image: holdfast:0.5.0
+          image: holdfast:0.6.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
