@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Iterator
 
-from harness import STEADY, Client, Cluster, Program, Store
+from harness import Client, Cluster, Program, Store
 
 # These fields of INFO are there only after certain commands or errors.
 VARYING_FIELD = re.compile(r"cmdstat_|errorstat_|latency_percentiles_")
@@ -55,7 +55,7 @@ def printed_fields(tool: Program, name: str, *args: object) -> Iterator[str]:
 
 def offered(program: Program) -> set[str]:
     names = set(flags(program))
-    with Cluster(program, 2, STEADY) as cluster:
+    with Cluster(program, 2) as cluster:
         for role, node in zip(("leader", "follower"), cluster.leader_first()):
             node.await_answer("SET", "k", "v")
             names.update(commands(node.connect()), fields(node.connect(), role))
@@ -63,7 +63,7 @@ def offered(program: Program) -> set[str]:
             names.update(printed_fields(cluster.tool, *call))
         cluster.tool.must("backup", cluster.folder / "backup")  # it shortens the log, so it comes last
         names.update(printed_fields(program, "verify", cluster.folder / "backup"))
-    with Store(program, (1, 1), STEADY) as store:
+    with Store(program, (1, 1)) as store:
         names.update(printed_fields(store.join().tool, "shard status"))
         for command in ("SHARD STATUS", "SHARD MOVES", "CLUSTER SHARDS"):
             names.update(f"{command}: {name}" for name in store[1][1].connect().must(*command.split())[0][::2])

@@ -32,7 +32,7 @@ def test_backup_is_exported_with_values_and_expiries(stored, backup, answers, sh
     shape.tool.must("import", tmp_path / "commands")
     shape.await_move()
     expect_answers([shape.entry], [answer for answer in stored.read(answers)
-                                   if answer[0][0] in ("DBSIZE", "MGET", "PEXPIRETIME")])
+                                   if answer[0][0] in ("DBSIZE", "MGET", "PEXPIRETIME") and len(answer[0]) <= 2])
 
 
 @as_recorded
@@ -74,7 +74,7 @@ class EachRelease:
 
     def test_backup_is_verified(self, stored, holdfast):
         summary = json.loads(holdfast.must("verify", stored / "backup", "--json"))
-        assert summary["sessions"] == 4
+        assert summary["sessions"] == len({question[1] for question, _ in stored.read("one") if question[0] == "ONCE"})
         assert summary["keys"] > 40
 
     def test_backup_is_restored_whole(self, stored):
@@ -173,6 +173,32 @@ class SinceFourthRelease:
         cluster = stored.cluster("three")
         serve(*cluster)
         wait_until("the default", lambda: cluster[2].ask("CONFIG", "GET", "notify-keyspace-events")[1] == "")
+
+
+@as_recorded
+@pytest.mark.parametrize("release", releases_with("refilled"))
+class SinceFifthRelease:
+    """It brought restores into a running store, reused log files, and imports into another database."""
+
+    def test_folder_of_a_restore_into_a_running_node_opens_whole(self, stored):
+        (node,) = stored.cluster("refilled")
+        serve(node)
+        expect_answers([node], stored.read("refilled"))
+        assert node.ask("SET", "next", "v") == "OK"
+        assert 2**40 < node.ask("REVISION", "next") < 10**14
+
+    def test_old_records_of_a_reused_log_file_are_ignored(self, stored):
+        (node,) = stored.cluster("reused")
+        serve(node)
+        expect_answers([node], stored.read("reused"))
+
+    def test_import_keeps_its_target_and_its_examples(self, stored):
+        cluster = stored.cluster("three")
+        serve(*cluster)
+        for node in [*cluster, *stored.restored(stored / "backup")]:
+            state = fields(node.ask("IMPORT", "STATUS"))
+            assert [state[name] for name in ("into-database", "spanning-splittable", "spanning-atomic")] == [
+                2, "MSET", "RENAME"]
 
 
 @as_recorded

@@ -7,7 +7,7 @@ import pytest
 
 from harness import wait_until
 from harness.marks import shapeless
-from releases.stored import continue_archive, expect_answers, expect_whole_archive, fields, releases_with
+from releases.stored import continue_archive, expect_answers, expect_whole_archive, fields, opened, releases_with
 from releases.workload import MOVING, PHASES, TAGS, move_entries
 
 pytestmark = [shapeless("the servers are arranged as those of the release were"),
@@ -18,19 +18,6 @@ HALVES = {1: set(range(8192)), 2: set(range(8192, 16384))}
 @pytest.fixture
 def archive(stored, tmp_path):
     return shutil.copytree(stored / "shards/archive", tmp_path / "archive")
-
-
-def opened(store):
-    """The nodes have new ports, so they must be introduced again. That leaves the plan of moves as it is."""
-    store.start()
-    return store.join("--no-rebalance")
-
-
-def restored(stored, *source):
-    store = stored.store()
-    for number, (node,) in store.shards.items():
-        stored.program.must("restore", *source, "--id=1", f"--shard={number}", f"--data={node.data}")
-    return opened(store)
 
 
 def expect_whole(store, answers, slots=HALVES):
@@ -71,19 +58,19 @@ def test_move_that_was_under_way_ends_by_itself(stored, phase):
 def test_backup_is_verified_and_restored_whole(stored, holdfast):
     parts = json.loads(holdfast.must("verify", stored / "shards/backup", "--json"))["shards"]
     assert [part["keys"] > 10 for part in parts] == [True, True]
-    expect_restored(restored(stored, stored / "shards/backup"), stored.read("shards/settled"))
+    expect_restored(stored.restored_store(stored / "shards/backup"), stored.read("shards/settled"))
 
 
 def test_archive_is_verified_and_restored_to_a_time(stored, archive, holdfast):
     expect_whole_archive(holdfast, archive, shards=2)
     until = f"--until=@{stored.read('shards/moment')['unix_ms']}"
-    expect_restored(restored(stored, archive, until), stored.read("shards/archived"))
+    expect_restored(stored.restored_store(archive, until), stored.read("shards/archived"))
 
 
 def test_archive_is_continued_without_a_gap(stored, archive, holdfast):
     writes = {f"{TAGS[0]}upgraded": archive, f"{TAGS[1]}upgraded": archive / "shard-2"}
     continue_archive(opened(stored.store("shards/settled")).tool, archive, writes)
     expect_whole_archive(holdfast, archive, shards=2)
-    store = restored(stored, archive)
+    store = stored.restored_store(archive)
     assert [store[1][1].ask("GETDEL", key) for key in writes] == ["v", "v"]
     expect_restored(store, stored.read("shards/settled"))

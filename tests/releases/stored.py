@@ -4,7 +4,7 @@ import json
 import shutil
 from pathlib import Path
 
-from harness import STEADY, Cluster, Store, wait_until
+from harness import Cluster, Store, wait_until
 from releases import workload
 
 HERE = Path(__file__).resolve().parent
@@ -37,7 +37,7 @@ class Stored:
 
     def store(self, name=None):
         """Returns two shards that are not started. Without a name, they have no folders."""
-        store = self.cleanup.push(Store(self.program, (1, 1), STEADY))
+        store = self.cleanup.push(Store(self.program, (1, 1)))
         for number in store.shards if name else ():
             self._copy(f"{name}/shard-{number}", store[number])
         return store
@@ -48,6 +48,13 @@ class Stored:
         self.program.must("restore", *source, "--id=1", f"--data={cluster[1].data}")
         serve(*cluster)
         return cluster
+
+    def restored_store(self, *source):
+        """Returns two shards that serve."""
+        store = self.store()
+        for number, (node,) in store.shards.items():
+            self.program.must("restore", *source, "--id=1", f"--shard={number}", f"--data={node.data}")
+        return opened(store)
 
     def _copy(self, name, cluster):
         for node in cluster:
@@ -60,6 +67,12 @@ def serve(*nodes):
         node.start()
     for node in nodes:
         node.await_answer("EXISTS", "k")
+
+
+def opened(store):
+    """The nodes have new ports, so they must be introduced again. That leaves the plan of moves as it is."""
+    store.start()
+    return store.join("--no-rebalance")
 
 
 def fields(reply):

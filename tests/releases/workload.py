@@ -1,5 +1,6 @@
 """The data that tests/releases/record stores, and the questions by which it is recognized."""
 
+import json
 import re
 
 from harness import Client, Node, Store, wait_until, wire
@@ -64,9 +65,21 @@ def write_in_session(node: Client) -> list[Command]:
     session = node.must("SESSION", "OPEN")
     requests = split(f"ONCE {session} 1 INCR counter", f"ONCE {session} 2 APPEND appended !",
                      "MULTI", "INCR counter", "MEMORY USAGE counter", "RANDOMKEY", "RANDOMKEY",
-                     "SCAN 0 COUNT 1000 TYPE ", f"ONCE {session} 3 EXEC")
+                     "SCAN 0 COUNT 1000 TYPE ", f"ONCE {session} 3 EXEC",
+                     f"ONCE {session} 4 JSON.NUMINCRBY lamp:1 $.watts 1")  # this reply differs in RESP2 and RESP3
     send(node, requests)
     return requests
+
+
+def write_runaway(node: Client) -> list[Command]:
+    """Gets a script throttled, and returns that request. Its session keeps the error, also when throttling ends."""
+    session = node.must("SESSION", "OPEN")
+    send(node, [["CONFIG", "SET", "max-work-ms", "20"], ["EVAL", "for i = 1, 200000 do end", "1", "proven"]])
+    requests = [["ONCE", str(session), str(number), "EVAL", "while true do end", "1", "runaway"]
+                for number in range(1, 5)]
+    errors = node.do_all(requests)
+    assert ["throttled" in error for error in errors] == [False, False, False, True], errors
+    return [requests[-1], ["CONFIG", "GET", "max-work-ms"]]
 
 
 def write_other_types(node: Client) -> list[Command]:
@@ -84,11 +97,21 @@ def write_other_types(node: Client) -> list[Command]:
 
 
 def write_documents(node: Client) -> list[Command]:
-    """Returns the questions about a document, a filter, an index and its alias."""
+    """Returns the questions about a document, filters, indexes with each type of field, and an alias."""
     send(node, split("FT.CREATE lamps ON JSON PREFIX 1 lamp: SCHEMA $.name AS name TEXT", "FT.ALIASADD stock lamps",
                      'JSON.SET lamp:1 $ {"name":"reading","watts":7.5}', "BF.RESERVE sold 0.01 2",
-                     "BF.MADD sold a b c"))
-    return split("JSON.GET lamp:1", "BF.MEXISTS sold a b c d", "FT._DEFINITIONS", "FT.SEARCH stock read")
+                     "BF.MADD sold a b c", "BF.RESERVE fixed 0.001 10 NONSCALING", "BF.ADD fixed a",
+                     "FT.CREATE shops PREFIX 1 shop: SCORE 0.5 STOPWORDS 1 old SCHEMA name TEXT WEIGHT 2 NOSTEM "
+                     "kind TAG SEPARATOR ; CASESENSITIVE INDEXMISSING staff NUMERIC SORTABLE place GEO",
+                     "FT.ALTER shops SCHEMA ADD taste VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+                     "HSET shop:1 name corner kind Food;Tea staff 3 place 8.5,47.4 taste AAAABBBB",
+                     "HSET shop:2 name old staff 9 place 2.3,48.9 taste BBBBAAAA"))
+    queries = ("corner", "old", "@kind:{Tea}", "ismissing(@kind)", "@staff:[5 10]", "@place:[8.5 47.4 1 km]",
+               "*=>[KNN 1 @taste $near]")
+    options = "NOCONTENT PARAMS 2 near BBBBAAAA DIALECT 2".split()
+    return [*split("JSON.GET lamp:1", "BF.MEXISTS sold a b c d", "BF.INFO fixed", "BF.MEXISTS fixed a b",
+                   "FT._DEFINITIONS", "FT.SEARCH stock read"),
+            *(["FT.SEARCH", "shops", query, *options] for query in queries)]
 
 
 def write_feed_and_cache(node: Client) -> list[Command]:
@@ -114,7 +137,38 @@ def write_in_slot(node: Client, tag: str) -> list[Command]:
     send(node, split(f"FEED CREATE {tag}changes {tag}config: VALUES 100", f"SET {tag}config:color blue",
                      *(f"SET {tag}key:{number} {number} PXAT {YEAR_2100_MS}" for number in range(8)),
                      "PUBLISH news text", f"SPUBLISH {tag}news text") + requests)
+    script = node.must("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])").decode()
+    send(node, split("MULTI", f"EVALSHA {script} 1 {tag}scripted", "EXEC"))
     return requests + split(f"LRANGE {tag}list 0 -1", f"XRANGE {tag}changes 1 2")
+
+
+def write_for_all_shards(node: Client) -> list[Command]:
+    """Writes an index and the settings that each shard copies, and returns the questions about them."""
+    send(node, split("CONFIG SET cross-slot-commands split", "CONFIG SET runaway-script-guard no",
+                     "FT.CREATE counts PREFIX 2 {a}count {b}count SCHEMA n NUMERIC", "FT.ALIASADD tally counts",
+                     "HSET {a}count n 1", "HSET {b}count n 2"))
+    return split("CONFIG GET cross-slot-commands", "CONFIG GET runaway-script-guard", "MGET {a}key:1 {b}key:2",
+                 "FT.SEARCH tally * SORTBY n")
+
+
+def write_large_keys(node: Client, tag: str) -> list[Command]:
+    """Writes a key of each type that is large enough to move by its changes. Returns the questions about them."""
+    words = [f"{number:03}{'.' * 30}" for number in range(200)]
+    pairs = [item for number, word in enumerate(words) for item in (str(number), word)]
+    key = f"{tag}large:"
+    send(node, [["SET", key + "string", "".join(words)], ["RPUSH", key + "list", *words], ["SADD", key + "set", *words],
+                ["HSET", key + "hash", *pairs], ["ZADD", key + "sorted", *pairs], ["XADD", key + "stream", "1", *pairs],
+                ["JSON.SET", key + "json", "$", json.dumps(words)], ["BF.RESERVE", key + "filter", "0.01", "5000"]])
+    return split(f"LRANGE {key}list -2 -1", f"SMISMEMBER {key}set new {words[0]} {words[1]}", f"HMGET {key}hash 0 new",
+                 f"ZRANGE {key}sorted 0 1", f"XLEN {key}stream", f"JSON.GET {key}json $[0:2]",
+                 f"BF.MEXISTS {key}filter new other")
+
+
+def change_large_keys(node: Client, tag: str) -> None:
+    key = f"{tag}large:"
+    node.must_all([f"SETRANGE {key}string 300 new", f"RPUSH {key}list new", f"SADD {key}set new",
+                   f"SREM {key}set 000{'.' * 30}", f"HSET {key}hash new v", f"ZADD {key}sorted -1 new",
+                   f"XADD {key}stream 2 new v", f'JSON.SET {key}json $[1] "new"', f"BF.ADD {key}filter new"])
 
 
 def questions_about_keys(node: Client, left_out: str) -> list[Command]:
