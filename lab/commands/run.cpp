@@ -39,6 +39,7 @@ int parse_and_run(int argc, char** argv, const char* exit_codes) {
   add_sim_command(app, exit_code);
   add_check_command(app, exit_code);
   add_explore_command(app, exit_code);
+  app.require_subcommand(0, 1);  // so a file may have the name of a command
   try {
     app.parse(argc, argv);
     if (app.get_subcommands().empty()) throw CLI::RequiredError("A subcommand");

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/patience.hpp"
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "client/clerk.hpp"
@@ -41,6 +42,7 @@ struct Call {
     client::ClerkOptions options{
         .access = endpoints->access, .follows_restore = false, .database = database};
     options.deadline = Duration(static_cast<std::int64_t>(timeout_seconds * 1e6));
+    options.try_timeout = stretched(options.try_timeout);
     return Clerk(endpoints->addresses, options, delay_notice());
   }
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <exception>
 #include <filesystem>
 #include <iostream>
@@ -17,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/patience.hpp"
 #include "base/version.hpp"
 #include "cli/commands.hpp"
 #include "cli/settings/arguments.hpp"
@@ -87,6 +89,17 @@ std::optional<int> maybe_run_lab(int argc, char** argv) {
   return argv[1] == std::string_view("check") ? 3 : 2;
 }
 
+void read_patience_factor() {
+  const char* text = std::getenv(kPatienceVariable);
+  if (text == nullptr) return;
+  try {
+    Remarks remarks;
+    stretch_patience(static_cast<int>(read_number(text, 1, 100, remarks)));
+  } catch (const BadValue& error) {
+    std::cerr << "holdfast: " << kPatienceVariable << " is ignored: " << error.what() << "\n";
+  }
+}
+
 constexpr int kFailed = 1;
 constexpr int kUsageError = 2;
 
@@ -94,6 +107,7 @@ constexpr int kUsageError = 2;
 
 int run(int argc, char** argv) {
   if (const auto failure = maybe_run_lab(argc, argv)) return *failure;
+  read_patience_factor();
   CLI::App app(
       "Holdfast: a replicated key/value store that speaks the Redis protocol and never\n"
       "loses an acknowledged write.\n"
@@ -122,6 +136,9 @@ int run(int argc, char** argv) {
   add_lab_commands(app);
   add_manual_command(app);
   add_completion_command(app);
+  // After the command, the name of another one is an ordinary argument, such as a file or a key.
+  // Subcommands that were added later would inherit this limit.
+  app.require_subcommand(0, 1);
   std::vector<std::string> args(argv + 1, argv + argc);
   translate_help(args);
   std::ranges::reverse(args);  // as parse() wants them

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
+#include "base/patience.hpp"
 
 namespace holdfast::client {
 
@@ -39,7 +40,7 @@ Clerk::~Clerk() {
     const auto session = core_.session_of(link);
     if (!session) continue;
     const std::vector<std::string> close{"SESSION", "CLOSE", std::to_string(*session)};
-    static_cast<void>(connection.call(close, kCloseTimeout));
+    static_cast<void>(connection.call(close, stretched(kCloseTimeout)));
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "resp/reply_writer.hpp"
 
@@ -21,7 +22,7 @@ std::string seconds_text(Duration time) {
 Link::Link(Environment& environment, const Server& server, Duration connect_time)
     : environment_(&environment), server_(server) {
   environment.stop_if_interrupted();
-  const Instant until = environment.now() + connect_time;
+  const Instant until = environment.now() + stretched(connect_time);
   auto stream = environment.connect(server.address, server.access.tls.get(), until);
   if (!stream) throw lost(stream.error(), environment.now() >= until);
   stream_ = std::move(*stream);
@@ -67,7 +68,8 @@ void Link::wait(Duration silence_max) {
   Instant alive_at = begin;
   for (bool is_told = false; !transfer(environment_->now() + std::min(kWaitSlice, silence_max));) {
     const Duration silence = environment_->now() - begin;
-    if (silence >= silence_max) throw lost("no answer for " + seconds_text(silence), true);
+    if (silence >= stretched(silence_max))
+      throw lost("no answer for " + seconds_text(silence), true);
     if (silence >= kWaitBeforeNotice && !std::exchange(is_told, true)) {
       environment_->notice("waiting for " + name() + " to answer" + command_);
     }

@@ -1,5 +1,7 @@
 #include "client/node_status.hpp"
 
+#include "base/patience.hpp"
+
 namespace holdfast::client {
 
 namespace {
@@ -8,7 +10,7 @@ using resp::Value;
 
 std::expected<Value, std::string> call(Connection& connection, const std::vector<std::string>& args,
                                        std::chrono::milliseconds timeout) {
-  auto reply = connection.call(args, timeout);
+  auto reply = connection.call(args, stretched(timeout));
   if (!reply) return std::unexpected(reply.error());
   if (reply->is_error()) return std::unexpected(*error_in(*reply));
   return reply;
@@ -18,7 +20,8 @@ std::expected<Value, std::string> call(Connection& connection, const std::vector
 
 std::expected<Connection, std::string> connect(const Address& address, const Access& access,
                                                std::chrono::milliseconds timeout) {
-  auto connection = Connection::connect(address, Clock::now() + timeout, access.tls.get());
+  auto connection =
+      Connection::connect(address, Clock::now() + stretched(timeout), access.tls.get());
   const auto auth = access.auth_command();
   if (!connection || auth.empty()) return connection;
   if (const auto done = call(*connection, auth, timeout); !done) {

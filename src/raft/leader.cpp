@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "raft/core.hpp"
 
@@ -77,15 +78,15 @@ bool Core::maybe_step_down_as_stuck(Instant now) {
     leader.commit_seen = commit_index_;
     leader.committed_at = now;
   }
-  const bool is_disk_stalled = durability_.stalled_for(now) >= kDiskStalledMax;
+  const bool is_disk_stalled = durability_.stalled_for(now) >= stretched(kDiskStalledMax);
   if (is_disk_stalled && now >= leader.disk_transfer_at && !leader.transfer && transfer(now)) {
-    leader.disk_transfer_at = now + kDiskStalledMax;
+    leader.disk_transfer_at = now + stretched(kDiskStalledMax);
     effects_.warnings.emplace_back("the disk has not answered for 5 s: transferring leadership");
   }
   const Duration waited = now - leader.committed_at;
-  if (waited < kNothingCommittedMax || leader.peers.empty()) return false;
+  if (waited < stretched(kNothingCommittedMax) || leader.peers.empty()) return false;
   const auto waiting = log_.from(std::max(commit_index_.next(), log_.first_in_memory()));
-  if (waited < kNothingCommittedMax + travel_time(payload_bytes(waiting))) return false;
+  if (waited < stretched(kNothingCommittedMax) + travel_time(payload_bytes(waiting))) return false;
   effects_.warnings.emplace_back(
       "no majority has stored a log entry for 10 s, although the nodes answer heartbeats: this "
       "leader steps down. Check the disks, and whether large packets reach the other nodes");
@@ -103,7 +104,7 @@ void Core::excuse_delay(Instant now) {
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;
   leader->committed_at = now;
-  leader->disk_transfer_at = std::max(leader->disk_transfer_at, now + kDiskStalledMax);
+  leader->disk_transfer_at = std::max(leader->disk_transfer_at, now + stretched(kDiskStalledMax));
 }
 
 bool Core::answers(Instant now, NodeId node) const {

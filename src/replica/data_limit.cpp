@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "kv/state/eviction.hpp"
 
@@ -16,7 +17,8 @@ constexpr std::uint64_t kOvershootBytes = 32 << 20;
 }  // namespace
 
 void DataLimit::set_limits(Instant now, const MemoryLimits& limits) {
-  std::erase_if(peers_, [&](const auto& peer) { return now - peer.second.at > kPeerLimitLasts; });
+  std::erase_if(
+      peers_, [&](const auto& peer) { return now - peer.second.at > stretched(kPeerLimitLasts); });
   limits_ = limits;
 }
 

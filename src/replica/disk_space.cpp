@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
@@ -19,7 +20,7 @@ constexpr Duration kFullPeerLasts = 8 * wire::kReportInterval;  // unless the pe
 
 void DiskSpace::note_peer(Instant now, NodeId peer, bool is_full) {
   full_peers_.erase(peer);
-  if (is_full) full_peers_[peer] = now + kFullPeerLasts;
+  if (is_full) full_peers_[peer] = now + stretched(kFullPeerLasts);
 }
 
 void DiskSpace::add_to(wire::Report& report, bool is_complete) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <expected>
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "resp/errors.hpp"
 
@@ -197,7 +198,7 @@ void MemberQueue::add(Instant now, RequestKey key, MemberRequest request) {
   // A node joins as a learner, which takes no time unless another node with its id is running.
   const bool joins = request.kind == Kind::kJoin;
   const Duration timeout =
-      joins ? std::min(config_.member_timeout, kJoinTimeout) : config_.member_timeout;
+      joins ? std::min(config_.member_timeout, stretched(kJoinTimeout)) : config_.member_timeout;
   waiting_.push_back({.key = key, .request = std::move(request), .deadline = now + timeout});
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::replica {
 
 namespace {
@@ -32,7 +34,7 @@ bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& memb
 }
 
 void SnapshotTurns::receive(Instant now, NodeId peer, const wire::Report& report) {
-  if (report.snapshot_place) peers_[peer] = {*report.snapshot_place, now + kPlaceLasts};
+  if (report.snapshot_place) peers_[peer] = {*report.snapshot_place, now + stretched(kPlaceLasts)};
 }
 
 void SnapshotTurns::add_to(wire::Report& report, bool is_complete) {

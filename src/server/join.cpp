@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "client/leader_call.hpp"
 #include "server/security.hpp"
 
@@ -21,7 +22,8 @@ bool was_removed(const Options& options, raft::Position added_at, const std::sto
   const auto access = own_access(options);
   if (!access) return false;
   constexpr auto kTimeToFindLeader = std::chrono::seconds(2);
-  client::LeaderCall call(options.join, *access, client::Clock::now() + kTimeToFindLeader);
+  client::LeaderCall call(options.join, *access,
+                          client::Clock::now() + stretched(kTimeToFindLeader));
   call.set_wait_callback([&stop](const Address*) { return !stop.stop_requested(); });
   const auto leader = node::find_own_leader(call, options);
   if (!leader) return false;

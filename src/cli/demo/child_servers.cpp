@@ -15,6 +15,8 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/patience.hpp"
+
 namespace holdfast::cli {
 
 namespace {
@@ -87,7 +89,9 @@ ChildServers::ChildServers(int count, const Home& home, std::vector<std::string>
       first_port_(home.first_port),
       has_sentinels_(home.has_sentinels) {
   for (char** next = environ; *next != nullptr; ++next) {
-    if (!std::string_view(*next).starts_with("HOLDFAST_")) environment_.emplace_back(*next);
+    const std::string_view variable = *next;
+    if (!variable.starts_with("HOLDFAST_") || variable.starts_with(kPatienceVariable))
+      environment_.emplace_back(variable);
   }
   clusters_.resize(static_cast<std::size_t>(home.shards));
   for (int id = 1; id <= count * home.shards; ++id) {

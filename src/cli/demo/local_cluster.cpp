@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "base/patience.hpp"
 #include "client/connection.hpp"
 
 namespace holdfast::cli {
@@ -28,7 +29,7 @@ void expect(bool holds, const std::string& expected, const std::string& seen) {
 
 void wait_until(const std::string& what, std::chrono::seconds limit,
                 const std::function<bool()>& holds) {
-  const auto deadline = std::chrono::steady_clock::now() + limit;
+  const auto deadline = std::chrono::steady_clock::now() + stretched(limit);
   while (!holds()) {
     expect(std::chrono::steady_clock::now() < deadline, what,
            fmt::format("not within {} s", limit.count()));
@@ -65,7 +66,7 @@ std::vector<int> LocalCluster::others(int id) const {
 }
 
 std::string LocalCluster::ask(int id, const std::vector<std::string>& args) const {
-  const auto limit = std::chrono::seconds(10);
+  const Duration limit = stretched(std::chrono::seconds(10));
   auto connection =
       client::Connection::connect(servers_.client_address(id), client::Clock::now() + limit);
   if (!connection) return "(no connection) " + connection.error();

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "cli/settings/secrets.hpp"
 #include "config/redis_settings.hpp"
 
@@ -102,12 +103,14 @@ CLI::Option* add_value(CLI::App& command, const std::string& name, const std::st
 void add_timeout(CLI::App& command, double& seconds, const std::string& help) {
   CLI::Option* option = command.add_option("--timeout", seconds, help);
   option->type_name("TIME")->default_str(std::to_string(static_cast<int>(seconds)) + "s");
+  using Seconds = std::chrono::duration<double>;
+  seconds = Seconds(stretched(std::chrono::duration_cast<Duration>(Seconds(seconds)))).count();
   read_with(option, [](const std::string& text, Remarks& remarks) {
     const Duration time = read_time(text, BareTime::kSeconds, remarks);
     if (time < std::chrono::milliseconds(1) || time > std::chrono::days(1)) {
       throw BadValue(shown(text) + " is not between 1ms and 24h");
     }
-    return std::to_string(std::chrono::duration<double>(time).count());
+    return std::to_string(Seconds(time).count());
   });
 }
 

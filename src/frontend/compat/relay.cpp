@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "frontend/requests/blocked_command.hpp"
 #include "frontend/requests/shard_checks.hpp"
@@ -38,7 +39,7 @@ bool Relay::admits(const ClientCall& call) {
   if (!command.is_mirrored && command.spec.channels == kv::Channels::kNone) return true;
   if (must_wait({.ordering = Route::Ordering::kAlone})) return false;
   mirrored_ = c_.out.replies.expect(ReplyQueue::Path::kRead, {.silent = true}, 0, command.spec);
-  mirror_due_ = c_.now + kMirrorPatience;
+  mirror_due_ = c_.now + stretched(kMirrorPatience);
   return true;
 }
 

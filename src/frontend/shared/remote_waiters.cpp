@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
+
 namespace holdfast::frontend {
 
 bool RemoteWaiters::set(NodeId node, const kv::Awaited& awaited, Places places) {
@@ -42,7 +44,7 @@ void RemoteWaiters::set_yielding(Instant now, const kv::Awaited& awaited, bool i
   Instant& deadline = key->second.deadline;
   if (is_yielding == (deadline != Instant::max())) return;
   if (is_yielding) {
-    deadline = now + kPatience;
+    deadline = now + stretched(kPatience);
     deadlines_.emplace(deadline, awaited);
   } else {
     deadlines_.erase({std::exchange(deadline, Instant::max()), awaited});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.hpp"
+#include "base/patience.hpp"
 #include "base/prng.hpp"
 #include "base/slot.hpp"
 
@@ -129,7 +130,7 @@ bool Channels::is_hopeless(NodeId peer, const ChannelSession& session, Instant t
   Peer& known = peers_[peer];
   if (known.has_channels && node_.environment.is_connected(peer)) known.usable_at = time;
   const Duration silent_for = silence(peer);
-  return time - known.usable_at > kReconnectPatience ||
+  return time - known.usable_at > stretched(kReconnectPatience) ||
          std::max(silent_for, session.stuck_for(time)) > node_.work_time_max() ||
          (silent_for > node_.options.replica.request_timeout &&
           session.unconfirmed_bytes() > kBytesForSilentPeerMax);

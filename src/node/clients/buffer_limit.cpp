@@ -4,6 +4,8 @@
 #include <ranges>
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::node {
 
 namespace {
@@ -68,9 +70,11 @@ std::optional<std::uint64_t> BufferLimit::take_victim(Instant now) {
 void BufferLimit::note_congestion(Instant now) {
   if (is_congested() && !congested_since_) {
     congested_since_ = now;
-    reserve_ = std::min(kReserve, reserve_ + (now - relieved_at_) / kReserveRecoveryFactor);
+    reserve_ =
+        std::min(stretched(kReserve), reserve_ + (now - relieved_at_) / kReserveRecoveryFactor);
   } else if (!is_congested() && congested_since_) {
-    reserve_ -= std::clamp(now - *congested_since_ - kLeastPatience, Duration(), reserve_);
+    reserve_ -=
+        std::clamp(now - *congested_since_ - stretched(kLeastPatience), Duration(), reserve_);
     congested_since_.reset();
     relieved_at_ = now;
   }
@@ -93,7 +97,7 @@ std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
   const bool has_grown_on = (output_ - std::min(output_, most)) / 2 > limit() ||
                             (most / 2 > limit() + options_.value_bytes_max && *common_ >= most);
   const Instant since = std::min(slowest->usage.sending_since, congested_since_.value_or(now));
-  if (!has_grown_on && now - since < kLeastPatience + reserve_) return std::nullopt;
+  if (!has_grown_on && now - since < stretched(kLeastPatience) + reserve_) return std::nullopt;
   return slowest->client;
 }
 
@@ -114,14 +118,15 @@ std::vector<std::uint64_t> BufferLimit::take_admitted(Instant now) {
     Account& account = accounts_.at(admitted.emplace_back(uploaders_.front()));
     uploaders_.pop_front();
     account.turn = is_crowded() ? Account::Turn::kUploads : Account::Turn::kNone;
-    if (is_crowded()) next_admission_ = now + kUploadPatience;
+    if (is_crowded()) next_admission_ = now + stretched(kUploadPatience);
   }
   return admitted;
 }
 
 Instant BufferLimit::next_deadline() const {
-  return std::min(congested_since_ ? *congested_since_ + kLeastPatience + reserve_ : Instant::max(),
-                  uploaders_.empty() ? Instant::max() : next_admission_);
+  return std::min(
+      congested_since_ ? *congested_since_ + stretched(kLeastPatience) + reserve_ : Instant::max(),
+      uploaders_.empty() ? Instant::max() : next_admission_);
 }
 
 }  // namespace holdfast::node

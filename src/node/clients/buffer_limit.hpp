@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/patience.hpp"
 #include "base/time.hpp"
 #include "config/options.hpp"
 
@@ -88,7 +89,7 @@ class BufferLimit {
 
   std::optional<Instant> congested_since_;
   Instant relieved_at_;
-  Duration reserve_ = kReserve;
+  Duration reserve_ = stretched(kReserve);
 
   std::deque<std::uint64_t> uploaders_;  // the clients with Turn::kWaits
   Instant next_admission_;

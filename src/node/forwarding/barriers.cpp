@@ -1,5 +1,6 @@
 #include "node/forwarding/barriers.hpp"
 
+#include "base/patience.hpp"
 #include "kv/request/command_table.hpp"
 
 namespace holdfast::node {
@@ -61,7 +62,8 @@ void Barriers::note_lost(ShardId shard) {
 }
 
 void Barriers::give_up_overdue(Instant now) {
-  const Duration patience = std::min(kBarrierPatienceMax, node_.options.replica.request_timeout);
+  const Duration patience =
+      std::min(stretched(kBarrierPatienceMax), node_.options.replica.request_timeout);
   for (auto& [id, shard] : shards_) {
     if (shard.waiting.empty() || now - shard.waits_since < patience) continue;
     shard.given_up = next_++;

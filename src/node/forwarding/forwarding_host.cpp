@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "base/overload.hpp"
+#include "base/patience.hpp"
 #include "frontend/requests/reporting.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/transaction.hpp"
@@ -203,7 +204,8 @@ bool ForwardingHost::is_hopeless(Instant now, std::uint64_t id, const Downstream
   const Duration silence = channels_.silence(stream.peer());
   const bool has_unsent = stream.unsent_bytes() > 0;
   if (has_unsent &&
-      (silence > kCongestedSilenceMax || stream.stuck_for(now) > kCongestedPauseMax) &&
+      (silence > stretched(kCongestedSilenceMax) ||
+       stream.stuck_for(now) > stretched(kCongestedPauseMax)) &&
       is_congested())
     return true;
   if (silence <= config::down_after(node_.options)) return false;
@@ -231,7 +233,7 @@ void ForwardingHost::forget(NodeId peer) {
 bool ForwardingHost::is_idle() const {
   return unsent_bytes() == 0 && std::ranges::none_of(ids_ | std::views::keys, [this](NodeId peer) {
            return channels_.unconfirmed_bytes(peer) > 0 &&
-                  channels_.silence(peer) < kCongestedSilenceMax;
+                  channels_.silence(peer) < stretched(kCongestedSilenceMax);
          });
 }
 

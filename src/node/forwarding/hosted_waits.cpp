@@ -1,5 +1,6 @@
 #include "node/forwarding/hosted_waits.hpp"
 
+#include "base/patience.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "kv/request/command_table.hpp"
@@ -142,7 +143,7 @@ void HostedWaits::wake(std::uint64_t client) {
 }
 
 void HostedWaits::await_try(std::uint64_t client, Wait& wait) {
-  wait.due = wait.due.value_or(node_.now() + frontend::RemoteWaiters::kPatience);
+  wait.due = wait.due.value_or(node_.now() + stretched(frontend::RemoteWaiters::kPatience));
   called_.emplace(*wait.due, client);
 }
 

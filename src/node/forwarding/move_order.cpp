@@ -1,5 +1,6 @@
 #include "node/forwarding/move_order.hpp"
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 
 namespace holdfast::node {
@@ -34,7 +35,8 @@ MoveOrder::Verdict MoveOrder::judge(Instant now, ShardId shard, const kv::SlotMa
   for (auto& [id, other] : shards_) {
     if (id == shard || !other.passed || !may_precede(id, *other.passed, shard, slots)) continue;
     own.waits_since = own.waits_since.value_or(now);
-    if (now - std::min(*own.waits_since, other.lost_at) < kPatience) return Verdict::kWait;
+    if (now - std::min(*own.waits_since, other.lost_at) < stretched(kPatience))
+      return Verdict::kWait;
     other.passed = other.passed->merged_with(slots);
     verdict = Verdict::kMissed;
   }

@@ -1,5 +1,7 @@
 #include "node/forwarding/upstream.hpp"
 
+#include "base/patience.hpp"
+
 namespace holdfast::node {
 namespace {
 
@@ -87,7 +89,7 @@ bool Upstream::must_leave(Instant now, const ShardLinks& links, NodeId contact, 
   const Duration silence = channels_.silence(host_);
   const bool is_silent = silence > config::down_after(node_.options);
   if (std::max(silence, channels_.stuck_for(host_)) >
-      std::max(node_.options.replica.request_timeout, kFormerLeaderPatience))
+      std::max(node_.options.replica.request_timeout, stretched(kFormerLeaderPatience)))
     return true;
   const ShardReport* own = links.report_of(host_);
   const ShardReport* other = contact == host_ ? nullptr : links.report_of(contact);
@@ -97,8 +99,9 @@ bool Upstream::must_leave(Instant now, const ShardLinks& links, NodeId contact, 
     if (state_ != State::kAttaching) state_ = is_silent ? State::kSilent : State::kOpen;
     return false;
   }
-  if (requests_.is_idle() || silence > kFormerLeaderSilenceMax) return true;
-  if (std::exchange(state_, State::kLeaving) != State::kLeaving) due_ = now + kFormerLeaderPatience;
+  if (requests_.is_idle() || silence > stretched(kFormerLeaderSilenceMax)) return true;
+  if (std::exchange(state_, State::kLeaving) != State::kLeaving)
+    due_ = now + stretched(kFormerLeaderPatience);
   return now >= due_ && (own == nullptr || own->standing.leader != node_in_shard(contact));
 }
 

@@ -1,5 +1,6 @@
 #include "node/lifecycle/shutdown.hpp"
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "health/stopping.hpp"
 #include "health/text.hpp"
@@ -46,7 +47,7 @@ void Shutdown::begin(const std::string& reason) {
   node_.accepts_clients = false;
   const Instant now = node_.now();
   const bool leads = node_.raft().is_leader();
-  stop_ = Stop{Stop::Step::kTransfer, now + kTransferTime, leads};
+  stop_ = Stop{Stop::Step::kTransfer, now + stretched(kTransferTime), leads};
   if (leads && node_.replica.transfer_leadership(now))
     node_.log(LogLevel::kInfo, "transferring leadership");
 }
@@ -80,7 +81,7 @@ void Shutdown::end_turn() {
     stop_ = Stop{Stop::Step::kMove, now + kMoveTime, false};
   }
   if (stop_->step == Stop::Step::kMove && (now >= stop_->deadline || clients_.moving() == 0)) {
-    begin_answering(kAnswerTime);
+    begin_answering(stretched(kAnswerTime));
   }
   const bool is_last = stop_->step == Stop::Step::kAnswer && !planted(Bug::kStopWaitsForever);
   if (is_last && (now >= stop_->deadline || has_answered())) node_.end(Exit::kClean);

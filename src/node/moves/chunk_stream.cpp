@@ -1,5 +1,6 @@
 #include "node/moves/chunk_stream.hpp"
 
+#include "base/patience.hpp"
 #include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
@@ -19,7 +20,7 @@ ChunkStream::ChunkStream(Context& node, const ShardLinks& links, ShardCalls& cal
 
 void ChunkStream::end_turn(Instant now) {
   if (unconfirmed_.empty() || now < paused_until_) return;
-  if (now - progress_at_ > kChunkSilenceMax)
+  if (now - progress_at_ > stretched(kChunkSilenceMax))
     failure_ = last_error_.empty() ? "it does not answer" : last_error_;
   const NodeId peer = links_.contact_of(to_);
   if (!peer) paused_until_ = now + kChunkRetryPause;
@@ -47,8 +48,8 @@ void ChunkStream::send(NodeId peer, std::uint64_t number, Instant now) {
     paused_until_ = node_.now() + kChunkRetryPause;
   };
   const std::vector<std::string>& words = unconfirmed_[number - first_];
-  calls_.call(peer, frontend::views(words), kChunkPatience + raft::travel_time(words.back().size()),
-              answered);
+  calls_.call(peer, frontend::views(words),
+              stretched(kChunkPatience) + raft::travel_time(words.back().size()), answered);
 }
 
 void ChunkStream::confirm(std::uint64_t number, const kv::Reply& reply, Instant sent_at) {

@@ -1,5 +1,6 @@
 #include "node/moves/mover.hpp"
 
+#include "base/patience.hpp"
 #include "kv/store/moving_keys.hpp"
 #include "node/moves/move_gate.hpp"
 
@@ -161,7 +162,7 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
     if (backlog.bytes > 2 * pause_bytes()) return give_up(outgoing, backlog);
     step_->copier.begin_round();
   }
-  if (now - *step_->frozen_at > milliseconds(moves().plan.pause_ms) + kFreezeOverrunMax)
+  if (now - *step_->frozen_at > milliseconds(moves().plan.pause_ms) + stretched(kFreezeOverrunMax))
     return abort(outgoing, "it has not confirmed the last keys in time");
   while (!step_->is_sealed && step_->stream.under_way() < MovePace::kChunksMax) {
     if (add_chunk(std::max(node_.options.replica.state_chunk_bytes, kFewMovedBytes)) > 0) continue;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "frontend/core/text.hpp"
 #include "kv/shard_commands/shard_commands.hpp"
 
@@ -52,7 +53,7 @@ void SessionSharing::pass_on(Opening& opening, std::uint64_t slots) {
     const std::vector words{std::string(kv::kShareSession), session_id_in(opening.reply),
                             std::to_string(map.digest_of(shard_of(peer)))};
     ++opening.calls;
-    calls_.call(peer, frontend::views(words), kSharingPatience,
+    calls_.call(peer, frontend::views(words), stretched(kSharingPatience),
                 [this, &opening](const ShardCalls::Result& result) {
                   --opening.calls;
                   opening.has_met_move |= result.reply == kv::Reply::integer(0);
@@ -64,8 +65,8 @@ void SessionSharing::pass_on(Opening& opening, std::uint64_t slots) {
 void SessionSharing::replace(Opening& opening) {
   const std::string id = session_id_in(opening.reply);
   for (const NodeId peer : contacts()) {
-    calls_.call(peer, std::array<std::string_view, 2>{kv::kEndSession, id}, kSharingPatience,
-                [](const ShardCalls::Result&) {});
+    calls_.call(peer, std::array<std::string_view, 2>{kv::kEndSession, id},
+                stretched(kSharingPatience), [](const ShardCalls::Result&) {});
   }
   opening.has_met_move = false;
   ++opening.calls;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/overload.hpp"
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
@@ -106,7 +107,8 @@ bool ShardGate::may_open(Instant now) {
   if (!node_.replica.is_current()) return false;
   if (!first_asked_) first_asked_ = now;
   if (!asked_) asked_ = now;
-  if (now >= *asked_ + kTimeToFollowShards || planted(Bug::kShardServesUnasked)) return true;
+  if (now >= *asked_ + stretched(kTimeToFollowShards) || planted(Bug::kShardServesUnasked))
+    return true;
   const raft::Core& core = node_.raft();
   const bool leads = core.is_leader() && core.log().term_at(core.commit_index()) == core.term();
   if (!leads || judge_.has_doubt()) return false;
@@ -115,7 +117,8 @@ bool ShardGate::may_open(Instant now) {
     return node_.options.shard > 1 || node_.options.peer_listen.is_loopback() ||
            now >= node_.started + kTimeForMembersToConnect;
   }
-  return !lacks_news() && (have_all_answered() || now >= *first_asked_ + kTimeForMembersToConnect);
+  return !lacks_news() &&
+         (have_all_answered() || now >= *first_asked_ + stretched(kTimeForMembersToConnect));
 }
 
 // A node that replays its log does not know its shard's newest catalog yet.

@@ -1,5 +1,6 @@
 #include "node/shards/shard_keeper.hpp"
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "kv/shard_commands/move_commands.hpp"
 #include "kv/shard_commands/recovery_commands.hpp"
@@ -109,10 +110,11 @@ bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
   if (!state().has_copy_of_catalog() ||
       (report.standing.catalog_version <= state().catalog_version && !lacks_settings))
     return false;
-  calls_.call(peer, std::array{ShardCalls::kCatalog}, kKeeperPatience, [this](const auto& result) {
-    if (result.reply.is_error()) return end_step(result.reply);
-    write({std::string(kv::kCopyCatalog), bytes_in(result.reply)});
-  });
+  calls_.call(peer, std::array{ShardCalls::kCatalog}, stretched(kKeeperPatience),
+              [this](const auto& result) {
+                if (result.reply.is_error()) return end_step(result.reply);
+                write({std::string(kv::kCopyCatalog), bytes_in(result.reply)});
+              });
   return true;
 }
 
@@ -147,14 +149,16 @@ bool ShardKeeper::copy_scripts(NodeId peer, const ShardReport& report) {
   for (const auto& [hash, kept] : scripts.all()) {
     if (!kept.used) question.push_back(hash);
   }
-  calls_.call(peer, question, kKeeperPatience, [=, this](const ShardCalls::Result& result) {
-    const auto* sources = std::get_if<kv::Reply::Array>(&result.reply.value);
-    if (sources != nullptr && sources->empty()) scripts_compared_[shard_of(peer)] = digests;
-    if (sources == nullptr || sources->empty()) return end_step(result.reply);
-    std::vector<std::string> words{std::string(kv::kLoadScripts), flushes};
-    for (const kv::Reply& source : *sources) words.push_back(bytes_in(source));
-    write(words);
-  });
+  calls_.call(peer, question, stretched(kKeeperPatience),
+              [=, this](const ShardCalls::Result& result) {
+                const auto* sources = std::get_if<kv::Reply::Array>(&result.reply.value);
+                if (sources != nullptr && sources->empty())
+                  scripts_compared_[shard_of(peer)] = digests;
+                if (sources == nullptr || sources->empty()) return end_step(result.reply);
+                std::vector<std::string> words{std::string(kv::kLoadScripts), flushes};
+                for (const kv::Reply& source : *sources) words.push_back(bytes_in(source));
+                write(words);
+              });
   return true;
 }
 

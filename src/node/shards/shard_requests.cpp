@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "frontend/core/text.hpp"
 #include "kv/core/text.hpp"
 #include "kv/shard_commands/shard_commands.hpp"
@@ -138,7 +139,7 @@ std::size_t ShardRequests::call_all(const std::vector<std::string>& words,
   for (const ShardId shard : state().groups | std::views::keys) {
     const NodeId peer = links_.contact_of(shard);
     if (!peer) continue;
-    calls_.call(peer, frontend::views(words), kPassingOnTime,
+    calls_.call(peer, frontend::views(words), stretched(kPassingOnTime),
                 [done](const ShardCalls::Result& result) { done(result.reply); });
     ++calls;
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::server {
@@ -31,7 +32,7 @@ void History::add(Instant at, std::uint64_t unix_ms, const health::Sample& sampl
   if (!view_) {
     note("node", fmt::format("This node started, with version {}.", sample.view.own().build));
   } else {
-    if (pause >= kStallMin) {
+    if (pause >= stretched(kStallMin)) {
       note("node", fmt::format("This node stood still for {} s.", pause / std::chrono::seconds(1)),
            true);
     }

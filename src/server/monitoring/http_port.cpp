@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/patience.hpp"
 #include "health/store_checks.hpp"
 #include "node/node.hpp"
 #include "server/monitoring/documents.hpp"
@@ -132,7 +133,7 @@ HttpResponse HttpPort::livez() const {
 std::vector<health::Condition> HttpPort::readiness() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
-  if (sample == nullptr || busy > kReadyBusyMax) return {{"running", silence_text()}};
+  if (sample == nullptr || busy > stretched(kReadyBusyMax)) return {{"running", silence_text()}};
   return health::readiness(sample->view);
 }
 
@@ -161,7 +162,8 @@ HttpResponse HttpPort::metrics() const {
 HttpResponse HttpPort::status() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
-  if (sample == nullptr || busy >= std::chrono::seconds(2)) return {503, silence_text() + "\n"};
+  if (sample == nullptr || busy >= stretched(std::chrono::seconds(2)))
+    return {503, silence_text() + "\n"};
   return {200, status_json(sample->view, health::judge(sample->view)), kJsonType};
 }
 

@@ -8,6 +8,8 @@
 #include <boost/beast/http/parser.hpp>
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -28,7 +30,7 @@ class HttpServer::Exchange : public std::enable_shared_from_this<Exchange> {
   Exchange(HttpServer& server, Channel channel)
       : server_(server),
         channel_(std::move(channel)),
-        timer_(channel_.socket.get_executor(), kExchangeTime) {
+        timer_(channel_.socket.get_executor(), stretched(kExchangeTime)) {
     parser_.header_limit(kRequestBytesMax);
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "node/node.hpp"
 
 namespace holdfast::server {
@@ -23,7 +24,8 @@ Sampler::Sampler(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mai
 }
 
 void Sampler::refresh(std::function<void()> then) {
-  if (mailbox_.open_since() == Instant::max() || busy_for() >= kSampleWaitMax) return then();
+  if (mailbox_.open_since() == Instant::max() || busy_for() >= stretched(kSampleWaitMax))
+    return then();
   waiters_.push_back({now(), std::move(then)});
   step();
 }
@@ -40,14 +42,14 @@ Duration Sampler::busy_for() const {
 
 void Sampler::step() {
   while (!waiters_.empty() && (waiters_.front().since <= sampled_at_ ||
-                               waiters_.front().since + kSampleWaitMax <= now())) {
+                               waiters_.front().since + stretched(kSampleWaitMax) <= now())) {
     waiters_.front().then();
     waiters_.pop_front();
   }
   const Instant ask_at = asked_at_ + (waiters_.empty() ? kIdleSamplePause : kSamplePause);
   if (!is_asking_ && now() >= ask_at) ask();
   Instant next = is_asking_ ? now() + kIdleSamplePause : ask_at;
-  if (!waiters_.empty()) next = std::min(next, waiters_.front().since + kSampleWaitMax);
+  if (!waiters_.empty()) next = std::min(next, waiters_.front().since + stretched(kSampleWaitMax));
   timer_.expires_at(to_steady(next));
   timer_.async_wait([this](const ErrorCode& cancelled) {
     if (!cancelled) step();

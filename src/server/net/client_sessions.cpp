@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -119,7 +121,7 @@ void ClientSession::end() {
   const bool is_open = state_ == State::kOpen || state_ == State::kFlushing;
   if (!is_open || !socket_->end_output()) return abort();
   state_ = State::kLingering;
-  abort_after(kLingerTime);
+  abort_after(stretched(kLingerTime));
   set_reading(true);
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -17,7 +19,7 @@ Handshake::Handshake(Channel channel, bool is_accepted, bool allows_plaintext, D
       may_be_plaintext_(is_accepted),
       allows_plaintext_(allows_plaintext),
       done_(std::move(done)),
-      timer_(channel_.socket.get_executor(), kHandshakeTimeout) {}
+      timer_(channel_.socket.get_executor(), stretched(kHandshakeTimeout)) {}
 
 void Handshake::start() {
   timer_.async_wait([weak = weak_from_this()](const ErrorCode& cancelled) {

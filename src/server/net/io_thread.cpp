@@ -7,6 +7,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/patience.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -117,7 +119,8 @@ void IoThread::run() {
     end_turn();
   }
   // The node takes these replies for sent, so it has not waited for their slow readers.
-  for (const Instant end = now() + kLastFlushTime; sessions_.is_any_flushing() && now() < end;) {
+  for (const Instant end = now() + stretched(kLastFlushTime);
+       sessions_.is_any_flushing() && now() < end;) {
     loop_.run_until(end);
     end_turn();
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "base/slot.hpp"
 #include "server/net/peer_socket.hpp"
 
@@ -30,7 +31,7 @@ Channel prepared(Channel channel) {
 PeerInbox::PeerInbox(EventLoop& loop, Channel channel, NodeId certified, Events& events)
     : socket_(prepared(std::move(channel))),
       certified_(certified),
-      hello_timer_(loop.executor(), kHelloTimeout),
+      hello_timer_(loop.executor(), stretched(kHelloTimeout)),
       events_(events),
       reader_(kFrameBytesMax) {
   watch_.emplace(loop.poller(), socket_.fd(), static_cast<Poller::Events&>(*this),

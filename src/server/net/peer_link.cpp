@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "server/net/name_lookups.hpp"
 #include "server/net/peer_socket.hpp"
 
@@ -149,7 +150,7 @@ void PeerLink::redial_if_hung() {
                              attempt_->stage == Attempt::Stage::kProving ||
                              attempt_->stage == Attempt::Stage::kAwaitingHello;
   if (!is_connecting || attempt_->is_replacement) return;
-  if (now() - attempt_->connecting_since < kHungAfter) return;
+  if (now() - attempt_->connecting_since < stretched(kHungAfter)) return;
   attempt_->give_up();
   attempt_ = std::make_shared<Attempt>(loop_, *this);
   attempt_->is_replacement = true;
@@ -170,7 +171,7 @@ void PeerLink::resolved(const ErrorCode& error, const std::vector<tcp::endpoint>
   attempt_->stage = Attempt::Stage::kConnecting;
   attempt_->connecting_since = now();
   attempt_->endpoints = endpoints;
-  attempt_->timer.expires_after(kHelloTimeout);
+  attempt_->timer.expires_after(stretched(kHelloTimeout));
   attempt_->timer.async_wait([attempt = attempt_](const ErrorCode& cancelled) {
     const bool late = !cancelled && attempt->stage != Attempt::Stage::kUp;
     if (attempt->link && late) attempt->link->fail("it does not answer");

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "tools/admin/admin.hpp"
 #include "tools/admin/shard_choice.hpp"
 #include "tools/common/terminal.hpp"
@@ -139,9 +140,10 @@ int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_
   at_leader(environment, cluster, deadline,
             [&](Attempts attempts) { cluster.demand(request, attempts); });
   std::uint64_t leader = old_leader;
-  for (const Instant end = environment.now() + kPatience;
+  for (const Instant end = environment.now() + stretched(kPatience);
        leader == old_leader && environment.now() < end; environment.pause(10ms)) {
-    const resp::Value status = cluster.demand({"RAFT", "STATUS"}, {Choice::kAny, kPatience});
+    const resp::Value status =
+        cluster.demand({"RAFT", "STATUS"}, {Choice::kAny, stretched(kPatience)});
     if (const std::uint64_t known = Fields::of_pairs(status).number("leader")) leader = known;
   }
   if (leader == old_leader || (target != 0 && leader != target)) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "base/patience.hpp"
 #include "health/busy.hpp"
 #include "health/indexes.hpp"
 #include "health/moves.hpp"
@@ -188,7 +189,7 @@ std::unique_ptr<Round> settled_round(Environment& environment, const Patient& pa
            std::chrono::seconds(facts->uptime_seconds) < std::chrono::seconds(5) &&
            (!facts->raft.is_caught_up || facts->raft.awaits_upgrade());
   };
-  const auto end = environment.now() + kTimeToSettle;
+  const auto end = environment.now() + stretched(kTimeToSettle);
   for (bool is_first = true;; is_first = false) {
     auto round = std::make_unique<Round>(environment, patient);
     if (std::ranges::count(round->problems(), std::string_view("busy"), &Problem::check) > 0)

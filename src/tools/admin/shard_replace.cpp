@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "tools/admin/newcomer.hpp"
 
 namespace holdfast::tools {
@@ -110,7 +111,7 @@ class Replacing {
   };
 
   void ask_survivor(ShardId id, Cluster& cluster, Survivors& survivors) const {
-    const ShardedStore survivor(environment_, cluster, std::chrono::seconds(2));
+    const ShardedStore survivor(environment_, cluster, stretched(std::chrono::seconds(2)));
     const client::ShardMap map = survivor.look_at_present();
     const ListedShard* own = map.find(id);
     if (own == nullptr || is_stopped_as(*own, kv::StopReason::kReplaced)) return;

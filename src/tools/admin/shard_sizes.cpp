@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/patience.hpp"
 #include "client/store.hpp"
 #include "tools/common/terminal.hpp"
 
@@ -14,7 +15,7 @@ namespace holdfast::tools {
 ShardSizes::ShardSizes(Environment& environment, Cluster& entry, client::ShardMap map,
                        const std::vector<Fields>& moves)
     : map_(std::move(map)) {
-  const Attempts briefly{.patience = std::chrono::seconds(2), .is_deadline = true};
+  const Attempts briefly{.patience = stretched(std::chrono::seconds(2)), .is_deadline = true};
   client::Store store(environment, entry, map_);
   for (const client::ShardMap::Shard& shard : map_.shards) {
     const auto row = std::ranges::find(moves, shard.id.value(),

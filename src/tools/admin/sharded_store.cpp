@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -70,7 +71,7 @@ client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
     return node.link.call({"SCRIPT", "EXISTS", "none"});
   });
   const auto lacks_port = [](const Fields& node) { return node.text("shard_address").empty(); };
-  for (const Instant end = environment_.now() + std::chrono::seconds(5);;) {
+  for (const Instant end = environment_.now() + stretched(std::chrono::seconds(5));;) {
     ShardMap map = look(cluster);
     const auto own =
         std::ranges::find(map.shards, cluster.group().cluster(), &ShardMap::Shard::cluster);

@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 #include <set>
 
+#include "base/patience.hpp"
 #include "health/text.hpp"
 #include "tools/admin/admin.hpp"
 #include "tools/admin/shards.hpp"
@@ -214,7 +215,7 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
   const auto knows_leader = [](const Row& row) {
     return row.status && row.status->number("leader") != 0;
   };
-  const auto end = environment.now() + kPatience;
+  const auto end = environment.now() + stretched(kPatience);
   std::vector<Row> rows = ask_all(environment, endpoints, digest);
   while (std::ranges::none_of(rows, knows_leader) && environment.now() < end) {
     environment.pause(kStatusPause);
@@ -231,8 +232,9 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
   }
   const Row& witness = *std::ranges::max_element(
       rows, {}, [&](const Row& row) { return std::pair(!!row.shard, knows_leader(row)); });
-  const int exit_code =
-      witness.status ? show_store(environment, witness, endpoints.access, json, kPatience) : 1;
+  const int exit_code = witness.status ? show_store(environment, witness, endpoints.access, json,
+                                                    stretched(kPatience))
+                                       : 1;
   if (clusters.size() > shards.size())
     environment.notice("these nodes belong to different clusters");
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });

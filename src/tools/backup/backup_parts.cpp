@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "base/checksum.hpp"
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "tools/common/slot_hold.hpp"
 
@@ -45,11 +46,11 @@ class FileSlice final : public ReadOnlyFile {
 
 // Waits through an election, because a shard that is left out can't be added to the backup later.
 std::vector<ShardId> find_serving_shards(Environment& environment, Store& store) {
-  constexpr Attempts kThroughElection{Choice::kAny, std::chrono::seconds(5)};
+  const Attempts through_election{Choice::kAny, stretched(std::chrono::seconds(5))};
   std::vector<ShardId> serving;
   for (const client::ShardMap::Shard& shard : store.map().shards) {
     try {
-      store.at(shard.id).demand({"DBSIZE"}, kThroughElection);
+      store.at(shard.id).demand({"DBSIZE"}, through_election);
       serving.push_back(shard.id);
     } catch (const Interrupted&) {
       throw;

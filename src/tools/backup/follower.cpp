@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "tools/backup/archive_writer.hpp"
 #include "tools/backup/backup.hpp"
 #include "tools/backup/backup_fetch.hpp"
@@ -176,7 +177,7 @@ class Archiver {
   }
 
   int stop() {
-    Instant end = environment_.now() + kStopTime;
+    Instant end = environment_.now() + stretched(kStopTime);
     bool is_confirmed = false;
     bool had_base = archive_.has_base();
     while (!(is_confirmed && archive_.has_base()) && environment_.now() < end) {
@@ -184,7 +185,7 @@ class Archiver {
       is_confirmed = is_confirmed || copied.is_confirmed;
       if (!archive_.has_base()) {
         // It takes seconds to be sure of a gap, so the base backup after it gets its own time.
-        if (std::exchange(had_base, false)) end = environment_.now() + kStopTime;
+        if (std::exchange(had_base, false)) end = environment_.now() + stretched(kStopTime);
         bases_.step();
       }
       if (!copied.is_much && !(is_confirmed && archive_.has_base())) environment_.pause(kPollPause);

@@ -6,6 +6,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "tools/backup/store_archive.hpp"
 #include "tools/common/values.hpp"
 
@@ -72,7 +73,7 @@ void ShardArchivers::check_tasks() {
   for (Running& running : running_ | std::views::values) {
     if (!running.task->is_done()) continue;
     if (!running.failed_at) running.failed_at = now;
-    if (now - *running.failed_at >= kFailedTaskGrace) running.task->join();
+    if (now - *running.failed_at >= stretched(kFailedTaskGrace)) running.task->join();
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/patience.hpp"
+
 namespace holdfast::tools {
 namespace {
 
@@ -50,7 +52,7 @@ SlotHold::SlotHold(Environment& environment, const std::vector<Cluster*>& shards
   }
   for (Cluster* shard : shards) hold_and_await_handover(environment, *shard);
   // A third shard hears of a move later, and not at all while it is cut off.
-  const Instant end = environment.now() + std::chrono::seconds(5);
+  const Instant end = environment.now() + stretched(std::chrono::seconds(5));
   while (!know_same_owners(shards) && environment.now() < end)
     environment.pause(std::chrono::milliseconds(20));
 }

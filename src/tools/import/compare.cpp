@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/patience.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/import/dumped_key.hpp"
 #include "tools/import/evidence.hpp"
@@ -191,7 +192,8 @@ class Comparison {
   // Waits until a shard that follows the master has all of the master's writes so far.
   void await_import(Server& master, const Server& shard) {
     const Fields replication = Fields::of_info(master.link.call({"INFO", "replication"}));
-    for (const auto end = environment_.now() + 10s; waits_for_import_; environment_.pause(2ms)) {
+    for (const auto end = environment_.now() + stretched(10s); waits_for_import_;
+         environment_.pause(2ms)) {
       const ImportRecord record(Fields::of_pairs(target_[shard.index].call({"IMPORT", "STATUS"})));
       waits_for_import_ = record.phase == "following" && environment_.now() < end &&
                           record.masters.size() == masters_.size();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/store_writer.hpp"
 
@@ -272,7 +273,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
     // An empty step shows that this process and its source are alive, and tells it if the import
     // has been ended.
     if (environment_.now() - stepped_at >= 1s) {
-      if (board_.is_switching || environment_.now() - heard_at < kSourceSilenceUsual) {
+      if (board_.is_switching || environment_.now() - heard_at < stretched(kSourceSilenceUsual)) {
         end_write(offset);
       } else {
         writer_->flush();

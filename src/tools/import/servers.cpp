@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "base/patience.hpp"
 #include "kv/rdb/dump.hpp"
 #include "replica/data_limit.hpp"
 #include "tools/import/snapshot_reader.hpp"
@@ -163,7 +164,7 @@ Link connect(Cluster& cluster) {
 
 // A new cluster puts its newest rules in force shortly after its first election.
 bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
-  const auto end = environment.now() + std::chrono::seconds(5);
+  const auto end = environment.now() + stretched(std::chrono::seconds(5));
   for (;;) {
     const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
     if (kv::has(status.number("rules"), feature)) return true;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/patience.hpp"
 #include "base/planted.hpp"
 #include "replica/restored_cluster.hpp"
 #include "resp/reply_writer.hpp"
@@ -72,7 +73,8 @@ std::vector<resp::Value> Nodes::exchange_with_owner(const std::vector<Words>& co
     try {
       return exchange(commands, patience);
     } catch (const SlotMoved&) {
-      if (environment_.now() - begin > std::max<Duration>(patience, kTimeForMapsToAgree)) throw;
+      if (environment_.now() - begin > std::max<Duration>(patience, stretched(kTimeForMapsToAgree)))
+        throw;
     }
     environment_.pause(pause);
     follow_slot();
