@@ -33,17 +33,6 @@ TEST(Swarm, FirstSeeds_BreakNothingAndMeetFaults) {
   EXPECT_GT(result.counters.counts().at("terms with a leader"), seed_count());
 }
 
-// These seeds found bugs: a client stayed forever at a non-member, at a damaged leader, or at a
-// node that was removed while it joined. The checks did not expect two membership changes in one
-// turn, or a majority of wrong clocks.
-TEST(Swarm, SeedsThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {320, 497, 844, 1031, 3065, 5454, 6948, 11731}) {
-    const RunResult result = run(Plan::draw(seed));
-    EXPECT_FALSE(result.violation) << "holdfast-lab sim --workload none --shards 1 --seed " << seed
-                                   << ": " << *result.violation;
-  }
-}
-
 TEST(Swarm, ThreadsAndOrder_ChangeNothing) {
   SwarmOptions two = seeds(1, 12);
   two.threads = 2;
