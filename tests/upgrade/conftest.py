@@ -15,7 +15,8 @@ def pytest_addoption(parser):
 
 
 def pytest_ignore_collect(collection_path, config):
-    return True if collection_path.name == "first_release_test.py" and not config.option.all else None
+    """These files are about one certain release, which only --all builds."""
+    return True if collection_path.name.endswith("_release_test.py") and not config.option.all else None
 
 
 def pytest_generate_tests(metafunc):

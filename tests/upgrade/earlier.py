@@ -16,10 +16,12 @@ KEPT = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.c
 FIRST_RELEASE = "4d25288"
 SECOND_RELEASE = "89c4b18"
 THIRD_RELEASE = "8544489"
+FOURTH_RELEASE = "23f9f9c"
 # With these options of CMake, a release compiles faster.
 FASTER = {
     THIRD_RELEASE: [f"-DCMAKE_PROJECT_INCLUDE={HERE}/large_units.cmake"],
-    "23f9f9c": ["-DHOLDFAST_LARGE_UNITS=ON", "-DCMAKE_CXX_COMPILER=clang++-19"],
+    FOURTH_RELEASE: ["-DHOLDFAST_LARGE_UNITS=ON", "-DCMAKE_CXX_COMPILER=clang++-19"],
+    "da20be4": ["-DCMAKE_CXX_COMPILER=clang++-19"],
 }
 
 

@@ -40,7 +40,7 @@ class Roaming(contextlib.ExitStack):
 class Application:
     """Has a producer, a reader, a worker and a subscriber, whose keys and channels have one hash tag."""
 
-    def __init__(self, key):
+    def __init__(self, key, meets_fourth_release):
         self.jobs, self.done, self.newest, self.news = (f"{{{key}}}{name}" for name in ("jobs", "done", "last", "news"))
         self.numbers = itertools.count(1)
         self.acknowledged = []
@@ -48,16 +48,16 @@ class Application:
         self.reads = []  # what was acknowledged before each, and what it has found
         self.heard = {}  # for each connection and kind of message
         self.errors = []
-        self.meets_old_nodes = True
+        self.meets_fourth_release = meets_fourth_release
 
     def succeeds(self, replies):
         errors = [reply for reply in replies if isinstance(reply, Error)]
-        self.errors += itertools.filterfalse(self.is_from_old_node, errors)
+        self.errors += itertools.filterfalse(self.is_from_fourth_release, errors)
         return not errors
 
-    def is_from_old_node(self, error):
+    def is_from_fourth_release(self, error):
         """A stopping node of 0.4.0 may exit while a write is on its way to it, and nothing can tell the outcome."""
-        return self.meets_old_nodes and error.startswith("UNKNOWN the connection to shard ")
+        return self.meets_fourth_release and error.startswith("UNKNOWN the connection to shard ")
 
     def produce(self, client):
         number = next(self.numbers)
@@ -110,9 +110,9 @@ class Application:
 
 @pytest.mark.long
 @pytest.mark.parametrize("order", [(1, 2), (2, 1)], ids=["home-first", "home-last"])
-def test_forwarded_load_loses_and_doubles_nothing(old, holdfast, cleanup, order):
+def test_forwarded_load_loses_and_doubles_nothing(old, commit, holdfast, cleanup, order):
     store = cleanup.enter_context(Store(old, (3, 3))).join()
-    applications = {entry: Application(store.key_of(3 - entry)) for entry in (1, 2)}
+    applications = {entry: Application(store.key_of(3 - entry), commit == earlier.FOURTH_RELEASE) for entry in (1, 2)}
 
     def await_progress():
         for application in applications.values():
@@ -131,35 +131,9 @@ def test_forwarded_load_loses_and_doubles_nothing(old, holdfast, cleanup, order)
             await_newest_rules(store[number])
         await_progress()
         for application in applications.values():
-            application.meets_old_nodes = False
+            application.meets_fourth_release = False
         change_version(store[1].leader(), holdfast)
         await_progress()
     for application in applications.values():
         application.check(store[1][1].connect())
     assert not any(STATE_DIFFERS in node.log() for node in store.nodes)
-
-
-def test_indexes_wait_for_the_last_shard_and_then_find_old_keys(old, holdfast, cleanup):
-    store = cleanup.enter_context(Store(old, (1, 1))).join()
-    home, create = store[1][1], ("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC")
-    home.connect().must_all([f"HSET {store.key_of(shard)} n 1" for shard in (1, 2)])
-    change_version(home, holdfast)
-    await_newest_rules(store[1])
-    home.await_answer("DBSIZE")
-    assert "as soon as all nodes" in home.ask(*create)
-    change_version(store[2][1], holdfast)
-    home.await_answer(*create)
-    store[2][1].await_answer("FT._LIST")
-    assert store[2][1].ask("FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [2]
-
-
-def test_new_settings_do_not_stall_an_old_shard_and_reach_it_later(old, holdfast, cleanup):
-    store = cleanup.enter_context(Store(old, (1, 1))).join()
-    settings = {"runaway-script-guard": "no", "cross-slot-commands": "split"}
-    change_version(store[1][1], holdfast)
-    await_newest_rules(store[1])
-    store[1][1].connect().must_all([*(("CONFIG", "SET", *setting) for setting in settings.items()), "ACL SETUSER ann"])
-    assert "ann" in store[2][1].ask("ACL", "USERS")
-    change_version(store[2][1], holdfast)
-    for name, value in settings.items():
-        wait_until(f"shard 2 has {name}", lambda: store[2][1].ask("CONFIG", "GET", name) == [name, value])

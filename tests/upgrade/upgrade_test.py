@@ -5,7 +5,7 @@ import functools
 import pytest
 
 from differential import corpus
-from harness import STEADY, Cluster, Error, free_port, wait_until
+from harness import Cluster, Error, free_port, wait_until
 from harness.marks import WITH_SHARDS, not_in, shapeless
 from upgrade import earlier
 from upgrade.load import Load
@@ -40,7 +40,8 @@ def start(new_shape, shape_name, commit):
 
     def started(program, **setup):
         shape = new_shape(program=program, **setup)
-        shape.move_options = ()  # 0.4.0 has no --allow-eviction
+        if commit == earlier.FOURTH_RELEASE:
+            shape.move_options = ()  # it has no --allow-eviction
         for node in shape.nodes:
             if "--id=" in node.options and not shape.has_shards:  # early releases need the id and the list
                 node.options += ["--id=1", f"--cluster=1={node.peer_address}"]
@@ -109,8 +110,8 @@ def test_downgrade_while_an_old_node_is_left_loses_no_write(start, old, holdfast
 
 
 @shapeless("the log is the same in all shapes")
-def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, holdfast):
-    with Cluster(old, 2, [*STEADY, "--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
+def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, commit, holdfast):
+    with Cluster(old, 2, ["--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
         node = cluster[1]
         change_version(node, holdfast)
         client, log = node.connect(), node.data / "log"
@@ -125,12 +126,13 @@ def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, holdfast):
         node.start()
         node.await_answer("DBSIZE")
         assert node.ask("GET", "number") == str(number)
-        assert not list(log.glob("*.spare.tmp"))
+        if commit in (earlier.SECOND_RELEASE, earlier.THIRD_RELEASE, earlier.FOURTH_RELEASE):
+            assert not list(log.glob("*.spare.tmp"))  # a later release may have made its own by now
 
 
 @not_in("single", reason="there is no node to join")
 def test_last_old_node_that_loses_its_disk_joins_again_under_its_rules(start, old, holdfast, commit, shape_name):
-    if shape_name in WITH_SHARDS and commit.startswith("23f9f9c"):
+    if shape_name in WITH_SHARDS and commit == earlier.FOURTH_RELEASE:
         pytest.skip("no node of 0.4.0 can join a shard")
     shape = start(old)
     before = rules(shape.nodes)
@@ -155,14 +157,15 @@ def test_old_node_that_loses_its_disk_joins_old_ones_with_this_version(start, ol
     assert rules(shape.nodes) == before
 
 
-def test_downgrade_after_new_rules_are_in_force_is_refused(start, old, holdfast):
+def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, old, holdfast):
     shape = start(holdfast)
     node = shape.cluster[1]
     restart(node, old)
     wait_until("node 1 serves or ends", lambda: not node.is_running() or not isinstance(node.ask("DBSIZE"), Error))
     if node.is_running() and len({*rules(shape.nodes), *rules(shape.nodes, "rules_known")}) == 1:
-        pytest.skip("both versions know the same rules")
-    assert "start this node with the version that the other nodes run" in node.finish(code=1)
+        node.await_answer("SET", "k", "v")  # both versions know the same rules
+    else:
+        assert "start this node with the version that the other nodes run" in node.finish(code=1)
     change_version(node, holdfast)
 
 
@@ -170,7 +173,7 @@ def test_downgrade_after_new_rules_are_in_force_is_refused(start, old, holdfast)
 @shapeless("it compares what two replicas have executed, also for commands that span slots")
 def test_both_versions_execute_commands_alike(old, holdfast):
     """If this fails, a command has changed without a new version of the rules: see CONTRIBUTING.md."""
-    with Cluster(old, 2, [*STEADY, "--max-value-bytes=1048576"]) as cluster:
+    with Cluster(old, 2, ["--max-value-bytes=1048576"]) as cluster:
         await_newest_rules(cluster)
         released_rules = rules(cluster)
         change_version(cluster[2], holdfast)
