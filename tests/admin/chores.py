@@ -31,13 +31,18 @@ def await_value(node, value):
     wait_until(f"{node} has '{value}'", has_it)
 
 
-def await_equal_replicas(shape):
-    def are_equal(cluster):
+def await_equal_digests(cluster):
+    def are_equal():
         rows = json.loads(cluster.tool_at(*cluster.running()).run("status", "--json", "--digest").stdout)
         return all("digest" in row for row in rows) and len({(r["applied_index"], r["digest"]) for r in rows}) == 1
 
+    wait_until("equal replicas", are_equal)
+
+
+def await_equal_replicas(shape):
     with shape.at_rest():
-        wait_until("equal replicas", lambda: all(map(are_equal, shape.clusters)))
+        for cluster in shape.clusters:
+            await_equal_digests(cluster)
 
 
 def joining(cluster):

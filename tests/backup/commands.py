@@ -25,6 +25,11 @@ def kill(shape):
         node.kill()
 
 
+def says(done, *texts):
+    """Tells whether a result of Commands.run() has all these texts, in either of its outputs."""
+    return all(text in done.stdout.decode(errors="replace") + done.stderr for text in texts)
+
+
 def reports_in(output):
     """Returns what `verify --json` has said of each cluster."""
     report = json.loads(output)

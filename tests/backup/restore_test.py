@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from admin.chores import await_equal_replicas
 from backup.commands import do, endpoints, kill, shard_option
 from backup.load import Load, assert_has_each_once
 
@@ -36,6 +37,8 @@ class Restores:
         assert do(client, "GET visits") == "1"
         assert do(client, f"ONCE {session} 2 INCR visits") == 2
         assert {node.ask("GET", "visits") for node in restored.nodes} == {"2"}
+        assert restored.tool.must("append", "last", "!") == "18\n"
+        await_equal_replicas(restored)
 
     def test_RestoreIsRepeated_TheNodeKeepsItsLaterWrites(self, tool, shape):
         do(shape.connect(), "SET k v")

@@ -65,13 +65,16 @@ def test_maxmemory_holds_for_a_pipeline_and_a_script(shape):
     assert leader.dbsize() == executed
 
 
-@started_with("--max-value-bytes=1mb")
+@started_with("--max-value-bytes=2mb")
 def test_KeyOrValueOverTheLimit_IsRefusedAndTheConnectionGoesOn(shape):
-    client, longest = shape.connect(), "v" * (1 << 20)
+    """The longest value is larger than the chunks in which the server reads, replicates and stores a write."""
+    client, longest = shape.connect(), "v" * (2 << 20)
     assert client.do("SET", "k", longest + "v").startswith("ERR value is longer than the limit")
     assert client.do("GET", "k" * 65_537).startswith("ERR key is longer than the limit")
+    assert client.do("SET", "k" * 65_537, "v").startswith("ERR key is longer than the limit")
     client.must("SET", "k", longest)
     shape.await_move()
+    assert client.do("GET", "k") == longest
     assert "max-value-bytes" in client.do_all(["MULTI", "SET {k}other 1", "APPEND k v", "EXEC"])[-1]
     assert client.do_all(["STRLEN k", "EXISTS {k}other"]) == [len(longest), 0]
 
@@ -92,10 +95,11 @@ def test_ClientThatSendsAllBeforeItReads_GetsAllReplies(shape):
 
 
 def test_NodeStops_RequestsThatHadArrivedAreAnswered(shape):
-    client = subscribe(shape.entry, "PING")
-    client.send_all([f"SET k{number} v" for number in range(100)])
-    shape.entry.popen.terminate()
-    assert read_until_closed(client) == ["OK"] * 100
-    assert shape.entry.wait() == 0
-    shape.start()
-    assert shape.ask("DBSIZE") == 100
+    for node in dict.fromkeys([shape.entry, shape.cluster.leader()]):
+        client = subscribe(node, "PING")
+        client.send_all([f"SET k{number} v" for number in range(100)])
+        node.terminate()
+        assert read_until_closed(client) == ["OK"] * 100
+        assert node.wait() == 0
+        shape.start()
+        assert shape.ask("DBSIZE") == 100

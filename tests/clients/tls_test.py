@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from clients import nodejs
-from harness import HOST
+from harness import HOST, wait_until
 from harness.waiting import PATIENCE_S
 
 
@@ -22,14 +22,19 @@ def certs(holdfast, tmp_path):
 
 
 @pytest.fixture
-def port(new_shape, holdfast, certs):
+def store(new_shape, holdfast, certs):
     """With these options, the first election may need a whole timeout, so the timeouts are short."""
     shape = new_shape("--allow-plaintext", "--tls-auth-clients=optional", certs=certs, sizes=(1, 1, 1), steady=False,
                       program=holdfast.having(HOLDFAST_CLUSTER_SECRET="secret"))
     for node in shape.nodes:
         node.login = {}  # the harness connects without TLS
     shape.start()
-    return shape.entry.port
+    return shape
+
+
+@pytest.fixture
+def port(store):
+    return store.entry.port
 
 
 def needs(program):
@@ -86,6 +91,18 @@ def test_java(port, certs):
 
 
 def test_the_commands_of_holdfast(port, certs, holdfast):
+    access = (f"--endpoints={HOST}:{port}", f"--tls-ca-cert-file={certs}/ca.crt")
     for command in (["put", "k", "v"], ["get", "k"], ["status"], ["member", "list"],
                     ["snapshot"], ["backup", certs / "backup"]):
-        holdfast.must(*command, f"--endpoints={HOST}:{port}", f"--tls-ca-cert-file={certs}/ca.crt")
+        holdfast.must(*command, *access)
+    assert holdfast.must("get", "k", *access) == "v"
+    assert "voter" in holdfast.must("member", "list", *access)
+    untrusting = holdfast.run("get", "k", access[0], "--tls", "--timeout=1")
+    assert untrusting.returncode == 1, "the operating system does not trust this authority"
+
+
+def test_another_node_joins_with_the_certificate_of_the_first(store, certs):
+    store.connect().must("SET", "k", "v")
+    node = store.cluster.add(f"--tls-cert-file={certs}/node-1.crt", f"--tls-key-file={certs}/node-1.key")
+    node.start()
+    wait_until("the new node serves", lambda: node.ask("GET", "k") == "v")

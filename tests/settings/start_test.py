@@ -49,12 +49,13 @@ class Check:
         tls = {"tls-cert-file": folder / "tls/node-2.crt", "tls-key-file": folder / "tls/node-2.key"}
         for settings, code, text in (
                 ({"http-listen": f"{HOST}:{taken}"}, 1, "another program uses this port"),
+                ({"listen": f"{HOST}:{taken}"}, 1, f"can't listen on {HOST}:{taken} (--listen)"),
                 ({"sentinel-listen": lone.node.address}, 1, "--listen has the same port"),
                 ({"id": 2}, 1, "does not know its cluster"),
                 ({"data": lone.file / "below"}, 1, lone.file),
                 ({"password-file": folder / "none"}, 2, "No such file"),
                 ({**tls, "tls-key-file": folder / "tls/node-1.key"}, 2, "node-1.key"),
-                ({**tls, "tls-ca-cert-file": folder / "tls/ca.crt"}, 2, "node-1")):
+                ({**tls, "tls-ca-cert-file": folder / "tls/ca.crt"}, 2, "must have 'node-1'")):
             lone.configure(settings)
             expect(lone.run("--check"), code, text)
             expect(lone.run(), code, text)
@@ -78,8 +79,23 @@ class Check:
         expect(lone.run("--check"), 1, "which belongs to root")
 
 
+class FolderOfAMember:
+    def test_NodeIsRunning_ASecondServerIsRefused(self, shape, holdfast):
+        data = shape.entry.data
+        expect(holdfast.run("server", f"--listen={HOST}:0", f"--peer-listen={HOST}:0", "--data", data), 1, data)
+        assert shape.ask("SET", "k", "v") == "OK"
+
+    def test_ServerHasAnotherId_IsRefusedAndTheNodeStillStarts(self, entry):
+        expect(entry.run(f"--id={entry.node.id % 3 + 1}"), 1, entry.node.data)
+        entry.start()
+
+
 @before_a_cluster
 class DataFolder:
+    def test_FolderThatTheSystemRefuses_IsNamed(self, lone):
+        lone.configure({"data": "/proc/holdfast"})
+        expect(lone.run(), 1, "/proc/holdfast")
+
     def test_NodeThatNeverHadACluster_LeavesTheFolderToAnother(self, lone):
         lone.start("--id=1", f"--cluster=1={lone.node.peer_address},2={HOST}:{free_port()}")
         lone.node.kill()

@@ -114,6 +114,11 @@ class Table:
         shown = str(entry.node.redis(password="hidden 4").config_get("*"))
         command_line = pathlib.Path(f"/proc/{entry.node.popen.pid}/cmdline").read_text()
         assert "hidden" not in shown + entry.node.log() + command_line
+        assert "--requirepass=xxx" in command_line
+
+    def test_ConfigRewrite_AdvisesToEditTheFile(self, entry):
+        entry.start()
+        assert "edit the file" in entry.node.ask("CONFIG", "REWRITE")
 
     def test_EverySettingOfRedis_IsShownOrListedAsLeftOut(self, shape):
         with Redis(program=os.environ.get("REDIS_SERVER", "redis-server")) as other:
