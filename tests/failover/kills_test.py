@@ -1,0 +1,86 @@
+"""Nodes are killed and restarted while Clerks append. No append is lost, and none is there twice."""
+
+import os
+import statistics
+import time
+
+from admin.chores import await_equal_digests, await_equal_replicas, await_standing, needs_others
+from failover.clients import Appenders, Clerk
+from failover.steps import restart
+from harness import Cluster
+from harness.marks import not_in, shapeless, started_with
+
+# scripts/soak sets this variable. It measures the pauses, so its nodes have the default timeouts.
+IS_SOAK = "HOLDFAST_KILLS" in os.environ
+KILLS = int(os.environ.get("HOLDFAST_KILLS", 5))
+CLERKS = 4
+
+
+@needs_others
+@started_with(steady=not IS_SOAK)
+class AgainAndAgain:
+    def test_LeaderIsKilled_NothingIsLostOrRepeated(self, shape):
+        pauses_ms = []
+        with Appenders(shape, count=CLERKS) as appenders:
+            for kill in range(KILLS):
+                appenders.go_on(20 + kill % 7 * 10)
+                shape.cluster.leader().kill()
+                killed_at, before = time.monotonic(), len(appenders.times)
+                appenders.go_on(CLERKS + 21)
+                # Each Clerk may still receive one reply that the old leader had sent before the kill.
+                pauses_ms.append(1000 * (appenders.times[before + CLERKS] - killed_at))
+                restart(shape)
+        print(f"\n{KILLS} kills, {len(appenders.times)} appends acknowledged; the first append after a kill: "
+              f"{statistics.median(pauses_ms):.0f} ms in the median, {max(pauses_ms):.0f} ms at most")
+        await_equal_replicas(shape)
+
+    def test_FollowersAreKilledInTurn_NothingIsLostOrRepeated(self, shape):
+        with Appenders(shape) as appenders:
+            for kill in range(KILLS):
+                appenders.go_on(50)
+                shape.cluster.followers()[kill % 2].kill()
+                appenders.go_on(50)
+                restart(shape)
+        await_equal_replicas(shape)
+
+
+@started_with(steady=False)  # after such a restart, the election waits for a timeout
+def test_AllNodesAreKilledAtOnce_AllAcknowledgedWritesAreKept(shape):
+    with Appenders(shape) as appenders:
+        for _ in range(3):
+            appenders.go_on(100)
+            shape.cluster.kill()
+            shape.start()
+    await_equal_replicas(shape)
+
+
+@not_in("follower", "sharded", "moving", reason="no other node may have the write")
+def test_OnlyNodeIsKilled_ItHasTheAcknowledgedWrite(shape):
+    assert shape.ask("SET", "k", "v") == "OK"
+    shape.entry.kill()
+    shape.start()
+    assert shape.ask("GET", "k") == "v"
+
+
+@shapeless("it needs five nodes")
+def test_DeadNodeIsReplacedWhileAnotherIsDown_OneStepSuffices(holdfast, cleanup):
+    """The three nodes that remain are just a majority."""
+    cluster = cleanup.enter_context(Cluster(holdfast, 5))
+    leader, dead, down, third, _ = cluster.leader_first()
+    with Appenders(cluster, leader, third, count=2):
+        cluster.forget(dead)
+        down.kill()
+        added = cluster.add("--join-as=learner")
+        added.start()
+        await_standing(cluster, added, "learner")
+        done = cluster.tool.must("member", "replace", dead.id, added.id, added.peer_address)
+        assert f"is now a voter and has replaced node {dead.id}" in done
+        listed = cluster.tool.must("member", "list")
+        assert dead.peer_address not in listed and added.peer_address in listed
+        cluster.start()
+        third.kill()
+        down.kill()
+        with Clerk(cluster, added) as clerk:  # without the new node, there would be no majority
+            clerk.must("put", "k", "v")
+        cluster.start()
+    await_equal_digests(cluster)

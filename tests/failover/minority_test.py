@@ -1,0 +1,65 @@
+"""A node without a majority gives no stale value, and acknowledges no write."""
+
+from admin.chores import await_equal_replicas
+from failover.clients import Clerk
+from failover.steps import PATIENT_REQUESTS, at_the_keys, others, restart
+from harness import Error
+from harness.marks import started_with
+
+pytestmark = at_the_keys
+
+
+def shorten_request_timeout(shape):
+    """An election may now take longer than a request. So requests that must succeed go through a Clerk."""
+    shape.cluster.kill()
+    for node in shape.cluster:
+        node.options.append("--request-timeout=1s")
+    restart(shape)
+
+
+@started_with(PATIENT_REQUESTS, steady=False)
+def test_DeposedLeaderWakesUp_AnswersNoStaleRead(shape):
+    shape.connect().must("SET", "k", "old")
+    old, follower, _ = shape.cluster.leader_first()
+    asleep = old.connect()
+    old.suspend()
+    assert follower.ask("SET", "k", "new") == "OK"
+    asleep.send("GET", "k")
+    old.resume()
+    assert asleep.read() == "new"
+
+
+@started_with("--enable-fault-injection", steady=False)
+def test_LeaderIsCutOff_RefusesWhileTheMajorityGoesOn(shape):
+    shorten_request_timeout(shape)
+    with Clerk(shape) as clerk:
+        clerk.must("put", "k", "old")
+    alone = shape.cluster.leader()
+    majority = others(shape.cluster, alone)
+    assert alone.ask("RAFT", "CUT", *(node.id for node in majority)) == "OK"
+    with Clerk(shape, majority[1]) as clerk:
+        clerk.must("put", "k", "new")
+    assert alone.ask("GET", "k").startswith("CLUSTERDOWN")
+    assert alone.ask("SET", "k", "lost").startswith(("CLUSTERDOWN", "UNKNOWN"))
+    assert alone.ask("RAFT", "HEAL") == "OK"
+    with Clerk(shape, alone) as clerk:
+        assert clerk.must("get", "k") == "new"
+    await_equal_replicas(shape)
+
+
+@started_with(steady=False)
+def test_MajorityIsDead_RequestsAreRefused(shape):
+    shorten_request_timeout(shape)
+    survivor = shape.cluster.followers()[0]
+    for node in others(shape.cluster, survivor):
+        node.kill()
+    assert survivor.ask("GET", "k").startswith("CLUSTERDOWN")
+    assert isinstance(survivor.connect().do("SET", "k", "v"), Error)
+
+
+def test_MajorityHasJustDied_PingIsStillAnswered(shape):
+    """The answer becomes MASTERDOWN only after five election timeouts."""
+    survivor = shape.cluster.followers()[0]
+    for node in others(shape.cluster, survivor):
+        node.kill()
+    assert survivor.ask("PING") == "PONG"

@@ -1,0 +1,95 @@
+"""A node is killed while it writes a snapshot, or has no room for one that it receives.
+
+The C++ tests CompactionCrash and SnapshotCrash cover a crash after each single step, on a virtual disk.
+"""
+
+import random
+import time
+
+from admin.chores import await_equal_replicas
+from failover.steps import at_the_keys
+from harness import wait_until
+from harness.marks import not_in, started_with
+
+pytestmark = started_with("--snapshot-log-bytes=1mb", "--segment-bytes=1mb")
+
+VALUE_BYTES = 400_000
+KEYS = 15  # 6 MB of data
+FILE_BYTES_MAX = 3 << 20  # less than a snapshot of the data takes
+TAIL_BYTES = 16 << 20  # the log that a node always keeps
+KILLS = 20
+
+
+def files(node, suffix):
+    return len(list((node.data / "snapshot").glob("*" + suffix)))
+
+
+@not_in("follower", "sharded", "moving", reason="the node must not get lost data back from others")
+def test_NodeIsKilledWhileItMakesASnapshot_AcknowledgedWritesAreKept(shape):
+    node, generator, acknowledged = shape.entry, random.Random(1), {}
+
+    def overwrite_until_a_snapshot_is_made(client):
+        for _ in range(1000):
+            key, value = f"k{generator.randrange(20)}", generator.randbytes(VALUE_BYTES)
+            client.must("SET", key, value)
+            acknowledged[key] = value
+            if node.status()["making_snapshot"]:
+                return
+        raise AssertionError("no snapshot was made")
+
+    kills = unfinished = 0
+    while kills < KILLS or not unfinished:  # it is a matter of chance whether a kill comes in the middle
+        assert kills < 10 * KILLS, "no kill came in the middle"
+        overwrite_until_a_snapshot_is_made(shape.connect())
+        time.sleep(kills % KILLS / 1000)  # varies the moment
+        node.kill()
+        kills += 1
+        unfinished += files(node, ".tmp")
+        shape.start()
+        client = shape.connect(binary=True)
+        assert [key for key, value in acknowledged.items() if client.do("GET", key) != value] == []
+    # The next snapshot removes an unfinished one that a kill has left behind.
+    client.must("RAFT", "SNAPSHOT")
+    wait_until("only the last two remain", lambda: (files(node, ".snap"), files(node, ".tmp")) == (2, 0))
+
+
+def log_bytes_after_a_snapshot(leader):
+    """Writes more than the log should keep, with values that can't be compressed."""
+    client = leader.connect()
+    for number in range(4 * KEYS):
+        client.must("SET", f"k{number % KEYS}", random.randbytes(VALUE_BYTES))
+    client.must("RAFT", "SNAPSHOT")
+    wait_until("the snapshot", lambda: not leader.status()["making_snapshot"])
+    return leader.status()["log_bytes"]
+
+
+@at_the_keys
+def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
+    leader, small, _ = shape.cluster.leader_first()
+
+    def failures():
+        return leader.log().count(f"node {small.id} did not get the snapshot")
+
+    def drops_its_log_between_two_attempts():
+        """The leader rightly keeps its log during an attempt. The pauses double, so one of them is long enough."""
+        before = failures()
+        return log_bytes_after_a_snapshot(leader) < TAIL_BYTES + 2 * VALUE_BYTES and failures() == before
+
+    small.kill()
+    last_of_the_follower = leader.status()["commit_index"]
+    wait_until("the follower needs a snapshot",
+               lambda: log_bytes_after_a_snapshot(leader) and leader.status()["first_index"] > last_of_the_follower + 1)
+    small.wrapper = ["env", "--ignore-signal=XFSZ", "prlimit", f"--fsize={FILE_BYTES_MAX}"]  # so that the write fails
+    small.start()
+    wait_until("the follower says so", lambda: small.status().get("snapshot_trouble"))
+    wait_until("the leader says so", lambda: f"node {small.id}" in leader.status()["snapshot_trouble"] and failures())
+    small.await_log("a snapshot could not be received")
+    # Kills: keeping the log for a follower that can't take the snapshot. It would have more than 22 MB.
+    wait_until("the leader drops its log", drops_its_log_between_two_attempts)
+    assert small.is_running()
+
+    small.kill()
+    small.wrapper = []
+    shape.start()
+    await_equal_replicas(shape)
+    wait_until("the reports end", lambda: not any(node.status()["snapshot_trouble"] for node in (small, leader)))
