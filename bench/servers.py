@@ -76,14 +76,14 @@ def serving(cluster: Cluster) -> Iterator[Cluster]:
 
 @contextlib.contextmanager
 def holdfast(binary: str, *settings: str) -> Iterator[Node]:
-    with serving(Cluster(Program(binary), 1, (QUIET, *settings))) as cluster:
+    with serving(Cluster(Program(binary), 1, (QUIET, *settings), steady=False)) as cluster:
         yield cluster[1]
 
 
 def holdfast_cluster(binary: str, *settings: str,
                      route: Callable[[int], int] = lambda port: port) -> contextlib.AbstractContextManager[Cluster]:
     """Has three nodes. `route` returns the port at which the others reach a node's peer port."""
-    cluster = Cluster(Program(binary), 3, (QUIET, *PATIENT, *settings))
+    cluster = Cluster(Program(binary), 3, (QUIET, *PATIENT, *settings), steady=False)
     members = ",".join(f"{node.id}={HOST}:{route(node.ports['peer'])}" for node in cluster)
     for node in cluster:
         node.options.append(f"--cluster={members}")
@@ -93,5 +93,6 @@ def holdfast_cluster(binary: str, *settings: str,
 @contextlib.contextmanager
 def holdfast_store(binary: str, shards: int, *settings: str) -> Iterator[Store]:
     """Each shard has three nodes. The caller joins the shards."""
-    with Store(Program(binary), [3] * shards, (QUIET, *PATIENT, *settings)) as store, showing_logs(store.nodes):
+    store = Store(Program(binary), [3] * shards, (QUIET, *PATIENT, *settings), steady=False)
+    with store, showing_logs(store.nodes):
         yield store

@@ -54,7 +54,8 @@ def poll(what: str, condition: Callable[[], object]) -> None:
 
 def start_holdfast(stack: contextlib.ExitStack, programs: Programs) -> Side:
     timeouts = (f"--election-timeout-{end}={ms}ms" for end, ms in zip(("min", "max"), ELECTION_MS))
-    cluster = Cluster(Program(programs.holdfast), 3, (QUIET, "--io-threads=0", *timeouts), listeners=["sentinel"])
+    cluster = Cluster(Program(programs.holdfast), 3, (QUIET, "--io-threads=0", *timeouts), listeners=["sentinel"],
+                      steady=False)
     first, *others = stack.enter_context(cluster).leader_first()
 
     def add_follower(leader: Server) -> None:

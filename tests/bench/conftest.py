@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from harness import ROOT, STEADY, Cluster
+from harness import ROOT, Cluster
 
 sys.path += [str(ROOT / "bench"), str(ROOT / "bench/compare")]  # the modules under test
 
@@ -17,5 +17,5 @@ def tools(holdfast):
 
 @pytest.fixture
 def node(holdfast):
-    with Cluster(holdfast, 1, STEADY) as cluster:
+    with Cluster(holdfast, 1) as cluster:
         yield cluster[1]

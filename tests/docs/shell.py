@@ -13,8 +13,9 @@ import subprocess
 import tempfile
 import termios
 import time
+from pathlib import Path
 
-from harness import ROOT
+from harness import ROOT, crashes
 
 PASTE_SECONDS_MAX = 300  # far more than a block takes, for a machine that has much else to do
 # The pages use these ports.
@@ -97,6 +98,9 @@ class Shell:
                 pass
         self.bash.stdin.close()
         os.close(self.terminal)
+        for folder, _, names in os.walk(self.folder.name):
+            for log in (Path(folder, name) for name in names if name.endswith(".log")):
+                crashes.look_for(log.name, None, log.read_text(errors="replace"))
         self.folder.cleanup()
 
     def paste(self, lines):
@@ -110,4 +114,5 @@ class Shell:
             if not select.select([self.terminal], [], [], max(0, deadline - time.monotonic()))[0]:
                 raise TimeoutError("it does not end, and has printed:\n" + printed.decode(errors="replace"))
             printed += os.read(self.terminal, 1 << 16)
+        crashes.look_for("a command", None, printed.decode(errors="replace"))
         return as_shown(printed.decode(errors="replace").removesuffix(f"{END}\n"))

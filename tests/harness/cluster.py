@@ -33,11 +33,15 @@ class Cluster(Servers):
     """`cluster[2]` is node 2. Before the start, a test may change each node, or fill its data folder."""
 
     def __init__(self, program: Program, size: int = 3, options: Iterable[str] = (), *, listeners: Iterable[str] = (),
-                 password: str | None = None, certs: Path | None = None, parent: Path | str | None = None) -> None:
-        """`certs` is a folder of `holdfast certs`, which turns on TLS. The data goes below `parent`."""
+                 password: str | None = None, certs: Path | None = None, parent: Path | str | None = None,
+                 steady: bool = True) -> None:
+        """`certs` is a folder of `holdfast certs`, which turns on TLS. The data goes below `parent`.
+
+        Without `steady`, the nodes have the default timeouts, so an election may begin at any time.
+        """
         super().__init__()
         self.program = program.having(HOLDFAST_PASSWORD=password) if password else program
-        self.options = tuple(options)
+        self.options = (*(STEADY if steady else ()), *options)
         self.listeners = tuple(listeners)
         self.password = password
         self.certs = certs
@@ -102,7 +106,7 @@ class Cluster(Servers):
         return [node for node in self if node.is_awake()]
 
     def leader(self) -> Node:
-        """Waits for a leader. Without STEADY, an election may begin at any time."""
+        """Waits for a leader."""
         def find() -> Node | None:
             statuses = [(node, node.status()) for node in self]
             term = max(status.get("term", 0) for _, status in statuses)

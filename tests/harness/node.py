@@ -14,6 +14,8 @@ from .server import Server
 class Node(Server):
     """A test may change the attributes before each start."""
 
+    may_end = False
+
     def __init__(self, program: Program, data: Path, id: int = 1, options: Iterable[str] = (),
                  listeners: Iterable[str] = ()) -> None:
         """`listeners` are further ports: http, sentinel, replica or shard."""

@@ -1,19 +1,21 @@
-"""The options and fixtures of pytest, and the choice of shapes."""
+"""The options and fixtures of pytest."""
 
 import argparse
 import contextlib
 import logging
+import os
 import ssl
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
 import pytest
 
-from . import process
+from . import admission, choice, crashes, process, weights
 from .program import ROOT, Program
-from .shapes import NAMES, PLAIN, WITH_SHARDS, Shape
+from .shapes import NAMES, Shape
 
 LOG_LINES = 25
+PATIENCE_FACTOR = 5  # see src/base/patience.hpp
 
 
 def read_shapes(text: str) -> tuple[str, ...]:
@@ -26,6 +28,7 @@ def read_shapes(text: str) -> tuple[str, ...]:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--binary", default=str(ROOT / "build/release/holdfast"), help="the program to test")
     parser.addoption("--shapes", type=read_shapes, default=(), help="`all`, or some of " + ",".join(NAMES))
+    parser.addoption("--weight", choices=["light", "heavy"], help="only these tests; see tests/heavy.txt")
     parser.addoption("--argument", action="append", default=[], help="a word for one suite, such as a page")
     parser.addoption("--title", default="tests", help="the first word of the last line")
 
@@ -39,6 +42,10 @@ def pytest_configure(config: pytest.Config) -> None:
     setattr(ssl.SSLContext, "load_default_certs", lambda *_: None)
 
 
+def pytest_report_header(config: pytest.Config) -> str:
+    return f"program: {config.option.binary}"
+
+
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "shape_name" not in metafunc.fixturenames:
         return
@@ -50,18 +57,11 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         for name in names])
 
 
-def is_chosen(test: Any, shapes: tuple[str, ...]) -> bool:
-    if "shape_name" not in getattr(test, "fixturenames", ()):
-        return shapes in ((), NAMES)
-    name = test.callspec.params["shape_name"]
-    if shapes:
-        return name in shapes
-    first = (PLAIN if name in PLAIN else WITH_SHARDS)[0]
-    return name == first or any(first in mark.args for mark in test.iter_markers("not_in"))
-
-
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    items[:] = [test for test in items if is_chosen(test, tuple(config.option.shapes))]
+    items[:] = choice.in_shapes(items, config.option.shapes) if config.option.shapes else choice.in_one_shape(items)
+    if config.option.weight:
+        items[:] = [test for test in items if weights.is_heavy(test.nodeid) == (config.option.weight == "heavy")]
     items.sort(key=lambda test: not test.get_closest_marker("long"))
 
 
@@ -94,7 +94,22 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 @pytest.fixture(scope="session")
 def holdfast(pytestconfig: pytest.Config) -> Program:
-    return Program(pytestconfig.option.binary)
+    return Program(pytestconfig.option.binary, HOLDFAST_TEST_PATIENCE=PATIENCE_FACTOR)
+
+
+@pytest.fixture(autouse=True)
+def supervised(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Waits for room on the machine before a test. Afterwards, it notes the test's cost, and fails it for a crash."""
+    shared = tmp_path_factory.getbasetemp()
+    with admission.admitted(shared.parent if hasattr(request.config, "workerinput") else shared):
+        cpu_s = sum(os.times()[:4])
+        yield
+        request.node.user_properties.append(("cpu_seconds", round(sum(os.times()[:4]) - cpu_s, 2)))
+    for one in list(process.launched):
+        one.check()
+    found, crashes.found[:] = list(dict.fromkeys(crashes.found)), []
+    if found:
+        pytest.fail("\n".join(found), pytrace=False)
 
 
 @pytest.fixture

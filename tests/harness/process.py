@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Self
 
+from . import crashes
 from .waiting import PATIENCE_S, wait_until
 
 # The processes that were launched, in their order. The report of a failed test shows their logs.
@@ -21,10 +22,12 @@ class Process:
     """The end of a `with` block kills it. Its log has what it prints, through all its launches."""
 
     popen: "subprocess.Popen[Any]"
+    may_end = True  # by itself, without a call of wait(), finish() or stop()
 
     def __init__(self, words: Iterable[object] = (), **options: Any) -> None:
         """Launches the program if there are words. The options are those of subprocess.Popen."""
         self._log = tempfile.TemporaryFile("a+b")
+        self._is_checked = True
         weakref.finalize(self, self._log.close)
         if words:
             self.launch(words, **options)
@@ -40,6 +43,8 @@ class Process:
 
     def launch(self, words: Iterable[object], **options: Any) -> None:
         assert not self.is_running(), f"{self} runs already"
+        self.check()
+        self._is_checked = self._is_end_expected = False
         self.words = [str(word) for word in words]
         self._log_begin = self._log.seek(0, os.SEEK_END)
         options = {"stdin": subprocess.DEVNULL, "stdout": self._log, "stderr": self._log, **options}
@@ -51,6 +56,7 @@ class Process:
 
     def wait(self, seconds: float = 300) -> int:
         """Returns the exit code."""
+        self._is_end_expected = True
         return self.popen.wait(seconds)
 
     def finish(self, code: int = 0, seconds: float = 300) -> str:
@@ -64,11 +70,25 @@ class Process:
     def kill(self) -> None:
         if self.is_running():
             self.popen.kill()
-            self.popen.wait()
+            self.wait()
+        self.check()
+
+    def check(self) -> None:
+        """Looks for a crash since the last launch, in the exit code and the log."""
+        if not self._is_checked:
+            code = self.popen.poll()
+            self._is_checked = code is not None
+            crashes.look_for(self, code, self.log(since_launch=True), self.may_end or self._is_end_expected)
+
+    def terminate(self) -> None:
+        """Sends SIGTERM, and does not wait."""
+        self.check()
+        self._is_end_expected = True
+        self.popen.terminate()
 
     def stop(self) -> int:
         """Sends SIGTERM, and returns the exit code."""
-        self.popen.terminate()
+        self.terminate()
         return self.wait()
 
     def suspend(self) -> None:

@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+from . import crashes
 from .process import Process
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -38,7 +39,10 @@ class Program:
             usual.update(stdin=subprocess.DEVNULL)
         if not binary:
             usual.update(encoding="utf-8", errors="surrogateescape")
-        return subprocess.run([self.path, *map(str, words)], env=self.environment(), **{**usual, **options})
+        done = subprocess.run([self.path, *map(str, words)], env=self.environment(), **{**usual, **options})
+        errors = done.stderr.decode(errors="replace") if isinstance(done.stderr, bytes) else done.stderr
+        crashes.look_for(f"{self.path.name} {words!s:.200}", done.returncode, errors or "")
+        return done
 
     def must(self, *words: object, **options: Any) -> Any:
         """Returns the standard output of a command that must succeed."""

@@ -15,13 +15,12 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from .client import Client
-from .cluster import STEADY, Cluster, Servers
+from .cluster import Cluster, Servers
 from .node import Node
 from .program import Program
 from .store import ALL_SLOTS, Store
 from .waiting import repeating, wait_until
 
-# Of each pair, a run without --shapes takes the first one in which the test has a meaning.
 PLAIN = ("follower", "single")
 WITH_SHARDS = ("sharded", "moving")
 NAMES = (*PLAIN, *WITH_SHARDS)
@@ -32,8 +31,8 @@ class Shape(Servers):
     entry: Node  # where the test connects; known after the start
     move_options: tuple[str, ...] = ("--allow-eviction",)  # of the moves that run beside the test
 
-    def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, steady: bool = True,
-                 sizes: Iterable[int] = (1, 1, 3), **setup: Any) -> None:
+    def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, sizes: Iterable[int] = (1, 1, 3),
+                 **setup: Any) -> None:
         """`sizes` counts the nodes of the three shards, if there are shards. `setup` has the arguments of Cluster."""
         super().__init__()
         assert name in NAMES, f"there is no shape '{name}'"
@@ -41,7 +40,6 @@ class Shape(Servers):
         self.has_shards = name in WITH_SHARDS
         # A request whose keys span slots needs this database. With shards, it is at shard 1.
         self.whole_db = int(self.has_shards)
-        options = (*(STEADY if steady else ()), *options)
         if self.has_shards:
             self.store = Store(program, sizes, options, **setup)
             self.clusters = list(self.store)

@@ -11,6 +11,7 @@ import subprocess
 
 import pytest
 
+from harness import crashes
 from kubernetes.control_plane import ControlPlane
 from kubernetes.release import Release
 from machines.namespaces import INSIDE
@@ -32,4 +33,6 @@ def release(holdfast, pytestconfig, tmp_path, cleanup):
     made = Release(plane, {"0.3.0": pytestconfig.option.earlier or str(holdfast), None: str(holdfast)})
     yield made
     made.kubelet.stop()
+    for log in made.folder.glob("*.log"):
+        crashes.look_for(log.name, None, log.read_text(errors="replace"))
     subprocess.run(["tail", "-n", "12", *sorted(made.folder.glob("*.log"))], stdin=subprocess.DEVNULL)

@@ -31,7 +31,7 @@ class Pods:
         start_again()
 
         first.kill()
-        third.popen.terminate()
+        third.terminate()
         third.await_log("waits for node 1")
         first.start()
         third.finish()

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from harness import HOST, STEADY, Store, free_port, free_ports, wait_until
+from harness import HOST, Store, free_port, free_ports, wait_until
 from harness.marks import shapeless
 from monitoring.watching import get, metrics
 
@@ -14,7 +14,7 @@ pytestmark = shapeless("the shards differ from each other")
 
 @pytest.fixture
 def new_store(holdfast, cleanup):
-    return lambda *sizes: cleanup.enter_context(Store(holdfast, sizes, STEADY, listeners=["http"]))
+    return lambda *sizes: cleanup.enter_context(Store(holdfast, sizes, listeners=["http"]))
 
 
 def status(node):

@@ -2,13 +2,13 @@
 
 import pytest
 
-from harness import STEADY, Store
+from harness import Store
 
 
 @pytest.fixture
 def new_store(holdfast, cleanup):
     """Starts shards that are not joined. `restore` has the arguments of `holdfast restore` that make their folders."""
-    def start(shards=3, nodes=1, options=STEADY, restore=(), **setup):
+    def start(shards=3, nodes=1, options=(), restore=(), **setup):
         made = cleanup.push(Store(holdfast, [nodes] * shards, options, **setup))
         for number, shard in made.shards.items():
             for node in shard if restore else ():

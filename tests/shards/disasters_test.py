@@ -181,7 +181,7 @@ class Stopping:
         assert plain(store[lost]).execute_command("REVISION", keys[lost]) > token
 
     def test_ThreeNodesPutBack_AreNoticedAfterAPowerCutOfAll(self, new_store, tmp_path):
-        store = new_store(1, options=())
+        store = new_store(1, steady=False)
         shard = store.new_shard(2, 3)
         shard.start()
         key = store.join().key_of(2)

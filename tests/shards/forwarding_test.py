@@ -6,7 +6,7 @@ import re
 import pytest
 from redis.crc import key_slot
 
-from harness import STEADY, Store, wait_until, wire
+from harness import Store, wait_until, wire
 from harness.marks import shapeless
 from shards.reaching import contents, direct, plain
 
@@ -92,7 +92,7 @@ class Stalls:
         assert wire.parse(cache.read()) == [b"invalidate", None]
 
     def test_RequestsPileUpForOneShard_OthersAreStillServed(self, new_store):
-        store = new_store(options=(*STEADY, "--max-value-bytes=100kb", "--max-pending-bytes=200kb")).join()
+        store = new_store(options=("--max-value-bytes=100kb", "--max-pending-bytes=200kb")).join()
         node, alive, dead = store[1][1], store.key_of(2), store.key_of(3)
         store[3][1].suspend()
         writers = [node.connect() for _ in range(10)]

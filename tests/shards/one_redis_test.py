@@ -251,7 +251,7 @@ class Changing:
         client, key, waiter = plain(store[1]), store.key_of(2), store[1][1].connect()
         waiter.send("BLPOP", f"{{{key}}}queue", 0)
         leader = store[2].leader()
-        leader.popen.terminate()
+        leader.terminate()
         count = 0
         while leader.is_running():
             count += 1

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from redis.crc import key_slot
 
-from harness import STEADY, wait_until
+from harness import wait_until
 from harness.marks import shapeless
 
 pytestmark = shapeless("the tests make their own moves")
@@ -34,7 +34,7 @@ def sizes_of(node):
 class Memory:
     @pytest.mark.parametrize("policy", ["volatile-lru", "allkeys-lru"])
     def test_Policy_EvictsOnlyIfAllowedAndPossible(self, new_store, policy):
-        store = new_store(2, options=(*STEADY, "--maxmemory=8mb", f"--maxmemory-policy={policy}")).join()
+        store = new_store(2, options=("--maxmemory=8mb", f"--maxmemory-policy={policy}")).join()
         node, keys = store[1][1], fill(store, 10)
         assert ("--allow-eviction" in refusal_of(store, "remove", 2)) == (policy == "allkeys-lru")
         assert (len(store.slots()[2]), node.ask("DBSIZE")) == (8192, keys)
@@ -99,7 +99,7 @@ class Memory:
 
 class Disk:
     def test_SmallDisk_GetsOnlyWhatFits(self, new_store, cleanup):
-        store = new_store(1, options=(*STEADY, "--segment-bytes=1mb"))
+        store = new_store(1, options=("--segment-bytes=1mb",))
         folder = store.new_shard(2)[1].data
         folder.mkdir(exist_ok=True)
         if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "none", folder], capture_output=True).returncode:

@@ -9,7 +9,7 @@ pytestmark = shapeless("it needs a shard of two nodes that starts node by node")
 
 class Starting:
     def test_EndOfAnImport_OpensAllShards(self, new_store):
-        store = new_store(2, nodes=2, options=()).join()
+        store = new_store(2, nodes=2, steady=False).join()
         for number, slots in ((1, "0-8191"), (2, "8192-16383")):
             direct(store[number]).execute_command("IMPORT", "BEGIN", "redis://source", "SLOTS", slots)
         first, second = store[2]

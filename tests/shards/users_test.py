@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from harness import STEADY, wait_until
+from harness import wait_until
 from harness.marks import shapeless
 
 pytestmark = shapeless("the tests stop whole shards")
@@ -80,7 +80,7 @@ def test_NodeStartsWithoutItsPassword_StillDemandsIt(new_store, holdfast, tmp_pa
     secret = tmp_path / "secret"
     secret.write_text("a secret that only the nodes of this store know")
     secret.chmod(0o600)
-    store = new_store(2, options=[*STEADY, f"--cluster-secret-file={secret}"], password="secret").join()
+    store = new_store(2, options=[f"--cluster-secret-file={secret}"], password="secret").join()
     node = store[number][1]
     node.connect().must_all([("SET", store.key_of(shard), 1) for shard in (1, 2)])
     node.stop()

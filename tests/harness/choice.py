@@ -1,0 +1,32 @@
+"""Decides which of the collected tests run, and in which shapes."""
+
+import random
+from collections import defaultdict
+from typing import Any
+
+from .shapes import NAMES
+
+# A test that runs in only one shape gets each with this probability, among those in which it has a meaning.
+SHARES = {"single": 25, "follower": 30, "sharded": 20, "moving": 25}
+
+
+def shape_of(test: Any) -> str | None:
+    return test.callspec.params.get("shape_name") if hasattr(test, "callspec") else None
+
+
+def in_shapes(tests: list[Any], shapes: tuple[str, ...]) -> list[Any]:
+    """Tests without a shape are left out, unless all shapes are chosen."""
+    return [test for test in tests if shapes == NAMES or shape_of(test) in shapes]
+
+
+def in_one_shape(tests: list[Any]) -> list[Any]:
+    """The shape follows from the test's name alone, so each run has the same one."""
+    variants = defaultdict(list)
+    for test in tests:
+        name, _, parameters = test.nodeid.removesuffix("]").partition("[")
+        variants[" ".join([name, *(word for word in parameters.split("-") if word != shape_of(test))])].append(test)
+    chosen = set()
+    for name, all_shapes in variants.items():
+        working = [test for test in all_shapes if not test.get_closest_marker("xfail")] or all_shapes
+        chosen.add(random.Random(name).choices(working, [SHARES.get(shape_of(test), 1) for test in working])[0])
+    return [test for test in tests if test in chosen]

@@ -1,0 +1,20 @@
+"""Tells which tests are heavy, in C++ and in Python. tests/heavy.txt explains its patterns."""
+
+import functools
+import re
+from pathlib import Path
+
+LIST = Path(__file__).resolve().parents[1] / "heavy.txt"
+
+
+@functools.cache
+def patterns() -> dict[str, re.Pattern[str]]:
+    lines = (line.partition("#")[0].strip() for line in LIST.read_text().splitlines())
+    return {line: re.compile(re.escape(line.removeprefix("!")).replace(r"\*", ".*") + r"(?:$|[/.:\[])")
+            for line in lines if line}
+
+
+def is_heavy(name: str) -> bool:
+    """The name is FOLDER/SUITE.TEST in C++, and FOLDER/FILE::TEST in Python."""
+    matching = [line for line, pattern in patterns().items() if pattern.match(name)]
+    return bool(matching) and not matching[-1].startswith("!")
