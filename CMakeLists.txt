@@ -1,5 +1,13 @@
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.5.0 LANGUAGES CXX)
+
+# Clang compiles in half the time of GCC. A folder keeps the compiler with which it was configured.
+if(HOLDFAST_PREFER_CLANG AND NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
+  find_program(HOLDFAST_CLANG clang++-19)
+  if(HOLDFAST_CLANG)
+    set(CMAKE_CXX_COMPILER ${HOLDFAST_CLANG})
+  endif()
+endif()
+project(holdfast VERSION 0.6.0 LANGUAGES CXX)
 
 include(cmake/Holdfast.cmake)
 

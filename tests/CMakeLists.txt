@@ -43,6 +43,8 @@ function(holdfast_tests name)
   # The own code of most tests takes much longer to optimize than to run.
   if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR HOLDFAST_SANITIZE)
     target_compile_options(${program} PRIVATE -O$<BOOL:${ARG_OPTIMIZED}>)
+  elseif(ARG_OPTIMIZED AND HOLDFAST_OPTIMIZE_MODULES)
+    target_compile_options(${program} PRIVATE -O1)
   endif()
   foreach(folder IN LISTS ARG_FOLDERS)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp)
@@ -51,8 +53,8 @@ function(holdfast_tests name)
     file(CREATE_LINK ${program} ${CMAKE_CURRENT_BINARY_DIR}/test_${folder} SYMBOLIC)
     add_custom_target(test_${folder})
     add_dependencies(test_${folder} ${program})
-    gtest_discover_tests(${program} TEST_FILTER test_${folder} TEST_PREFIX "${folder}/" DISCOVERY_TIMEOUT 300
-      PROPERTIES TIMEOUT 3600 LABELS ${folder})
+    gtest_discover_tests(${program} TEST_FILTER test_${folder} TEST_PREFIX "${folder}/"
+      DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 300 PROPERTIES TIMEOUT 3600 LABELS ${folder})
   endforeach()
 endfunction()
 
@@ -61,16 +63,17 @@ set(simulated kv collection script raft storage wire replica frontend node clien
 holdfast_tests(parts     FOLDERS json collection resp script wire health tls client explore search base
                          MODULES json collection script raft explore wire health client search)
 holdfast_tests(kv        FOLDERS kv MODULES kv collection script)
-holdfast_tests(consensus FOLDERS raft replica lincheck MODULES kv raft replica lincheck OPTIMIZED)
+holdfast_tests(raft      FOLDERS raft MODULES raft OPTIMIZED)
+holdfast_tests(replica   FOLDERS replica lincheck MODULES kv raft replica lincheck OPTIMIZED)
 holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server
                          MODULES ${simulated} server)
-holdfast_tests(programs  FOLDERS scenarios commands cli e2e bench
+holdfast_tests(programs  FOLDERS scenarios commands cli bench
                          MODULES ${simulated} scenarios cli commands)
 holdfast_use_jemalloc(node_tests)
 target_include_directories(kv_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 
-# The tests in Python. scripts/test leaves these entries out, and runs all their tests side by side.
+# The tests in Python. scripts/test does not use these entries, but runs all suites side by side.
 file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
 list(TRANSFORM suites REPLACE /.* "")
 list(REMOVE_DUPLICATES suites)
@@ -81,6 +84,10 @@ foreach(suite IN LISTS suites)
   set_tests_properties(${suite}/all PROPERTIES LABELS "${suite};python" TIMEOUT 3600 RUN_SERIAL TRUE
     SKIP_REGULAR_EXPRESSION "tests: 0 passed, 0 failed, [1-9]")
 endforeach()
+
+# tests/failover runs the C++ client through this program.
+add_executable(clerk_driver failover/clerk_driver.cpp)
+target_link_libraries(clerk_driver PRIVATE holdfast::client holdfast_flags)
 
 # Tests of the HTML pages that holdfast-lab writes, in a headless Chromium.
 add_executable(make_timeline pages/make_timeline.cpp)

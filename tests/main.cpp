@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <iostream>
 #include <string>
 #include <string_view>
@@ -32,6 +33,17 @@ bool keep_to_folder(const std::string& name, std::string filter) {
   return true;
 }
 
+// Adds the CPU time of each test to the report, so that scripts/test can name the expensive ones.
+class CostRecorder : public testing::EmptyTestEventListener {
+  void OnTestStart(const testing::TestInfo&) override { begin_ = std::clock(); }
+  void OnTestEnd(const testing::TestInfo&) override {
+    const double seconds = static_cast<double>(std::clock() - begin_) / CLOCKS_PER_SEC;
+    testing::Test::RecordProperty("cpu_seconds", testing::PrintToString(seconds));
+  }
+
+  std::clock_t begin_ = 0;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -41,5 +53,6 @@ int main(int argc, char** argv) {
   const std::string filter = GTEST_FLAG_GET(filter);
   if (filter.starts_with(kFolderPrefix) && !keep_to_folder(filter, "*")) return 1;
   if (program.starts_with(kFolderPrefix) && !keep_to_folder(program, filter)) return 1;
+  testing::UnitTest::GetInstance()->listeners().Append(new CostRecorder);
   return RUN_ALL_TESTS();
 }
