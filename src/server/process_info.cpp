@@ -112,10 +112,9 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
   ::getrusage(RUSAGE_CHILDREN, &children);
   lines.emplace_back("used_cpu_sys_children", seconds(children.ru_stime));
   lines.emplace_back("used_cpu_user_children", seconds(children.ru_utime));
-#ifndef __clang__
+  // Clang calls itself 4.2.1, as in a Redis that it has compiled.
   lines.emplace_back("gcc_version",
                      fmt::format("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__));
-#endif
   return lines;
 }
 

@@ -31,7 +31,7 @@ ABSENT = {
         acl_access_denied_tls_cert used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_*""",
 }
 # Whether a server has these depends on its settings, its compiler, its allocator, or what clients have sent.
-OCCASIONAL = "cmdstat_* errorstat_* latency_percentiles_* tls_*_seconds gcc_version allocator_* rss_overhead_*".split()
+OCCASIONAL = "cmdstat_* errorstat_* latency_percentiles_* tls_*_seconds allocator_* rss_overhead_*".split()
 
 
 def info_names(server):

@@ -16,7 +16,6 @@ WITHDRAWN = {
     # Some clients refuse a line with a field that Redis does not have.
     "leader CLIENT INFO: pending", "follower CLIENT INFO: pending",
 }
-ONLY_WITH_GCC = {"leader INFO everything: gcc_version", "follower INFO everything: gcc_version"}
 as_recorded = shapeless("the servers are arranged as those of the release were")
 
 
@@ -41,7 +40,7 @@ def test_backup_is_exported_with_values_and_expiries(stored, backup, answers, sh
 class EachRelease:
     def test_names_that_were_offered_are_all_there(self, stored, offered_today):
         names = set((stored / "offers.txt").read_text().splitlines())
-        assert sorted(names - offered_today - WITHDRAWN - ONLY_WITH_GCC) == []
+        assert sorted(names - offered_today - WITHDRAWN) == []
 
     def test_folder_of_one_node_opens_whole_and_takes_writes(self, stored):
         cluster = stored.cluster("one")
