@@ -104,6 +104,7 @@ class RunTwice:
             wait_until(f"{command} succeeds", lambda: tool.run(*command).returncode == 0)
             tool.must("append", "writes", "x")
         tool.must("member", "remove", 3)
+        shape.cluster[3].finish()
         assert "node 3 is not a member" in tool.run("member", "remove", 3).stderr
         assert tool.must("get", "writes") == 2 * len(commands) * "x"
 

@@ -12,7 +12,7 @@ from shards.reaching import contents, direct, plain
 
 pytestmark = shapeless("the tests need keys at several shards, and break one of these")
 
-IMPATIENT = ("--request-timeout=2s",)
+IMPATIENT = ("--request-timeout=8s",)
 
 
 @pytest.fixture

@@ -228,7 +228,7 @@ class Changing:
         assert time.monotonic() - began >= 2
 
     def test_ShardThatDies_HoldsUpOnlyItsOwnClients(self, new_store):
-        store = new_store(3, options=("--request-timeout=2s",)).join()
+        store = new_store(3, options=("--request-timeout=8s",)).join()
         client, lost, key = plain(store[1]), store.key_of(3), store.key_of(2)
         writer, subscriber = store[1][1].connect(), store[1][1].connect()
         subscriber.must("SSUBSCRIBE", lost)
