@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
+
+#include "base/check.hpp"
 
 namespace holdfast {
 
@@ -246,8 +249,18 @@ std::optional<Bug> find_planted_bug(std::string_view name) {
 
 #ifdef HOLDFAST_PLANTED_BUGS
 namespace {
-Bug active = Bug::kNone;
+
+// This variable switches a bug on in every program, so that any test can be run against it.
+Bug bug_of_environment() {
+  const char* name = std::getenv("PLANTED_BUG");
+  const std::optional<Bug> bug = name == nullptr ? Bug::kNone : find_planted_bug(name);
+  CHECK(bug.has_value());
+  return *bug;
 }
+
+Bug active = bug_of_environment();
+
+}  // namespace
 
 bool planted(Bug bug) {
   return active == bug;
