@@ -5,8 +5,8 @@ from pathlib import Path
 
 # A module's own folder in tests/ is always chosen. The longest of these paths that fits names further ones.
 FURTHER = {
-    "src/cli": "settings e2e",
-    "src/client": "admin e2e",
+    "src/cli": "settings admin",
+    "src/client": "admin failover",
     "src/collection": "kv",
     "src/config": "settings cli",
     "src/frontend": "clients",
@@ -15,7 +15,7 @@ FURTHER = {
     "src/health": "monitoring",
     "src/kv": "replica differential releases",
     "src/kv/commands": "differential",
-    "src/node": "sim scenarios admin clients",
+    "src/node": "sim scenarios admin clients failover",
     "src/node/compat": "upgrade",
     "src/node/forwarding": "sim shards clients",
     "src/node/moves": "toolsim shards",
@@ -24,7 +24,7 @@ FURTHER = {
     "src/replica": "sim scenarios",
     "src/resp": "frontend",
     "src/script": "kv differential",
-    "src/server": "e2e admin",
+    "src/server": "failover admin",
     "src/server/monitoring": "monitoring",
     "src/storage": "sim releases",
     "src/tls": "server clients",

@@ -1,6 +1,7 @@
 """Runs commands side by side, each when those before it have ended, and counts their tests."""
 
 import contextlib
+import math
 import os
 import re
 import signal
@@ -31,6 +32,7 @@ class Stage:
     needs: Sequence["Stage"] = ()  # these must have passed
     after: Sequence["Stage"] = ()  # these must have ended
     yields: bool = False  # it only computes, so it leaves the cores to the tests that wait for servers
+    test_seconds_max: float = math.inf  # a test that takes more CPU time is named
     counts: Counter[str] = field(default_factory=Counter)
     seconds: float = 0
     cpu_seconds: float = 0
@@ -48,7 +50,7 @@ class Stage:
         self.report.unlink(missing_ok=True)
         with self.log.open("w") as log:
             self._job = subprocess.Popen(
-                ["nice", "-n", str(15 * self.yields), "env", "--default-signal=INT", "PYTHONUNBUFFERED=1",
+                ["nice", "-n", str(19 * self.yields), "env", "--default-signal=INT", "PYTHONUNBUFFERED=1",
                  f"REPORT={self.report}", "bash", "-ec", self.command],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
 
@@ -80,6 +82,19 @@ class Stage:
         return "".join(re.findall(r"(?m)^(?:SKIPPED .*|.*: skipped: .*|.* \((?:Skipped|Disabled)\)|=.* xfailed.*)\n",
                                   text))
 
+    def expensive_tests(self) -> list[str]:
+        """Time depends on the machine, so these tests are only named, and do not fail."""
+        return [f"{float(cost.attrib['value']):.1f} s  {test.get('classname')}.{test.get('name')}"
+                for test in (self._tests() if self.counts else ())
+                for cost in test.iterfind("*/property[@name='cpu_seconds']")
+                if float(cost.attrib["value"]) > self.test_seconds_max]
+
+    def _tests(self) -> list[ElementTree.Element]:
+        try:
+            return list(ElementTree.parse(self.report).iter("testcase"))
+        except (OSError, ElementTree.ParseError):
+            return []
+
     def _read_report(self) -> Counter[str]:
         def outcome(test: ElementTree.Element) -> str:
             marks = {test.get("status"), *(child.tag for child in test)}
@@ -87,10 +102,7 @@ class Stage:
                 return "failed"
             return "skipped" if marks & {"skipped", "disabled"} else "passed"
 
-        try:
-            return Counter(map(outcome, ElementTree.parse(self.report).iter("testcase")))
-        except (OSError, ElementTree.ParseError):
-            return Counter()
+        return Counter(map(outcome, self._tests()))
 
 
 def run_all(stages: list[Stage]) -> None:

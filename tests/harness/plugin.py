@@ -6,6 +6,7 @@ import logging
 import os
 import ssl
 from collections.abc import Callable, Generator, Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -44,6 +45,13 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_report_header(config: pytest.Config) -> str:
     return f"program: {config.option.binary}"
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Each worker takes seconds to collect all tests, which is much for the light ones."""
+    if config.option.weight == "light" and collection_path.name.endswith("_test.py"):
+        return not weights.has_light_tests(str(collection_path.relative_to(config.rootpath))) or None
+    return None
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

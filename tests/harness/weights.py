@@ -14,6 +14,10 @@ def patterns() -> dict[str, re.Pattern[str]]:
             for line in lines if line}
 
 
+def has_light_tests(file: str) -> bool:
+    return not is_heavy(file) or any(line.startswith(f"!{file}") for line in patterns())
+
+
 def is_heavy(name: str) -> bool:
     """The name is FOLDER/SUITE.TEST in C++, and FOLDER/FILE::TEST in Python."""
     matching = [line for line, pattern in patterns().items() if pattern.match(name)]

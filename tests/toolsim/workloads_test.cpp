@@ -25,6 +25,18 @@ Counters run_seeds(std::uint64_t first, std::uint64_t count,
       .counters;
 }
 
+// These seeds are few enough for a build without optimization.
+class FirstSeeds : public testing::TestWithParam<int> {};
+
+TEST_P(FirstSeeds, BreakNothing) {
+  const Counters counters =
+      run_seeds(GetParam(), 1, [](std::uint64_t n) { return plan_of_seed(n); });
+  EXPECT_TRUE(counters.counts().contains("terms with a leader"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seed, FirstSeeds, testing::Range(1, 11),
+                         testing::PrintToStringParamName());
+
 // These are the first hundred even seeds, in parts that can run side by side.
 class SeedsWithShards : public testing::TestWithParam<std::uint64_t> {};
 

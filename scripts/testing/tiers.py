@@ -1,0 +1,159 @@
+"""The stages of each tier of scripts/test.
+
+Only one stage at a time runs servers. It mostly waits, so one other stage compiles or computes meanwhile.
+"""
+
+import os
+import random
+from collections.abc import Iterable
+from pathlib import Path
+
+from stages import Stage
+
+CORES = len(os.sched_getaffinity(0))
+# The tests of whole stores run these programs.
+PROGRAMS = ["holdfast", "holdfast-lab", "clerk_driver"]
+FURTHER_PROGRAMS = ["bench_load", "bench_relay", "clerk", "test_scenarios"]  # only for heavy tests
+# A light test takes at most so much CPU time without optimization, on a Xeon with 2 GHz.
+LIGHT_MODULE_TEST_SECONDS = 2
+LIGHT_STORE_TEST_SECONDS = 8  # with real or simulated nodes
+SIMULATED = {"scenarios", "sim", "toolsim"}
+# These heavy tests take too long with sanitizers.
+NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|SeedsWithShards|/LeaderLost\.|Kv/Scenarios\."
+SANITIZED_STORES = ["admin", "backup", "clients", "failover", "harness", "shards"]
+SEEDS_OF_ANY_KIND = 100
+SEEDS_FOR_EACH_WORKLOAD = 20
+
+
+def folders_with(pattern: str) -> set[str]:
+    return {folder.name for folder in Path("tests").iterdir() if any(folder.glob(pattern))}
+
+
+def module_folders() -> set[str]:
+    """The planted bugs need another build; see scripts/check-release."""
+    return folders_with("**/*_test.cpp") - {"planted"}
+
+
+def store_folders() -> set[str]:
+    """The other two suites need earlier releases."""
+    return folders_with("*_test.py") - {"upgrade", "machines"}
+
+
+def test_programs(folders: Iterable[str]) -> list[str]:
+    return [f"test_{name}" for name in folders]
+
+
+def build(preset: str, targets: Iterable[str], jobs: int = CORES) -> str:
+    return f"cmake --preset {preset} -Wno-dev; ninja -C build/{preset} -j {jobs} -k 0 {' '.join(targets)}"
+
+
+def modules(preset: str, options: str = "", folders: Iterable[str] = ()) -> str:
+    return (f"/usr/bin/python3 -B scripts/testing/modules.py build/{preset} {options} --report \"$REPORT\" "
+            + " ".join(sorted(folders or module_folders())))
+
+
+def stores(preset: str, options: str = "", folders: Iterable[str] = ()) -> str:
+    paths = " ".join(f"tests/{name}" for name in sorted(folders or store_folders()))
+    return f'tests/run build/{preset}/holdfast {paths} {options} --junitxml="$REPORT"'
+
+
+def ctest(preset: str, label: str) -> str:
+    return f"ctest --preset {preset} -L '^{label}$' --output-junit \"$REPORT\""
+
+
+def text_checks(*names: str) -> list[Stage]:
+    return [Stage(f"check {name}", f"scripts/check-{name}") for name in names]
+
+
+class Plan:
+    """Each function adds the stages of a tier, or of a part of one, behind those that are there."""
+
+    def __init__(self, shapes: str) -> None:
+        """`shapes` is an option of tests/run, or empty."""
+        self.stages: list[Stage] = []
+        self._shapes = shapes
+        self._last_with_servers: list[Stage] = []
+        self._last_computing: list[Stage] = []
+
+    def serve(self, name: str, command: str, *needs: Stage) -> Stage:
+        self._last_with_servers = [Stage(name, command, needs, self._last_with_servers)]
+        self.stages += self._last_with_servers
+        return self.stages[-1]
+
+    def compute(self, name: str, command: str, *needs: Stage, yields: bool = True) -> Stage:
+        self._last_computing = [Stage(name, command, needs, self._last_computing, yields)]
+        self.stages += self._last_computing
+        return self.stages[-1]
+
+    def test_modules(self, name: str, command: str, built: Stage) -> Stage:
+        return self.compute(name, command, built, yields=False)  # modules.py chooses each test's priority
+
+    def add_quick(self) -> None:
+        self.stages += text_checks("layers")
+        programs = self.compute("build the programs", build("demo", PROGRAMS, CORES + 2), yields=False)
+        light_stores = self.serve("light store tests", stores("demo", f"--weight=light {self._shapes}"), programs)
+        tests = self.compute("build the tests", build("demo", ["counter", *test_programs(module_folders())]), programs)
+        self.compute("example", "build/demo/examples/counter", tests)
+        seeds = self.test_modules("light seeds and scenarios", modules("demo", "--weight=light", SIMULATED), tests)
+        others = modules("demo", "--weight=light", module_folders() - SIMULATED)
+        self.test_modules("light module tests", others, tests).test_seconds_max = LIGHT_MODULE_TEST_SECONDS
+        light_stores.test_seconds_max = seeds.test_seconds_max = LIGHT_STORE_TEST_SECONDS
+
+    def add_heavy(self, preset: str, options: str) -> Stage:
+        """Returns the stage that builds the programs. The options choose the tests."""
+        programs = self.compute(f"build {preset}", build(preset, PROGRAMS + FURTHER_PROGRAMS), yields=False)
+        self.serve(f"store tests in {preset}", stores(preset, f"{options} {self._shapes}"), programs)
+        tests = self.compute(f"build the tests in {preset}", build(preset, ["all"]), programs)
+        self.serve("pages", ctest(preset, "pages"), tests)
+        self.test_modules(f"module tests in {preset}", modules(preset, options), tests)
+        return programs
+
+    def add_sanitizers(self) -> None:
+        """The compiler's warnings are errors in this build."""
+        built = self.compute("build with sanitizers", build("sanitized", test_programs(module_folders())))
+        self.test_modules("sanitized module tests", modules("sanitized", "--weight=light"), built)
+
+    def add_upgrade_and_lint(self, preset: str, programs: Stage) -> None:
+        """The builds before these stages end with one busy core, so these need not wait for them."""
+        self._last_computing = self._last_with_servers
+        release = self.compute("build the last release", "tests/upgrade/earlier.py", yields=False)
+        self.serve("upgrade", stores(preset, self._shapes, ["upgrade"]), programs, release)
+        for name in ("format", "docs"):
+            self.compute(f"check {name}", f"scripts/check-{name}")
+        self.compute("lint", "scripts/lint")
+
+    def add_ci(self) -> None:
+        programs = self.add_heavy("ci", "--weight=heavy")
+        self.add_sanitizers()
+        self.add_upgrade_and_lint("ci", programs)
+
+    def add_full(self) -> None:
+        self._shapes = "--shapes=all"
+        programs = self.add_heavy("release", "")
+        sim = f"build/release/holdfast-lab sim --first {random.randrange(10**5, 10**9)}"
+        self.compute("new seeds", f"""set -x; {sim} --seeds {SEEDS_OF_ANY_KIND}
+            workloads=$(build/release/holdfast-lab sim --help | grep -oP '{{none,\\K[^}}]+')
+            for name in ${{workloads//,/ }}; do {sim} --seeds {SEEDS_FOR_EACH_WORKLOAD} --workload $name; done""",
+                     programs)
+        sanitized = self.compute("build with sanitizers", build("debug", ["all"]))
+        self.test_modules("sanitized module tests", modules("debug", f"--without '{NOT_SANITIZED}'"), sanitized)
+        self.add_upgrade_and_lint("release", programs)
+        self.serve("machines", stores("release", "", ["machines"]), programs)
+        self.serve("sanitized store tests", stores("debug", "--weight=light", SANITIZED_STORES), sanitized)
+
+    def add_closest(self, folders: set[str]) -> None:
+        """Adds all tests of these folders, the heavy ones too."""
+        print("the closest tests are in:", *sorted(folders))
+        self.stages += text_checks("layers", "format", "docs")
+        with_modules = folders & module_folders()
+        with_stores = folders & (store_folders() | {"upgrade"})
+        targets = [*test_programs(with_modules), *PROGRAMS * bool(with_stores),
+                   *FURTHER_PROGRAMS * bool(folders & {"bench", "docs"}),
+                   *["holdfast-lab", "make_timeline"] * ("pages" in folders)]
+        built = self.compute("build", build("ci", targets), yields=False)
+        if with_modules:
+            self.test_modules("module tests", modules("ci", "", with_modules), built)
+        if with_stores:
+            self.serve("store tests", stores("ci", self._shapes, with_stores), built)
+        if "pages" in folders:
+            self.serve("pages", ctest("ci", "pages"), built)

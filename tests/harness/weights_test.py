@@ -1,0 +1,34 @@
+"""Tests tests/heavy.txt, and what the light tests cover."""
+
+import re
+
+from harness import ROOT, weights
+from harness.marks import shapeless
+
+pytestmark = shapeless("it needs no server")
+TESTS = ROOT / "tests"
+
+
+def test_TestIsNotListed_IsLight():
+    assert not weights.is_heavy("kv/NewSuite.NewTest")
+    assert not weights.is_heavy("clients/new_test.py::test_New[single]")
+
+
+def test_FileIsListed_OnlyItsExceptionsAreLight():
+    assert weights.is_heavy("clients/redis_py_test.py::OneNodeMore::test_New[single]")
+    assert not weights.is_heavy("clients/redis_py_test.py::OneNode::test_New[single]")
+
+
+def test_EachLineForPython_NamesSomethingThatExists():
+    """Otherwise a renamed test would leave the light ones unnoticed."""
+    for line in (line for line in weights.patterns() if ".py" in line):
+        file, *names = line.removeprefix("!").partition("[")[0].split("::")
+        text = (TESTS / file).read_text()
+        assert all(re.search(rf"(class|def) {name.replace('*', '.*')}\b", text) for name in names), line
+
+
+def test_EachSuite_HasALightTest():
+    files = [str(file.relative_to(TESTS)) for file in TESTS.glob("*/*_test.py")]
+    without = {file.split("/")[0] for file in files} - {file.split("/")[0] for file in files
+                                                        if weights.has_light_tests(file)}
+    assert without == {"kubernetes"}  # it needs Helm
