@@ -4,7 +4,6 @@ Most tests take less time than the start of their program, so the light tests of
 """
 
 import argparse
-import math
 import os
 import re
 import subprocess
@@ -18,7 +17,8 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/harness"))
 
 import weights  # noqa: E402
 
-BATCH_TESTS = 16
+BATCH_TESTS = 25
+BATCHES_MIN = 5  # so that all cores share a folder with few, slow tests
 SECONDS_MAX = 3600  # only a test that hangs takes so long
 # These tests use threads, sockets and real time. All others only compute, so they leave the cores to the servers.
 IN_REAL_TIME = {"client", "server"}
@@ -74,7 +74,7 @@ def main() -> None:
         if options.weight != "light":
             batches[:0] = [(folder, [name]) for name in heavy]
         if options.weight != "heavy":
-            count = math.ceil(len(light) / BATCH_TESTS)
+            count = min(len(light), max(BATCHES_MIN, len(light) // BATCH_TESTS))
             batches += [(folder, light[first::count]) for first in range(count)]
     report = ElementTree.Element("testsuite")
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

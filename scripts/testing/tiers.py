@@ -16,7 +16,7 @@ PROGRAMS = ["holdfast", "holdfast-lab", "clerk_driver"]
 FURTHER_PROGRAMS = ["bench_load", "bench_relay", "clerk", "test_scenarios"]  # only for heavy tests
 # A light test takes at most so much CPU time without optimization, on a Xeon with 2 GHz.
 LIGHT_MODULE_TEST_SECONDS = 2
-LIGHT_STORE_TEST_SECONDS = 8  # with real or simulated nodes
+LIGHT_STORE_TEST_SECONDS = 10  # with real or simulated nodes
 SIMULATED = {"scenarios", "sim", "toolsim"}
 # These heavy tests take too long with sanitizers.
 NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|SeedsWithShards|/LeaderLost\.|Kv/Scenarios\."

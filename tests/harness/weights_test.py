@@ -31,4 +31,4 @@ def test_EachSuite_HasALightTest():
     files = [str(file.relative_to(TESTS)) for file in TESTS.glob("*/*_test.py")]
     without = {file.split("/")[0] for file in files} - {file.split("/")[0] for file in files
                                                         if weights.has_light_tests(file)}
-    assert without == {"kubernetes"}  # it needs Helm
+    assert without == {"kubernetes", "machines", "upgrade"}  # these need Helm, or an earlier release
