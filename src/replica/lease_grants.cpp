@@ -96,7 +96,7 @@ void LeaseGrants::step(Instant now) {
   if (is_on_) core_.renew_void_lease(now);
 }
 
-// What is on a follower's disk is there for all of its processes.
+// An entry on a follower's disk counts for all of that follower's processes.
 void LeaseGrants::limit_commits() {
   std::optional<Index> limit;
   for (const auto& [holder, lease] : leases_) {

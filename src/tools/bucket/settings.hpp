@@ -17,7 +17,7 @@ struct WebIdentity {
   Endpoint sts;
 };
 
-// What the variables and the files of AWS's own tools say; docs/backup.md lists them.
+// The settings in the variables and files of AWS's own tools; docs/backup.md lists them.
 class Settings {
  public:
   // Reads the files, but connects to nothing. Throws Failure if a setting is wrong or missing.
