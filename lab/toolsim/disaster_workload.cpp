@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <optional>
+
 #include "storage/restore.hpp"
 #include "tools/admin/shards.hpp"
 #include "tools/backup/backup.hpp"
@@ -110,13 +112,16 @@ class Disaster {
 
   // The witnesses learn of the later writes from the reports that follow them.
   void put_back(Cluster& shard) {
-    StoreCopies archive(world_);
-    world_.run_for(2s);  // the archive begins before the entries that are lost
+    // The archive begins before the entries that are lost, or after them.
+    std::optional<StoreCopies> begun;
+    if (rng_.chance(0.5)) begun.emplace(world_);
+    world_.run_for(2s);
     world_.settle();
     std::map<NodeId, std::unique_ptr<VirtualDisk>> copies;
     for (const NodeId node : shard.nodes()) copies[node] = shard.process(node).disk().clone();
     world_.insist({"ACL", "SETUSER", "forgotten"});
     world_.settle();
+    StoreCopies& archive = begun ? *begun : begun.emplace(world_);
     world_.run_for(5s);
     shard.switch_off();
     shard.expect_shard_stop();

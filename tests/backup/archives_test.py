@@ -7,6 +7,8 @@ import shutil
 import time
 from pathlib import Path
 
+import pytest
+
 from backup.commands import do, shard_option
 from backup.load import Load, assert_has_each_once
 from harness import wait_until
@@ -183,7 +185,8 @@ class Archives:
 
     @not_in(*WITH_SHARDS, reason="the other shards stop one that is set back")
     @started_with(steady=False)
-    def test_ClusterIsSetBackToAnOldFolder_IsRefused(self, tool, shape, archive, cleanup):
+    @pytest.mark.parametrize("archived", [0, 20])
+    def test_ClusterIsSetBackToAnOldFolder_IsRefused(self, tool, shape, archive, cleanup, archived):
         def restart_after(change):
             shape.cluster.kill()
             for node in shape.cluster:
@@ -201,8 +204,9 @@ class Archives:
 
         cleanup.enter_context(shape.at_rest())
         restart_after(shutil.copytree)
+        write("a", 20 - archived)
         archive.begin()
-        write("a", 20)
+        write("a", archived)
         archive.catch_up()
         archive.stop()
         restart_after(set_back)

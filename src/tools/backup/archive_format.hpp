@@ -23,7 +23,7 @@ inline constexpr std::uint32_t kHeadWithLogVersion = 2;
 struct ArchiveHead {
   std::uint64_t cluster = 0;  // zero until a node has answered
   Index last = {};
-  std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if entry `last` is in a gap
+  std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if it is unknown
   std::uint64_t last_ms = 0;        // the cluster time after entry `last`
   std::uint64_t complete_ms = 0;    // no entry before this time comes after `last`
   Index log = {};                   // the first entry of the newest log file; zero: there is none

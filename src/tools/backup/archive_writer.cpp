@@ -83,12 +83,12 @@ ArchiveFiles ArchiveWriter::list_files() const {
 }
 
 ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster,
-                                        std::uint64_t generation) {
+                                        std::uint64_t generation, std::uint64_t skipped_checksum) {
   head_.cluster = cluster;
   head_.generation = std::max(head_.generation, generation);
-  head_.last_checksum = 0;
   const ArchiveLogHeader gap{cluster, first, head_.last, head_.complete_ms};
   begin_log(first);
+  head_.last_checksum = skipped_checksum;
   write_head();
   gap_end_ = first;
   return gap;

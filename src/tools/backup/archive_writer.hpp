@@ -39,9 +39,10 @@ class ArchiveWriter {
   const ArchiveHead& head() const { return head_; }
   Archive read(std::uint64_t now_ms = UINT64_MAX) const { return {store_->disk(), dir_, now_ms}; }
 
-  // Begins the log at `first`, or continues it there after a gap.
-  // REQUIRES: there is no log yet, or first > head().last + 1.
-  ArchiveLogHeader skip_to(Index first, std::uint64_t cluster, std::uint64_t generation = 0);
+  // Begins the log at `first`, or continues it there after a gap. The checksum is that of the entry
+  // before `first`. REQUIRES: there is no log yet, or first > head().last + 1.
+  ArchiveLogHeader skip_to(Index first, std::uint64_t cluster, std::uint64_t generation = 0,
+                           std::uint64_t skipped_checksum = 0);
   // Adds the entries that follow head().last, as RAFT ENTRIES returns them; there may be none.
   // `complete_ms` is a time before which the cluster has no further entries, or zero.
   void append(std::string_view entries, std::uint64_t complete_ms);

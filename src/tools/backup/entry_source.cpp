@@ -80,13 +80,19 @@ Refusal was_set_back(std::string_view sign) {
       fmt::format("{}, so the cluster was set back to old folders; begin a new archive", sign));
 }
 
+// Returns zero if the node has dropped this entry, or does not know it to be committed.
+std::uint64_t ask_checksum(Link& link, Index index, const ArchiveHead& head) {
+  const NodeEntries answer = ask_entries(link, index, head);
+  Reader in(answer.entries);
+  const auto entry = replica::get_entry_view(in);
+  return entry ? entry_checksum(*entry) : 0;
+}
+
 // Copies of a cluster's folders have its id, but may have gone another way since.
 void check_history(Link& link, const ArchiveHead& head) {
   if (head.last_checksum == 0) return;
-  const NodeEntries answer = ask_entries(link, head.last, head);
-  Reader in(answer.entries);
-  const auto last = replica::get_entry_view(in);
-  if (!last || entry_checksum(*last) == head.last_checksum) return;
+  const std::uint64_t checksum = ask_checksum(link, head.last, head);
+  if (checksum == 0 || checksum == head.last_checksum) return;
   throw was_set_back(
       fmt::format("its entry {} differs from that in the archive", head.last.value()));
 }
@@ -160,9 +166,13 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
   if (next < answer.first_in_log) {
     ask_node(link, {"DBSIZE"}, kBarrierTime);  // only a working cluster may start the archive anew
     answer = ask_entries(link, next, head);
-    round_.after_gap = {.entries = {}, .skip_to = answer.commit.next(), .cluster = answer.cluster};
-    if (!head.log && from_birth_ && answer.first_in_log == Index(1))
-      round_.after_gap.skip_to = Index(1);
+    const bool takes_all = !head.log && from_birth_ && answer.first_in_log == Index(1);
+    const Index skipped = takes_all ? Index() : answer.commit;
+    const std::uint64_t checksum = ask_checksum(link, skipped, head);
+    round_.after_gap = {.entries = {},
+                        .skip_to = skipped.next(),
+                        .cluster = answer.cluster,
+                        .skipped_checksum = checksum};
     if (!head.log) return round_.after_gap;
     ++round_.gaps;
     throw LinkLost(fmt::format("it has dropped entry {}", next.value()));

@@ -21,6 +21,7 @@ class EntrySource {
     // with this entry of this cluster.
     Index skip_to;
     std::uint64_t cluster = 0;
+    std::uint64_t skipped_checksum = 0;  // of the entry before `skip_to`, if the node has it
   };
 
   // With `from_birth`, a new archive begins with the cluster's first entry if the node has it.

@@ -328,8 +328,9 @@ class Archiver {
     const EntrySource::Delivery delivery = poll(confirms);
     if (delivery.skip_to) {
       if (duty_ == nullptr && cluster_.shard()) return {};
-      const ArchiveLogHeader gap = archive_.skip_to(delivery.skip_to, delivery.cluster,
-                                                    duty_ == nullptr ? 0 : duty_->generation);
+      const ArchiveLogHeader gap =
+          archive_.skip_to(delivery.skip_to, delivery.cluster,
+                           duty_ == nullptr ? 0 : duty_->generation, delivery.skipped_checksum);
       if (!gap.previous) return {};
       environment_.notice(
           label_of(cluster_) +
