@@ -90,6 +90,14 @@ def pytest_runtest_makereport() -> Generator[None, Any, None]:
             report.sections.append((f"Captured log of {one}", "\n".join(one.log().splitlines()[-LOG_LINES:])))
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_logreport(report: pytest.TestReport) -> None:
+    """Names a failure at once, because its whole report comes only at the end of a long run."""
+    if report.failed:
+        reason = getattr(report.longrepr, "reprcrash", None) or report.longrepr
+        print(f"\nfailed: {report.nodeid}: {reason!s:.300}", flush=True)
+
+
 def pytest_unconfigure(config: pytest.Config) -> None:
     """Prints the last line. An expected failure has proven nothing, so it counts as skipped."""
     stats = getattr(config.pluginmanager.get_plugin("terminalreporter"), "stats", None)
