@@ -16,8 +16,10 @@ HEAD = "the archive/archive"
 
 def test_ArchiverIsKilledAndTheBucketIsDown_TheMomentBeforeAFlushComesBack(tool, s3, shape, new_shape):
     archive = Archive(tool, shape)
-    archive.follow()
-    archive.catch_up()
+    with shape.at_rest():  # a move to a shard without a base backup would be a gap
+        archive.follow()
+        wait_until("all base backups", lambda: archive.archiver.log().count("made a base") >= len(shape.clusters))
+        archive.catch_up()
     with Load(shape) as load:
         load.go_on()
         archive.archiver.kill()
