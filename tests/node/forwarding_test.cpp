@@ -105,6 +105,22 @@ TEST(MoveOrder, FormerOwnerIsLost_MessagesAreMissedOnce) {
   EXPECT_EQ(order.judge(later, b, slots), MoveOrder::Verdict::kDeliver);
 }
 
+TEST(MoveOrder, SlotVisitsAShardWithoutAStream_OnlyEarlierSubscribersWait) {
+  const ShardId a(1), b(2);
+  for (const bool has_subscribers : {false, true}) {
+    kv::SlotMap slots;
+    MoveOrder order;
+    order.expect(b, slots, has_subscribers);
+    slots.give(7, 7, a, b, {});
+    slots.give(7, 7, b, a, {});
+    order.expect(b, slots, has_subscribers);
+    EXPECT_EQ(order.judge({}, a, slots),
+              has_subscribers ? MoveOrder::Verdict::kWait : MoveOrder::Verdict::kDeliver);
+    order.note_passed(b, slots);
+    EXPECT_EQ(order.judge({}, a, slots), MoveOrder::Verdict::kDeliver);
+  }
+}
+
 TEST(MessageBacklog, TrimmedWithinAnEntry_KnowsWhoHasAGap) {
   MessageBacklog backlog;
   const replica::Notice::Published message{.channel = "news", .text = "x", .index = Index(5)};

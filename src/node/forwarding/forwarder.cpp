@@ -90,6 +90,7 @@ void Forwarder::follow_leaders(Instant now) {
     const bool is_wanted = may_forward && state().groups.contains(shard);
     if (const NodeId host = upstream.choose_host(now, links_, is_wanted))
       upstream.attach(host, mirror_.all());
+    if (is_wanted) results_.expect(shard, owners_);
     if (!is_wanted && !upstream.has_results()) results_.forget(shard);
   }
 }

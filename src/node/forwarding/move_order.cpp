@@ -22,10 +22,16 @@ bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,
 
 }  // namespace
 
+void MoveOrder::expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers) {
+  Shard& state = shards_[shard];
+  if (!state.passed || (!state.has_had_stream && !has_subscribers)) state.passed = slots;
+}
+
 void MoveOrder::note_passed(ShardId shard, const kv::SlotMap& slots) {
-  std::optional<kv::SlotMap>& passed = shards_[shard].passed;
-  passed = passed ? passed->merged_with(slots) : slots;
-  shards_[shard].lost_at = Instant::max();
+  Shard& state = shards_[shard];
+  state.passed = state.passed && state.has_had_stream ? state.passed->merged_with(slots) : slots;
+  state.has_had_stream = true;
+  state.lost_at = Instant::max();
 }
 
 MoveOrder::Verdict MoveOrder::judge(Instant now, ShardId shard, const kv::SlotMap& slots) {

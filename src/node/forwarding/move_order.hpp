@@ -14,6 +14,9 @@ class MoveOrder {
   enum class Verdict : std::uint8_t { kDeliver, kWait, kMissed };
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
+  // A shard counts before its first stream, because a slot can go there and come back meanwhile.
+  // Its messages from before the present map concern no client that subscribes later.
+  void expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers);
   // All results from before this map of the shard are delivered.
   void note_passed(ShardId shard, const kv::SlotMap& slots);
   // The patience with this shard counts from now, until its next note_passed().
@@ -26,6 +29,7 @@ class MoveOrder {
  private:
   struct Shard {
     std::optional<kv::SlotMap> passed;
+    bool has_had_stream = false;
     kv::SlotMap cleared;  // messages under this map need not wait
     std::optional<Instant> waits_since;
     Instant lost_at = Instant::max();

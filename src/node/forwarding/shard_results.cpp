@@ -52,9 +52,12 @@ bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
          (subscribes && !may_publish(shard, slots_[shard]));
 }
 
+bool ShardResults::has_subscribers() const {
+  return expects_subscribers_ || clients_.services().shared.subscriptions.has_own_clients();
+}
+
 bool ShardResults::may_publish(ShardId shard, const kv::SlotMap& slots) {
-  const bool has_subscribers = clients_.services().shared.subscriptions.has_own_clients();
-  if (!shard || !(has_subscribers || expects_subscribers_)) return true;
+  if (!shard || !has_subscribers()) return true;
   const MoveOrder::Verdict verdict = move_order_.judge(node_.now(), shard, slots);
   if (verdict == MoveOrder::Verdict::kMissed) close_subscribers(shard);
   return verdict != MoveOrder::Verdict::kWait;

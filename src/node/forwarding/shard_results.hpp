@@ -20,6 +20,9 @@ class ShardResults {
   bool can_go_on() const { return was_congested_ && !clients_.is_congested(); }
   // A subscription must begin at one place in the order of the messages.
   void expect_subscribers(bool are_coming) { expects_subscribers_ = are_coming; }
+  void expect(ShardId shard, const kv::SlotMap& slots) {
+    move_order_.expect(shard, slots, has_subscribers());
+  }
   void forget(ShardId shard) { move_order_.forget(shard); }
   // Whether a message that a shard has published under this map may be delivered now.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
@@ -32,6 +35,7 @@ class ShardResults {
   const Barriers& barriers() const { return barriers_; }
 
  private:
+  bool has_subscribers() const;
   bool must_wait(ShardId shard, const forwarded::Result& result);
   void pass_on(Instant now, ShardId shard, forwarded::Result& result);
   void answer(Instant now, forwarded::Answer& answer);
