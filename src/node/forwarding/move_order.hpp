@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "base/time.hpp"
 #include "kv/shards/slot_map.hpp"
