@@ -229,10 +229,10 @@ void Replica::State::take_effects() {
 
 bool Replica::State::apply(const raft::Committed& next) {
   const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
-  // The nodes of other shards may ask for these messages later. Only the state knows whether there
-  // are any, because a replay of the log can add the second shard in the middle of a turn.
+  // The nodes of other shards, also of removed ones, may ask for these messages later. The state
+  // decides, because a replay of the log can add the second shard in the middle of a turn.
   kv::ApplyEvents::Interest wanted = interest;
-  wanted.messages |= machine.shards().has_several();
+  wanted.messages |= machine.shards().is_sharded();
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
                      output);
   const std::uint64_t expired_before = machine.expired_count();

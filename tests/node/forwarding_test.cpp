@@ -121,6 +121,22 @@ TEST(MoveOrder, SlotVisitsAShardWithoutAStream_OnlyEarlierSubscribersWait) {
   }
 }
 
+TEST(MoveOrder, FormerOwnerIsRemoved_MessagesAreMissedUnlessItHasPassedTheMove) {
+  const ShardId a(1), b(2);
+  for (const bool has_passed : {false, true}) {
+    kv::SlotMap slots;
+    MoveOrder order;
+    slots.give(7, 7, a, b, {});
+    for (const ShardId shard : {a, b}) order.note_passed(shard, slots);
+    slots.give(7, 7, b, a, {});
+    if (has_passed) order.note_passed(b, slots);
+    EXPECT_EQ(order.forget(b, slots),
+              has_passed ? MoveOrder::Verdict::kDeliver : MoveOrder::Verdict::kMissed);
+    EXPECT_EQ(order.forget(b, slots), MoveOrder::Verdict::kDeliver);
+    EXPECT_EQ(order.judge({}, a, slots), MoveOrder::Verdict::kDeliver);
+  }
+}
+
 TEST(MessageBacklog, TrimmedWithinAnEntry_KnowsWhoHasAGap) {
   MessageBacklog backlog;
   const replica::Notice::Published message{.channel = "news", .text = "x", .index = Index(5)};

@@ -37,13 +37,16 @@ def start_caching(store, key):
     return cache
 
 
-def test_ShardRestartsBeforeItsFirstSnapshot_StalledSubscriberMissesNoEvent(holdfast, cleanup):
+@pytest.mark.parametrize("is_removed", [False, True], ids=["of a shard", "of a removed shard"])
+def test_ShardRestartsBeforeItsFirstSnapshot_StalledSubscriberMissesNoEvent(holdfast, cleanup, is_removed):
     store = cleanup.enter_context(Store(holdfast, (1, 1), ("--notify-keyspace-events=Eg",))).join()
     owner, node = store[1][1], store[2][1]
     keys = [f"{{{store.key_of(1)}}}{number}" for number in range(3)]
     owner.connect().must_all([("SET", key, 1) for key in keys])
     subscriber = node.connect()
     subscriber.must("SUBSCRIBE", "__keyevent@0__:del")
+    if is_removed:
+        store.tool.must("shard", "remove", 2)
     owner.ask("DEL", keys[0])
     assert subscriber.read()[2] == keys[0]
     node.suspend()

@@ -91,7 +91,7 @@ void Forwarder::follow_leaders(Instant now) {
     if (const NodeId host = upstream.choose_host(now, links_, is_wanted))
       upstream.attach(host, mirror_.all());
     if (is_wanted) results_.expect(shard, owners_);
-    if (!is_wanted && !upstream.has_results()) results_.forget(shard);
+    if (!is_wanted && !upstream.has_results()) results_.forget(shard, owners_);
   }
 }
 

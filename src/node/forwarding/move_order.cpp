@@ -1,5 +1,7 @@
 #include "node/forwarding/move_order.hpp"
 
+#include <ranges>
+
 #include "base/patience.hpp"
 #include "base/planted.hpp"
 
@@ -32,6 +34,15 @@ void MoveOrder::note_passed(ShardId shard, const kv::SlotMap& slots) {
   state.passed = state.passed && state.has_had_stream ? state.passed->merged_with(slots) : slots;
   state.has_had_stream = true;
   state.lost_at = Instant::max();
+}
+
+MoveOrder::Verdict MoveOrder::forget(ShardId shard, const kv::SlotMap& slots) {
+  const std::optional<kv::SlotMap> passed = std::move(shards_[shard].passed);
+  shards_.erase(shard);
+  for (const ShardId owner : shards_ | std::views::keys) {
+    if (passed && may_precede(shard, *passed, owner, slots)) return Verdict::kMissed;
+  }
+  return Verdict::kDeliver;
 }
 
 MoveOrder::Verdict MoveOrder::judge(Instant now, ShardId shard, const kv::SlotMap& slots) {

@@ -22,7 +22,8 @@ class MoveOrder {
   void note_passed(ShardId shard, const kv::SlotMap& slots);
   // The patience with this shard counts from now, until its next note_passed().
   void note_lost(Instant now, ShardId shard) { shards_[shard].lost_at = now; }
-  void forget(ShardId shard) { shards_.erase(shard); }
+  // Nothing more will come from this shard. Returns kMissed unless it has passed all its moves.
+  Verdict forget(ShardId shard, const kv::SlotMap& slots);
   // Judges a message that the shard has published under this map, or an earlier one. After kMissed,
   // the subscribers must be disconnected, and the message may be delivered.
   Verdict judge(Instant now, ShardId shard, const kv::SlotMap& slots);

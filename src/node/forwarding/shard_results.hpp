@@ -23,7 +23,9 @@ class ShardResults {
   void expect(ShardId shard, const kv::SlotMap& slots) {
     move_order_.expect(shard, slots, has_subscribers());
   }
-  void forget(ShardId shard) { move_order_.forget(shard); }
+  void forget(ShardId shard, const kv::SlotMap& slots) {
+    if (move_order_.forget(shard, slots) == MoveOrder::Verdict::kMissed) close_subscribers(shard);
+  }
   // Whether a message that a shard has published under this map may be delivered now.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
 
