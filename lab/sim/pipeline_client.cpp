@@ -283,6 +283,14 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     request.may_be_executed ? recorder_.lost(request.id) : recorder_.refused(request.id, error);
     return;
   }
+  // The replies to a single burst can fill the session. Acknowledging them must make room.
+  if (options_.exactly_once && is_error(error, resp::ErrorCode::kSessionFull)) {
+    constexpr std::size_t kNumberAt = 2, kAckAt = 4;
+    const std::string lowest =
+        (to_resend_.empty() ? request : to_resend_.front()).command[kNumberAt];
+    if (std::exchange(request.command[kAckAt], lowest) != lowest)
+      return settle(std::move(request), true, error);
+  }
   throw Monitor::Violation("a node refused a valid command: " + error);
 }
 
