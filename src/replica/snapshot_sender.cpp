@@ -140,9 +140,12 @@ void SnapshotSender::offer(Instant now, const raft::Core& core, NodeId peer, Tra
   output.messages.push_back({peer, chunk_of(core.term(), transfer.id, 0, Payload())});
 }
 
+// Over a long round trip, the window limits the speed. So an overtaken snapshot may use that of the
+// log, which this peer does not get meanwhile.
 bool SnapshotSender::is_within_window(const Transfer& transfer) const {
-  const std::uint64_t end = transfer.acked + config_.snapshot_send_window_bytes;
-  return transfer.read < std::min(transfer.id.bytes, end);
+  std::size_t window = config_.snapshot_send_window_bytes;
+  if (transfer.times_overtaken > 0) window = std::max(window, config_.raft.window_bytes);
+  return transfer.read < std::min(transfer.id.bytes, transfer.acked + window);
 }
 
 std::uint64_t SnapshotSender::next_chunk(const Transfer& transfer) const {

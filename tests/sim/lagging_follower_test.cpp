@@ -50,19 +50,16 @@ TEST(LaggingFollower, LacksFarMoreThanIsInMemory_GetsTheLogAndNoSnapshot) {
   EXPECT_TRUE(cluster.run_until([&] { return cluster.has_converged(); }, 30s));
 }
 
-// At the configured rate, the log would overtake each snapshot.
-TEST(LowSnapshotRate, SteadyLoad_FollowerStillCatchesUp) {
-  replica::Config config;
+void expect_catching_up_under_load(replica::Config config, Duration delay = {}) {
   config.snapshot_log_bytes = 20'000;
   config.raft.log_tail_bytes = 0;
-  config.snapshot_send_chunk_bytes = 1'000;
-  config.snapshot_bytes_per_second = 2'000;
   config.snapshot_retry_max = 1s;
   Cluster cluster(kv_cluster(3, 1, 0, config));
   cluster.start_all();
   cluster.run_for(2s);
   const NodeId follower = cluster.others(cluster.leader()).front();
   cluster.crash(follower, false);
+  cluster.network().slow_down(follower, cluster.leader(), delay);
   Talk talk({&cluster, cluster.leader()});
   Rng rng(1);
   std::string value(10'000, ' ');
@@ -73,6 +70,22 @@ TEST(LowSnapshotRate, SteadyLoad_FollowerStillCatchesUp) {
     cluster.run_for(100ms);
   }
   EXPECT_TRUE(cluster.has_converged());
+}
+
+// At the configured rate, the log would overtake each snapshot.
+TEST(LowSnapshotRate, SteadyLoad_FollowerStillCatchesUp) {
+  replica::Config config;
+  config.snapshot_send_chunk_bytes = 1'000;
+  config.snapshot_bytes_per_second = 2'000;
+  expect_catching_up_under_load(config);
+}
+
+// The same with one small chunk per round trip, where a higher rate does not help.
+TEST(SmallSnapshotWindow, SteadyLoad_FollowerStillCatchesUp) {
+  replica::Config config;
+  config.snapshot_send_chunk_bytes = 100;
+  config.snapshot_send_window_bytes = 100;
+  expect_catching_up_under_load(config, 60ms);
 }
 
 }  // namespace
