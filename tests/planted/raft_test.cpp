@@ -117,12 +117,14 @@ const auto kHunts = std::to_array<Hunt>({
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .changes = 2}},
     {Bug::kRemovedNodeVotes,
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .changes = 1}},
-    {Bug::kLateReadAnswerTaken, {.terms = 1, .messages = 1, .writes = 0, .crashes = 0, .reads = 2}},
+    // The answer stays in flight while an entry is committed.
+    {Bug::kLateReadAnswerTaken, {.terms = 1, .messages = 2, .writes = 0, .crashes = 0, .reads = 2}},
     {Bug::kVoteBeforeNoop,
      {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1},
      false},
+    // The leader must reach both its successor and the learner that asks.
     {Bug::kAnyQuestionIsVote,
-     {.messages = 1,
+     {.messages = 2,
       .writes = 0,
       .proposals = 0,
       .crashes = 0,

@@ -283,10 +283,11 @@ TEST(PlantedLeaseOutlivesProcess, IsFoundByQuickRestartsOnSlowDisks) {
     if (!use_only_local_reads(plan)) return false;
     plan.replica.raft.election_timeout_min = 1s;
     plan.replica.raft.election_timeout_max = 2s;
-    plan.replica.raft.append_entries_max = plan.replica.raft.window_messages = 1;
+    plan.replica.raft.append_entries_max = 1;
+    plan.replica.raft.window_messages = 16;
     plan.replica.raft.log_memory_bytes = SIZE_MAX;
     plan.conditions = {.duplication = 0.2, .hold = 0.05};
-    plan.disk_speed.sync_max = 100ms;
+    plan.disk_speed.sync_max = 400ms;
     repeat_faults(plan, rng, 700ms, {{FaultKind::kPowerLoss, {}, 1ms}});
     return true;
   });
