@@ -179,10 +179,9 @@ TEST_P(PlantedInLocalReads, Bug_IsFound) {
 constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
     {Bug::kCommitIgnoresHolder, 20},
     {Bug::kLeaseUsedBeforeIndex, 100},
-    {Bug::kLeaseCountsFromGrant, 20},
     {Bug::kGrantOutlastsPromises, 100},
     {Bug::kTransferKeepsLeases, 50, "reads"},
-    {Bug::kLocalReadIgnoresEntries, 50},
+    {Bug::kLocalReadIgnoresEntries, 50, "reads"},
     {Bug::kLocalReadIgnoresScripts, 200},
     {Bug::kLocalReadIgnoresTime, 50, "reads"},
     {Bug::kLocalReadOvertakesRead, 50, "reads"},
@@ -289,6 +288,16 @@ TEST(PlantedLeaseOutlivesProcess, IsFoundByQuickRestartsOnSlowDisks) {
     plan.conditions = {.duplication = 0.2, .hold = 0.05};
     plan.disk_speed.sync_max = 400ms;
     repeat_faults(plan, rng, 700ms, {{FaultKind::kPowerLoss, {}, 1ms}});
+    return true;
+  });
+}
+
+// The lease is too long by a round trip, which must exceed the margin for the drift of clocks.
+TEST(PlantedLeaseCountsFromGrant, IsFoundByIsolationsInASlowNetwork) {
+  expect_found_with(Bug::kLeaseCountsFromGrant, [](Plan& plan, Rng& rng) {
+    if (!use_only_local_reads(plan)) return false;
+    plan.conditions = {.delay_min = 40ms, .delay_max = 41ms};
+    repeat_faults(plan, rng, 2s, {{FaultKind::kIsolation, {}, 1s}});
     return true;
   });
 }
