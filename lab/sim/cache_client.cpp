@@ -1,7 +1,10 @@
 #include "sim/cache_client.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
+
+#include "kv/state/eviction.hpp"
 
 namespace holdfast::sim {
 
@@ -63,20 +66,40 @@ void CacheClient::await_budget(int attempts) {
   });
 }
 
-// A write before EXISTS makes it go through the log, so the first one follows CONFIG SET at once.
+// Any command after CONFIG SET follows the late victims in the log, so it can't count the keys that
+// were there before them. A node's state can.
 void CacheClient::end_declaration() {
-  ask({{"CONFIG", "SET", "caches", ""}, {"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
-      [this](std::int64_t before) {
-        ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
-            [this, before](std::int64_t after) {
-              // Under older rules, a maxmemory-policy lets the late victims go.
-              const Plan& plan = world_.plan();
-              const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
-              if (after < before && !(plan.has_drift && may_be_old)) {
-                throw Monitor::Violation("a key was evicted from no cache");
-              }
-              check_neighbours();
-            });
+  ask({{"CONFIG", "SET", "caches", ""}}, [this](std::int64_t) {
+    count_keys(keys_in_states_without_caches(), [this](std::int64_t count) {
+      count_keys(count, [this](std::int64_t) { check_neighbours(); });
+    });
+  });
+}
+
+std::int64_t CacheClient::keys_in_states_without_caches() {
+  if (world_.plan().shards > 1 || world_.keys_may_expire_early()) return 0;
+  std::int64_t most = 0;
+  for (const NodeId id : world_.cluster().nodes()) {
+    const kv::StateMachine* state = world_.cluster().state_of(id);
+    if (state == nullptr || !state->eviction().caches().empty()) continue;
+    std::int64_t count = 0;
+    for (std::int64_t number = 0; number < kCachedKeys; ++number)
+      count += state->keyspace(0).find(prefix() + std::to_string(number)) != nullptr ? 1 : 0;
+    most = std::max(most, count);
+  }
+  return most;
+}
+
+// A write before EXISTS makes it go through the log.
+void CacheClient::count_keys(std::int64_t at_least, Then then) {
+  ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
+      [this, at_least, then = std::move(then)](std::int64_t count) {
+        // Under older rules, a maxmemory-policy lets the late victims go.
+        const Plan& plan = world_.plan();
+        const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
+        if (count < at_least && !(plan.has_drift && may_be_old))
+          throw Monitor::Violation("a key was evicted from no cache");
+        then(count);
       });
 }
 

@@ -42,6 +42,8 @@ class CacheClient final : public Client {
   void overflow();
   void await_budget(int attempts);
   void end_declaration();
+  std::int64_t keys_in_states_without_caches();
+  void count_keys(std::int64_t at_least, Then then);
   void check_neighbours();
   std::string neighbour() const { return "{cache}" + std::to_string(round_); }
   std::string prefix() const { return neighbour() + ":"; }
