@@ -109,6 +109,8 @@ void Clients::run() {
   if (plan_.shards > 1) world_.recover();
   for (const auto& client : clients_) client->stop();
   check_progress();
+  // The last round of CacheClient may have left a full cache, for which a move waits.
+  if (plan_.has_caches && plan_.shards > 1) world_.insist({"CONFIG", "SET", "caches", ""});
   world_.await_turn();
   world_.settle();
   check_data();

@@ -35,7 +35,7 @@ void remove_last_shard(World& world) {
     const bool is_calm = !world.has_faults();
     if (is_calm) world.await_turn();
     const ToolProcess& tool = world.tools().run("shard remove", command);
-    if (is_calm) world.tools().demand_success("shard remove", tool);
+    if (is_calm) world.tools().demand_moves("shard remove", tool);
     if (tool.has_succeeded()) return world.retire(last);
   }
 }

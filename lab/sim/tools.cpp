@@ -72,6 +72,12 @@ void Tools::demand_success(const std::string& name, const ToolProcess& tool) {
                          world_.describe());
 }
 
+void Tools::demand_moves(const std::string& name, const ToolProcess& tool) {
+  const bool has_met_cache = tool.errors().contains("because of the budget of its cache");
+  if (has_met_cache && world_.now() < world_.calm_at() + World::kPatience) return;
+  demand_success(name, tool);
+}
+
 void Tools::set_foreign_cluster(Cluster& cluster) {
   reuse_.foreign = &cluster;
   reuse_.node = NodeId(world_.rng().between(1, world_.plan().nodes));

@@ -35,6 +35,9 @@ class Tools {
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
+  // The same for a tool that moves slots, and is repeated until it succeeds. A move evicts nothing,
+  // so a full cache stops it. The workloads end their caches soon after the faults.
+  void demand_moves(const std::string& name, const ToolProcess& tool);
 
   // The tools reach the node 1 of `streams` at this address.
   void add_server(const Address& address, std::shared_ptr<Streams> streams) {

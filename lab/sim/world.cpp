@@ -289,7 +289,7 @@ bool World::try_to_add(Cluster& added, bool rebalances) {
       tools_.run("shard add", Tools::on_store([addition](auto& environment, auto& store) {
                    return tools::add_shard(environment, store, addition, {.timeout = 20s});
                  }));
-  if (must_succeed) tools_.demand_success("shard add", tool);
+  if (must_succeed) tools_.demand_moves("shard add", tool);
   return tool.has_succeeded();
 }
 
