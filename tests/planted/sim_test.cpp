@@ -83,7 +83,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kAckBeforeDisk, 20},          {Bug::kOwnDiskNotAwaited, 20},
     {Bug::kStaleAppendTruncates, 20},   {Bug::kHeartbeatCommitBeyondMatch, 500},
     {Bug::kVoteForStaleLog, 100},       {Bug::kVoteForgottenOnStepDown, 1000},
-    {Bug::kLateCompletionCounts, 1000}, {Bug::kLogsMerged, 300},
+    {Bug::kLateCompletionCounts, 1000}, {Bug::kOldRecordsAccepted, 100},
     {Bug::kConflictKept, 200},          {Bug::kCommittedTruncated, 500},
     {Bug::kQuorumTooSmall, 20},         {Bug::kLateReadAnswerTaken, 1000},
     {Bug::kSnapshotWrongTerm, 400},     {Bug::kSnapshotWithoutMembership, 400},
@@ -110,7 +110,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
     {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
     {Bug::kRemovedLineIgnored, 100},    {Bug::kBuffersEvictKeys, 500},
-    {Bug::kFeedEntriesUncounted, 500},  {Bug::kOldRecordsAccepted, 100},
+    {Bug::kFeedEntriesUncounted, 500},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
@@ -225,7 +225,7 @@ TEST(PlantedInEviction, Bugs_AreFoundByScenarios) {
       "a write waited until the cache had shrunk");
 }
 
-// These bugs need several events within one lease. Fewer than one seed in a thousand has them, so
+// These bugs need several events within one lease or one partition. Very few seeds have them, so
 // `choose_faults` gives a plan many such events. It returns false if the plan does not suit.
 void expect_found_with(Bug bug, const std::function<bool(Plan&, Rng&)>& choose_faults) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
@@ -248,6 +248,18 @@ void repeat_faults(Plan& plan, Rng& rng, Duration period, const std::vector<Faul
     for (const Fault& fault : faults)
       plan.faults.push_back({fault.kind, begin + fault.at, fault.lasts, rng.seed()});
   }
+}
+
+// An isolated leader keeps entries of its own. Only the leader after the next one begins to send
+// at an index among them, and only if the log has grown little meanwhile.
+TEST(PlantedLogsMerged, IsFoundByTransfersBesideAnIsolatedLeader) {
+  expect_found_with(Bug::kLogsMerged, [](Plan& plan, Rng& rng) {
+    plan.faults.clear();
+    repeat_faults(plan, rng, 1500ms,
+                  {{FaultKind::kIsolation, {}, 1s}, {FaultKind::kLeadershipTransfer, 500ms, 1ms}});
+    plan.begins_old = false;
+    return plan.nodes >= 3 && plan.nodes <= 5;
+  });
 }
 
 // Nodes restart while another one can't reach the leader.
