@@ -103,7 +103,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.6.0
+          image: holdfast:0.7.0
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:
@@ -180,7 +180,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-1152c33e
+  name: holdfast-members-856949f5
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew
@@ -202,7 +202,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: members
-          image: holdfast:0.6.0
+          image: holdfast:0.7.0
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

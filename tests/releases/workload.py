@@ -114,6 +114,17 @@ def write_documents(node: Client) -> list[Command]:
             *(["FT.SEARCH", "shops", query, *options] for query in queries)]
 
 
+def write_tuned_index(node: Client) -> list[Command]:
+    """Writes an index with a language and further options, and edits a wide object by a pattern. Returns the
+    questions about them."""
+    wide = {f"name{number}": {"kind": f"k{number}"} for number in range(300)}
+    send(node, [*split("FT.CREATE houses PREFIX 1 house: LANGUAGE german NOOFFSETS NOFREQS SCHEMA "
+                       "text TEXT WITHSUFFIXTRIE rank NUMERIC SORTABLE NOINDEX",
+                       "HSET house:1 text Gebirge rank 2", "HSET house:2 text Gebirgen rank 1"),
+                ["JSON.SET", "wide", "$", json.dumps(wide)], ["JSON.DEL", "wide", '$[?(@.kind =~ "^k1.*")]']])
+    return split("FT.SEARCH houses gebirges SORTBY rank NOCONTENT", "JSON.OBJLEN wide", "JSON.GET wide $.name299")
+
+
 def write_feed_and_cache(node: Client) -> list[Command]:
     """Returns the questions about them."""
     pages = [f"page:{number}" for number in range(12)]
@@ -145,10 +156,11 @@ def write_in_slot(node: Client, tag: str) -> list[Command]:
 def write_for_all_shards(node: Client) -> list[Command]:
     """Writes an index and the settings that each shard copies, and returns the questions about them."""
     send(node, split("CONFIG SET cross-slot-commands split", "CONFIG SET runaway-script-guard no",
+                     "CONFIG SET read-mode local",
                      "FT.CREATE counts PREFIX 2 {a}count {b}count SCHEMA n NUMERIC", "FT.ALIASADD tally counts",
                      "HSET {a}count n 1", "HSET {b}count n 2"))
-    return split("CONFIG GET cross-slot-commands", "CONFIG GET runaway-script-guard", "MGET {a}key:1 {b}key:2",
-                 "FT.SEARCH tally * SORTBY n")
+    return split("CONFIG GET cross-slot-commands", "CONFIG GET runaway-script-guard", "CONFIG GET read-mode",
+                 "MGET {a}key:1 {b}key:2", "FT.SEARCH tally * SORTBY n")
 
 
 def write_large_keys(node: Client, tag: str) -> list[Command]:
