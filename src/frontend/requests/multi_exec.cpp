@@ -202,6 +202,7 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path pat
   c.changes_context = subscribes || !exec.reports.empty() || exec.database != c.client.database;
   if (c.changes_context) c.out.replies.purpose_of(request).kind = std::move(exec);
   kv::Call whole = kv::parse_logged_call(stored);
+  whole.is_no_touch = c.client.is_no_touch;
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row != nullptr && needs_script_limits(*queued.row)) whole.limits = script_limits(c);
   }

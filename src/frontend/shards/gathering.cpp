@@ -61,7 +61,7 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
   if (auto* split = std::get_if<SplitRequest>(&open.request)) {
     if (split->add(id.part - 1, std::move(part.completion.reply))) reply = split->outcome();
   } else {
-    reply = add_of_shard(open, std::move(part.completion.reply));
+    reply = add_of_shard(open, part.dispatch, std::move(part.completion.reply));
   }
   if (!reply) return std::nullopt;
   replica::Timings timings{.asked = open.pattern.since,
@@ -76,20 +76,20 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
 }
 
 // A shard whose slots have changed may have executed the command before it has refused it.
-std::optional<kv::Reply> Gathering::add_of_shard(Open& open, kv::Reply reply) {
+std::optional<kv::Reply> Gathering::add_of_shard(Open& open, const Dispatch& part,
+                                                 kv::Reply reply) {
   auto& whole = std::get<WholeStoreRequest>(open.request);
   open.may_have_written |=
       open.pattern.how.may_write &&
       (!reply.is_error() || reply.refusal() || reply.is_error(resp::ErrorCode::kUnknownOutcome));
-  if (!whole.add(std::move(reply))) return std::nullopt;
+  if (!whole.add(part.shard, std::move(reply))) return std::nullopt;
   const kv::ReplyLimit reply_limit(
       kv::MemoryBudget{.request_bytes_max = config::memory_limits(c_.settings).request_bytes_max});
-  reply = whole.outcome(c_.services.process.unix_time_us(),
-                        c_.services.machine.request_limits().work());
+  reply = whole.outcome(c_, part.id.request);
   if (reply.refusal()) {
     whole = WholeStoreRequest(open.command, c_.services.router->owners());
     ++open.pattern.refusals;
-    for (Dispatch& part : parts_of(open)) dispatcher_.add(std::move(part));
+    for (Dispatch& again : parts_of(open)) dispatcher_.add(std::move(again));
     dispatcher_.pause(open.pattern.since);
     return std::nullopt;
   }

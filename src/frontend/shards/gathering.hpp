@@ -37,7 +37,7 @@ class Gathering {
   };
 
   std::vector<Dispatch> parts_of(Open& open) const;
-  std::optional<kv::Reply> add_of_shard(Open& open, kv::Reply reply);
+  std::optional<kv::Reply> add_of_shard(Open& open, const Dispatch& part, kv::Reply reply);
 
   ConnectionContext& c_;
   Dispatcher& dispatcher_;

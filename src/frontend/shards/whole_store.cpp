@@ -37,25 +37,24 @@ WholeStoreRequest::WholeStoreRequest(std::string_view command, kv::SlotMap owner
   shards_.assign(shards.begin(), shards.end());
 }
 
-bool WholeStoreRequest::add(kv::Reply part) {
+bool WholeStoreRequest::add(ShardId from, kv::Reply part) {
+  senders_.push_back(from);
   is_refused_ |= static_cast<bool>(part.refusal());
   parts_.push_back(part.refusal() ? kv::Reply::null() : std::move(part));
   return parts_.size() == shards_.size();
 }
 
-kv::Reply WholeStoreRequest::outcome(std::uint64_t seed, std::uint64_t work_max) {
+kv::Reply WholeStoreRequest::outcome(const ConnectionContext& c, std::uint64_t request) {
   const auto error = std::ranges::find_if(parts_, [](const auto& part) { return part.is_error(); });
   if (error != parts_.end()) return std::move(*error);
   if (is_refused_) return kv::Reply::refused({kv::Refusal::Kind::kOutOfOrder});
   if (!search_.empty()) {
     const auto words = kv::decoded_command(search_);
+    const std::uint64_t work_max = c.services.machine.request_limits().work();
     return kv::merge_index_parts(kv::parse_logged_call(words), parts_, work_max, long_merge_);
   }
   if (name_ == "scan") return scan_page();
-  if (name_ == "randomkey") {
-    std::erase_if(parts_, [](const kv::Reply& part) { return part.is_null(); });
-    return parts_.empty() ? kv::Reply::null() : parts_[Prng(seed).below(parts_.size())];
-  }
+  if (name_ == "randomkey") return random_key(c, request);
   kv::Reply whole = std::move(parts_.front());
   for (kv::Reply& part : std::span(parts_).subspan(1)) {
     if (auto* sum = std::get_if<std::int64_t>(&whole.value))
@@ -64,6 +63,21 @@ kv::Reply WholeStoreRequest::outcome(std::uint64_t seed, std::uint64_t work_max)
       std::ranges::move(std::get<kv::Reply::Array>(part.value), std::back_inserter(*all));
   }
   return whole;
+}
+
+// A shard's chance follows the number of keys in its last report.
+kv::Reply WholeStoreRequest::random_key(const ConnectionContext& c, std::uint64_t request) {
+  Prng prng(Prng(c.services.process.unix_time_us() + c.client.id).next() + request);
+  kv::Reply chosen = kv::Reply::null();
+  std::uint64_t total = 0;
+  for (std::size_t at = 0; at < parts_.size(); ++at) {
+    if (parts_[at].is_null()) continue;
+    const auto keys =
+        std::max<std::uint64_t>(c.services.cluster.shard_status(senders_[at]).keys, 1);
+    total += keys;
+    if (prng.below(total) < keys) chosen = std::move(parts_[at]);
+  }
+  return chosen;
 }
 
 kv::Reply WholeStoreRequest::scan_page() {

@@ -22,13 +22,14 @@ class WholeStoreRequest {
   const std::vector<ShardId>& shards() const { return shards_; }
   std::uint64_t slots_of(ShardId shard) const { return owners_.digest_of(shard); }
   // Returns true if that was the last part.
-  bool add(kv::Reply part);
-  // It has a kv::Refusal if the whole command must be tried again. `seed` chooses a random key.
-  kv::Reply outcome(std::uint64_t seed, std::uint64_t work_max = kv::kWorkMax);
+  bool add(ShardId from, kv::Reply part);
+  // It has a kv::Refusal if the whole command must be tried again.
+  kv::Reply outcome(const ConnectionContext& c, std::uint64_t request);
   // If this is not empty after outcome(), it must be executed to get the reply.
   kv::DetachedRead take_long_merge() { return std::exchange(long_merge_, {}); }
 
  private:
+  kv::Reply random_key(const ConnectionContext& c, std::uint64_t request);
   kv::Reply scan_page();
 
   kv::SlotMap owners_;
@@ -37,6 +38,7 @@ class WholeStoreRequest {
   std::string search_;           // the encoded command, if it reads an index
   std::vector<ShardId> shards_;
   std::vector<kv::Reply> parts_;
+  std::vector<ShardId> senders_;  // of parts_
   kv::DetachedRead long_merge_;
   bool is_refused_ = false;
 };

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/ids.hpp"
+#include "base/prng.hpp"
 #include "kv/acl/users.hpp"
 #include "kv/core/call.hpp"
 #include "kv/core/common_replies.hpp"
@@ -76,7 +77,12 @@ struct Execution {
   // A command tells here of the work that work_of() can't know in advance.
   void note_work(std::uint64_t work) { noted_work += std::min(work, kWorkMax - noted_work); }
   // A seed for random choices. Each command gets another one, but it is equal on all replicas.
-  std::uint64_t next_seed() { return index.value() + (++draws << 48); }
+  // Lua's generator begins with related numbers if its seeds are related, so the bits are mixed.
+  std::uint64_t next_seed() {
+    ++draws;
+    if (!has(rules, feature::kEvenDraws)) return index.value() + (draws << 48);
+    return Prng(Prng(index.value()).next() + draws).next();
+  }
 };
 
 // The state that a read may use.

@@ -111,6 +111,30 @@ std::optional<std::string_view> draw_from(const Keyspace& keyspace, std::uint16_
   return std::ranges::min(keys, {}, number_of).key;
 }
 
+// Gives each key of the slot the same chance, whatever the layout of the table is. It divides the
+// hash positions into equal ranges, draws a range and a rank in it, and tries again if no key has
+// that rank. Returns nullopt if all tries fail, as when most keys have expired.
+std::optional<std::string_view> draw_evenly(const Keyspace& keyspace, std::uint16_t slot,
+                                            Prng& prng) {
+  constexpr std::size_t kMeanKeysInRange = 8;
+  constexpr std::size_t kKeysInRangeMax = 24;
+  constexpr int kTriesMax = 32;
+  const std::size_t size = keyspace.size_of_slot(slot);
+  if (size == 0 || keyspace.is_hidden(slot)) return std::nullopt;
+  const std::size_t ranges = size <= kKeysInRangeMax ? 1 : size / kMeanKeysInRange;
+  const std::uint64_t width = kHashPositions / ranges;
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    const std::uint64_t range = prng.below(ranges);
+    const std::size_t rank = prng.below(std::min(size, kKeysInRangeMax));
+    std::vector<PositionedKey> keys;
+    add_keys(keyspace, slot, range * width, rank + 1, keys, /*with_expired=*/true);
+    std::ranges::sort(keys);
+    const bool is_in_range = rank < keys.size() && keys[rank].position / width == range;
+    if (is_in_range && !keys[rank].has_expired) return keys[rank].key;
+  }
+  return std::nullopt;
+}
+
 Reply do_keys(const Keyspace& keyspace, Args args) {
   const auto pattern = Glob::parse(args[1], Case::kExact);
   if (!pattern) return pattern_too_long();
@@ -143,6 +167,8 @@ Reply do_randomkey(const Keyspace& keyspace, const ReadContext& context, Args) {
   if (!context.is_replicated) {
     const Entry* entry = nth_of_slot(keyspace, first, nth);
     if (entry != nullptr) return Reply::bulk_of(entry->key());
+  } else if (context.draws_evenly) {
+    if (const auto drawn = draw_evenly(keyspace, first, prng)) return Reply::bulk_of(*drawn);
   }
   const std::uint64_t position = prng.below(kHashPositions);
   for (std::size_t tried = 0; tried < kSlotCount; ++tried) {

@@ -123,6 +123,7 @@ struct ReadContext {
   KeyNames* keys_read = nullptr;
   bool is_no_touch = false;  // the read does not count as a use of its keys in a cache
   MemoryBudget memory = {};  // limits the scripts and the reply of a read outside the log
+  bool draws_evenly = true;  // see feature::kEvenDraws
 
   bool counts_as_use(Flags flags) const {
     return !is_no_touch || (flags & flag::kAlwaysTouches) != 0;

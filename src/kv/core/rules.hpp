@@ -22,7 +22,7 @@ struct Feature {
 };
 
 inline constexpr std::uint32_t kFirstRules = 1;  // every cluster is born under these
-inline constexpr std::uint32_t kRules = 8;       // the newest that this version knows
+inline constexpr std::uint32_t kRules = 9;       // the newest that this version knows
 
 // clang-format off
 namespace feature {
@@ -111,6 +111,8 @@ inline constexpr Feature kDangerousDrop{8};       // -@dangerous forbids FT.DROP
 inline constexpr Feature kReadTransactions{8};    // all shards can execute a transaction as a read
 inline constexpr Feature kLocalReads{8};          // the setting read-mode, and leases of followers
 inline constexpr Feature kBitOffsetLimit{8};      // an offset beyond max-value-bytes is called too large
+
+inline constexpr Feature kEvenDraws{9};           // random choices in the log are uniform and independent
 }  // namespace feature
 // clang-format on
 

@@ -28,7 +28,8 @@ ReadContext next_context(const Command& command, Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
           .seed = command.has(flag::kOfThisNode) ? 0 : execution.next_seed(),
           .is_replicated = true,
-          .keys_read = execution.keys_read};
+          .keys_read = execution.keys_read,
+          .draws_evenly = has(execution.rules, feature::kEvenDraws)};
 }
 
 Reply too_much_work(const Command& command) {
@@ -329,7 +330,8 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
   });
 }
 
-Reply execute_part(const Command& command, const Reading& reading, Args args) {
+Reply execute_part(const Command& command, Reading& reading, Args args) {
+  reading.context.seed = Prng(reading.context.seed).next();
   return count_part(command, reading.databases[reading.database], reading.rules, args,
                     *reading.budget, [&] { return execute(command, reading, args); });
 }

@@ -35,7 +35,8 @@ Reply execute_request(const Command& command, Execution& execution, Args args);
 // Like execute(), for a command in a transaction or script. If the budget has reached a limit
 // afterwards, the reply means nothing. REQUIRES: `budget` is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
-Reply execute_part(const Command& command, const Reading& reading, Args args);
+// This one also replaces the random seed in `reading`, so that each command has its own.
+Reply execute_part(const Command& command, Reading& reading, Args args);
 // Whether only the steps of an active import may execute this command, and the error for others.
 bool is_refused_by_import(const Command& command, Args args);
 Reply import_refusal(const ImportState& state);

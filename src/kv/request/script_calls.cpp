@@ -231,7 +231,6 @@ Reply ScriptCalls::run(const Command& command, Args args) {
   if (KeyNames* keys = reading_.context.keys_read; keys != nullptr && !command.is_write()) {
     for_each_key(command.keys, args, [&](std::size_t at) { keys->emplace(args[at]); });
   }
-  if (execution_ == nullptr) reading_.context.seed += std::uint64_t{1} << 48;
   if (command.is_write()) rights_.may_grow = true;
   return execute_call(command, args);
 }
