@@ -126,7 +126,9 @@ struct Plan {
   std::uint32_t old_rules = kv::feature::kShards.since;  // those of that version
 
   std::vector<Workload> workloads;
-  bool has_moves = true;    // with shards, an operator moves slots while the faults last
+  bool has_moves = true;  // with shards, an operator moves slots while the faults last
+  bool regrows =
+      false;  // that operator removes the last shard and adds it back instead, again and again
   bool has_clients = true;  // the following ones run; see Clients
   std::size_t clerks = 3;
   std::size_t pipeliners = 2;

@@ -40,8 +40,16 @@ void remove_last_shard(World& world) {
   }
 }
 
+void remove_and_add_back(World& world) {
+  Cluster& last = world.cluster(world.shards().back());
+  remove_last_shard(world);
+  world.run_for(world.rng().between(0ms, 300ms));
+  if (world.has_faults()) world.add_shard(last, true);
+}
+
 // In a small memory, the other shards may rightly have no room for the keys of one that leaves.
 void change_shards(World& world) {
+  if (world.plan().regrows) return remove_and_add_back(world);
   const std::uint64_t draw = world.rng().below(60);
   const std::vector<std::string>& keys = world.moves().moving_keys();
   if (draw == 0 && !world.plan().has_small_memory) return remove_last_shard(world);

@@ -58,6 +58,10 @@ class SplittingClient {
       const std::uint64_t version = client_.rng().chance(0.2) ? kDeleted : round;
       const auto replies =
           client_.ask_all({write_of(version), for_all_keys("MGET"), for_all_keys("EXISTS")});
+      for (const resp::Value& reply : replies) {
+        if (client::is_error(reply, resp::ErrorCode::kCrossSlot))
+          promise_.check(false, "a command was refused instead of split");
+      }
       if (!replies[0].is_error()) acknowledged_ = version;
       if (client::is_error(replies[0], resp::ErrorCode::kUnknownOutcome)) unknown_.insert(version);
       if (!replies[1].is_error()) check_values(client::items_in(replies[1]));
@@ -114,6 +118,11 @@ void check_split_commands(World& world) {
       {[&] { SplittingClient(promise, "x").run(); }, [&] { SplittingClient(promise, "y").run(); }});
 }
 
+void prepare_for_split(Plan& plan, Rng& rng) {
+  Promise::prepare(plan, rng);
+  plan.regrows = plan.shards == 2 && rng.chance(0.4);
+}
+
 }  // namespace
 
 const Workload kEvalshaWorkload{.name = "evalsha",
@@ -121,6 +130,6 @@ const Workload kEvalshaWorkload{.name = "evalsha",
                                 .prepare = Promise::prepare,
                                 .shards_min = 2};
 const Workload kSplitWorkload{
-    .name = "split", .run = check_split_commands, .prepare = Promise::prepare, .shards_min = 2};
+    .name = "split", .run = check_split_commands, .prepare = prepare_for_split, .shards_min = 2};
 
 }  // namespace holdfast::sim

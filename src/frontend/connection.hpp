@@ -220,7 +220,7 @@ class Connection {
   IndexSteps index_steps_{c_};
   IndexRequests indexes_{c_, index_steps_};
   IndexedWrites indexed_writes_{c_, index_steps_};
-  ShardEvents* shard_events_ = nullptr;  // is set while the store has several shards
+  ShardEvents* shard_events_ = nullptr;  // is set once the store has had several shards
   bool input_ended_ = false;
   bool is_connected_ = true;
   bool is_for_operator_ = false;  // see serve_operator_only()

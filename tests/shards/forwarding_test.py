@@ -209,6 +209,15 @@ class Split:
                 load.enter_context(repeating(functools.partial(store[1][1].connect().must, *words)))
             store.join("--force")
 
+    def test_ShardIsRemovedAndAddedAgain_CommandsUnderWayAreSplitAgain(self, holdfast, cleanup):
+        store = cleanup.enter_context(Store(holdfast, (1, 1)))
+        store[1][1].connect().must("CONFIG", "SET", "cross-slot-commands", "split")
+        with contextlib.ExitStack() as load:
+            for words in [("MSET", "a", 1, "b", 2), ("DEL", "a", "b"), ("MGET", "a", "b")] * 3:
+                load.enter_context(repeating(functools.partial(store[1][1].connect().must, *words)))
+            store.join("--force").tool.must("shard", "remove", 2)
+            store.join("--force")
+
     def test_RequestMustBeAtomic_IsStillRefused(self, store, keys):
         client, (a, b, _) = store[2][1].connect(), keys.values()
         client.must("CONFIG", "SET", "cross-slot-commands", "split")

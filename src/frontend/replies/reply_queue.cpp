@@ -47,6 +47,14 @@ void ReplyQueue::complete(std::uint64_t request, std::shared_ptr<PageBuffer> enc
   place.encoded = std::move(encoded);
 }
 
+std::set<std::uint64_t> ReplyQueue::unanswered_requests() const {
+  std::set<std::uint64_t> requests;
+  for (std::size_t at = 0; at < places_.size(); ++at) {
+    if (!places_[at].reply) requests.insert(first_ + at);
+  }
+  return requests;
+}
+
 void ReplyQueue::drop_last() {
   const Place& place = places_.back();
   CHECK(!place.reply.has_value());

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -110,6 +111,7 @@ class ReplyQueue {
   std::size_t size() const { return places_.size(); }
   std::size_t waiting(Path path) const { return waiting_[static_cast<std::size_t>(path)]; }
   std::size_t unanswered() const { return waiting_[0] + waiting_[1]; }
+  std::set<std::uint64_t> unanswered_requests() const;
   // The memory of replies that are not written yet, in bytes.
   std::size_t reply_bytes() const { return reply_bytes_; }
   // The memory of pending requests and of replies, in bytes. Pending replies are estimated to be as

@@ -12,6 +12,10 @@ ShardSet all_shards(const ConnectionContext& c) {
 }
 
 CacheOrder::CacheOrder(ConnectionContext& context) : c_(context) {
+  note_own_keys();
+}
+
+void CacheOrder::note_own_keys() {
   read_.set(c_.services.machine.shards().own.value(), c_.client.tracking.is_on);
 }
 

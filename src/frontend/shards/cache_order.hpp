@@ -16,6 +16,8 @@ class CacheOrder {
  public:
   explicit CacheOrder(ConnectionContext& context);
 
+  // The client may cache keys that it has read from this node's shard while that was the only one.
+  void note_own_keys();
   // A reply or a message of these shards is about to be added to the output.
   void note_output(ShardSet from, bool is_cached);
   // The parts of a reply arrive one by one, so a key may change before the reply is complete.

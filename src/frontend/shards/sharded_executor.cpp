@@ -58,10 +58,9 @@ void show_known_script(const ConnectionContext& c, replica::Completion& completi
 
 // A blocked command is the last request, and follows its slot by itself.
 ShardedExecutor::ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked)
-    : Executor(context),
-      blocked_(blocked),
-      inherited_(c_.out.replies.unanswered() - (blocked.exists() ? 1 : 0)),
-      first_request_(blocked.exists() ? blocked.request() : c_.out.replies.next_number()) {}
+    : Executor(context), blocked_(blocked), inherited_(c_.out.replies.unanswered_requests()) {
+  if (blocked.exists()) inherited_.erase(blocked.request());
+}
 
 bool ShardedExecutor::reads_through_log() const {
   return router().must_read_through_log() && c_.max_stale() == Duration();
@@ -104,7 +103,7 @@ bool ShardedExecutor::awaits_scripts() {
 
 bool ShardedExecutor::is_released() const {
   if (!route_) return c_.out.replies.empty() && !subscriptions_.is_waiting();
-  return inherited_ == 0 && !merging_ && !dispatcher_.has_done() && dispatcher_.may_add(*route_);
+  return inherited_.empty() && !merging_ && !dispatcher_.has_done() && dispatcher_.may_add(*route_);
 }
 
 // The owner judges its own memory.
@@ -141,7 +140,12 @@ kv::Call ShardedExecutor::as_logged(kv::Call call) const {
 }
 
 bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write) {
-  if (!route_ || BlockedCommand::may_wait(call)) return false;
+  // The other shards were removed, and a new one may be added before the reply comes.
+  const bool is_alone = !route_ && !c_.services.machine.shards().has_several();
+  if (is_alone) cache_.note_own_keys();
+  if (BlockedCommand::may_wait(call)) return false;
+  if (is_alone) inherited_.insert(request);
+  if (!route_) return false;
   Route route = *route_;
   if (call.has(kv::flag::kTransaction)) route.slot = route_of(c_, call).slot;
   Dispatch dispatch = dispatch_of(request, call, route, may_write);
@@ -193,7 +197,7 @@ void ShardedExecutor::reply_later(std::uint64_t request, kv::Reply reply) {
 }
 
 void ShardedExecutor::send_due() {
-  if (inherited_ > 0) return;
+  if (!inherited_.empty()) return;
   const bool had_done = dispatcher_.has_done();
   dispatcher_.send_due();
   if (!had_done && dispatcher_.has_done()) router().wake_at(c_.client.id, c_.now);
@@ -202,10 +206,7 @@ void ShardedExecutor::send_due() {
 bool ShardedExecutor::take_back(replica::Completion& completion) {
   if (completion.key.request == merging_) merging_.reset();
   if (dispatcher_.receive(completion)) return true;
-  if (completion.key.request < first_request_) {
-    --inherited_;
-    if (take_over(completion)) return true;
-  }
+  if (inherited_.erase(completion.key.request) > 0 && take_over(completion)) return true;
   note_reply(completion, only(own()));
   return false;
 }

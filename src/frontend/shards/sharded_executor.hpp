@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "frontend/requests/blocked_command.hpp"
 #include "frontend/shards/cache_order.hpp"
 #include "frontend/shards/gathering.hpp"
@@ -70,9 +72,8 @@ class ShardedExecutor final : public Executor, public FarTries, public ShardEven
   std::vector<replica::Completion> replies_;  // that the Dispatcher does not have
   ShardId waits_at_;                          // may keep a place for the client
   std::optional<std::uint64_t> merging_;      // the request of the LongMerge that is under way
-  // So many requests with lower numbers were under way when the store got its second shard.
-  std::size_t inherited_;
-  std::uint64_t first_request_;
+  // These unanswered requests went to the replica while the store had only one shard.
+  std::set<std::uint64_t> inherited_;
 };
 
 }  // namespace holdfast::frontend
